@@ -84,7 +84,7 @@ fn every_acknowledged_entry_is_in_the_log_after_a_kill() {
         for (replica, last) in &acked {
             let found = &recovered.replicas[&ReplicaId(*replica)];
             let end = found.entries.last().map(|entry| entry.index.0);
-            assert!(end >= Some(*last), "round {round}: replica {replica} said {last}, the log ends at {end:?}");
+            assert!(end >= Some(*last), "round {round}: replica {replica} acknowledged {last}, but ends at {end:?}");
             for held in &found.entries {
                 assert_eq!(*held, entry(*replica, held.index.0), "round {round}");
             }

@@ -19,6 +19,6 @@ impl Http {
     /// Returns a client of the same node with a new token.
     pub async fn new_token(&self, account: &str, scopes: &[&str]) -> Result<Http> {
         let made = self.registry("CreateToken", json!({"account": account, "scopes": scopes})).await?;
-        Ok(Http::new(self.at, Some(made["secret"].as_str().context("a secret")?.into())))
+        Ok(Http::new(self.at, Some(made["secret"].as_str().context("the reply has no secret")?.into())))
     }
 }

@@ -50,7 +50,7 @@ pub fn check_examples_pass(seeds: u32) -> Result<()> {
     projects.iter().try_for_each(|project| check_passes(project, seeds))
 }
 
-/// Returns a copy of an application in which the files of its folder `corrected` have replaced its own.
+/// Returns a copy of a test application with its bug fixed: the files in its `corrected` folder replace the originals.
 pub fn corrected(name: &str) -> Result<Place> {
     let (original, copy) = (path("tests/applications").join(name), Place::new()?);
     place::copy(&original, copy.path())?;

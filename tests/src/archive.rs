@@ -32,7 +32,7 @@ fn ranges(store: &str) -> Result<Vec<Value>> {
 /// Waits until the archive has a restore point later than the current time, and returns that current time.
 async fn archived(store: &str) -> Result<i64> {
     let now_ns = now_ns();
-    wait::until("later restore point", SOON, || async {
+    wait::until("a later restore point", SOON, || async {
         // Each listing starts a process, so poll less often than usual.
         wait::pass(Duration::from_millis(300)).await;
         let end_ns = ranges(store)?.last().map(|range| time(&range["to"])).transpose()?;
@@ -56,18 +56,18 @@ pub async fn under_kills(kills: usize) -> Result<()> {
     for teller in 0..TELLERS {
         tasks.spawn(transfer(nodes.clone(), teller, seed ^ teller as u64, acknowledged.clone(), stopped.clone()));
     }
-    // Each sample holds the time, each teller's count of acknowledged transfers, and the time again.
+    // Each sample holds the time, each client's count of acknowledged transfers, and the time after counting.
     let samples = Arc::new(Mutex::new(Vec::new()));
     let sampled = samples.clone();
     tasks.spawn(async move {
         loop {
             let sample = (now_ns(), acknowledged.each_ref().map(|count| count.load(Ordering::SeqCst)), now_ns());
-            sampled.lock().expect("no panic").push(sample);
+            sampled.lock().expect("not poisoned").push(sample);
             wait::pass(Duration::from_millis(5)).await;
         }
     });
     let has_archived = || cluster.nodes.iter().position(|node| node.said().contains("made a backup"));
-    let archiver = wait::until("first backup", SOON, || std::future::ready(Ok(has_archived()))).await?;
+    let archiver = wait::until("the first backup", SOON, || std::future::ready(Ok(has_archived()))).await?;
     let mut times = Vec::new();
     for kill in 0..kills {
         archived(&store).await?;
@@ -80,11 +80,11 @@ pub async fn under_kills(kills: usize) -> Result<()> {
     let last_ns = archived(&store).await?;
     let age = cluster.nodes[(archiver + 1) % THREE.nodes].metric("restore_point_age_seconds").await?;
     ensure!(age < 30.0, "the newest restore point is reported to be {age} seconds old");
-    ensure!(tasks.try_join_next().is_none(), "a teller has failed");
+    ensure!(tasks.try_join_next().is_none(), "a transfer client has failed");
     cluster.check_no_panic()?;
     cluster.nodes.iter_mut().try_for_each(|node| node.kill())?;
     tasks.shutdown().await;
-    let (ranges, samples) = (ranges(&store)?, samples.lock().expect("no panic").clone());
+    let (ranges, samples) = (ranges(&store)?, samples.lock().expect("not poisoned").clone());
     ensure!(ranges.len() == 1, "the archive has a gap: {ranges:?}");
 
     for at_ns in times.into_iter().chain([None]) {
@@ -94,9 +94,9 @@ pub async fn under_kills(kills: usize) -> Result<()> {
         let restored = cli::commons(args.into_iter().chain(at.iter().flat_map(|at| ["--at", at.as_str()])))?.json()?;
         let point_ns = time(&restored["point"])?;
         ensure!(at_ns.map_or(point_ns > last_ns, |at_ns| point_ns <= at_ns), "{restored} for {at:?}");
-        let before = samples.iter().rfind(|(.., ns)| *ns < point_ns).context("an earlier sample")?.1;
+        let before = samples.iter().rfind(|(.., ns)| *ns < point_ns).context("no sample precedes the restore point")?.1;
         let held = audit(&setup.start().await?, before).await.with_context(|| format!("seed {seed}: {restored}"))?;
-        // A point's time is rounded down to a millisecond. Each teller may have had one transfer in flight.
+        // A restore point's time is rounded down to a millisecond. Each client may have had one transfer in flight.
         if let Some((_, after, _)) = samples.iter().find(|(ns, ..)| *ns > point_ns + 1_000_000) {
             ensure!(
                 held.iter().zip(after).all(|(held, after)| *held <= after + 1),

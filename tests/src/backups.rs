@@ -66,7 +66,7 @@ pub async fn under_faults(wanted: usize) -> Result<()> {
         wait::until("transfers", SOON, || async { Ok((counts() != at_first).then_some(())) }).await?;
 
         let (asked, victim) = (&cluster.nodes[random.random_range(0..3)], random.random_range(0..3));
-        let (address, token) = (asked.listen().to_string(), asked.token().context("a token")?);
+        let (address, token) = (asked.listen().to_string(), asked.token().context("no token")?);
         let [store_arg, ca_arg] = [&store, &ca].map(|path| path.display().to_string());
         let before = counts();
         let backup = tokio::task::spawn_blocking(move || {
@@ -84,7 +84,7 @@ pub async fn under_faults(wanted: usize) -> Result<()> {
         // Keep the fault active for longer than an election takes, unless the backup ends first.
         let until = tokio::time::Instant::now() + Duration::from_secs(3);
         let is_over = || backup.is_finished() || tokio::time::Instant::now() > until;
-        wait::until("the backup", SOON, || async { Ok(is_over().then_some(())) }).await?;
+        wait::until("the backup to end", SOON, || async { Ok(is_over().then_some(())) }).await?;
         match network {
             Some(network) => network.heal()?,
             None => cluster.nodes[victim].restart().await?,
@@ -152,7 +152,7 @@ pub(crate) async fn transfer(
     Ok(())
 }
 
-/// Checks a restored node, and returns how many transfers of each teller it holds.
+/// Checks a restored node, and returns how many transfers it holds from each teller (client).
 pub(crate) async fn audit(node: &Node, acknowledged: [usize; TELLERS]) -> Result<[usize; TELLERS]> {
     let client = node.client().await?;
     let read = || async {
@@ -162,7 +162,7 @@ pub(crate) async fn audit(node: &Node, acknowledged: [usize; TELLERS]) -> Result
             let mut entries = Vec::new();
             while entries.is_empty() || !request.cursor.is_empty() {
                 let page = client.call(request.clone()).await?;
-                ensure!(!page.transactions.is_empty() || !entries.is_empty(), "{} is empty", request.id);
+                ensure!(!page.transactions.is_empty() || !entries.is_empty(), "{} has no transactions", request.id);
                 entries.extend(page.transactions);
                 request.cursor = page.cursor;
             }
@@ -171,7 +171,7 @@ pub(crate) async fn audit(node: &Node, acknowledged: [usize; TELLERS]) -> Result
         let sums = reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice())))?;
         Ok(sums.at_rest().then_some((sums, wallets)))
     };
-    let (sums, wallets) = wait::until("end of the transfers that were in flight", SOON, read).await?;
+    let (sums, wallets) = wait::until("the transfers in flight to finish", SOON, read).await?;
     ensure!(sums.balances == i128::from(EACH) * WALLETS as i128, "the money does not add up: {sums:?}");
     let references: BTreeSet<_> =
         wallets.iter().flat_map(|(_, entries)| entries).map(|entry| &entry.reference).collect();

@@ -16,7 +16,7 @@ impl Http {
 
     /// Calls a path, and repeats the call while the node is compiling.
     pub async fn call_compiled(&self, path: &str, body: Value) -> Result<Reply> {
-        crate::wait::until("compiled code", COMPILED_WITHIN, || async {
+        crate::wait::until("the node to finish compiling", COMPILED_WITHIN, || async {
             let reply = self.call(path, &body).await?;
             Ok((reply.code != 503 || reply.json()?["reason"] != "compiling").then_some(reply))
         })

@@ -75,12 +75,12 @@ impl Http {
         let mut stream = TcpStream::connect(self.at).await?;
         stream.write_all(&self.request("POST", path, &[], body.to_string().as_bytes())).await?;
         let mut input = BufReader::new(stream);
-        let mut reply = timeout(ANSWER_WITHIN, head(&mut input)).await.context("no head")??;
+        let mut reply = timeout(ANSWER_WITHIN, head(&mut input)).await.context("no response headers in time")??;
         if reply.code != 200 {
             body_of(&mut reply, &mut input).await?;
             bail!("answered {}: {}", reply.code, reply.text());
         }
-        ensure!(reply.header("transfer-encoding") == Some("chunked"), "no stream: {}", reply.head);
+        ensure!(reply.header("transfer-encoding") == Some("chunked"), "the response is not a stream: {}", reply.head);
         Ok(Lines { input, heard: vec![] })
     }
 
@@ -130,7 +130,7 @@ impl Lines {
             }
             let more = timeout(ANSWER_WITHIN, chunk(&mut self.input, &mut self.heard));
             if more.await.with_context(|| format!("no item within {ANSWER_WITHIN:?}"))?? == 0 {
-                ensure!(self.heard.is_empty(), "ended within a line: {:?}", String::from_utf8_lossy(&self.heard));
+                ensure!(self.heard.is_empty(), "truncated last line: {:?}", String::from_utf8_lossy(&self.heard));
                 return Ok(None);
             }
         }
@@ -148,7 +148,7 @@ async fn exchange(stream: TcpStream, bytes: &[u8]) -> Result<Reply> {
     tokio::select! {
         biased;
         reply = receive(BufReader::new(input), bytes.starts_with(b"HEAD ")) => reply,
-        () = sending => unreachable!("it never ends"),
+        () = sending => unreachable!("the sending future never completes"),
     }
 }
 
@@ -169,14 +169,14 @@ async fn head(input: &mut (impl AsyncBufReadExt + Unpin)) -> Result<Reply> {
             break;
         }
     }
-    let code = head.split(' ').nth(1).and_then(|code| code.parse().ok()).context("a status line")?;
+    let code = head.split(' ').nth(1).and_then(|code| code.parse().ok()).context("invalid status line")?;
     Ok(Reply { code, head, body: vec![] })
 }
 
 async fn body_of(reply: &mut Reply, input: &mut (impl AsyncBufReadExt + Unpin)) -> Result<()> {
     match (reply.header("content-length"), reply.header("transfer-encoding")) {
         (Some(length), _) => {
-            reply.body = vec![0; length.parse().context("a length")?];
+            reply.body = vec![0; length.parse().context("invalid Content-Length")?];
             input.read_exact(&mut reply.body).await.context("the body is truncated")?;
         }
         (None, Some(coding)) if coding.eq_ignore_ascii_case("chunked") => {

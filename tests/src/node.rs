@@ -67,10 +67,10 @@ impl Node {
             }
             if let Some(status) = self.running().try_wait()? {
                 self.child = None;
-                bail!("the node ended ({status}) before it was ready; it said:\n{}", self.said());
+                bail!("the node exited ({status}) before it was ready; its log:\n{}", self.said());
             }
             if left.is_zero() {
-                bail!("the node was not ready within {READY_WITHIN:?}; it said:\n{}", self.said());
+                bail!("the node was not ready within {READY_WITHIN:?}; its log:\n{}", self.said());
             }
             wait::pass(Duration::from_millis(10)).await;
         }
@@ -89,7 +89,7 @@ impl Node {
     }
 
     fn running(&mut self) -> &mut Child {
-        self.child.as_mut().expect("the node runs")
+        self.child.as_mut().expect("the node is not running")
     }
 
     pub fn is_running(&mut self) -> bool {
@@ -97,7 +97,7 @@ impl Node {
     }
 
     pub fn pid(&self) -> u32 {
-        self.child.as_ref().expect("the node runs").id()
+        self.child.as_ref().expect("the node is not running").id()
     }
 
     /// Returns a memory figure from `/proc/PID/status`, in bytes. `line` is the name of the field.
@@ -130,11 +130,11 @@ impl Node {
     /// Waits until the process ends by itself.
     pub async fn ended(&mut self, within: Duration) -> Result<Exit> {
         let child = self.running();
-        let status = wait::until("end of the node", within, || {
+        let status = wait::until("the node to exit", within, || {
             let status = child.try_wait();
             async { Ok(status?) }
         });
-        let status = status.await.with_context(|| format!("it said:\n{}", self.said()))?;
+        let status = status.await.with_context(|| format!("the node's log:\n{}", self.said()))?;
         self.child = None;
         Ok(Exit { status, said: self.said() })
     }

@@ -66,13 +66,13 @@ fn hash(lock: &[u8]) -> u64 {
 /// halfway.
 fn install(folder: &Path, to: &Path) -> Result<()> {
     let own = to.with_extension(std::process::id().to_string());
-    std::fs::create_dir_all(&own).with_context(|| format!("cannot make {}", own.display()))?;
+    std::fs::create_dir_all(&own).with_context(|| format!("cannot create {}", own.display()))?;
     for name in ["package.json", "package-lock.json"] {
         std::fs::copy(folder.join(name), own.join(name)).context(name)?;
     }
     let mut command = Command::new("timeout");
     command.args(["180", "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline"]);
-    let ran = command.current_dir(&own).stdin(Stdio::null()).output().context("npm ci")?;
+    let ran = command.current_dir(&own).stdin(Stdio::null()).output().context("cannot run npm ci")?;
     if !ran.status.success() {
         let _ = std::fs::remove_dir_all(&own);
         bail!("npm ci ended with {}: {}", ran.status, String::from_utf8_lossy(&ran.stderr).trim_end());

@@ -22,7 +22,7 @@ pub struct Port {
 impl Port {
     pub fn take() -> Result<Port> {
         let folder = std::env::temp_dir().join("commons-tests-ports");
-        fs::create_dir_all(&folder).with_context(|| format!("cannot make {}", folder.display()))?;
+        fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
         let mut random = StdRng::from_os_rng();
         for _ in 0..TRIES {
             let number = random.random_range(RANGE);

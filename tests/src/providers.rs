@@ -71,7 +71,7 @@ impl Drop for RecordedProvider {
 
 async fn answer(recording: Arc<Recording>, request: Request<Incoming>) -> Result<Response<Full<bytes::Bytes>>> {
     let methods = [Method::Get, Method::Head, Method::Post, Method::Put, Method::Patch, Method::Delete];
-    let method = methods.into_iter().find(|method| method.name() == request.method()).context("the method")?;
+    let method = methods.into_iter().find(|method| method.name() == request.method()).context("unknown method")?;
     let url = format!("http://localhost{}", request.uri());
     let body = request.into_body().collect().await?.to_bytes().to_vec();
     let fetch = Fetch { method, url, body, ..Fetch::default() };

@@ -15,7 +15,7 @@ pub struct Environment {
 impl Environment {
     /// Builds the wheel from the checked-in OpenAPI documents, as `cargo xtask clients` does, and installs it.
     pub fn new() -> Result<Environment> {
-        let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("..");
+        let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").context("run with cargo")?).join("..");
         let dir = Place::new()?;
         let python3 = || {
             let mut command = Command::new("python3");

@@ -7,7 +7,7 @@ use serde_json::Value;
 /// A URL's path and query.
 pub fn target(url: &Value) -> Result<String> {
     let path = url.as_str().and_then(|url| url.splitn(4, '/').nth(3));
-    Ok(format!("/{}", path.with_context(|| format!("{url} is no URL"))?))
+    Ok(format!("/{}", path.with_context(|| format!("{url} is not a URL"))?))
 }
 
 /// Returns test data in which a misplaced chunk is detectable.

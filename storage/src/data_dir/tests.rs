@@ -19,7 +19,7 @@ pub(super) struct TestDir {
 
 impl TestDir {
     fn new() -> TestDir {
-        let parent = TempDir::new().expect("a temporary directory");
+        let parent = TempDir::new().expect("cannot create a temporary directory");
         TestDir { path: parent.path().join("parent").join("data"), _parent: parent }
     }
 
@@ -110,20 +110,20 @@ fn a_second_process_cannot_open_a_locked_directory() {
         "DIR is in use by another Commons process (pid {pid}): stop that one, or give this node its own data directory with --data"
     );
     assert_eq!(test_dir.refused(), expected);
-    assert_eq!(fs::read(test_dir.identity()).expect("read"), before, "the incarnation is the owner's");
+    assert_eq!(fs::read(test_dir.identity()).expect("read"), before, "a rejected open changed the identity");
     drop(folder);
-    open(&test_dir.path).expect("free again");
+    open(&test_dir.path).expect("the lock was not released");
 }
 
 #[test]
 fn another_clusters_directory_is_rejected() {
     let test_dir = TestDir::settled();
     let folder = open(&test_dir.path).expect("opened");
-    folder.expect_cluster(CLUSTER).expect("its own");
+    folder.expect_cluster(CLUSTER).expect("the directory's own cluster id was rejected");
     let error = folder.expect_cluster(ClusterId([1; 16])).expect_err("refused").to_string();
     assert!(error.contains("belongs to a node of cluster 0f0f"), "{error}");
     assert!(error.contains("not of 0101") && error.contains("--join"), "{error}");
-    open(&TestDir::new().path).expect("opened").expect_cluster(CLUSTER).expect("nobody's folder suits every cluster");
+    open(&TestDir::new().path).expect("opened").expect_cluster(CLUSTER).expect("a new directory was rejected");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn a_directory_with_an_unknown_format_is_rejected_and_left_unchanged() {
     {
         // Another format may have any lines between the second and the last.
         let text = text.replace("format 5", &format!("format {format}"));
-        let lines = text.split("cluster ").next().expect("a beginning").to_owned() + "colour green\n";
+        let lines = text.split("cluster ").next().expect("the identity is empty").to_owned() + "colour green\n";
         let other = format!("{lines}crc {:08x}\n", crc32fast::hash(lines.as_bytes()));
         fs::write(test_dir.identity(), &other).expect("written");
         let refusal = test_dir.refused();
@@ -143,7 +143,7 @@ fn a_directory_with_an_unknown_format_is_rejected_and_left_unchanged() {
             refusal.starts_with(&format!("DIR/identity has format {format}")) && refusal.contains(told),
             "{refusal}"
         );
-        assert_eq!(fs::read_to_string(test_dir.identity()).expect("read"), other, "nothing was changed");
+        assert_eq!(fs::read_to_string(test_dir.identity()).expect("read"), other, "the identity file was changed");
     }
 }
 
@@ -182,7 +182,7 @@ fn an_identity_with_any_flipped_bit_is_rejected() {
         check(&whole[..len], format!("{len} bytes"));
     }
     fs::write(test_dir.identity(), &whole).expect("written");
-    open(&test_dir.path).expect("whole again");
+    open(&test_dir.path).expect("the restored identity was rejected");
 }
 
 #[test]
@@ -222,7 +222,7 @@ fn a_directory_with_foreign_files_is_rejected_and_left_unchanged() {
         test_dir.refused(),
         "DIR holds `photos` and is not a Commons data directory: name an empty or new directory with --data"
     );
-    assert_eq!(fs::read_dir(&test_dir.path).expect("listed").count(), 1, "not even a lock file");
+    assert_eq!(fs::read_dir(&test_dir.path).expect("listed").count(), 1, "a file was created in the directory");
 }
 
 #[test]
@@ -238,7 +238,7 @@ fn a_directory_that_lost_its_identity_is_not_treated_as_new() {
 
 #[test]
 fn a_missing_engine_is_rejected_once_the_directory_is_complete() {
-    drop(open(&TestDir::settled().path).expect("a node that died before its engines were made starts again"));
+    drop(open(&TestDir::settled().path).expect("a directory that has no engines yet was rejected"));
     for engine in [LOG, STATE] {
         for empty in [false, true] {
             let test_dir = TestDir::complete();
@@ -248,7 +248,7 @@ fn a_missing_engine_is_rejected_once_the_directory_is_complete() {
                 fs::create_dir(test_dir.path.join(engine)).expect("made");
             }
             assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ directory")));
-            assert_eq!(fs::read(test_dir.identity()).expect("read"), life, "a refused start is no life");
+            assert_eq!(fs::read(test_dir.identity()).expect("read"), life, "a rejected start changed the identity");
         }
     }
 }

@@ -146,8 +146,8 @@ impl MemoryDisk {
         self.lock_state().calls
     }
 
-    /// Stops the machine during the given call, as counted by [`MemoryDisk::calls`]. That call may or may not take
-    /// effect.
+    /// Stops the simulated machine during the disk call with this number (see [`MemoryDisk::calls`]). That call may or
+    /// may not take effect.
     pub fn die_at(&self, call: u64) {
         self.lock_state().dies_at = Some(call);
     }

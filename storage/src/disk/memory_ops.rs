@@ -1,5 +1,5 @@
-//! The [`Disk`] and [`File`] operations of [`MemoryDisk`]. Each first checks that the machine is up and whether a fault
-//! is due.
+//! The [`Disk`] and [`File`] operations of [`MemoryDisk`]. Each first checks that the simulated machine is running, and
+//! whether it must inject a fault.
 
 use super::faults::{Fault, Op};
 use super::inode::{Inode, PAGE};

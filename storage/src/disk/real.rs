@@ -23,8 +23,8 @@ const ZEROS_MAX: u64 = 1 << 20;
 #[derive(Debug)]
 struct RealFile {
     file: fs::File,
-    /// The same file opened with `O_DIRECT`, if the file system supports it. Whole blocks bypass the page cache: they
-    /// are not read until the next start, and filling and writing back cache pages is a third of an append's CPU cost.
+    /// The same file opened with `O_DIRECT`, if the file system supports it. Writes of whole blocks bypass the page
+    /// cache, because the data is not read until the next start, and caching it takes a third of an append's CPU time.
     direct: Option<fs::File>,
 }
 
@@ -115,7 +115,7 @@ impl File for RealFile {
         self.file.write_all_at(bytes, offset)
     }
 
-    /// Uses few large writes, because each one blocks.
+    /// Writes the zeros in a few large writes, because every write blocks the thread.
     fn zero(&self, from: u64, to: u64) -> io::Result<()> {
         let zeros = vec![0; to.saturating_sub(from).min(ZEROS_MAX) as usize];
         let mut steps = (from..to).step_by(ZEROS_MAX as usize);

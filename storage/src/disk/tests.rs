@@ -25,7 +25,7 @@ fn suite(disk: &dyn Disk) {
     assert_eq!(read(disk, "a"), b"h\0\0\0orld");
     file.set_len(2).unwrap();
     file.set_len(6).unwrap();
-    assert_eq!(read(disk, "a"), b"h\0\0\0\0\0", "what was cut does not come back");
+    assert_eq!(read(disk, "a"), b"h\0\0\0\0\0", "truncated bytes reappeared");
     assert_eq!(file.read_at(&mut [0; 7], 0).unwrap_err().kind(), io::ErrorKind::UnexpectedEof);
     file.write_at(b"far", 5000).unwrap();
     assert_eq!(file.len().unwrap(), 5003);
@@ -67,10 +67,10 @@ fn only_synced_data_is_certain_to_survive_a_crash() {
         assert_eq!((read(&lost, "a"), lost.list().unwrap()), (old.clone(), vec!["a".to_owned()]));
         let torn = disk.crash(CrashMode::Pages);
         let bytes = read(&torn, "a");
-        assert!(bytes.chunks(4096).all(|page| page.iter().all(|byte| *byte == page[0])), "pages are whole");
+        assert!(bytes.chunks(4096).all(|page| page.iter().all(|byte| *byte == page[0])), "a page was partly written");
         seen.insert((bytes.chunks(4096).map(|page| page[0]).collect::<Vec<_>>(), torn.list().unwrap().len()));
     }
-    assert_eq!(seen.len(), 32, "every subset of four pages, with and without the unsynced name");
+    assert_eq!(seen.len(), 32, "expected every subset of four pages, with and without the unsynced file");
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn a_failed_sync_can_lose_pages_that_stay_readable() {
         lost += usize::from(read(&after, "a") == b"old");
         file.write_at(b"new", 0).unwrap();
         file.sync().unwrap();
-        assert_eq!(read(&disk.crash(CrashMode::Lost), "a"), b"new", "written again, it is");
+        assert_eq!(read(&disk.crash(CrashMode::Lost), "a"), b"new", "the rewritten data was lost");
     }
     assert!((5..35).contains(&lost), "{lost}");
 }
@@ -145,7 +145,7 @@ fn a_planned_fault_hits_the_matching_call_once() {
     assert_eq!(disk.take_delay().as_millis(), 0);
     disk.set_capacity(Some(disk.used() + 10));
     assert_eq!(file.write_at(&[1; 20], 3 * 4096).unwrap_err().kind(), io::ErrorKind::StorageFull);
-    assert_eq!(file.len().unwrap(), 3 * 4096 + 10, "what fits is written");
+    assert_eq!(file.len().unwrap(), 3 * 4096 + 10, "the bytes that fit were not written");
     file.write_at(&[1; 20], 0).unwrap();
 }
 
@@ -160,7 +160,7 @@ fn old_handles_fail_after_a_crash() {
     assert!(file.sync().is_err() && disk.lock().is_err());
     let now = next.lock().unwrap();
     drop(held);
-    assert!(next.lock().is_err(), "the dead process's guard frees nothing");
+    assert!(next.lock().is_err(), "dropping the crashed process's guard released the new lock");
     drop(now);
 }
 

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use wire::ids::{Index, ReplicaId, Term};
 
-/// The writes of one iteration. They become durable together, with one fsync, or not at all.
+/// The log writes of one iteration of the ready loop. They become durable together, with one fsync, or not at all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogBatch {
     /// At most one element for each replica.

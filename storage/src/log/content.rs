@@ -21,7 +21,7 @@ impl Content {
         self.entries.iter().any(Option::is_none)
     }
 
-    /// Applies an append. The ledger has already checked its indexes.
+    /// Applies an append. The ledger (the log's in-memory index) has already checked the indexes of its entries.
     pub(super) fn apply(&mut self, append: ReplicaAppend) {
         if self.first == 0 {
             self.first = 1;

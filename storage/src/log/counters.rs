@@ -5,7 +5,8 @@
 pub struct Counters {
     /// The number of fsyncs, including those for housekeeping.
     pub syncs: u64,
-    /// The number of write groups that appends wrote. Each takes one write and one fsync.
+    /// The number of write groups that appends wrote. A write group is a run of pages that takes one write and one
+    /// fsync.
     pub units: u64,
     /// [`super::LogBatch`]es made durable.
     pub batches: u64,

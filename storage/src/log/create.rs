@@ -39,7 +39,7 @@ pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenErr
     if options.create.is_none() {
         return Err(OpenError::NoLog);
     }
-    let failed = || io_error("make the log");
+    let failed = || io_error("create the log");
     for name in names.iter().filter(|name| segment::number(name).is_some() || segment::is_spare(name)) {
         disk.remove(name).map_err(failed())?;
     }

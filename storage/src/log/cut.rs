@@ -23,7 +23,7 @@ pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: CutRecord)
 /// Carries out the manifest's pending cut, if there is one. This is idempotent.
 pub(super) fn finish(disk: &dyn Disk, manifest: &mut ManifestFile) -> Result<(), OpenError> {
     let Some(place) = manifest.now.pending else { return Ok(()) };
-    let failed = || io_error("cut the log");
+    let failed = || io_error("truncate the log");
     let name = segment::name(place.segment);
     let file = match disk.open(&name) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => disk.create(&name).map_err(failed())?,

@@ -8,12 +8,13 @@ use wire::ids::{Index, ReplicaId};
 /// A kind of damage: something found on disk that no crash can explain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DamageKind {
-    /// A page that was not written for this position, and is neither zero nor left over from an earlier segment.
+    /// A page that was not written for this position, and is neither all zeros nor left over from an earlier segment.
     Page(&'static str),
     /// A page that is not part of the write group expected at its position, or that follows a gap in the acknowledged
     /// write groups.
     Order(&'static str),
-    /// An incomplete write group that is followed by pages of later ones, which proves that it was acknowledged.
+    /// An incomplete write group is followed by pages of later write groups. This proves that it was once complete and
+    /// acknowledged.
     Hole,
     /// A segment that is not the last one has no end marker.
     NoEndMarker,
@@ -33,9 +34,10 @@ pub enum DamageKind {
 pub struct Damage {
     pub place: PagePosition,
     pub found: DamageKind,
-    /// The last index of each replica's log that is intact before the damage.
+    /// For each replica, the index of its last intact entry before the damaged position.
     pub whole: BTreeMap<ReplicaId, Index>,
-    /// The last index of each replica that is still readable after the damage. A repair discards these entries too.
+    /// For each replica, the index of its last readable entry after the damaged position. A repair discards the entries
+    /// after the damage too.
     pub behind: BTreeMap<ReplicaId, Index>,
 }
 
@@ -61,7 +63,7 @@ impl fmt::Display for Damage {
         } else {
             write!(f, "Intact before the damage: ")?;
             list(f, &self.whole)?;
-            write!(f, "; any of these may have had more entries, and may have voted")?;
+            write!(f, "; any of these replicas may have lost later entries or votes")?;
         }
         if !self.behind.is_empty() {
             write!(f, "; seen after it: ")?;

@@ -13,12 +13,13 @@ pub enum OpenError {
     #[error("this directory holds the log of node {found}, not of {expected}; give each node its own data directory")]
     WrongNode { found: NodeId, expected: NodeId },
     #[error(
-        "the log was written by a newer version (format {found}, this one knows {known}); start that version, or a newer one"
+        "the log was written by a newer version (format {found}, but this binary supports {known}); \
+         start that version or a newer one"
     )]
     NewerFormat { found: u16, known: u16 },
     #[error("another process has this log open; stop it first, or give this node its own data directory")]
     Locked,
-    #[error("there is no log in this directory, but this node has had one")]
+    #[error("the node's log is missing from this directory, although the node had one before")]
     NoLog,
     #[error("{0}")]
     Damaged(Box<Damage>),
@@ -56,7 +57,7 @@ impl From<LogError> for OpenError {
             LogError::Full { doing } => OpenError::Full { doing },
             LogError::Io { doing, source } => OpenError::Io { doing, source },
             LogError::Damaged(damage) => OpenError::Damaged(damage),
-            other => OpenError::Io { doing: "begin the log", source: io::Error::other(other.to_string()) },
+            other => OpenError::Io { doing: "initialise the log", source: io::Error::other(other.to_string()) },
         }
     }
 }
@@ -68,13 +69,14 @@ pub enum LogError {
     /// unless [`super::Log::is_dead`].
     #[error("the disk is full (could not {doing}); free some space and start again: nothing acknowledged is lost")]
     Full { doing: &'static str },
-    /// The disk failed. Whether the batch is durable is unknown; the handle is dead, and the process must end.
-    #[error("could not {doing}: {source}; the log is closed for good, check the disk before starting again")]
+    /// The disk failed, and it is unknown whether the batch is durable. The log rejects all further calls, and the
+    /// process must exit.
+    #[error("could not {doing}: {source}; the log accepts no more writes, so check the disk and restart the node")]
     Io { doing: &'static str, source: io::Error },
     #[error("the log was closed because it could not {doing}; start the node again")]
     Dead { doing: &'static str },
     /// The batch exceeds the size limit. Nothing was written.
-    #[error("a batch of {bytes} bytes is more than the {max} a segment holds")]
+    #[error("a batch of {bytes} bytes exceeds the {max} bytes that fit in a segment")]
     TooLarge { bytes: usize, max: usize },
     /// The append violates the log's rules, which is a bug in the caller. Nothing was written.
     #[error("the log refuses an append that breaks its rules: {0}")]

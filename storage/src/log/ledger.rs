@@ -23,7 +23,7 @@ pub(super) struct Extent {
     pub segment: u64,
 }
 
-/// The segment number of entries whose segment was freed.
+/// The placeholder segment number for entries whose segment was freed.
 pub(super) const GONE: u64 = 0;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,8 +44,8 @@ pub struct RuleViolation {
 }
 
 impl ReplicaLog {
-    /// Builds a replica's log from a checkpoint. Its entries count as being in freed segments until later records say
-    /// otherwise.
+    /// Builds a replica's log from a checkpoint. Its entries are assumed to be in freed segments, until later records
+    /// give them a new location.
     pub(super) fn from_checkpoint(start: Start, hard: HardState, last: u64, runs: Vec<Run>) -> ReplicaLog {
         let gone = Extent { first: start.index.0 + 1, last, segment: GONE };
         let extents = if last > start.index.0 { vec![gone] } else { Vec::new() };
@@ -97,7 +97,7 @@ impl ReplicaLog {
                 return Err(format!("the hard state's term falls from {} to {}", old.term, hard.term));
             }
             if hard.term == old.term && old.vote.0 != 0 && hard.vote != old.vote {
-                return Err(format!("the vote in {} changes from {} to {}", hard.term, old.vote, hard.vote));
+                return Err(format!("the vote in term {} changes from {} to {}", hard.term, old.vote, hard.vote));
             }
             self.hard = hard;
         }
@@ -152,9 +152,9 @@ impl ReplicaLog {
             return Ok(());
         }
         match self.term_at(index) {
-            None => return Err(format!("purge up to @{index}, but the log ends at @{}", self.last)),
+            None => return Err(format!("cannot purge up to @{index}: the log ends at @{}", self.last)),
             Some(term) if term != to.term.0 => {
-                return Err(format!("purge up to @{index} of {}, but that entry is of t{term}", to.term));
+                return Err(format!("cannot purge up to @{index} in term {}: that entry has term t{term}", to.term));
             }
             Some(_) => {}
         }
@@ -178,7 +178,7 @@ impl ReplicaLog {
         for entry in entries {
             let index = entry.index.0;
             if index <= self.start.index.0 || self.term_at(index) != Some(entry.term.0) {
-                return Err(format!("{} of {} moved, but the log does not hold it", entry.index, entry.term));
+                return Err(format!("the moved entry {} of term {} is not in the log", entry.index, entry.term));
             }
         }
         let (Some(first), Some(last)) = (entries.first(), entries.last()) else { return Ok(()) };

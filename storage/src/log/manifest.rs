@@ -1,4 +1,5 @@
-//! The `MANIFEST` file, which lists the segments, names the log's owner and records the cuts.
+//! The `MANIFEST` file, which lists the segments, identifies the log's owner and records each cut (truncation) of the
+//! log.
 //!
 //! It consists of two pages with the same content. Each change is written and synced to one page and then to the other
 //! before anything relies on it. A crash therefore leaves at least one intact page, and a page that is damaged later is
@@ -13,7 +14,7 @@ use wire::ids::{ClusterId, NodeId};
 pub(super) const NAME: &str = "MANIFEST";
 /// The name of a manifest that is still being created. Such a file is ignored.
 pub(super) const DRAFT: &str = "MANIFEST.new";
-/// The format of everything in the directory.
+/// The format version of all files in the log's directory.
 pub const FORMAT: u16 = 1;
 
 const MAGIC: [u8; 8] = *b"commlog\0";
@@ -43,7 +44,7 @@ pub enum CutReason {
     Repaired,
 }
 
-/// The record of a cut. It is written before the cut and kept afterwards.
+/// The record of a cut (a truncation of the log). It is written before the log is truncated, and kept afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CutRecord {
     pub why: CutReason,
@@ -63,10 +64,10 @@ pub(super) struct Manifest {
     /// The number of the first write group in segment `first`.
     pub first_write_group: u64,
     pub last: u64,
-    /// The position of a cut that was recorded but may be unfinished. Everything from there on is discarded before the
-    /// log is read.
+    /// The position of a truncation that was recorded but may be unfinished. Everything from there on is discarded
+    /// before the log is read.
     pub pending: Option<PagePosition>,
-    /// The records of the newest cuts. `cuts` is the total number of cuts.
+    /// The records of the log's most recent truncations. `cuts` is the total number of truncations.
     pub marks: Vec<CutRecord>,
     pub cuts: u64,
 }

@@ -1,5 +1,5 @@
-//! Opening a log. It checks the owner, finishes an interrupted cut and replays the segments before it accepts the first
-//! append.
+//! Opening a log. This checks the log's owner, finishes an interrupted truncation and replays the segments, all before
+//! the first append.
 
 use super::batch::{Entry, HardState, Start};
 use super::counters::Counters;
@@ -28,8 +28,8 @@ pub struct Recovered {
     pub replicas: BTreeMap<ReplicaId, RecoveredReplica>,
     /// The unacknowledged tail that was cut off while opening, if any. Nothing is lost, but the node should log it.
     pub torn: Option<CutRecord>,
-    /// The log's newest 32 cuts, oldest first. A [`CutReason::Repaired`] cut may have lost acknowledged entries and
-    /// votes.
+    /// The log's last 32 truncations, oldest first. One with the reason [`CutReason::Repaired`] may have discarded
+    /// acknowledged entries and votes.
     pub marks: Vec<CutRecord>,
     /// Whether this call created the log.
     pub created: bool,
@@ -135,7 +135,7 @@ pub(super) fn replay_and_check(disk: &dyn Disk, manifest: &ManifestFile) -> Resu
         if let Some(number) = segment::number(&name).filter(|&number| number > manifest.now.last)
             && has_written_pages(disk, &manifest.now, number)?
         {
-            let found = DamageKind::Manifest(format!("it ends at segment {}, but there are more", manifest.now.last));
+            let found = DamageKind::Manifest(format!("it omits the segments after {}", manifest.now.last));
             let mut damage = damage(PagePosition { segment: number, page: 0 }, found);
             damage.whole = replayed.ends();
             return Err(replay::ReplayError::Damage { damage, write_group: replayed.next_write_group });
@@ -150,13 +150,13 @@ fn reject_holes(replayed: &Replay, manifest: &ManifestFile) -> Result<(), OpenEr
         return Ok(());
     }
     let names: Vec<String> = incomplete.iter().take(12).map(ReplicaId::to_string).collect();
-    let what = format!("entries of {} lie in no segment", names.join(", "));
+    let what = format!("entries of {} are missing from all segments", names.join(", "));
     let mut damage = damage(PagePosition { segment: manifest.now.first, page: 0 }, DamageKind::Contradiction(what));
     damage.whole = replayed.ends().into_iter().filter(|(replica, _)| !incomplete.contains(replica)).collect();
     Err(OpenError::Damaged(damage))
 }
 
-/// Cuts off a torn tail, after durably recording the cut.
+/// Truncates a torn (incompletely written) tail, after durably recording the truncation in the manifest.
 fn cut_torn(
     disk: &dyn Disk,
     manifest: &mut ManifestFile,

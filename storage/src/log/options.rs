@@ -33,8 +33,8 @@ impl Options {
         Options { segment_pages: pages, ..self }
     }
 
-    /// Sets the number of segments above which the log compacts. If most entries are dead, it then moves the live
-    /// entries out of the oldest segment and frees it.
+    /// Sets the number of segments above which the log is compacted. If most entries are no longer needed, compaction
+    /// moves the live entries out of the oldest segment and frees it.
     pub fn segments_max(self, segments: u64) -> Options {
         Options { segments_max: segments.max(2), ..self }
     }

@@ -48,7 +48,7 @@ pub(super) enum PageState {
     /// The page has not been written for this segment. It is zero, or a valid page of an earlier segment in a recycled
     /// file.
     Old,
-    /// The page is neither new nor old, so the log did not write these bytes here.
+    /// The page is neither [`PageState::New`] nor [`PageState::Old`], so it is damaged. The string gives the reason.
     Neither(&'static str),
 }
 
@@ -148,7 +148,7 @@ mod tests {
         let is = |header: Header| classify(&page(header), 5, 7, 3);
         assert_eq!(is(HEADER), PageState::New(HEADER));
         assert_eq!(classify(&[0; PAGE], 5, 7, 3), PageState::Old);
-        assert_eq!(is(Header { segment: 6, ..HEADER }), PageState::Old, "of an earlier life of the file");
+        assert_eq!(is(Header { segment: 6, ..HEADER }), PageState::Old, "a page left in a recycled file");
         for neither in [
             Header { segment: 8, ..HEADER },
             Header { log: 6, ..HEADER },

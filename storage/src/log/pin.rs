@@ -20,9 +20,10 @@ const MOVE_BYTES_MAX: usize = 1 << 20;
 impl Log {
     /// Compacts the oldest segment. It is called when a new segment has just begun.
     ///
-    /// If there are too many segments and most of their entries are dead, this moves the live entries out of the oldest
-    /// one and frees it, together with the dead segments after it. At most one segment is moved for each new one. The
-    /// log's size therefore stays bounded by its live entries, however many of them the oldest segment holds.
+    /// If there are too many segments and most of their entries are dead (no longer needed), this moves the live
+    /// entries out of the oldest segment and frees it, together with the dead segments after it. At most one segment is
+    /// compacted for each new segment. The log's size therefore stays bounded by its live entries, however many of them
+    /// the oldest segment holds.
     pub(super) fn compact_oldest_segment(&mut self) -> Result<(), LogError> {
         let oldest = self.manifest.now.first;
         if self.manifest.now.last - oldest < self.segments_max {
@@ -109,7 +110,7 @@ impl Log {
             Ok(())
         });
         if read.is_err() || found.len() as u64 != self.ledger.live_in(number) {
-            return self.damaged(damage(0, DamageKind::Contradiction("live entries cannot be read again".to_owned())));
+            return self.damaged(damage(0, DamageKind::Contradiction("live entries cannot be read back".to_owned())));
         }
         let mut runs: Vec<(ReplicaId, Vec<Entry>)> = Vec::new();
         for ((replica, index), entry) in found {

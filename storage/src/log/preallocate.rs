@@ -29,7 +29,7 @@ pub(super) struct SpareSegments {
     pub used: VecDeque<String>,
     pub ready: Option<SpareSegment>,
     pub max: usize,
-    /// Whether preallocation found the disk full. It is not tried again until a spare is needed.
+    /// Whether preallocation found the disk full. It is not tried again until the log needs its next segment.
     blocked: bool,
 }
 
@@ -44,14 +44,16 @@ impl Log {
         u64::from(self.manifest.now.segment_pages) * PAGE as u64
     }
 
-    /// Zeroes part of the spare before each append, so that it is ready when the current segment is half full.
+    /// Zeroes part of the spare file before each append, so that the file is ready to become the next segment by the
+    /// time the current one is half full.
     pub(super) fn prepare_spare(&mut self) -> Result<(), LogError> {
         let due = (u64::from(self.tail.page) * PAGE as u64 * 2).min(self.segment_len());
         if self.spares.blocked || self.spares.ready.as_ref().is_some_and(|spare| spare.zeroed >= due) {
             return Ok(());
         }
         match self.zero_next_part() {
-            // The spare is not needed yet, so the append continues. Starting the next segment tries again.
+            // The spare file is not needed yet, so the append continues. Preallocation is retried when the next segment
+            // is started.
             Err(LogError::Full { .. }) if !self.is_dead() => {
                 self.spares.blocked = true;
                 Ok(())
@@ -74,7 +76,7 @@ impl Log {
 
     /// Zeroes the next part of the spare. Returns true once all of it is zero.
     fn zero_next_part(&mut self) -> Result<bool, LogError> {
-        let doing = "make the next segment";
+        let doing = "create the next segment";
         let len = self.segment_len();
         if self.spares.ready.is_none() {
             let opened = self.open_spare();
@@ -125,8 +127,8 @@ impl Log {
     /// longer list the segment.
     pub(super) fn retire(&mut self, number: u64) -> Result<(), LogError> {
         let (name, spare) = (segment::name(number), segment::spare_name(number));
-        // A spare that was prepared for this number but not used still has this name. Renaming over it would count it
-        // twice.
+        // A spare file that was prepared for this segment number but never used may still have this name. Renaming over
+        // it would put the same file into the list of spares twice.
         let is_taken = self.spares.used.contains(&spare) || self.spares.ready.as_ref().is_some_and(|r| r.name == spare);
         if self.spares.used.len() < self.spares.max && !is_taken {
             let renamed = self.disk.rename(&name, &spare);

@@ -248,7 +248,7 @@ mod tests {
         let records = read(&payload).unwrap();
         assert!(matches!(&records[..], [Record::Append(back)] if *back == append));
         for len in 1..payload.len() {
-            assert!(read(&payload[..len]).is_err() || len == 1, "cut to {len} bytes");
+            assert!(read(&payload[..len]).is_err() || len == 1, "a record truncated to {len} bytes was accepted");
         }
     }
 

@@ -19,9 +19,10 @@ use wire::ids::{Index, ReplicaId};
 /// What a repair did.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Repaired {
-    /// The damage that was cut away, with the entries that may be lost. It is empty if there was nothing to repair.
+    /// The damage that was found and discarded, with the entries that may be lost. It is empty if there was nothing to
+    /// repair.
     pub damages: Vec<Damage>,
-    /// The cuts, as they are permanently recorded in the manifest.
+    /// The truncations of the log, as they are permanently recorded in the manifest.
     pub marks: Vec<CutRecord>,
     /// The replicas that also lost their entries before the damage, each with the point at which its empty log
     /// restarts. The commit index is lowered to that point, because the consensus core rejects a log that ends before
@@ -36,12 +37,12 @@ pub struct Repaired {
 const CUTS_MAX: usize = 4;
 
 impl Log {
-    /// Cuts the log at its damage. Each cut is durably recorded before it is made, and the record is kept: see
-    /// [`super::Recovered::marks`].
+    /// Truncates the log at the damaged position. Each truncation is durably recorded before it is made, and the record
+    /// is kept: see [`super::Recovered::marks`].
     ///
     /// Acknowledged entries, votes and commit indexes after the damage are lost. Use this only for a single-node
-    /// cluster. If other nodes are alive, this node's replicas are replaced instead, because they may have voted in the
-    /// part that is cut.
+    /// cluster. If other nodes are alive, this node's replicas are replaced instead, because the discarded part may
+    /// hold their votes.
     pub fn repair(disk: Arc<dyn Disk>, options: &Options) -> Result<Repaired, OpenError> {
         let lock = take_lock(&*disk)?;
         let mut manifest = read_manifest(&*disk, options)?;
@@ -74,8 +75,8 @@ impl Log {
             replayed.end = Some(End::Open { page });
         }
         let mut log = Log::start(disk, lock, options, manifest, replayed)?;
-        // The record that purged these replicas' older entries was cut away, so their remaining entries have a gap
-        // before them.
+        // The truncation discarded the record that purged these replicas' older entries, so their remaining entries
+        // have a gap before them.
         let mut batch = LogBatch::default();
         for replica in incomplete {
             let Some(known) = log.ledger.replicas.get(&replica) else { continue };

@@ -18,7 +18,7 @@ use wire::ids::{Index, ReplicaId};
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Segment {
     pub first_write_group: u64,
-    /// The number of entries written to the segment, including dead ones.
+    /// The number of entries written to the segment, including those that are no longer needed.
     pub entries: u64,
 }
 
@@ -106,7 +106,7 @@ pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Rep
     Ok(replay)
 }
 
-/// Returns the last index of each replica that is still readable from `place` on.
+/// Returns, for each replica, the index of its last entry that is still readable at or after `place`.
 fn readable_after(disk: &dyn Disk, manifest: &Manifest, place: PagePosition) -> BTreeMap<ReplicaId, Index> {
     let mut seen = BTreeMap::new();
     for number in place.segment..=manifest.last {
@@ -234,7 +234,7 @@ impl Replay {
                 Ok(())
             }
             Record::Moved(replica, entries) => {
-                let unknown = || format!("entries of {replica} moved, but there is no such replica");
+                let unknown = || format!("a record moves entries of the unknown replica {replica}");
                 let log = self.ledger.replicas.get_mut(&replica).ok_or_else(unknown)?;
                 log.moved(&entries, segment)?;
                 self.written(segment, entries.len());

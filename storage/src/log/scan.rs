@@ -105,8 +105,8 @@ pub(super) fn scan(
     }
 }
 
-/// Calls `each` for every complete write group from `page` on, and skips all other pages. It is used to report what a
-/// cut would lose.
+/// Calls `each` for every complete write group from `page` on, and skips all other pages. It is used to report what
+/// truncating the log at `page` would lose.
 pub(super) fn salvage(bytes: &[u8], info: SegmentInfo, mut page: u32, mut each: impl FnMut(&[u8])) {
     let pages = (bytes.len() / PAGE) as u32;
     let mut payload = Vec::new();
@@ -214,13 +214,13 @@ mod tests {
     #[test]
     fn misplaced_pages_count_as_damage() {
         let order = |pages: &[Written]| matches!(end(pages), Err(DamageKind::Order(_)));
-        assert!(order(&[A, Some((30, 1, 2))]), "of a unit that was before");
-        assert!(order(&[A, None, Some((30, 1, 1))]), "the same, behind a hole");
-        assert!(order(&[A, Some((31, 2, 3))]), "a part in another part's place");
-        assert!(order(&[A, None, Some((31, 3, 3))]), "the same, behind a page never written");
-        assert!(order(&[A, Some((31, 1, 3)), None, Some((31, 3, 4))]), "parts of units of two sizes");
-        assert!(order(&[A, Some((31, 1, 30))]), "more parts than pages");
-        assert!(order(&[A, Some((31, 1, 11))]), "no page left for the seal");
+        assert!(order(&[A, Some((30, 1, 2))]), "a page of an earlier write group");
+        assert!(order(&[A, None, Some((30, 1, 1))]), "a page of an earlier write group, after a gap");
+        assert!(order(&[A, Some((31, 2, 3))]), "a page at the wrong position in its write group");
+        assert!(order(&[A, None, Some((31, 3, 3))]), "a page at the wrong position, after a gap");
+        assert!(order(&[A, Some((31, 1, 3)), None, Some((31, 3, 4))]), "pages that disagree on their count");
+        assert!(order(&[A, Some((31, 1, 30))]), "a write group that is larger than the segment");
+        assert!(order(&[A, Some((31, 1, 11))]), "no page is left for the end marker");
         assert_eq!(end(&[A, None, Some((32, 1, 1))]), Err(DamageKind::Hole));
         assert_eq!(end(&[A, Some((31, 1, 2)), Some((32, 1, 1))]), Err(DamageKind::Hole));
     }

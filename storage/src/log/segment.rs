@@ -13,7 +13,7 @@ pub(super) fn name(segment: u64) -> String {
     format!("{segment:016}{SUFFIX}")
 }
 
-/// The number in a segment's name.
+/// Parses the segment number from a file name.
 pub(super) fn number(name: &str) -> Option<u64> {
     name.strip_suffix(SUFFIX)?.parse().ok()
 }

@@ -73,7 +73,7 @@ mod tests {
             assert_eq!(cursor.number(), Ok(number));
             assert!(cursor.is_empty());
         }
-        assert!(Cursor(&[0xff; 10]).number().is_err(), "above 64 bits");
-        assert!(Cursor(&[0x80]).number().is_err(), "cut short");
+        assert!(Cursor(&[0xff; 10]).number().is_err(), "a number above 64 bits was accepted");
+        assert!(Cursor(&[0x80]).number().is_err(), "a truncated number was accepted");
     }
 }

@@ -1,4 +1,5 @@
-//! The append path. It validates, encodes, writes and syncs a batch, and only then updates the ledger.
+//! The append path. It validates, encodes, writes and syncs a batch, and only then updates the ledger (the log's
+//! in-memory index).
 
 use super::batch::{LogBatch, ReplicaAppend};
 use super::counters::Counters;
@@ -69,7 +70,8 @@ impl Log {
             let (write_group, later) = rest.split_at(fits.count().max(1));
             let done = self.append_batches(write_group);
             if written && done.is_err() {
-                // Part of the call is durable, so the caller must not treat the error as if nothing was written.
+                // Some of the batches are already durable, so the caller must not treat the error as if nothing was
+                // written.
                 self.dead.get_or_insert("finish an append that needed several writes");
             }
             done?;

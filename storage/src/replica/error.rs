@@ -10,7 +10,7 @@ pub enum Error {
     #[error(transparent)]
     Engine(#[from] state::Error),
     /// A newer version of Commons wrote this data. Nothing was changed.
-    #[error("{what} has layout version {version}, this binary knows {known} and older: start the newer binary again")]
+    #[error("{what} has layout version {version}, but this binary reads up to {known}: start the newer binary again")]
     Newer { what: String, version: u8, known: u8 },
     /// The checksum is valid but the content is not, because of a bug or a forged row. It must be treated like damage.
     #[error("{what} cannot be read: {why}")]

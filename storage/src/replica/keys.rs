@@ -42,13 +42,13 @@ pub fn rows(replica: ReplicaId, generation: Generation) -> Range<Bytes> {
     Bytes::copy_from_slice(&prefix)..end_of(&prefix)
 }
 
-/// Returns the range that holds exactly the rows of all generations before this one.
+/// Returns the key range that holds exactly the replica's rows in the generations before `generation`.
 pub fn rows_before(replica: ReplicaId, generation: Generation) -> Range<Bytes> {
     let (from, to) = (rows_prefix(replica, Generation(0)), rows_prefix(replica, generation));
     Bytes::copy_from_slice(&from)..Bytes::copy_from_slice(&to)
 }
 
-/// Returns the range that holds exactly the rows of all generations after this one.
+/// Returns the key range that holds exactly the replica's rows in the generations after `generation`.
 pub fn rows_after(replica: ReplicaId, generation: Generation) -> Range<Bytes> {
     rows(replica, generation).end..all_rows(replica).end
 }
@@ -67,7 +67,8 @@ pub fn row(prefix: &[u8; ROWS_PREFIX], key: &[u8]) -> Bytes {
     absolute.freeze()
 }
 
-/// Returns the first key after all that begin with `prefix`, which must not be all `ff`.
+/// Returns the smallest key that is greater than every key with this prefix. The prefix must not consist only of `ff`
+/// bytes.
 pub fn end_of(prefix: &[u8]) -> Bytes {
     let kept = prefix.iter().rposition(|byte| *byte != 0xff).expect("the prefix is not all 0xff");
     let mut end = BytesMut::from(&prefix[..=kept]);

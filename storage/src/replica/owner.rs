@@ -1,5 +1,5 @@
-//! The row that names the node that owns the state. The data directory and the log each record their owner too. Without
-//! this row, another node's state that was copied into the directory would be accepted.
+//! The row that records which node owns the state. The data directory and the log each record their owner too. Without
+//! this row, a node would accept another node's state that was copied into its directory.
 
 use super::{Error, layout};
 use crate::state::{Batch, Engine, Op};
@@ -67,7 +67,7 @@ mod tests {
         assert_eq!(claim(&engine, own, NodeId(1), false), Err(OwnerError::Nobodys));
         claim(&engine, own, NodeId(1), true).expect("claimed");
         for new in [false, true] {
-            claim(&engine, own, NodeId(1), new).expect("its own");
+            claim(&engine, own, NodeId(1), new).expect("the state's own node was rejected");
             let wrong = claim(&engine, other, NodeId(1), new).expect_err("refused");
             assert_eq!(wrong, OwnerError::WrongCluster { found: own, expected: other });
             let wrong = claim(&engine, own, NodeId(2), new).expect_err("refused");

@@ -36,7 +36,7 @@ impl Round {
         self.ends.is_empty()
     }
 
-    /// Returns the size of the collected keys and values, so that the caller can limit a round.
+    /// Returns the size of the collected keys and values, so that the caller can limit the size of the batch.
     pub fn bytes(&self) -> usize {
         let size = |op: &Op| match op {
             Op::Put { key, value } => key.len() + value.len(),
@@ -53,12 +53,12 @@ impl Round {
     /// replicas. The applier's ordering is then broken, and its writes cannot be trusted.
     pub fn apply(&mut self, store: &ReplicaStore, applied: Applied, ops: impl IntoIterator<Item = Op>) {
         if let Some((first, _)) = self.ends.values().next() {
-            assert!(Arc::ptr_eq(first.engine(), store.engine()), "a round is one batch of one engine");
+            assert!(Arc::ptr_eq(first.engine(), store.engine()), "a round's replicas must share one engine");
         }
-        assert!(store.is_live(), "{} applied after it was destroyed", store.replica());
+        assert!(store.is_live(), "cannot apply entries to the destroyed replica {}", store.replica());
         let (_, state) = self.ends.entry(store.replica()).or_insert_with(|| (store.clone(), store.state()));
-        assert!(applied.index > state.applied, "{} applied again at {}", store.replica(), applied.index);
-        assert!(applied.term >= state.applied_term, "{}: the log's terms fall at {}", store.replica(), applied.index);
+        assert!(applied.index > state.applied, "{} has already applied entry {}", store.replica(), applied.index);
+        assert!(applied.term >= state.applied_term, "{}: the term decreases at {}", store.replica(), applied.index);
         state.applied = applied.index;
         state.applied_term = applied.term;
         if let Some(conf_state) = applied.conf_state {

@@ -28,7 +28,7 @@ struct Shared {
 }
 
 struct Stagings {
-    /// The newest generation that was assigned to a staging. It is never less than the current one.
+    /// The newest generation that was assigned to an incoming snapshot. It is never less than the current generation.
     newest: Generation,
     destroyed: bool,
 }
@@ -41,7 +41,7 @@ pub fn replicas(engine: &dyn Engine) -> Result<Vec<(ReplicaId, ReplicaState)>, E
         for (key, row) in view.scan(&range.start..&range.end, Order::Ascending, usize::MAX)? {
             let what = || key.escape_ascii().to_string();
             let replica = keys::replica_of_state(&key)
-                .ok_or_else(|| Error::Malformed { what: what(), why: "no replica's key" })?;
+                .ok_or_else(|| Error::Malformed { what: what(), why: "its key has no replica id" })?;
             found.extend(layout::state(replica, row)?.map(|state| (replica, state)));
         }
         Ok(found)
@@ -73,8 +73,8 @@ impl ReplicaStore {
         Ok(ReplicaStore::new(engine, replica, state))
     }
 
-    /// Opens an existing replica and deletes its unfinished stagings. Returns `None` if the replica never existed on
-    /// this node or was destroyed.
+    /// Opens an existing replica and deletes the rows of any snapshot that was staged but not installed. Returns `None`
+    /// if the replica never existed on this node or was destroyed.
     pub fn open(engine: Arc<dyn Engine>, replica: ReplicaId) -> Result<Option<ReplicaStore>, Error> {
         let row = read(&*engine, |view| Ok(view.get(&keys::state(replica))?))?;
         let Some(state) = row.map(|row| layout::state(replica, row)).transpose()?.flatten() else { return Ok(None) };
@@ -139,18 +139,18 @@ impl ReplicaStore {
     /// entries.
     pub fn stage(&self) -> Result<Staging, Error> {
         let mut stagings = self.stagings()?;
-        stagings.newest.0 = stagings.newest.0.checked_add(1).expect("less than four billion snapshots of one replica");
+        stagings.newest.0 = stagings.newest.0.checked_add(1).expect("a replica gets fewer than 2^32 snapshots");
         Ok(Staging::new(self.clone(), stagings.newest))
     }
 
-    /// Writes rows of a staging, unless its generation has been superseded.
+    /// Writes rows of an incoming snapshot, unless its generation has been superseded.
     pub(super) fn write_staged(&self, generation: Generation, ops: Vec<Op>) -> Result<(), Error> {
         let _held = self.stagings()?;
         self.require_newer(generation)?;
         Ok(self.shared.engine.write(Batch { ops })?)
     }
 
-    /// Deletes the rows of an abandoned staging.
+    /// Deletes the rows of an incoming snapshot that was abandoned.
     pub(super) fn drop_staged(&self, generation: Generation) -> Result<(), Error> {
         let _held = self.stagings()?;
         self.require_newer(generation)?;
@@ -160,7 +160,7 @@ impl ReplicaStore {
 
     /// Discards a completely staged snapshot.
     pub fn abandon(&self, staged: Staged) -> Result<(), Error> {
-        assert_eq!(staged.replica(), self.replica(), "staged by this replica");
+        assert_eq!(staged.replica(), self.replica(), "the snapshot was staged for another replica");
         self.drop_staged(staged.state().generation)
     }
 
@@ -170,7 +170,7 @@ impl ReplicaStore {
     /// Nothing may be applied to the replica meanwhile (Raft §3). A snapshot that is not ahead of the replica is
     /// rejected and stays staged.
     pub fn flip(&self, staged: &Staged) -> Result<ReplicaState, Error> {
-        assert_eq!(staged.replica(), self.replica(), "staged by this replica");
+        assert_eq!(staged.replica(), self.replica(), "the snapshot was staged for another replica");
         let state = staged.state();
         let held = self.stagings()?;
         self.require_newer(state.generation)?;
@@ -216,7 +216,8 @@ impl ReplicaStore {
         if staged > current { Ok(()) } else { Err(Error::Superseded { staged, current }) }
     }
 
-    /// Deletes the rows of all generations but the current one. A crash leaves such rows when it interrupts a staging.
+    /// Deletes the rows of all generations but the current one. A crash leaves such rows if it happens while a snapshot
+    /// is being received.
     fn delete_other_generations(&self) -> Result<(), Error> {
         let generation = self.state().generation;
         let others = [keys::rows_before(self.replica(), generation), keys::rows_after(self.replica(), generation)];
@@ -253,5 +254,5 @@ fn put_state(replica: ReplicaId, row: Bytes) -> Op {
 fn read<T>(engine: &dyn Engine, read_view: impl FnOnce(&dyn View) -> Result<T, Error>) -> Result<T, Error> {
     let (mut read_view, mut answer) = (Some(read_view), None);
     engine.view(&mut |view| answer = read_view.take().map(|read_view| read_view(view)));
-    answer.expect("an engine runs the closure of a view once")
+    answer.expect("`Engine::view` calls its closure exactly once")
 }

@@ -49,8 +49,8 @@ pub trait Engine: Send + Sync + 'static {
     /// Returns statistics for admission control and `/status`. It is cheap enough to call several times a second.
     fn stats(&self) -> Stats;
 
-    /// Estimates the size of the rows in a range without reading them. Rows that are not in a file yet may be left out.
-    /// Large values may be counted as if they were spread evenly over all keys.
+    /// Estimates the size of the rows in a range without reading them. Rows that are not in a file yet may not be
+    /// counted. Large values may be counted as if they were spread evenly over all keys.
     fn bytes_in(&self, range: Range<&[u8]>) -> u64;
 
     /// Registers a callback for damage that a read finds. Only the first registration takes effect.

@@ -57,7 +57,7 @@ pub struct Tellers {
 #[derive(Default)]
 struct Shared {
     entries: Mutex<Vec<Entry>>,
-    /// The oldest deployment that may still handle a new message.
+    /// The number of the oldest deployment that may still handle a new message.
     code: AtomicUsize,
     is_stopped: AtomicBool,
 }
@@ -113,7 +113,7 @@ async fn deploy(node: &Node, runtime: Runtime, workers: &mut Vec<Child>, code: u
     if runtime == Runtime::JavaScript {
         return deploy_script(&node.caller(), code, version).await;
     }
-    // The old and the new workers overlap, and the old ones then finish their turns.
+    // Start the new workers before stopping the old ones, which first finish the messages that they are handling.
     let new = vec![start_worker(node, code, version)?, start_worker(node, code, version)?];
     let mut old = std::mem::replace(workers, new);
     old.iter_mut().for_each(|worker| drop(worker.stdin.take()));
@@ -125,7 +125,7 @@ async fn deploy(node: &Node, runtime: Runtime, workers: &mut Vec<Child>, code: u
 
 pub async fn deploy_script(node: &Http, code: usize, version: u32) -> Result<()> {
     let source = format!("const CODE = {code}, VERSION = {version};\n{}", include_str!("account.js"));
-    wait::until("a deployment", SOON, || async {
+    wait::until("the deployment to succeed", SOON, || async {
         let reply = node.call_compiled("/v1/actor/Deploy", json!({"source": source})).await?;
         // A node that has just restarted may not be able to deploy yet.
         if reply.code >= 503 {
@@ -140,7 +140,7 @@ pub async fn deploy_script(node: &Http, code: usize, version: u32) -> Result<()>
 fn start_worker(node: &Node, code: usize, version: u32) -> Result<Child> {
     let mut command = Command::new(binary::program("bank_worker")?);
     command.args([code.to_string(), version.to_string(), node.listen().to_string()]);
-    command.env("COMMONS_TOKEN", node.token().context("a token")?).env_remove("COMMONS_CA");
+    command.env("COMMONS_TOKEN", node.token().context("the node has no token")?).env_remove("COMMONS_CA");
     // The worker ends when this pipe closes, and so also when the test is killed.
     Ok(command.stdin(Stdio::piped()).kill_on_drop(true).spawn()?)
 }
@@ -152,7 +152,7 @@ fn name(account: usize) -> String {
 pub async fn open_accounts(client: &Client) -> Result<()> {
     for key in (0..ACCOUNTS).map(name) {
         let account = client.with_request_id(format!("fund-{key}")).actor::<Account>(key);
-        wait::until("an account", SOON, || async {
+        wait::until("the account to be funded", SOON, || async {
             match account.call(Fund(FUNDS)).await {
                 // The class is unknown until the first worker has started.
                 Err(error) if reason(&error) == "class_not_found" || is_temporary(&error) => Ok(None),
@@ -183,7 +183,7 @@ impl Tellers {
         let wanted = count() + 5 * TELLERS;
         tokio::select! {
             biased;
-            Some(ended) = self.tasks.join_next() => ended?.and(Err(anyhow::anyhow!("a teller has stopped"))),
+            Some(ended) = self.tasks.join_next() => ended?.and(Err(anyhow::anyhow!("a transfer client has stopped"))),
             done = wait::until("transfers", SOON, || async { Ok((count() >= wanted).then_some(())) }) => done,
         }
     }
@@ -241,7 +241,7 @@ fn is_temporary(error: &Error) -> bool {
     }
 }
 
-/// Waits until the deposits that are on their way have arrived, which is when the balances add up.
+/// Waits until all deposits in flight have arrived, so that the balances add up, and returns the accounts' statements.
 pub async fn statements(client: &Client) -> Result<Vec<Statement>> {
     let last = Mutex::new(Vec::new());
     let audit = || async {
@@ -250,7 +250,7 @@ pub async fn statements(client: &Client) -> Result<Vec<Statement>> {
         last.lock().unwrap().clone_from(&all);
         Ok((all.iter().map(|one| one.balance).sum::<i64>() == FUNDS * ACCOUNTS as i64).then_some(all))
     };
-    let all = wait::until("right sum", SOON, audit).await.with_context(|| format!("{:?}", last.lock().unwrap()))?;
+    let all = wait::until("the right total", SOON, audit).await.with_context(|| format!("{:?}", last.lock().unwrap()))?;
     ensure!(all.iter().all(|one| one.disorder == 0), "deposits arrived out of order: {all:?}");
     Ok(all)
 }
@@ -264,8 +264,8 @@ pub async fn check_statements(client: &Client, entries: &[Entry]) -> Result<Vec<
     ensure!(!paid.is_empty(), "no transfer has succeeded");
     paid.sort_by_key(|(number, _)| *number);
     for (number, Entry { from, transfer, .. }) in paid {
-        expected.get_mut(&transfer.to).context("an account")?.balance += transfer.amount;
-        let payer = expected.get_mut(from).context("an account")?;
+        expected.get_mut(&transfer.to).context("unknown account")?.balance += transfer.amount;
+        let payer = expected.get_mut(from).context("unknown account")?;
         payer.balance -= transfer.amount;
         payer.paid += transfer.amount;
         payer.transfers += 1;
@@ -286,18 +286,19 @@ pub async fn check_retries(client: &Client, entries: &[Entry]) -> Result<()> {
     futures::stream::iter(entries).map(retry).buffer_unordered(16).try_collect().await
 }
 
-/// Checks that a watcher, whose node was killed, gets one event for each transfer that is still kept.
+/// Checks that an event watcher whose node was killed gets one event for each transfer, except for events that are no
+/// longer retained.
 async fn check_events(mut updates: Updates, transfers: u64) -> Result<()> {
     let (mut last, mut has_gap) = (0, false);
     while last < transfers {
         match tokio::time::timeout(SOON, updates.next()).await.context("an event is missing")?? {
             Update::Event { data, .. } => {
-                let number = data.as_u64().context("a number")?;
-                ensure!(number == last + 1 || has_gap && number > last, "event {number} follows {last}");
+                let number = data.as_u64().context("the event's data is not a number")?;
+                ensure!(number == last + 1 || has_gap && number > last, "event {number} unexpectedly follows {last}");
                 (last, has_gap) = (number, false);
             }
             _ if transfers > 1000 => has_gap = true,
-            other => bail!("{other:?} follows event {last}"),
+            other => bail!("expected an event after event {last}, but got {other:?}"),
         }
     }
     Ok(())

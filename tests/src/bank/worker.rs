@@ -1,4 +1,5 @@
-//! The bank's account in Rust, and the messages for either language. `account.js` has the same class as a script.
+//! The bank account actor in Rust, and the message types for both the Rust and the JavaScript actor. `account.js` has
+//! the same class in JavaScript.
 
 use client::actor::{Actor, Class, Context, Failure, Handle, Message, Methods, RowRange};
 use serde::{Deserialize, Serialize};

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-/// A point at which a run can be held: an order's id, and a request path without its leading slash.
+/// A point at which the carrier can stall a workflow run: an order's id, and a request path without its leading slash.
 type Gate = (String, String);
 
 /// The mock carrier. Its server stops when this value is dropped.
@@ -99,7 +99,7 @@ impl Drop for Held {
 async fn answer(requests: Requests, request: Request<Incoming>) -> Result<Response<Full<Bytes>>> {
     let path = request.uri().path().trim_start_matches('/').to_string();
     let body: Value = serde_json::from_slice(&request.into_body().collect().await?.to_bytes())?;
-    let order = body["order"].as_str().context("an order")?;
+    let order = body["order"].as_str().context("the request has no order id")?;
     if let Some(_held) = requests.count((order.into(), path)) {
         std::future::pending::<()>().await;
     }

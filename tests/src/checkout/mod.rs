@@ -21,10 +21,11 @@ use std::time::Duration;
 const FUNDS: i64 = 1000;
 /// The price of each order, which is large enough to need an approval.
 const TOTAL: i64 = 300;
-/// The path at which the workflow books a parcel. A run that is held there is interrupted after the carrier has
+/// The path at which the workflow books a parcel. A run that is stalled there is interrupted after the carrier has
 /// received the booking.
 const PARCELS: &str = "parcels";
-/// Each place at which a run can be held, and the status with which the run must end after a kill there.
+/// Each point at which the mock carrier can stall a workflow run, and the status with which the run must end if nodes
+/// are killed at that point.
 const GATES: [(&str, &str); 9] = [
     ("before-charge", "shipped"),
     ("after-charge", "shipped"),
@@ -52,7 +53,7 @@ struct Shop {
     carrier: Carrier,
 }
 
-/// Holds one run at each of the [`GATES`] and lets another wait for its approval, and then kills nodes.
+/// Stalls one workflow run at each of the [`GATES`], lets another wait for its approval, and then kills nodes.
 pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
     // With a single group, one node runs all the steps.
     let mut shop = Shop::open(if victims == Victims::Leader { 1 } else { 3 }).await?;
@@ -128,7 +129,7 @@ impl Shop {
         let size = Size { nodes: 3, groups };
         let cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--outbound=private"))).await?;
         cluster.settled(SOON).await?;
-        let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?);
+        let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").context("run this test with cargo")?);
         let (example, carrier) = (root.join("../examples/checkout"), Carrier::start().await?);
         let read = std::fs::read_to_string;
         let source = read(root.join("src/checkout/gates.js"))? + &read(example.join("checkout.js"))?;
@@ -157,7 +158,7 @@ impl Shop {
     }
 
     async fn until_held(&self, count: usize, within: Duration) -> Result<()> {
-        let what = format!("count of {count} held requests");
+        let what = format!("exactly {count} stalled requests");
         wait::until(&what, within, || async { Ok((self.carrier.held() == count).then_some(())) }).await
     }
 
@@ -167,7 +168,7 @@ impl Shop {
         let Ok(Ok(result)) = tokio::time::timeout(SOON, run.result::<Value>()).await else {
             anyhow::bail!("{id} has not completed: {:#?}", run.status().await);
         };
-        let status = result["status"].as_str().context("a status")?;
+        let status = result["status"].as_str().context("the result has no status")?;
         let request = TransactionsRequest { id: id.into(), include_hidden: true, ..Default::default() };
         let mut amounts: Vec<_> = self.client.call(request).await?.transactions.iter().map(|one| one.amount).collect();
         amounts.sort_unstable();
@@ -189,7 +190,7 @@ impl Shop {
 
     async fn check_takings(&self, paid: usize) -> Result<()> {
         let balance = self.client.call(BalanceRequest { id: "shop".into() }).await?.balance;
-        ensure!(balance == TOTAL * paid as i64, "the shop has {balance} for {paid} orders");
+        ensure!(balance == TOTAL * paid as i64, "the shop's balance of {balance} is wrong for {paid} paid orders");
         self.cluster.check_no_panic()
     }
 }

@@ -80,7 +80,7 @@ impl Cluster {
         let number = self.nodes.len();
         let mut setup = Setup::new(Verb::Start)?.token(&self.token)?.arg("--groups").arg(self.size.groups.to_string());
         setup = setup.env("COMMONS_USAGE_SECS", "10");
-        // Raise the rate limit, because the chaos test moves all of its data again in every round.
+        // Raise the rate limit for replica moves, because the chaos test moves all of its data again in every round.
         setup = setup.env("COMMONS_MOVE_RATE", "64MiB");
         if let Some(network) = &mut self.network {
             network.reach(number)?;
@@ -161,7 +161,7 @@ impl Cluster {
     /// Returns the cluster's status as one node reports it.
     pub async fn status(&self, number: usize) -> Result<Value> {
         let http = self.http(number);
-        let reply = timeout(STATUS_WITHIN, http.get("/status")).await.context("no status in time")??;
+        let reply = timeout(STATUS_WITHIN, http.get("/status")).await.context("/status timed out")??;
         reply.done()
     }
 
@@ -182,14 +182,14 @@ impl Cluster {
         for number in self.members() {
             let node = format!("node {}", number + 1);
             let ready =
-                timeout(STATUS_WITHIN, self.http(number).get("/readyz")).await.context("no answer in time")??;
+                timeout(STATUS_WITHIN, self.http(number).get("/readyz")).await.context("/readyz timed out")??;
             ensure!(ready.code == 200, "{node} is not ready: {}", ready.text());
             let status = self.status(number).await.with_context(|| node.clone())?;
             // A node need not know about groups that are not placed on it, and it may still have a stale replica of a
             // group that was moved away.
             let holds = |group: &&Value| group["nodes"].as_array().is_none_or(|on| on.contains(&status["node"]));
-            for group in status["groups"].as_array().context("groups in the status")?.iter().filter(holds) {
-                let of = || format!("{node} (topology {}) about group {}", status["topology_version"], group["id"]);
+            for group in status["groups"].as_array().context("the status lists no groups")?.iter().filter(holds) {
+                let of = || format!("{node} (topology {}), group {}", status["topology_version"], group["id"]);
                 self.whole(group).with_context(of)?;
             }
         }
@@ -199,16 +199,16 @@ impl Cluster {
     fn whole(&self, group: &Value) -> Result<()> {
         let count = |name: &str| group[name].as_array().map(Vec::len);
         ensure!(!group["leader"].is_null(), "no leader");
-        ensure!(count("nodes") == Some(self.replicas()), "placed on {}", group["nodes"]);
-        ensure!(count("voters") == Some(self.replicas()), "voters {}", group["voters"]);
-        ensure!(count("learners") == Some(0), "learners {}", group["learners"]);
+        ensure!(count("nodes") == Some(self.replicas()), "wrong number of nodes: {}", group["nodes"]);
+        ensure!(count("voters") == Some(self.replicas()), "wrong number of voters: {}", group["voters"]);
+        ensure!(count("learners") == Some(0), "unexpected learners: {}", group["learners"]);
         Ok(())
     }
 
     /// Returns the groups that a node leads, according to its own status.
     pub async fn led_by(&self, number: usize) -> Result<Vec<u64>> {
         let status = self.status(number).await?;
-        let groups = status["groups"].as_array().context("groups in the status")?;
+        let groups = status["groups"].as_array().context("the status lists no groups")?;
         let led = groups.iter().filter(|group| !group["leads_in_term"].is_null());
         Ok(led.filter_map(|group| group["id"].as_u64()).collect())
     }

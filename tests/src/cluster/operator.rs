@@ -62,7 +62,7 @@ impl Cluster {
     /// Succeeds if the cluster has no work left. Otherwise the error describes the remaining work.
     pub async fn rests(&self) -> Result<()> {
         self.look().await?;
-        for (endpoint, what) in [("Moves", "on their way"), ("Plan", "planned")] {
+        for (endpoint, what) in [("Moves", "moves in progress"), ("Plan", "planned moves")] {
             match self.ask(endpoint, &json!({})).await? {
                 Asked::Done(moves) => ensure!(moves == json!({"moves": []}), "{what}: {moves}"),
                 Asked::NotNow(why) => bail!("{why}"),

@@ -16,7 +16,7 @@ use crate::providers::RecordedProvider;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
-/// One published exchange.
+/// One published example: a request and its reply.
 #[derive(Clone, Debug)]
 pub struct Example {
     pub service: String,
@@ -112,7 +112,7 @@ pub fn examples() -> Result<Vec<Example>> {
     for service in services::all() {
         let name = service.name();
         let Some(of) = all["services"].get(name) else { continue };
-        for example in of.as_array().context("a list of examples")? {
+        for example in of.as_array().context("expected a list of examples")? {
             found.push(parse(name, example).with_context(|| format!("{name}: {example}"))?);
         }
     }
@@ -120,13 +120,13 @@ pub fn examples() -> Result<Vec<Example>> {
 }
 
 fn parse(service: &str, example: &Value) -> Result<Example> {
-    let text = |name: &str| Ok::<_, anyhow::Error>(example[name].as_str().context("a text")?.to_string());
-    let free = example["free"].as_array().context("a list")?;
+    let text = |name: &str| Ok::<_, anyhow::Error>(example[name].as_str().context("expected a string")?.to_string());
+    let free = example["free"].as_array().context("`free` must be a list")?;
     Ok(Example {
         service: service.to_string(),
         endpoint: text("endpoint")?,
         path: text("path")?,
-        stream: example["stream"].as_bool().context("a bool")?,
+        stream: example["stream"].as_bool().context("`stream` must be a boolean")?,
         title: text("title")?,
         request: example["request"].clone(),
         response: example["response"].clone(),
@@ -151,7 +151,7 @@ async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<F
     // The original service also listed this endpoint but rejected every call to it, although its example shows an empty
     // reply.
     if id == "nft.Create" {
-        ensure!(http.call(&example.path, &request).await?.code == 501, "it is documented as not implemented");
+        ensure!(http.call(&example.path, &request).await?.code == 501, "expected 501, not implemented");
         return Ok(Found::Refused);
     }
     let items = if example.stream {
@@ -182,10 +182,10 @@ async fn stream_items(http: &Http, example: &Example, request: &Value) -> Result
     let asked = request["messages"].as_u64();
     let mut items = Vec::new();
     for n in 0..asked.unwrap_or(1) {
-        items.push(lines.next().await?.with_context(|| format!("ended after {n} items"))?);
+        items.push(lines.next().await?.with_context(|| format!("the stream ended after {n} items"))?);
     }
     if asked.is_some() {
-        ensure!(lines.next().await?.is_none(), "more items than were asked for");
+        ensure!(lines.next().await?.is_none(), "the stream has more items than were requested");
     }
     Ok(items)
 }

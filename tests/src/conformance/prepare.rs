@@ -25,8 +25,8 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             }
         }
         "url.Resolve" | "url.Update" => {
-            let short = request["shortURL"].as_str().context("a short link")?;
-            let id = short.rsplit('/').next().context("its last part")?;
+            let short = request["shortURL"].as_str().context("the request has no shortURL")?;
+            let id = short.rsplit('/').next().context("the short link has no id")?;
             let body = json!({"id": id, "destinationURL": "https://mysite.com/this-is-a-rather-long-web-address"});
             http.call("/v1/url/Create", &body).await?.done()?;
         }
@@ -123,7 +123,7 @@ async fn publish(http: &Http, service: &str, topic: &Value) -> Result<()> {
 
 /// Creates a wallet with this id, unless it exists.
 async fn wallet(http: &Http, id: &Value) -> Result<()> {
-    let id = id.as_str().context("an id")?;
+    let id = id.as_str().context("the wallet's id is not a string")?;
     let made = http.call("/v1/wallet/Create", &json!({"id": id, "name": "of an example"})).await?;
     ensure!(matches!(made.code, 200 | 409), "wallet {id}: {} {}", made.code, made.text());
     Ok(())

@@ -35,7 +35,7 @@ pub fn segments(data: &Path) -> Result<Vec<PathBuf>> {
 pub fn last_written_page(segment: &Path) -> Result<u64> {
     let bytes = fs::read(segment)?;
     let page = bytes.chunks(PAGE).rposition(|page| page.iter().any(|byte| *byte != 0));
-    Ok(page.context("an empty segment")? as u64)
+    Ok(page.context("the segment is empty")? as u64)
 }
 
 /// Computes CRC-32 (IEEE), so that a test can give altered content a valid checksum.

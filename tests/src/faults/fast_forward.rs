@@ -12,7 +12,7 @@ use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// The layout of `struct jumps`: the size of a list entry, and the offset of the count.
+/// The layout of `struct jumps` in `fast_forward.c`: the size of a list entry, and the offset of the count.
 const ENTRY_BYTES: u64 = 16;
 const COUNT_AT: u64 = 255 * ENTRY_BYTES;
 

@@ -118,7 +118,7 @@ impl Network {
     fn nft(&self, number: usize, rules: &str) -> Result<()> {
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &self.space(number), "nft", "-f", "-"]);
-        let mut nft = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().context("ip netns exec … nft")?;
+        let mut nft = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().context("cannot run nft")?;
         nft.stdin.take().context("piped")?.write_all(rules.as_bytes())?;
         let output = nft.wait_with_output()?;
         ensure!(output.status.success(), "nft: {}\n{rules}", String::from_utf8_lossy(&output.stderr));
@@ -147,7 +147,7 @@ impl Drop for Network {
 }
 
 fn ip(words: &[&str]) -> Result<String> {
-    let output = Command::new("ip").args(words).stdin(Stdio::null()).output().context("ip (package iproute2)")?;
+    let output = Command::new("ip").args(words).stdin(Stdio::null()).output().context("cannot run ip (iproute2)")?;
     if !output.status.success() {
         bail!("ip {}: {}", words.join(" "), String::from_utf8_lossy(&output.stderr).trim());
     }
@@ -195,8 +195,8 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_separates_a_node_from_the_others_but_not_from_the_test() {
-        assert_eq!(Network::missing(), None, "this test needs what is missing");
+    fn a_partition_separates_a_node_from_the_others_but_not_from_the_test() {
+        assert_eq!(Network::missing(), None, "this machine cannot create the test network");
         let network = Network::make(3).unwrap();
         assert!(reaches(&network, 0, 1) && reaches(&network, 1, 0) && we_reach(&network, 0));
         for cut in [Cut::Full, Cut::In, Cut::Out] {
@@ -210,6 +210,6 @@ mod tests {
         let (space, bridge) = (network.space(0), network.bridge());
         drop(network);
         assert!(!ip(&["netns", "list"]).unwrap().contains(&space));
-        assert!(ip(&["link", "show", &bridge]).is_err(), "it goes with the test");
+        assert!(ip(&["link", "show", &bridge]).is_err(), "the bridge was not removed");
     }
 }

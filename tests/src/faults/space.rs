@@ -29,7 +29,7 @@ impl Namespace {
         let script = format!("{mount} && echo held && exec cat >/dev/null");
         let mut command = Command::new("unshare");
         command.args(["-m", "sh", "-c", &script, "sh"]).arg(at).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut holder = command.spawn().context("unshare (package util-linux)")?;
+        let mut holder = command.spawn().context("cannot run unshare (package util-linux)")?;
         let mut line = String::new();
         BufReader::new(holder.stdout.take().context("piped")?).read_line(&mut line)?;
         ensure!(line == "held\n", "the mount failed: this test needs root and mount namespaces");

@@ -113,7 +113,7 @@ fn a_search_over_its_budget_is_reported_as_unproven() {
     let checked = check_within(&events(&lines), 1_000).unwrap();
     assert_eq!(checked.unproven, ["a"]);
     assert!(checked.to_string().contains("UNPROVEN"), "{checked}");
-    assert!(check(&events(&lines)).is_err(), "with time enough it is found");
+    assert!(check(&events(&lines)).is_err(), "the full budget must find the violation");
 }
 
 /// This resembles a round of `chaos`, with several clients, a hundred operations and a few missing replies. It is

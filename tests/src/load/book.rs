@@ -29,7 +29,7 @@ pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Resu
         held += entry.amount;
         ensure!(held >= 0, "overdrawn to {held} by {}", entry.reference);
         if at.insert(&entry.reference, (entry.amount, held)).is_some() {
-            bail!("{} counts twice", entry.reference);
+            bail!("{} is listed twice", entry.reference);
         }
     }
     ensure!(held == balance, "its transactions add up to {held}, its balance is {balance}");
@@ -58,7 +58,7 @@ pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Resu
 /// Checks that earlier transactions are unchanged and in the same positions.
 pub fn check_prefix(before: &[Entry], now: &[Entry]) -> Result<()> {
     for (n, entry) in before.iter().enumerate() {
-        ensure!(now.get(n) == Some(entry), "transaction {n} was {entry:?} and is {:?}", now.get(n));
+        ensure!(now.get(n) == Some(entry), "transaction {n} changed from {entry:?} to {:?}", now.get(n));
     }
     Ok(())
 }
@@ -107,7 +107,7 @@ fn take(maybe: &mut Vec<i64>, gap: i64, before: &str) -> Result<()> {
     }
     let mut chosen = vec![];
     if !(0..=maybe.len()).any(|count| find(maybe, gap, count, &mut chosen, 0)) {
-        bail!("before {before} the counter moved by {gap}, which no set of unanswered increments explains");
+        bail!("the counter moved by {gap} before {before}, which no set of unanswered increments explains");
     }
     for at in chosen.into_iter().rev() {
         maybe.remove(at);
@@ -156,7 +156,7 @@ mod tests {
         let a = || record("a", 10, Fate::Done(10));
         let rows: [(Record, &[Entry], i64, &str); 10] = [
             (a(), &[], 0, "a was acknowledged (balance 10), but its transaction is gone"),
-            (a(), &[entry("a", 10), entry("a", 10)], 20, "a counts twice"),
+            (a(), &[entry("a", 10), entry("a", 10)], 20, "a is listed twice"),
             (a(), &[entry("a", 9)], 9, "a asked for 10, but 9 is listed"),
             (a(), &[entry("a", 10)], 11, "its transactions add up to 10, its balance is 11"),
             (

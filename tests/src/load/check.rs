@@ -8,7 +8,7 @@ use client::Client;
 use serde_json::json;
 use services::{cache, wallet};
 
-/// The final value of a wallet or counter from a finished era, which must never change again.
+/// The final value of a wallet or counter that the load no longer uses. It must never change again.
 pub struct Kept {
     pub id: String,
     pub value: i64,
@@ -16,7 +16,8 @@ pub struct Kept {
     pub entries: Option<usize>,
 }
 
-/// Checks the era's wallets and counters against all operations on them, and returns their values.
+/// Checks the wallets and counters of the current era (a run of rounds that share them) against all operations on them,
+/// and returns their values.
 pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<Entry>; WALLETS]) -> Result<Vec<Kept>> {
     let mut kept = vec![];
     for (number, before) in before.iter_mut().enumerate() {
@@ -39,22 +40,22 @@ pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<En
     Ok(kept)
 }
 
-/// Checks that a wallet or counter from a finished era is unchanged.
+/// Checks that a wallet or counter that the load no longer uses is unchanged.
 pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
     let Kept { id, value, entries } = kept;
     match entries {
         None => {
             let now = counter(client, id).await?;
-            ensure!(now == *value, "counter {id} ended its era at {value}, but is now {now}");
+            ensure!(now == *value, "counter {id} was last left at {value}, but is now {now}");
         }
         Some(entries) => {
             let (listed, now) = (transactions(client, id).await?, balance(client, id).await?);
             let sum: i64 = listed.iter().map(|entry| entry.amount).sum();
             ensure!(
                 now == *value && sum == now,
-                "wallet {id} ended its era at {value}; it now holds {now}, and its transactions add up to {sum}"
+                "wallet {id} was last left at {value}, but now holds {now}, and its transactions add up to {sum}"
             );
-            ensure!(listed.len() == *entries, "wallet {id} had {entries} transactions and has {}", listed.len());
+            ensure!(listed.len() == *entries, "wallet {id} had {entries} transactions, but now has {}", listed.len());
         }
     }
     Ok(())
@@ -76,7 +77,7 @@ pub async fn asked_again(listeners: &Listeners, record: &Record) -> Result<()> {
             refused.code,
             refused.text()
         );
-        ensure!(matches!(over_http(Ok(refused))?, Fate::NotRun), "{}: a reused id must say not_run", op.label);
+        ensure!(matches!(over_http(Ok(refused))?, Fate::NotRun), "{}: expected the outcome not_run", op.label);
     }
     Ok(())
 }
@@ -90,7 +91,7 @@ fn other(what: &What) -> What {
     }
 }
 
-/// Creates the era's wallets. Call it before any operation on them.
+/// Creates the wallets that the next rounds use. Call it before any operation on them.
 pub async fn create(listeners: &Listeners) -> Result<()> {
     for number in 0..WALLETS {
         let id = wallet_id(listeners.era, number);

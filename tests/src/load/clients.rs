@@ -33,7 +33,7 @@ impl Until {
     }
 }
 
-/// Starts one client for each of the listeners. `name` is the prefix of all their operations' labels, and must be
+/// Starts one client for each element of `listeners`. `name` is the prefix of all their operations' labels, and must be
 /// unique.
 pub fn start(name: &str, listeners: &[Listeners], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Record>>> {
     start_counted(name, listeners, random, until, &Arc::default())
@@ -93,7 +93,7 @@ async fn client(
         let op = Op::random(&mut random, format!("{name}-{}", records.len()));
         let fate = listeners.perform(&op).await?;
         if fate == Fate::NotRun {
-            // The node is down, and a client without a request id would otherwise spin.
+            // The node is down. Pause, so that a client that does not retry its calls does not run in a busy loop.
             wait::pass(Duration::from_millis(2)).await;
         }
         records.push(Record { op, fate });

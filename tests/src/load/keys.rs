@@ -44,7 +44,7 @@ impl Keys {
         Keys { name: name.into(), recorder, begun: Arc::default(), next: Arc::new(AtomicI64::new(1)) }
     }
 
-    /// Starts one client at each of the listeners.
+    /// Starts one client for each element of `listeners`.
     pub fn start(&self, listeners: &[Listeners], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Event>>> {
         let mut clients = JoinSet::new();
         for (number, listeners) in listeners.iter().enumerate() {
@@ -86,7 +86,7 @@ impl Keys {
     }
 }
 
-/// Reads every key of the events through each listener, which reveals lost writes.
+/// Reads every key that occurs in `events` through each listener, to reveal lost writes.
 pub async fn read_all(listeners: &[Listeners], recorder: &Recorder, events: &[Event]) -> Result<Vec<Event>> {
     let keys: BTreeSet<&str> = events.iter().map(|event| event.key.as_str()).collect();
     let (mut reads, readers) = (vec![], 1_000);

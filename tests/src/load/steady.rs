@@ -91,7 +91,7 @@ impl Steady {
 /// Checks that every counter has the value that its client last saw.
 pub async fn check(worked: &[Worked], listener: &Http) -> Result<()> {
     for Worked { key, count, .. } in worked {
-        ensure!(*count > 0, "{key} did nothing");
+        ensure!(*count > 0, "the client of {key} completed no increment");
         let reply = listener.call("/v1/cache/Get", &json!({"key": key})).await?.done()?;
         ensure!(reply["value"] == json!(count.to_string()), "{key} should be {count}, but the reply is {reply}");
     }

@@ -24,7 +24,7 @@ pub struct Listeners {
     pub http: Http,
     /// The HTTP listeners of other nodes, which retries use.
     pub others: Vec<Http>,
-    /// The current era, which is part of the names of wallets and counters.
+    /// The number of the current era (a run of rounds that share wallets and counters). It is part of their names.
     pub era: u64,
 }
 
@@ -37,7 +37,7 @@ pub fn counter_key(era: u64, number: usize) -> String {
 }
 
 impl Listeners {
-    /// Returns the listeners of a running node, with the era set to the first one.
+    /// Connects to a running node, with `era` set to 0.
     pub async fn of(node: &Node) -> Result<Listeners> {
         Ok(Listeners { client: node.client().await?, http: node.caller(), others: vec![], era: 0 })
     }
@@ -91,7 +91,8 @@ impl Listeners {
         }
     }
 
-    /// Looks up the operation's final outcome with a fence, so that an operation that has not run never will.
+    /// Looks up the operation's final outcome, and fences its request id, so that an operation that has not run never
+    /// will.
     async fn outcome(&self, op: &Op) -> Result<Fate> {
         let began = Instant::now();
         let path = format!("/v1/_/outcome/{}?fence=1", op.label);

@@ -43,9 +43,9 @@ async fn a_new_token_works_at_once_and_a_revoked_one_fails_everywhere_within_a_s
     assert_eq!(
         client.call_json("helloworld", "Call", &none).await.unwrap_err().answer().map(|error| error.code),
         Some(401),
-        "on an open connection"
+        "the revoked token must also fail on an open connection"
     );
-    assert!(stream.next().await?.context("why it ends")?.to_string().contains("unauthorized"));
+    assert!(stream.next().await?.context("the stream ended without an error")?.to_string().contains("unauthorized"));
 
     // A node without a quorum cannot know which tokens were revoked.
     let acme = root.new_token("acme", &["*"]).await?;
@@ -71,6 +71,6 @@ async fn a_rate_limit_applies_to_the_whole_cluster() -> Result<()> {
         done += u32::from(reply.code == 200);
     }
     let most = f64::from(RATE) * (1.0 + began.elapsed().as_secs_f64());
-    assert!(done >= RATE && f64::from(done) <= most, "{done} calls were let in, of at most {most}");
+    assert!(done >= RATE && f64::from(done) <= most, "{done} calls were admitted, expected {RATE} to {most}");
     cluster.check_no_panic()
 }

@@ -86,7 +86,7 @@ async fn actors_keep_working_after_a_restore_and_after_an_import() -> Result<()>
 #[tokio::test]
 async fn the_command_line_functions_javascript_and_python_use_an_actor() -> Result<()> {
     let (node, environment) = (Setup::new(Verb::Start)?.start().await?, Environment::new()?);
-    let clients = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients/npm");
+    let clients = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run with cargo")?).join("clients/npm");
     let source = "export default () => commons.actor('Counter', 'k').add(-1).then((count) => ({ count }))";
     node.caller().deploy("take", source, json!({})).await?;
 
@@ -110,7 +110,7 @@ async fn the_command_line_functions_javascript_and_python_use_an_actor() -> Resu
     run(&node, &["actor", "delete", "Counter", "k"])?;
     assert_eq!(run(&node, &["actor", "list", "-o", "json"])?, r#"{"actors":[]}"#);
 
-    let (url, token) = (format!("http://{}", node.http()), node.token().context("a token")?);
+    let (url, token) = (format!("http://{}", node.http()), node.token().context("the node has no token")?);
     let (mut javascript, mut python) = (Command::new("node"), environment.program("actors.py"));
     javascript.arg(clients.join("actors.mjs")).args([&url, &token]);
     python.env("COMMONS_URLS", url).env("COMMONS_TOKEN", token);

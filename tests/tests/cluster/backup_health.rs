@@ -30,13 +30,13 @@ fn run(node: &Node, args: &[&str], code: i32, words: &str) -> Result<()> {
 /// Waits until `/status`, which the console shows, has this problem, and checks that the metric agrees.
 async fn shows(node: &Node, problem: Option<&str>) -> Result<()> {
     let shown = || async { Ok((node.status().await?["backup_problem"] == json!(problem)).then_some(())) };
-    wait::until(problem.unwrap_or("end of the problem"), SOON, shown).await?;
-    ensure!((node.metric("backup_problems").await? > 0.0) == problem.is_some(), "the metric disagrees: {problem:?}");
+    wait::until(problem.unwrap_or("the backup problem to clear"), SOON, shown).await?;
+    ensure!((node.metric("backup_problems").await? > 0.0) == problem.is_some(), "wrong metric for {problem:?}");
     Ok(())
 }
 
 #[tokio::test]
-async fn a_schedule_that_fails_or_writes_somewhere_else_is_reported_at_once() -> Result<()> {
+async fn scheduled_backups_that_fail_or_go_to_another_disk_are_reported_at_once() -> Result<()> {
     let (place, node) = (Place::new()?, setup()?.start().await?);
     let [mount, unmounted] = ["mount", "unmounted"].map(|name| place.path().join(name));
     let check = ["config", "check", "backup"];
@@ -51,7 +51,7 @@ async fn a_schedule_that_fails_or_writes_somewhere_else_is_reported_at_once() ->
     shows(&node, None).await?;
     run(&node, &check, 0, "ok")?;
 
-    // The disk is unmounted, which leaves an empty directory on the node's own disk.
+    // Simulate an unmounted disk, which leaves an empty directory on the node's own disk.
     fs::rename(&mount, &unmounted)?;
     fs::create_dir_all(&mount)?;
     shows(&node, Some("Earlier backups are missing")).await?;
@@ -135,7 +135,7 @@ async fn restored_copies_do_not_serve_as_the_nodes_of_one_cluster() -> Result<()
     second.spawn()?;
     refuses_to_serve(&mut second).await?;
 
-    // The remedy that the error names works.
+    // Check that the remedy suggested in the error message works.
     first.kill()?;
     configure(&mut first);
     first.restart().await?;
@@ -169,7 +169,7 @@ async fn record_versions_discarded_by_a_restore_or_an_import_are_refused() -> Re
         let refused = node.caller().follow("/v1/db/Watch", &json!({"after": lost})).await;
         ensure!(refused.as_ref().is_err_and(|error| error.to_string().contains("changes_gone")), "{refused:?}");
         let change = node.caller().follow("/v1/db/Watch", &json!({"after": kept})).await?.next().await?;
-        ensure!(change.context("a change")?["version"] == new);
+        ensure!(change.context("the stream had no change")?["version"] == new);
     }
     original.kill()?;
     restored.check_no_panic()
@@ -187,7 +187,7 @@ async fn the_audit_log_shows_who_dropped_a_table_and_when() -> Result<()> {
     shop.call("/v1/event/Delete", &json!({"topic": "paid"})).await?.done()?;
     shop.call("/v1/file/Delete", &json!({"project": "site", "path": "docs/"})).await?.done()?;
 
-    let by = format!("shop/{}", token.as_str().context("a token's id")?);
+    let by = format!("shop/{}", token.as_str().context("the token has no id")?);
     let audit = root.registry("Audit", json!({})).await?;
     let entries: Vec<_> = audit["entries"].as_array().into_iter().flatten().filter(|entry| entry["by"] == by).collect();
     let shown: Vec<_> = entries.iter().map(|entry| json!([entry["action"], entry["detail"]])).collect();

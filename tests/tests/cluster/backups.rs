@@ -95,7 +95,10 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     run(&joined, &["config", "set", "backup.to", &text(&scheduled)])?;
     let direct = shop.call("/v1/image/Upload", &json!({"name": "a.png", "url": url})).await?.text();
     ensure!(direct.contains("outbound_paused"), "{direct}");
-    ensure!(tokio::time::timeout(Duration::from_secs(3), receiver.accept()).await.is_err(), "a paused cluster called");
+    ensure!(
+        tokio::time::timeout(Duration::from_secs(3), receiver.accept()).await.is_err(),
+        "a paused cluster made an outbound call"
+    );
     ensure!(!scheduled.exists(), "a paused cluster made a backup");
     let jobs = call(&shop, "cron/Runs", json!({"id": "j"})).await?;
     ensure!(!jobs.to_string().contains("paused"), "the job was attempted: {jobs}");
@@ -104,10 +107,10 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     tokio::time::timeout(SOON, receiver.accept()).await??;
     // The restored setting, which keeps two backups, still applies.
     let seen = std::sync::Mutex::new(std::collections::BTreeSet::new());
-    wait::until("third scheduled backup", SOON, || async {
+    wait::until("the third scheduled backup", SOON, || async {
         let files = std::fs::read_dir(scheduled.join("manifests")).into_iter().flatten().flatten();
         let names: Vec<_> = files.map(|file| file.path()).filter(|path| path.extension().is_none()).collect();
-        let mut seen = seen.lock().expect("no panic");
+        let mut seen = seen.lock().expect("not poisoned");
         seen.extend(names.clone());
         Ok((seen.len() >= 3 && names.len() == 2).then_some(()))
     })
@@ -147,7 +150,7 @@ async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_
         .await?;
     let [from, data, secret] = [&second, &place.path().join("data"), &secret].map(|path| text(path));
     let args = ["restore", "--from", &from, "--data", &data, "--secret-file", &secret, "--output", "json"];
-    let (refused, id) = (cli::commons(args)?, id.as_str().context("the cluster's id")?);
+    let (refused, id) = (cli::commons(args)?, id.as_str().context("no cluster id")?);
     ensure!(refused.code == Some(1) && refused.err.contains(id) && !Path::new(&data).exists(), "{refused:?}");
     let restored = cli::commons(args.into_iter().chain(["--cluster", &id[..8]]))?.json()?;
     ensure!(restored["backup"]["cluster"] == id, "{restored}");
@@ -161,15 +164,15 @@ async fn the_log_is_archived_only_in_format_5_and_while_the_setting_is_on() -> R
     ensure!(operate(&node, &["config", "set", "backup.archive_every", "2m"])?.err.contains("at most 1m"));
     run(&node, &["config", "set", "backup.to", &text(&store)])?;
     wait::until("backup", SOON, || async { Ok(node.said().contains("made a backup").then_some(())) }).await?;
-    let manifest = std::fs::read_dir(store.join("manifests"))?.next().context("a manifest")??.path();
+    let manifest = std::fs::read_dir(store.join("manifests"))?.next().context("no manifest was written")??.path();
     ensure!(!store.join("log").exists() && !std::fs::read_to_string(manifest)?.contains("\"log\""));
 
-    // That backup records no log position to replay the archive from, so format 5 triggers a new backup.
+    // That backup records no log position to replay the archive from, so the upgrade to format 5 triggers a new backup.
     node.kill()?;
     node.setup.set_env("COMMONS_FORMATS", "2-5");
     node.restart().await?;
     let has_base = || Ok(run(&node, &["backup", "list", "--from", &text(&store)])?.contains("-gap").then_some(()));
-    wait::until("backup for the archive", SOON, || async {
+    wait::until("the backup that the archive starts from", SOON, || async {
         wait::pass(Duration::from_millis(300)).await;
         has_base()
     })
@@ -179,7 +182,7 @@ async fn the_log_is_archived_only_in_format_5_and_while_the_setting_is_on() -> R
     run(&node, &["config", "set", "backup.archive_every", "0"])?;
     run(&node, &["config", "set", "backup.to", &text(&other)])?;
     let has_manifest = || other.join("manifests").is_dir().then_some(());
-    wait::until("backup in the other place", SOON, || std::future::ready(Ok(has_manifest()))).await?;
+    wait::until("a backup in the new location", SOON, || std::future::ready(Ok(has_manifest()))).await?;
     ensure!(!other.join("log").exists() && node.metric("restore_point_age_seconds").await? == 0.0);
     node.check_no_panic()
 }
@@ -199,7 +202,7 @@ fn a_restore_that_cannot_succeed_names_the_cause_and_writes_nothing() -> Result<
     let place = Place::new()?;
     let [store, data, other] = ["backups", "data", "other"].map(|name| place.path().join(name));
     place::copy(&recorded(), &store)?;
-    let name = std::fs::read_dir(store.join("manifests"))?.next().context("a manifest")??.file_name();
+    let name = std::fs::read_dir(store.join("manifests"))?.next().context("no manifest was written")??.file_name();
     let name = name.to_string_lossy();
     let refused = |secret: &Path, data: &Path, expected: &str| {
         let existed = data.exists();
@@ -212,7 +215,7 @@ fn a_restore_that_cannot_succeed_names_the_cause_and_writes_nothing() -> Result<
     std::fs::write(&other, cli::commons(["secret", "new"])?.out)?;
     refused(&other, &data, &format!("backup {name} needs the cluster secret"))?;
     refused(&secret, &store, "is not empty")?;
-    let chunk = std::fs::read_dir(store.join("chunks").join(&*name))?.next().context("a chunk")??.path();
+    let chunk = std::fs::read_dir(store.join("chunks").join(&*name))?.next().context("no chunk was found")??.path();
     std::fs::write(chunk, "damage")?;
     refused(&secret, &data, &format!("backup {name} is damaged"))?;
     ensure!(cli::commons(["backup", "verify", "--from", &text(&store)])?.code == Some(1));

@@ -10,7 +10,7 @@ use tests::{Node, Setup, Verb};
 
 /// Runs `NAME.js ADDRESS TOKEN FOLDER MORE…`, where `FOLDER` is an empty directory for the script's output files.
 pub async fn drive(name: &'static str, node: &Node, more: &[String]) -> Result<()> {
-    let scripts = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients/browser");
+    let scripts = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run with cargo")?).join("clients/browser");
     let cache = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let folder = cache.join(name);
     if folder.exists() {

@@ -20,7 +20,7 @@ const KILLS: usize = 3;
 /// The interval of `@every 10s`, in seconds.
 const BEAT_S: i64 = 10;
 
-/// The attempts of each received call, by job and due time.
+/// The attempt numbers of the calls that the test's server received, by job and due time.
 type Calls = Arc<Mutex<BTreeMap<(String, String), Vec<u32>>>>;
 
 /// Starts the HTTP server that the scheduled jobs call.
@@ -51,7 +51,7 @@ async fn answer(mut stream: TcpStream, calls: Calls) {
     };
     let key = (header("x-commons-job"), header("x-commons-fire"));
     let attempt = header("x-commons-attempt").parse().unwrap_or_default();
-    calls.lock().expect("no panic").entry(key).or_default().push(attempt);
+    calls.lock().expect("not poisoned").entry(key).or_default().push(attempt);
     // The calling node may have been killed.
     let _ = stream.write_all(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n").await;
 }
@@ -88,9 +88,9 @@ async fn each_scheduled_run_makes_its_call_while_nodes_are_killed() -> Result<()
     for n in 0..kills {
         cluster.nodes[n % 3].kill()?;
         // Keep the node down while runs become due and other nodes take over the runs that it had begun.
-        let before = calls.lock().expect("no panic").len();
+        let before = calls.lock().expect("not poisoned").len();
         wait::until("calls while a node is down", SOON, || async {
-            Ok((calls.lock().expect("no panic").len() >= before + JOBS).then_some(()))
+            Ok((calls.lock().expect("not poisoned").len() >= before + JOBS).then_some(()))
         })
         .await?;
         cluster.nodes[n % 3].restart().await?;
@@ -105,7 +105,7 @@ async fn each_scheduled_run_makes_its_call_while_nodes_are_killed() -> Result<()
             Ok(runs.iter().all(|run| run["status"] != "running").then_some(runs))
         })
         .await?;
-        check(&id, &runs, &calls.lock().expect("no panic"))?;
+        check(&id, &runs, &calls.lock().expect("not poisoned"))?;
     }
     cluster.check_no_panic()
 }
@@ -117,14 +117,14 @@ fn check(id: &str, runs: &[Value], calls: &BTreeMap<(String, String), Vec<u32>>)
     for pair in runs.windows(2) {
         let missed: i64 = pair[0]["missed"].as_str().unwrap_or_default().parse()?;
         let apart = seconds(&pair[0]["fire"])? - seconds(&pair[1]["fire"])?;
-        ensure!(apart == BEAT_S * (missed + 1), "{id}: {apart} s apart, {missed} missed: {pair:?}");
+        ensure!(apart == BEAT_S * (missed + 1), "{id}: runs are {apart} s apart, with {missed} missed: {pair:?}");
     }
     for run in runs {
         let key = (id.to_string(), run["fire"].as_str().unwrap_or_default().to_string());
         let called = calls.get(&key).map_or(0, Vec::len);
         match run["status"].as_str() {
-            Some("done") => ensure!(called >= 1, "{id}: done and never called: {run}"),
-            Some("skipped") => ensure!(called == 0, "{id}: skipped and called: {run}"),
+            Some("done") => ensure!(called >= 1, "{id}: the run is done but made no call: {run}"),
+            Some("skipped") => ensure!(called == 0, "{id}: the run was skipped but made a call: {run}"),
             _ => ensure!(false, "{id}: {run}"),
         }
     }

@@ -15,7 +15,7 @@ const ITEMS: usize = 5;
 /// overselling.
 async fn buy(client: Client, buyer: usize, sold: UnboundedSender<()>) -> Result<bool> {
     let bought = client.transaction("shop", |tx| async move {
-        let left = tx.get("stock", "jam").await?.and_then(|jam| jam["left"].as_i64()).context("the stock")?;
+        let left = tx.get("stock", "jam").await?.and_then(|jam| jam["left"].as_i64()).context("no stock record")?;
         if left > 0 {
             tx.update("stock", "jam", json!({"left": left - 1}));
             tx.create("orders", json!({"buyer": buyer, "item": "jam"}));
@@ -49,12 +49,12 @@ async fn forty_buyers_of_five_items_make_five_orders_while_the_leader_is_killed(
     let buyers: Vec<_> = clients.into_iter().zip(0..).map(|(own, n)| tokio::spawn(buy(own, n, sold.clone()))).collect();
     drop(sold);
     sales.recv().await.context("no buyer got an item")?;
-    cluster.nodes[leader.context("a leader")?].kill()?;
+    cluster.nodes[leader.context("the group has no leader")?].kill()?;
     let bought = try_join_all(buyers).await?.into_iter().collect::<Result<Vec<bool>>>()?;
 
     let winners: Vec<_> = (0..BUYERS).filter(|buyer| bought[*buyer]).map(|buyer| json!(buyer)).collect();
     let orders = client.call_json("db", "Read", &json!({"table": "shop/orders", "orderBy": "buyer"})).await?;
-    let orders = orders["records"].as_array().context("the orders")?;
+    let orders = orders["records"].as_array().context("the reply has no records")?;
     assert_eq!(winners.len(), ITEMS);
     assert_eq!(orders.iter().map(|order| order["buyer"].clone()).collect::<Vec<_>>(), winners);
     assert_eq!(client.call_json("db", "Read", &json!({"table": "shop/stock"})).await?["records"][0]["left"], 0);

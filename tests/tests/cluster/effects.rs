@@ -42,7 +42,7 @@ async fn a_job_runs_each_step_once_although_its_node_is_killed_after_every_step(
     let mut heard: Vec<String> = Vec::new();
     while heard.iter().filter(|path| *path == "/health/c").count() < 2 {
         let mut lines = BufReader::new(tokio::time::timeout(SOON, server.accept()).await??.0).lines();
-        let path = lines.next_line().await?.context("a request")?.split(' ').nth(1).context("a path")?.to_string();
+        let path = lines.next_line().await?.context("no request")?.split(' ').nth(1).context("no path")?.to_string();
         while lines.next_line().await?.is_some_and(|line| !line.is_empty()) {}
         if path.starts_with("/health") && !heard.contains(&path) {
             cluster.nodes[0].kill()?;
@@ -72,7 +72,7 @@ async fn timers_due_in_the_same_second_each_fire_once_while_a_leader_is_killed()
     for id in 0..entities {
         wait::until("all timers", SOON, || rung(id, EACH)).await?;
     }
-    println!("{} timers had rung {:?} after the kill", entities * EACH, killed.elapsed());
+    println!("{} timers fired within {:?} of the kill", entities * EACH, killed.elapsed());
     cluster.nodes[0].restart().await?;
     cluster.settled(SOON).await?;
     for id in 0..entities {

@@ -35,7 +35,7 @@ async fn counted(cluster: &Cluster, number: usize, times: usize) -> Result<()> {
         let reply = cluster.http(number).call("/v1/cache/Get", &json!({"key": format!("k{key}")})).await?.done()?;
         ensure!(
             reply["value"] == json!(times.to_string()),
-            "node {} says {reply} of k{key}, counted {times} times",
+            "node {} returned {reply} for k{key}, expected {times}",
             number + 1
         );
     }
@@ -45,7 +45,7 @@ async fn counted(cluster: &Cluster, number: usize, times: usize) -> Result<()> {
 fn says(node: &Node, words: &[&str]) -> Result<()> {
     let said = node.said();
     words.iter().try_for_each(|word| {
-        ensure!(said.contains(word), "it does not say {word:?}:\n{said}");
+        ensure!(said.contains(word), "the node's log lacks {word:?}:\n{said}");
         Ok(())
     })
 }
@@ -96,18 +96,18 @@ async fn without_a_quorum_writes_fail_and_stale_reads_are_available_on_request()
     cluster.nodes[1].kill()?;
     cluster.nodes[2].kill()?;
     let http = cluster.http(0);
-    let refused = wait::until("the refusal", SOON, || async {
+    let refused = wait::until("a write to be rejected", SOON, || async {
         // A write may be proposed before the node notices the lost quorum. Its outcome is `unknown`, and it takes
         // effect once the quorum is back.
         let reply = http.call("/v1/cache/Increment", &json!({"key": "probe", "value": 1})).await?;
-        ensure!(reply.code != 200, "a write was answered by one of three");
+        ensure!(reply.code != 200, "a write succeeded without a quorum");
         Ok(reply.json()?["reason"].eq("no_quorum").then_some(reply))
     });
     let refused = refused.await?;
     ensure!(refused.code == 503 && refused.header("commons-outcome") == Some("not_run"), "{}", refused.text());
     let read = http.call("/v1/cache/Get", &json!({"key": "k0"})).await?;
-    ensure!(read.code == 503, "a read that may be stale was not marked: {}", read.text());
-    ensure!(http.get("/readyz").await?.code == 503, "it is not ready");
+    ensure!(read.code == 503, "expected 503 for a read without a quorum: {}", read.text());
+    ensure!(http.get("/readyz").await?.code == 503, "a node without a quorum must not be ready");
     cluster.nodes[1].restart().await?;
     counted(&cluster, 0, 1).await?;
     cluster.check_no_panic()
@@ -119,7 +119,7 @@ async fn a_flipped_bit_is_reported_and_the_replicas_are_replaced() -> Result<()>
     count(&cluster, 0).await?;
     cluster.nodes[1].kill()?;
     let data = cluster.nodes[1].data();
-    let segment = segments(&data)?.pop().context("a segment")?;
+    let segment = segments(&data)?.pop().context("the log has no segment")?;
     flip(&segment, (last_written_page(&segment)? / 2 * 4096 + 100) * 8)?;
     cluster.nodes[1].restart().await?;
     says(&cluster.nodes[1], &["the log is damaged at segment", "set aside"])?;

@@ -21,7 +21,7 @@ const THREE: Size = Size { nodes: 3, groups: 8 };
 /// The number of ordering keys. Events with the same key are processed in order.
 const KEYS: u64 = 5;
 
-/// Returns a size that an environment variable can raise for a manual run.
+/// Returns the number in the environment variable `name`, or else `usual`. A manual run can use it to enlarge a test.
 fn by_hand(name: &str, usual: usize) -> usize {
     std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
 }
@@ -31,7 +31,7 @@ fn message(n: u64) -> JsonObject {
 }
 
 fn number(event: &JsonObject) -> Result<u64> {
-    event.0["n"].as_u64().context("a number")
+    event.0["n"].as_u64().context("the event has no number `n`")
 }
 
 /// Publishes 0, 1, 2 … until it is told to stop, and returns the number of events.
@@ -100,7 +100,7 @@ async fn gets(cluster: &Cluster, got: &Got, events: usize, when: &str) -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_group_gets_every_event_in_order_while_its_nodes_are_killed_and_moved() -> Result<()> {
+async fn a_consumer_group_gets_every_event_in_order_while_nodes_are_killed_and_replaced() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
     cluster.settled(SOON).await?;
     let (got, ends, mut consumers) = (Got::default(), Arc::new(AtomicBool::new(false)), JoinSet::new());
@@ -110,9 +110,9 @@ async fn a_group_gets_every_event_in_order_while_its_nodes_are_killed_and_moved(
     let publisher = tokio::spawn(publish(cluster.client(1).await?, "work", ends.clone()));
     for round in 0..by_hand("GROUP_ROUNDS", 1) {
         for number in cluster.members() {
-            gets(&cluster, &got, got.distinct().len() + 50, &format!("node {} is to be killed", number + 1)).await?;
+            gets(&cluster, &got, got.distinct().len() + 50, &format!("before killing node {}", number + 1)).await?;
             cluster.nodes[number].kill()?;
-            gets(&cluster, &got, got.distinct().len() + 50, &format!("node {} was killed", number + 1)).await?;
+            gets(&cluster, &got, got.distinct().len() + 50, &format!("after killing node {}", number + 1)).await?;
             cluster.nodes[number].restart().await?;
             cluster.settled(SOON).await?;
         }
@@ -120,7 +120,7 @@ async fn a_group_gets_every_event_in_order_while_its_nodes_are_killed_and_moved(
         let new = cluster.join()?;
         cluster.nodes[new].ready().await?;
         let leaver = cluster.members()[0];
-        let Asked::Done(node) = cluster.shown(leaver).await? else { anyhow::bail!("nobody lists the nodes") };
+        let Asked::Done(node) = cluster.shown(leaver).await? else { anyhow::bail!("no node answered") };
         cluster.ask("Remove", &json!({"node": node["node"]})).await?;
         cluster.nodes[leaver].ended(SOON).await?;
         cluster.leave(leaver)?;
@@ -129,8 +129,8 @@ async fn a_group_gets_every_event_in_order_while_its_nodes_are_killed_and_moved(
     }
     ends.store(true, Ordering::Relaxed);
     let published = publisher.await??;
-    gets(&cluster, &got, published as usize, "all are published").await?;
-    println!("{published} events were published, and {} times one was consumed", got.check_order()?);
+    gets(&cluster, &got, published as usize, "after the last event was published").await?;
+    println!("{published} events were published, and there were {} deliveries", got.check_order()?);
     consumers.shutdown().await;
     cluster.check_no_panic()
 }
@@ -140,7 +140,7 @@ async fn next(items: &mut Items<ConsumeResponse>) -> Option<ConsumeResponse> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_repeatedly_resumed_feed_has_no_gaps_or_duplicates() -> Result<()> {
+async fn a_repeatedly_resumed_event_stream_has_no_gaps_or_duplicates() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
     cluster.settled(SOON).await?;
     let ends = Arc::new(AtomicBool::new(false));
@@ -165,7 +165,7 @@ async fn a_repeatedly_resumed_feed_has_no_gaps_or_duplicates() -> Result<()> {
         for _ in 0..random.random_range(0..10) {
             let Some(event) = next(&mut items).await else { break };
             let n = number(&event.message)?;
-            ensure!(n == seen, "seed {seed}, resumed {resumed} times: {n} came where {seen} was due");
+            ensure!(n == seen, "seed {seed}, resumed {resumed} times: expected event {seen}, but got {n}");
             ensure!(!event.gap);
             (seen, after) = (n + 1, event.id);
         }
@@ -194,8 +194,8 @@ async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Resul
         let mut heard = client.stream(mq::SubscribeRequest { topic: "all".into() }).await?;
         listening.spawn(async move {
             for n in 0..MESSAGES {
-                let said = heard.next().await.context("an end")??;
-                ensure!(number(&said.message)? == n, "{said:?} where {n} was due");
+                let said = heard.next().await.context("the stream ended early")??;
+                ensure!(number(&said.message)? == n, "expected message {n}, but got {said:?}");
             }
             Ok(())
         });
@@ -203,8 +203,8 @@ async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Resul
         let mut heard = client.stream(join).await?;
         listening.spawn(async move {
             for n in 0..MESSAGES {
-                let said = heard.next().await.context("an end")??.message;
-                ensure!(said.text == n.to_string(), "{said:?} where {n} was due");
+                let said = heard.next().await.context("the stream ended early")??.message;
+                ensure!(said.text == n.to_string(), "expected message {n}, but got {said:?}");
             }
             Ok(())
         });
@@ -219,6 +219,6 @@ async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Resul
     while let Some(heard) = tokio::time::timeout(SOON, listening.join_next()).await.context("a message is missing")? {
         heard??;
     }
-    println!("{subscribers} subscribers of each heard {MESSAGES} messages within {:?}", began.elapsed());
+    println!("{subscribers} subscribers per service received {MESSAGES} messages within {:?}", began.elapsed());
     cluster.check_no_panic()
 }

@@ -107,11 +107,11 @@ async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<(
             if is_set_aside(&data)? { "replaced" } else { "taken" }
         } else {
             let said = came.map_or_else(|why| format!("{why:#}"), |()| String::new());
-            ensure!(said.contains("before it was ready"), "{name}: it neither runs nor ends: {said}");
+            ensure!(said.contains("before it was ready"), "{name}: the node is neither ready nor stopped: {said}");
             let file = path.file_name().map(|file| file.to_string_lossy().into_owned()).unwrap_or_default();
-            ensure!(said.contains(&file), "{name}: what is damaged is not named: {said}");
+            ensure!(said.contains(&file), "{name}: the error does not name the damaged file: {said}");
             flip(&path, bit)?;
-            node.restart().await.with_context(|| format!("{name}: put back"))?;
+            node.restart().await.with_context(|| format!("{name}: restart after the bit was restored"))?;
             "refused"
         };
         println!("{name}, bit {bit}: {how}");
@@ -124,8 +124,8 @@ async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<(
         if met(&cluster) {
             cluster.nodes[VICTIM].ended(SOON).await?;
             cluster.nodes[VICTIM].restart().await.with_context(|| name.clone())?;
-            ensure!(is_set_aside(&data)?, "{name}: it ended, and its replicas were not replaced");
-            println!("{name}: met by a read, and replaced");
+            ensure!(is_set_aside(&data)?, "{name}: the node exited, but its replicas were not replaced");
+            println!("{name}: a read found the damage, and the replicas were replaced");
             cluster.settled(SOON).await.with_context(|| name.clone())?;
         }
         all_there(&cluster, VICTIM).await.with_context(|| name.clone())?;
@@ -156,14 +156,14 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
     cluster.settled(SOON).await?;
     let data = cluster.nodes[VICTIM].data();
     let largest = kinds(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
-    let rows = data.join(largest.context("rows in files")?);
+    let rows = data.join(largest.context("no file holds the rows")?);
     // Avoid the middle of the file. It lies between the data of two of the four groups, where a block may be cached or
     // hold no value.
     for eighths in [3, 5] {
         flip(&rows, fs::metadata(&rows)?.len() * eighths / 8 * 8 + 1)?;
     }
     // Every read is answered, including the one that finds the damage. That read makes the node exit.
-    let met = wait::until("a read to meet the damage", SOON, || async {
+    let met = wait::until("a read to find the damage", SOON, || async {
         let said = cluster.nodes[VICTIM].said();
         if !said.contains("a read found damaged data") {
             all_there(&cluster, VICTIM).await.or_else(|why| {
@@ -179,7 +179,7 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
     ensure!(exit.code() == Some(1), "{}", exit.said);
     all_there(&cluster, 0).await?;
     cluster.nodes[VICTIM].restart().await?;
-    ensure!(is_set_aside(&data)?, "its replicas are replaced: {}", cluster.nodes[VICTIM].said());
+    ensure!(is_set_aside(&data)?, "the node's replicas were not replaced: {}", cluster.nodes[VICTIM].said());
     cluster.settled(SOON).await?;
     all_there(&cluster, VICTIM).await?;
     cluster.check_no_panic()
@@ -208,8 +208,8 @@ async fn an_old_copy_of_a_data_directory_is_detected_and_replaced() -> Result<()
     let mut cluster = three().await?;
     let data = cluster.nodes[VICTIM].data();
     let old = data.with_extension("old");
-    // Copy the directory during the node's current run, like a VM snapshot, so that the count of starts does not reveal
-    // the copy.
+    // Copy the directory while the node is running, as a VM snapshot would, so that the node's start counter does not
+    // reveal that the copy is old.
     cluster.nodes[VICTIM].signal("STOP")?;
     place::copy(&data, &old)?;
     cluster.nodes[VICTIM].signal("CONT")?;
@@ -227,7 +227,7 @@ async fn an_old_copy_of_a_data_directory_is_detected_and_replaced() -> Result<()
     let exit = cluster.nodes[VICTIM].ended(SOON).await?;
     ensure!(exit.code() == Some(1) && exit.said.contains("an old copy"), "{}", exit.said);
     cluster.nodes[VICTIM].restart().await?;
-    ensure!(is_set_aside(&data)?, "its replicas are replaced: {}", cluster.nodes[VICTIM].said());
+    ensure!(is_set_aside(&data)?, "the node's replicas were not replaced: {}", cluster.nodes[VICTIM].said());
     cluster.settled(SOON).await?;
     all_there(&cluster, VICTIM).await?;
     let later = cluster.http(VICTIM).call("/v1/cache/Get", &json!({"key": "later0"})).await?.done()?;

@@ -48,7 +48,7 @@ async fn one_cluster(nodes: &mut [Node]) -> Result<String> {
     for node in &mut *nodes {
         node.ready().await?;
         let status = node.status().await?;
-        clusters.push(status["cluster_id"].as_str().context("a cluster id")?.to_string());
+        clusters.push(status["cluster_id"].as_str().context("the status has no cluster id")?.to_string());
     }
     ensure!(clusters.iter().all(|cluster| *cluster == clusters[0]), "{clusters:?}");
     // Wait until each node shows the full topology, which it has then stored on disk. After that, any two of the three
@@ -87,10 +87,10 @@ async fn nodes_started_in_any_order_form_one_cluster_and_can_keep_their_bootstra
     let mut nodes = setups.into_iter().map(Setup::spawn).collect::<Result<Vec<_>>>()?;
     let cluster = one_cluster(&mut nodes).await?;
     nodes[2].caller().call("/v1/cache/Increment", &json!({"key": "k", "value": 1})).await?.done()?;
-    eprintln!("three empty folders to the first replicated write: {:?}", began.elapsed());
+    eprintln!("from three empty data directories to the first replicated write: {:?}", began.elapsed());
     nodes.iter_mut().try_for_each(Node::kill)?;
     nodes.iter_mut().try_for_each(Node::spawn)?;
-    ensure!(one_cluster(&mut nodes).await? == cluster, "another cluster was made");
+    ensure!(one_cluster(&mut nodes).await? == cluster, "the restarted nodes formed a new cluster");
     let read = nodes[0].caller().call("/v1/cache/Get", &json!({"key": "k"})).await?.done()?;
     ensure!(read["value"] == "1", "{read}");
     nodes.iter().try_for_each(Node::check_no_panic)
@@ -101,12 +101,12 @@ async fn bootstrap_waits_for_all_nodes_and_a_node_that_lost_its_disk_rejoins() -
     let plan = plan(3)?;
     let list = plan.list.clone();
     let mut setups = plan.all()?;
-    let late = setups.pop().context("three")?;
+    let late = setups.pop().context("the plan has no nodes")?;
     let mut nodes = setups.into_iter().map(Setup::spawn).collect::<Result<Vec<_>>>()?;
     for node in &nodes {
         says(node, &format!("{}: not sent", list[2])).await?;
         says(node, &format!("commons start --expect 3 --join {}", list[0])).await?;
-        ensure!(!node.path("identity").exists(), "it made a cluster without the third");
+        ensure!(!node.path("identity").exists(), "a cluster was formed without the third node");
     }
     nodes.push(late.spawn()?);
     let cluster = one_cluster(&mut nodes).await?;

@@ -83,7 +83,7 @@ async fn fill_by_writes(node: &mut Node) -> Result<usize> {
         if reply.text().contains("leader_lost") {
             let exit = node.ended(SOON).await?;
             ensure!(exit.said.contains("full") || exit.said.contains("No space left"), "{}", exit.said);
-            node.restart().await.context("a restart after a write that found no room")?;
+            node.restart().await.context("restarting after a write failed on the full disk")?;
             return Ok(n);
         }
         if reply.code != 200 {
@@ -100,13 +100,13 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
     let (small, setup) = Small::under(setup)?;
     let mut node = setup.start().await?;
     let done = fill_by_writes(&mut node).await?;
-    ensure!(done > 500, "only {done} of 60 KiB were kept");
+    ensure!(done > 500, "only {done} values of 60 KiB were stored");
     // Fill the disk completely, as another program might. The next start frees space by deleting the ballast file,
     // which reserves disk space. If a compaction has already used up that reserve, leave that much space free instead.
     node.kill()?;
     let is_kept = small.disk.path(&small.data).join("ballast").exists();
     small.fill(if is_kept { 0 } else { DISK / 16 })?;
-    node.restart().await.context("a restart on a disk without a byte")?;
+    node.restart().await.context("restarting on a completely full disk")?;
     for n in (0..done).step_by(50) {
         holds(&node.caller(), n).await?;
     }
@@ -116,12 +116,12 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
     // Imitate a compaction that runs out of space, which sometimes happens in this test anyway. Its unfinished tables
     // are not part of the state.
     small.disk.fill(&small.data.join("state/999999.sst"), 0)?;
-    node.restart().await.context("and once more")?;
+    node.restart().await.context("restarting after an unfinished table filled the disk")?;
     node.kill()?;
     // RocksDB does not delete an unfinished blob file by itself.
     let unfinished = small.data.join("state/999998.blob");
     small.disk.fill(&unfinished, 0)?;
-    node.restart().await.context("a restart with an unfinished blob file")?;
+    node.restart().await.context("restarting with an unfinished blob file")?;
     ensure!(!small.disk.path(&unfinished).exists(), "the unfinished blob file is still there");
     delete(&node.caller(), 2).await?;
     small.empty()?;
@@ -129,7 +129,7 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
     for n in (3..done).filter(|n| !kept(n)) {
         delete(&node.caller(), n).await?;
     }
-    wait::until("room for writes", SOON, || async {
+    wait::until("writes to succeed again", SOON, || async {
         let reply = set(&node.caller(), "more", "v").await?;
         Ok((reply.code == 200).then_some(()))
     })
@@ -138,7 +138,7 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
     for n in (3..done).filter(kept) {
         holds(&node.caller(), n).await?;
     }
-    ensure!(small.disk.path(&small.data).join("ballast").exists(), "the ballast is set aside again");
+    ensure!(small.disk.path(&small.data).join("ballast").exists(), "the ballast file was not recreated");
     node.check_no_panic()
 }
 
@@ -159,7 +159,7 @@ async fn a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffecte
         set(&cluster.http(n % 3), &format!("b{n}"), &blob(n)).await?.done()?;
     }
     small.fill(6 << 20)?;
-    let named = wait::until("the full node by name", NAMED_WITHIN, || async {
+    let named = wait::until("the full node to be reported", NAMED_WITHIN, || async {
         let status = cluster.status(0).await?;
         let full =
             status["nodes"].as_array().is_some_and(|all| all.iter().any(|n| n["id"] == 2 && n["disk"] == "full"));
@@ -172,7 +172,7 @@ async fn a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffecte
         set(&cluster.http(n % 3), &format!("b{n}"), &blob(n)).await?.done().with_context(|| format!("b{n}"))?;
     }
     ensure!(cluster.nodes[1].is_running(), "{}", cluster.nodes[1].said());
-    ensure!(cluster.led_by(1).await?.is_empty(), "it leads nothing");
+    ensure!(cluster.led_by(1).await?.is_empty(), "the full node still leads a group");
     small.empty()?;
     wait::until("the full node to have caught up", SOON, || async {
         let (one, other) = (cluster.status(0).await?, cluster.status(1).await?);

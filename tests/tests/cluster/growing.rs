@@ -29,9 +29,9 @@ async fn shrink(cluster: &mut Cluster, up: &Up, to: usize) -> Result<()> {
         // The node keeps working until it is removed, but gets no more HTTP calls, as if it had been taken out of the
         // load balancer.
         up.close(leaver).await;
-        let Asked::Done(node) = cluster.shown(leaver).await? else { anyhow::bail!("nobody lists the nodes") };
+        let Asked::Done(node) = cluster.shown(leaver).await? else { anyhow::bail!("no node answered") };
         let body = json!({"node": node["node"], "force": true});
-        wait::until("answer to Remove", SOON, || async {
+        wait::until("an answer to Remove", SOON, || async {
             Ok(matches!(cluster.ask("Remove", &body).await?, Asked::Done(_)).then_some(()))
         })
         .await?;
@@ -68,7 +68,7 @@ async fn a_cluster_grows_and_shrinks_and_no_call_fails() -> Result<()> {
                 load.end().await?;
                 return Ok(());
             }
-            done.with_context(|| format!("to {to} nodes"))?;
+            done.with_context(|| format!("resizing the cluster to {to} nodes"))?;
         }
     }
     let worked = load.end().await?;

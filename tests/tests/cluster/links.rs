@@ -18,6 +18,6 @@ async fn a_link_works_on_any_node_even_after_the_node_that_made_it_is_killed() -
     let download = maker.link("space/Download", json!({"name": "a"})).await?;
     cluster.nodes[0].kill()?;
     let answer = || async { Ok(Some(cluster.http(2).visit(&download, &[]).await?).filter(|reply| reply.code < 503)) };
-    assert!(wait::until("new leader", SOON, answer).await?.body == whole);
+    assert!(wait::until("a new leader", SOON, answer).await?.body == whole);
     cluster.check_no_panic()
 }

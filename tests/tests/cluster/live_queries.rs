@@ -41,7 +41,7 @@ impl Titles {
     /// Applies stream items until the query result equals `wanted`, and returns the operations of those items.
     async fn reach(&mut self, stream: &mut Lines, wanted: Value) -> Result<Vec<String>> {
         let mut ops = vec![];
-        while self.by_id != *wanted.as_object().context("an object")? || self.request["after"] == "0" {
+        while self.by_id != *wanted.as_object().context("not an object")? || self.request["after"] == "0" {
             let item = stream.next().await?.context("the stream ended")?;
             let (op, id) = (item["op"].as_str().unwrap_or_default(), item["id"].as_str().unwrap_or_default());
             ensure!(id != "hidden", "another user's record was sent: {item}");

@@ -14,19 +14,19 @@ const SOON: Duration = Duration::from_secs(90);
 const WALLETS: usize = 12;
 
 fn operate(node: &Node, line: &str) -> Result<Ran> {
-    let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
+    let (at, token) = (node.listen().to_string(), node.token().context("the node has no token")?);
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
 
-/// Returns `Some` if all nodes keep the same version of the cluster metadata for 3 s, in which each reports to the meta
-/// group six times. After groups move, the meta group needs two more metadata versions to record their voters. Until
-/// then it refuses to evict a node, because that node could belong to an earlier, smaller membership.
+/// Returns `Some` if all nodes keep the same version of the cluster metadata for 3 s. In that time each node reports to
+/// the meta group six times. After groups move, the meta group needs two more metadata versions to record their voters.
+/// Until then it refuses to evict a node, because that node could belong to an earlier, smaller membership.
 async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
     let mut versions = BTreeSet::new();
     for pause in [Duration::ZERO, Duration::from_secs(3)] {
         wait::pass(pause).await;
         for number in cluster.members() {
-            versions.insert(cluster.status(number).await?["topology_version"].as_u64().context("a version")?);
+            versions.insert(cluster.status(number).await?["topology_version"].as_u64().context("no topology version")?);
         }
     }
     Ok((versions.len() == 1).then_some(()))
@@ -35,7 +35,7 @@ async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
 /// Each group has one replica, so whatever the timing, the removed node and the remaining cluster hold disjoint sets of
 /// wallets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn transfers_that_lost_one_side_are_reported_until_they_are_acknowledged() -> Result<()> {
+async fn transfers_that_lost_their_debit_or_credit_are_reported_until_acknowledged() -> Result<()> {
     // Smaller clusters use no leases, so a node that has the only replica of a group could not be removed safely.
     let size = Size { nodes: 4, groups: 7 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
@@ -49,7 +49,7 @@ async fn transfers_that_lost_one_side_are_reported_until_they_are_acknowledged()
         let transfer = json!({"from_id": name(n), "to_id": name(n + 1), "amount": n + 1});
         http.call_once("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
     }
-    wait::until("the nodes to agree on who votes", SOON, || meta_is_stable(&cluster)).await?;
+    wait::until("stable cluster metadata", SOON, || meta_is_stable(&cluster)).await?;
     // A forced removal needs the meta group, so lose a node that does not hold it.
     let lost = if cluster.led_by(1).await?.contains(&0) { 2 } else { 1 };
     cluster.nodes[lost].kill()?;
@@ -69,7 +69,7 @@ async fn transfers_that_lost_one_side_are_reported_until_they_are_acknowledged()
     ensure!(removed.out.contains("from wallet in group"), "no gap is listed: {removed:?}");
     // The node that leads the first data group logs the findings, and any survivor can be that node.
     let logs = || cluster.nodes.iter().map(Node::said).collect::<String>();
-    wait::until("a log to name the transfers", SOON, || async { Ok(names_all(&logs()).then_some(())) }).await?;
+    wait::until("the transfers to be logged", SOON, || async { Ok(names_all(&logs()).then_some(())) }).await?;
     let repeated = operate(node, &remove)?;
     ensure!(repeated.code == Some(0) && names_all(&repeated.out), "{repeated:?}");
 

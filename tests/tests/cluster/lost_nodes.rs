@@ -13,7 +13,7 @@ const SOON: Duration = Duration::from_secs(90);
 const KEYS: usize = 40;
 
 fn operate(node: &Node, line: &str) -> Result<Ran> {
-    let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
+    let (at, token) = (node.listen().to_string(), node.token().context("the node has no token")?);
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
 
@@ -56,7 +56,7 @@ async fn keeps_every_key(http: &Http) -> Result<()> {
     Ok(())
 }
 
-/// Loses two of five nodes and follows the doctor's advice. Returns whether the meta group lost its quorum.
+/// Kills two of five nodes and follows the advice of `commons doctor`. Returns whether the meta group lost its quorum.
 async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     let groups = cluster.status(0).await?["groups"].clone();
     let is_on_both = |group: &&serde_json::Value| {
@@ -64,20 +64,20 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     };
     let stuck: Vec<_> = groups.as_array().context("groups")?.iter().filter(is_on_both).map(|it| &it["id"]).collect();
     lost.iter().try_for_each(|number| cluster.nodes[*number].kill())?;
-    let survivor = (0..5).find(|number| !lost.contains(number)).context("a survivor")?;
+    let survivor = (0..5).find(|number| !lost.contains(number)).context("no node survived")?;
     let [first, second] = lost.map(|number| format!("n{}", number + 1));
     let remedy = format!("remove {first} {second} --force");
     if !stuck.is_empty() {
         let node = &cluster.nodes[survivor];
         let advises = || async { Ok(operate(node, "doctor")?.out.contains(&remedy).then_some(())) };
-        wait::until("the doctor's remedy", SOON, advises).await?;
+        wait::until("`commons doctor` to suggest the remedy", SOON, advises).await?;
         ensure!(operate(node, "nodes")?.out.matches("dead").count() == 2);
         ensure!(operate(node, "groups")?.out.contains(&format!("{first} down")));
         let half = operate(node, &format!("remove {first} --force"))?;
         ensure!(half.code == Some(1) && half.err.contains(&remedy), "{half:?}");
         let planned = operate(node, &format!("--output json {remedy} --dry-run"))?.json()?;
         let planned: Vec<_> = planned["groups"].as_array().context("groups")?.iter().map(|it| &it["group"]).collect();
-        ensure!(planned == stuck, "{planned:?} would be rebuilt, and {stuck:?} lost their quorum");
+        ensure!(planned == stuck, "the plan rebuilds groups {planned:?}, but groups {stuck:?} lost their quorum");
     }
     let ran = operate(&cluster.nodes[survivor], &remedy)?;
     ensure!(ran.code == Some(0) && ran.err.contains("may lose their last writes") != stuck.is_empty(), "{ran:?}");
@@ -109,7 +109,7 @@ async fn a_cluster_of_five_recovers_from_losing_any_two_nodes() -> Result<()> {
     for lost in (0..5).flat_map(|first| (first + 1..5).map(move |second| [first, second])) {
         of_meta += usize::from(lose(filled(5).await?, lost).await.with_context(|| format!("{lost:?}"))?);
     }
-    ensure!(of_meta > 0, "no pair took the quorum of the meta group");
+    ensure!(of_meta > 0, "no pair of lost nodes made the meta group lose its quorum");
     Ok(())
 }
 

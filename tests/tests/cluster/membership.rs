@@ -15,7 +15,7 @@ const WALLETS: usize = 4;
 const START: usize = 1_000_000;
 
 async fn operate(node: &Node, line: &'static str) -> Result<()> {
-    let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
+    let (at, token) = (node.listen().to_string(), node.token().context("the node has no token")?);
     let run = move || commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')));
     let ran = tokio::task::spawn_blocking(run).await??;
     ensure!(ran.code == Some(0), "{line}: {ran:?}");
@@ -58,7 +58,7 @@ async fn transfers_without_a_request_id_survive_a_join_a_restart_and_a_drain() -
         is_done.store(true, Ordering::Relaxed);
         Ok(())
     };
-    // The leader of the meta group moves too.
+    // The meta group's leader changes too, so keep sending it requests, which must all succeed.
     let undrain = async {
         while !is_done.load(Ordering::Relaxed) {
             http.call("/v1/_/Undrain", &json!({"node": 2})).await?.done()?;
@@ -70,7 +70,7 @@ async fn transfers_without_a_request_id_survive_a_join_a_restart_and_a_drain() -
     let (paid, (), ()) = tokio::try_join!(transfers, undrain, moves)?;
     for (from, paid) in paid.into_iter().enumerate() {
         let found = http.call("/v1/wallet/Balance", &json!({"id": format!("payer{from}")})).await?.done()?;
-        ensure!(paid > 0 && found["balance"] == *(START - paid).to_string(), "{paid} were paid, and it has {found}");
+        ensure!(paid > 0 && found["balance"] == *(START - paid).to_string(), "{paid} payments left balance {found}");
     }
     cluster.check_no_panic()
 }
@@ -122,7 +122,7 @@ async fn the_other_groups_keep_serving_when_the_meta_group_has_lost_its_quorum()
                 let names_stuck_group = stuck.iter().any(|group| reply.text().contains(&format!("of group {group};")));
                 Ok((reply.code == 200 || names_stuck_group).then_some(reply.code == 200))
             };
-            written += usize::from(wait::until("a write, or the name of its group", SOON, write).await?);
+            written += usize::from(wait::until("a write to succeed or name a stuck group", SOON, write).await?);
         }
         ensure!(written > 0);
     }

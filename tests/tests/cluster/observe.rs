@@ -50,6 +50,6 @@ async fn a_call_is_traced_from_any_listener_to_the_disks_of_three_nodes() -> Res
     let top = operator.call("/v1/_/Top", &json!({})).await?.done()?;
     assert_eq!((&top["unreachable"], &top["nodes"][0]["endpoints"][0]["calls"]), (&json!(["2", "3"]), &json!("1")));
     let not_ready = || async { Ok(operator.get("/metrics").await?.text().contains("\ncommons_ready 0").then_some(())) };
-    wait::until("a scrape that tells of it", SOON, not_ready).await?;
+    wait::until("the metrics to show that the node is not ready", SOON, not_ready).await?;
     cluster.check_no_panic()
 }

@@ -15,7 +15,7 @@ const FOUR: Size = Size { nodes: 4, groups: 4 };
 
 /// Runs `commons …` against a node of the cluster.
 fn operate(node: &Node, line: &str) -> Result<Ran> {
-    let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
+    let (at, token) = (node.listen().to_string(), node.token().context("the node has no token")?);
     let args = ["--node", &at, "--token", &token].into_iter().chain(line.split(' '));
     commons(args)
 }
@@ -34,7 +34,7 @@ fn shown(node: &Node, line: &str) -> Result<Value> {
 
 /// Waits until the meta leader knows of no replica moves in progress.
 async fn at_rest(cluster: &Cluster) -> Result<()> {
-    let rest = wait::until("a cluster at rest", SOON, || async {
+    let rest = wait::until("all replica moves to finish", SOON, || async {
         Ok((shown(&cluster.nodes[0], "moves")? == json!({"moves": []})).then_some(()))
     });
     rest.await
@@ -49,7 +49,7 @@ async fn count(listeners: Vec<Http>, told: Arc<AtomicBool>) -> Result<i64> {
         let reply = listener.call_once("/v1/cache/Increment", &body, &format!("count-{count}")).await;
         let reply = reply.with_context(|| format!("call {count}"))?.done().with_context(|| format!("call {count}"))?;
         count += 1;
-        ensure!(reply["value"] == json!(count.to_string()), "call {count} was told {reply}");
+        ensure!(reply["value"] == json!(count.to_string()), "call {count} returned the wrong count: {reply}");
     }
     Ok(count)
 }
@@ -73,9 +73,9 @@ async fn a_node_is_drained_undrained_and_then_removed() -> Result<()> {
     ensure!(second["state"] == "drained" && second["replicas"] == 0 && second["leaving"] == 0, "{nodes}");
     // Repeating the command changes nothing.
     done(&operate(&cluster.nodes[0], "drain 2")?)?;
-    ensure!(cluster.nodes[1].stop().await?.code() == Some(0), "it stops");
+    ensure!(cluster.nodes[1].stop().await?.code() == Some(0), "the drained node did not stop cleanly");
     cluster.nodes[1].restart().await?;
-    ensure!(shown(&cluster.nodes[0], "nodes")?["nodes"][1]["replicas"] == 0, "a restart changes no duty");
+    ensure!(shown(&cluster.nodes[0], "nodes")?["nodes"][1]["replicas"] == 0, "a restart undid the drain");
 
     // Return the node to service.
     done(&operate(&cluster.nodes[0], "undrain n2")?)?;
@@ -102,7 +102,7 @@ async fn a_node_is_drained_undrained_and_then_removed() -> Result<()> {
 
     told.store(true, Ordering::Relaxed);
     let count = counting.await??;
-    ensure!(count > 0, "nobody called meanwhile");
+    ensure!(count > 0, "no call completed during the test");
     let reply = cluster.http(0).call("/v1/cache/Get", &json!({"key": "counted"})).await?.done()?;
     ensure!(reply["value"] == json!(count.to_string()), "{reply}, counted {count}");
     Ok(())
@@ -127,7 +127,7 @@ async fn impossible_operations_are_rejected_with_a_reason_and_doctor_reports_a_d
     ensure!(healthy.code == Some(0) && healthy.out.contains("no problems found"), "{healthy:?}");
 
     cluster.nodes[2].kill()?;
-    let named = wait::until("a doctor that names the dead node", SOON, || async {
+    let named = wait::until("`commons doctor` to report the dead node", SOON, || async {
         let ran = operate(&cluster.nodes[0], "doctor")?;
         Ok((ran.code == Some(1) && ran.out.contains("n3 (")).then_some(ran))
     });

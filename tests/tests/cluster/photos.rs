@@ -8,7 +8,7 @@ use tests::cluster::{Cluster, Size};
 use tests::{Setup, Verb, binary};
 
 #[tokio::test]
-async fn the_served_client_keeps_its_session_and_resumes_its_streams() -> Result<()> {
+async fn the_javascript_client_from_a_node_keeps_its_session_and_resumes_its_streams() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     drive("served", &node, &[]).await?;
     node.check_no_panic()

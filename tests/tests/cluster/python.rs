@@ -11,7 +11,7 @@ use tests::{Node, Setup, Verb, wait};
 /// Runs a program with the token and the nodes' URLs in its environment.
 async fn run(mut program: Command, nodes: &[&Node]) -> Result<()> {
     let urls: Vec<String> = nodes.iter().map(|node| format!("http://{}", node.http())).collect();
-    program.env("COMMONS_URLS", urls.join(" ")).env("COMMONS_TOKEN", nodes[0].token().context("a token")?);
+    program.env("COMMONS_URLS", urls.join(" ")).env("COMMONS_TOKEN", nodes[0].token().context("no token")?);
     print!("{}", tokio::task::spawn_blocking(move || output(&mut program)).await??);
     Ok(())
 }

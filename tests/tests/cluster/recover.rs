@@ -65,7 +65,7 @@ async fn counted(http: &Http, n: usize) -> Result<Value> {
 /// Checks that every call of [`fill`] has taken effect exactly once.
 async fn all_there(http: &Http, answers: &[(Value, Value)]) -> Result<()> {
     for (n, answer) in answers.iter().enumerate() {
-        ensure!(again(http, n).await? == *answer, "the same id got another answer: {answer:?}");
+        ensure!(again(http, n).await? == *answer, "a retry did not return the first answer: {answer:?}");
         let value = counted(http, n).await?;
         let held = http.call("/v1/wallet/Balance", &json!({"id": format!("w{n}")})).await?.done()?;
         let once = (n + 1).to_string();
@@ -105,10 +105,10 @@ async fn one_surviving_node_is_recovered_as_a_working_cluster() -> Result<()> {
     for words in
         ["n1 of cluster", "n2, n3 acknowledged without n1", "n3 at", "no answer", "Nothing was changed", "--yes"]
     {
-        ensure!(told.code == Some(0) && told.out.contains(words), "it does not say {words:?}: {told:?}");
+        ensure!(told.code == Some(0) && told.out.contains(words), "the output lacks {words:?}: {told:?}");
     }
     let after: Vec<Vec<u8>> = files.iter().map(fs::read).collect::<Result<_, _>>()?;
-    ensure!(before == after, "something was changed");
+    ensure!(before == after, "the recovery changed files without --yes");
     let ran = done(&data)?;
     let aside = data.join("before-recovery-1");
     ensure!(ran.out.contains(&aside.display().to_string()) && ran.out.contains("this is n4 of cluster"), "{ran:?}");
@@ -120,23 +120,23 @@ async fn one_surviving_node_is_recovered_as_a_working_cluster() -> Result<()> {
     cluster.nodes[0].restart().await?;
     all_there(&cluster.http(0), &answers).await?;
     let kept = cluster.http(0).call_once("/v1/otp/Generate", &code, "code").await?.done()?;
-    ensure!(kept == sealed, "{kept}, sealed was {sealed}");
+    ensure!(kept == sealed, "expected the stored reply {sealed}, but got {kept}");
     has_a_new_secret_and_history(&cluster.nodes[0]).await?;
     // An old node that comes back is rejected with a reason, and has no effect on the cluster.
     cluster.nodes[1].spawn()?;
-    let told = wait::until("the old node's refusal", SOON, || async {
+    let told = wait::until("the old node to be rejected", SOON, || async {
         let said = cluster.nodes[1].said();
         Ok(said.contains("it does not hold this cluster's secret").then_some(said))
     });
     told.await?;
-    ensure!(cluster.http(1).get("/readyz").await?.code == 503, "a node of a cluster that is no more is ready");
+    ensure!(cluster.http(1).get("/readyz").await?.code == 503, "a node of the old cluster became ready");
     all_there(&cluster.http(0), &answers).await?;
     cluster.nodes[1].kill()?;
     grows(&mut cluster, &answers).await
 }
 
-/// Checks that the doctor warns that new backups need the new cluster secret, and that new record versions are higher
-/// than any that the recovery lost.
+/// Checks that `commons doctor` warns that new backups need the new cluster secret. Also checks that new record
+/// versions are higher than any that the recovery lost.
 async fn has_a_new_secret_and_history(node: &tests::Node) -> Result<()> {
     let [store, secret] =
         [node.setup.folder().join("backups"), node.path("secret")].map(|path| path.display().to_string());
@@ -149,13 +149,13 @@ async fn has_a_new_secret_and_history(node: &tests::Node) -> Result<()> {
     let confirmed = run(&["backup", "confirm", "--secret-file", &secret])?;
     ensure!(node.metric("backup_problems").await? == 0.0, "{confirmed:?}");
     let created = node.caller().call("/v1/db/Create", &json!({"record": {"id": "a"}})).await?.done()?;
-    ensure!(created["version"].as_str().context("a version")?.parse::<i64>()? > 1 << 50, "{created}");
+    ensure!(created["version"].as_str().context("the reply has no version")?.parse::<i64>()? > 1 << 50, "{created}");
     Ok(())
 }
 
 /// Checks that two new nodes can join the survivor, receive all the data, and continue without it.
 async fn grows(cluster: &mut Cluster, answers: &[(Value, Value)]) -> Result<()> {
-    let (first, token) = (&cluster.nodes[0], cluster.http(0).token.context("a token")?);
+    let (first, token) = (&cluster.nodes[0], cluster.http(0).token.context("the node has no token")?);
     let mut news = vec![];
     for _ in 0..2 {
         let setup = Setup::new(Verb::Start)?.token(&token)?.arg("--join").arg(first.listen().to_string());
@@ -242,7 +242,7 @@ async fn a_recovery_killed_at_any_point_is_rolled_back_or_completed() -> Result<
     all_there(&cluster.http(0), &answers).await?;
     cluster.nodes.iter_mut().try_for_each(Node::kill)?;
     let lost = cluster.nodes.remove(0);
-    let token = lost.token().context("a token")?;
+    let token = lost.token().context("the node has no token")?;
     let (mut undone, mut finished) = (0, 0);
     for (call, grows_by) in [(Call::Rename, 0), (Call::Sync, 5)] {
         let (mut nth, mut step) = (1, 1);
@@ -273,14 +273,14 @@ async fn a_recovery_killed_at_any_point_is_rolled_back_or_completed() -> Result<
             ensure!(node.status().await?["node"] == 4, "killed at {call:?} {nth}");
             node.check_no_panic()?;
             if !was_killed {
-                ensure!(nth > 8, "too few of {call:?} were made: {nth}");
+                ensure!(nth > 8, "the recovery made too few {call:?} calls: {nth}");
                 break;
             }
             (nth, step) = (nth + step, step + grows_by);
         }
     }
-    println!("{undone} undone, {finished} finished");
-    ensure!(undone > 3 && finished > 3, "{undone} undone, {finished} finished");
+    println!("{undone} recoveries were rolled back, and {finished} were completed");
+    ensure!(undone > 3 && finished > 3, "{undone} recoveries were rolled back, and {finished} were completed");
     Ok(())
 }
 
@@ -289,7 +289,7 @@ async fn recover_rejects_a_missing_directory_a_single_node_cluster_and_a_missing
     let mut alone = Setup::new(Verb::Start)?.start().await?;
     let nowhere = alone.setup.folder().join("nowhere");
     refused(&nowhere, "is not a node's data directory")?;
-    ensure!(!nowhere.exists(), "it was made");
+    ensure!(!nowhere.exists(), "the recovery created the missing directory");
     alone.stop().await?;
     refused(&alone.data(), "is a cluster of one")?;
     let ran = commons(["recover", "--data", "x", "--yes"])?;

@@ -7,8 +7,8 @@ use wire::ids::{ClusterId, Incarnation, NodeId};
 
 const NEW: ClusterId = ClusterId([0xee; 16]);
 
-/// Creates an old node's directory and a draft for a new node. The content of each part names the node that it belongs
-/// to.
+/// Creates an old node's directory, and a draft of the new node that will replace it. The content of each part of the
+/// directory identifies the node that it belongs to.
 fn drafted() -> (TestDir, DataDir, Draft) {
     let test_dir = TestDir::complete();
     let folder = open(test_dir.dir()).expect("opened");
@@ -78,8 +78,7 @@ fn an_uncommitted_draft_is_deleted_and_the_old_node_is_untouched() {
     assert!(is_all(test_dir.dir(), "old") && !test_dir.dir().join(DRAFT).exists());
 }
 
-/// A replacement that was interrupted after any number of its renames is resumed. Each tested state has one more step
-/// than the previous one.
+/// Simulates an interruption after each possible number of steps, and checks that the replacement is then finished.
 #[test]
 fn a_committed_replacement_is_finished_after_an_interruption_at_any_step() {
     let renames: Vec<(String, String)> = {

@@ -49,10 +49,10 @@ fn an_invalid_append_is_rejected_and_writes_nothing() {
     log.append(&begin).unwrap();
     let refused = [
         ("a hole", add(1, 16, 16, 3, 1)),
-        ("behind the start", add(1, 10, 10, 3, 1)),
+        ("before the start", add(1, 10, 10, 3, 1)),
         ("a falling term", add(1, 15, 15, 2, 1)),
-        ("a falling term after a cut", add(1, 12, 12, 2, 1)),
-        ("indexes not dense", batch([ReplicaAppend { entries: vec![entry(15, 3, 1), entry(17, 3, 1)], ..of(1) }])),
+        ("a falling term after a truncation", add(1, 12, 12, 2, 1)),
+        ("a skipped index", batch([ReplicaAppend { entries: vec![entry(15, 3, 1), entry(17, 3, 1)], ..of(1) }])),
         ("the hard state's term falls", batch([ReplicaAppend { hard_state: Some(hard(3, 2, 11)), ..of(1) }])),
         ("a second vote in a term", batch([ReplicaAppend { hard_state: Some(hard(4, 3, 11)), ..of(1) }])),
         ("purge beyond the end", batch([ReplicaAppend { purge: Some(at(15, 3)), ..of(1) }])),
@@ -90,7 +90,7 @@ fn a_batch_larger_than_a_segment_is_refused() {
     let error = log.append(&add(1, 1, 1, 1, max + 4096)).unwrap_err();
     assert!(matches!(error, LogError::TooLarge { .. }), "{error}");
     log.append(&add(1, 1, 1, 1, max - 200)).unwrap();
-    // A call that exceeds one segment is written in several steps, and no batch is split.
+    // Batches that together exceed one segment are written in several steps, and no batch is split.
     let queue: Vec<LogBatch> = (2..9).map(|index| add(1, index, index, 1, max / 2)).collect();
     log.append_all(&queue).unwrap();
     drop(log);

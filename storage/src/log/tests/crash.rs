@@ -6,7 +6,7 @@ use crate::disk::{CrashMode, FaultRates, MemoryDisk, Rng};
 use crate::log::*;
 
 /// Runs one node through a series of crashes on one disk, and returns the number of acknowledged appends. Returns
-/// `None` if the disk tore a page in the middle, which the log reports as damage.
+/// `None` if a crash left a page partly written, which the log reports as damage.
 fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRates) -> Option<u64> {
     let mut rng = Rng::new(seed);
     let mut disk = MemoryDisk::new(seed ^ 0xd15c);
@@ -26,10 +26,10 @@ fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRate
                 continue;
             }
             Err(OpenError::Damaged(_)) if crash_modes.contains(&CrashMode::Sectors) => return None,
-            Err(error) => panic!("seed {seed}, life {life}: {error}"),
+            Err(error) => panic!("seed {seed}, start {life}: {error}"),
         };
         let found = Model { replicas: recovered.replicas };
-        assert!(may.contains(&found), "seed {seed}, life {life}: found neither what was acknowledged nor the next");
+        assert!(may.contains(&found), "seed {seed}, start {life}: the log does not match the acknowledged batches");
         let mut model = found;
         if rng.chance(8_000) {
             disk.die_at(disk.calls() + 1 + rng.below(150));
@@ -58,7 +58,7 @@ fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRate
                     assert!(log.is_dead() && matches!(log.append(&add(9, 1, 1, 1, 1)), Err(LogError::Dead { .. })));
                     break vec![model, after];
                 }
-                Err(error) => panic!("seed {seed}, life {life}: {error}"),
+                Err(error) => panic!("seed {seed}, start {life}: {error}"),
             }
         };
         drop(log);
@@ -74,7 +74,7 @@ fn acked_batches_survive_and_unacked_ones_are_atomic() {
             run_with_crashes(seed, &[CrashMode::Kept, CrashMode::Lost, CrashMode::Pages], FaultRates::default())
         })
         .sum();
-    assert!(acked > 20_000, "only {acked} appends: the test tests little");
+    assert!(acked > 20_000, "only {acked} appends were acknowledged, too few for a meaningful test");
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn the_cut_of_a_torn_tail_is_recorded_despite_any_crash() {
         |disk, stop| {
             let (_, recovered) = open(disk).unwrap();
             assert_eq!(recovered.replicas, aged.model().replicas, "stopped at call {stop}");
-            assert!(!recovered.marks.is_empty(), "stopped at call {stop}: cut, and forgotten");
+            assert!(!recovered.marks.is_empty(), "stopped at call {stop}: the truncation was not recorded");
             assert_eq!(recovered.marks[0].why, CutReason::Torn);
         },
     );
@@ -73,7 +73,7 @@ fn repair(disk: &MemoryDisk) -> Result<Repaired, OpenError> {
 /// empty.
 fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>) {
     let (mut log, recovered) = open(disk).unwrap();
-    assert!(recovered.marks.iter().any(|mark| mark.why == CutReason::Repaired), "what was cut is remembered");
+    assert!(recovered.marks.iter().any(|mark| mark.why == CutReason::Repaired), "the repair was not recorded");
     let found = Model { replicas: recovered.replicas };
     let emptied = |replica: &wire::ids::ReplicaId| found.replicas[replica].entries.is_empty();
     let was = aged.history.iter().any(|model| {
@@ -85,7 +85,7 @@ fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>
                 found == log || (emptied(replica) && (found.start, found.hard_state) == (log.start, hard))
             })
     });
-    assert!(was, "after the repair the log is as it never was");
+    assert!(was, "the repaired log matches none of its earlier states");
     if let Some(repaired) = repaired {
         assert!(repaired.emptied.keys().all(|replica| found.replicas[replica].entries.is_empty()));
         let ends = found
@@ -109,9 +109,9 @@ fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>
 type Corruption = fn(&AgedLog, &MemoryDisk);
 
 const CORRUPTIONS: [(&str, Corruption); 8] = [
-    ("bit in the oldest", |aged, disk| disk.flip_bit(&segment(*aged.segments.start()), (7 * 4096 + 99) * 8)),
-    ("bit in the newest", |aged, disk| disk.flip_bit(&segment(*aged.segments.end()), (4096 + 99) * 8)),
-    ("first page of all zeroed", |aged, disk| disk.zero_page(&segment(*aged.segments.start()), 0)),
+    ("oldest file flipped", |aged, disk| disk.flip_bit(&segment(*aged.segments.start()), (7 * 4096 + 99) * 8)),
+    ("newest file flipped", |aged, disk| disk.flip_bit(&segment(*aged.segments.end()), (4096 + 99) * 8)),
+    ("first page zeroed", |aged, disk| disk.zero_page(&segment(*aged.segments.start()), 0)),
     ("middle file gone", |aged, disk| disk.lose_file(&segment(aged.segments.start() + 1))),
     ("oldest file gone", |aged, disk| disk.lose_file(&segment(*aged.segments.start()))),
     ("newest file gone", |aged, disk| disk.lose_file(&segment(*aged.segments.end()))),
@@ -122,7 +122,7 @@ const CORRUPTIONS: [(&str, Corruption); 8] = [
 ];
 
 #[test]
-fn repair_cuts_at_the_damage_and_reports_the_cut() {
+fn repair_truncates_the_log_at_the_damage_and_reports_the_truncation() {
     for (what, harm) in CORRUPTIONS {
         for seed in 30..36 {
             let aged = aged(seed, 150);
@@ -132,7 +132,7 @@ fn repair_cuts_at_the_damage_and_reports_the_cut() {
             let repaired = repair(&disk).unwrap();
             assert_eq!((repaired.damages.len(), repaired.marks.len()), (1, 1), "{what}");
             assert_eq!(repaired.marks[0].place, repaired.damages[0].place, "{what}");
-            assert_eq!(repair(&disk).unwrap().damages, [], "{what}: nothing more to repair");
+            assert_eq!(repair(&disk).unwrap().damages, [], "{what}: a second repair found damage");
             check_repaired(&aged, &disk, Some(&repaired));
         }
     }
@@ -151,8 +151,9 @@ fn an_interrupted_repair_never_looks_like_a_clean_log() {
                 let decided = !ManifestFile::open(disk).unwrap().is_ok_and(|file| file.now.marks.is_empty());
                 if let Err(error) = open(disk) {
                     assert!(error.damage().is_some(), "{what}, stopped at call {stop}: {error}");
-                    // The next start finishes a recorded cut, unless the cut leaves replicas that must be emptied.
-                    let emptying = error.to_string().contains("lie in no segment");
+                    // The next start finishes a recorded truncation, unless it leaves gaps in replicas' logs. Those
+                    // need another repair.
+                    let emptying = error.to_string().contains("missing from all segments");
                     assert!(!decided || emptying, "{what}, stopped at call {stop}: {error}");
                     repair(disk).unwrap();
                 }

@@ -19,7 +19,7 @@ enum Verdict {
 fn verdict(disk: &MemoryDisk, model: &Model) -> Verdict {
     match open(disk) {
         Ok((_, recovered)) => {
-            assert_eq!(recovered.replicas, model.replicas, "opened, but not with what was acknowledged");
+            assert_eq!(recovered.replicas, model.replicas, "the log does not match the acknowledged batches");
             if recovered.torn.is_some() { Verdict::Torn } else { Verdict::Clean }
         }
         Err(error) => {
@@ -55,8 +55,8 @@ fn an_undamaged_log_opens_clean_after_a_kill() {
     check(Verdict::Clean, |aged, _| assert!(aged.segments.clone().count() >= 3, "{:?}", aged.segments));
 }
 
-/// Appends a batch of three pages to the aged log, without the pages that `missing` selects, and checks that it counts
-/// as torn.
+/// Appends a batch of three pages to a test log, but omits the pages that `missing` selects. Checks that the batch
+/// counts as a torn write.
 fn torn(missing: impl Fn(usize) -> bool) {
     let aged = aged(SEED, 150);
     let (before, after, pages) = aged.append_one_more(&add(77, 1, 4, 1, 2500));
@@ -66,7 +66,7 @@ fn torn(missing: impl Fn(usize) -> bool) {
         put_page(&before, &newest(&aged), page, &page_of(&after, &newest(&aged), page));
     }
     assert_eq!(verdict(&before, aged.model()), Verdict::Torn);
-    assert_eq!(verdict(&before, aged.model()), Verdict::Clean, "cut, so clean, but remembered:");
+    assert_eq!(verdict(&before, aged.model()), Verdict::Clean, "the first open left the torn tail in place");
     assert_eq!(open(&before).unwrap().1.marks.len(), 1);
 }
 
@@ -147,7 +147,7 @@ fn a_truncated_old_segment_is_damage() {
         disk.damage(&oldest(aged), |bytes| bytes.truncate(20_000));
         let error = open(disk).unwrap_err();
         assert!(matches!(error, OpenError::ShortFile(_)), "{error}");
-        assert!(error.damage().unwrap().place.page > 0, "what is still there is kept by a repair");
+        assert!(error.damage().unwrap().place.page > 0, "a repair would discard the intact pages");
     });
 }
 
@@ -210,7 +210,7 @@ fn one_failed_fsync_fails_every_later_call() {
     let work = add(77, 2, 2, 1, 10);
     assert!(matches!(log.append(&work), Err(LogError::Io { .. })));
     for _ in 0..5 {
-        assert!(matches!(log.append(&work), Err(LogError::Dead { .. })), "dead for good");
+        assert!(matches!(log.append(&work), Err(LogError::Dead { .. })), "the failed log must stay closed");
         assert!(matches!(log.write_idle_marker(), Err(LogError::Dead { .. })));
     }
     drop(log);
@@ -239,13 +239,13 @@ fn misdirected_pages_are_damage() {
         let page = page_of(disk, &newest(aged), 2);
         put_page(disk, &newest(aged), 1, &page);
     });
-    // A page of an older segment, at its own position, replaces an acknowledged page. It looks old, but valid batches
-    // follow it.
+    // An acknowledged page is replaced by the page at the same position of an older segment. It looks like a page that
+    // is not written yet, but valid batches follow it.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &oldest(aged), 1);
         put_page(disk, &newest(aged), 1, &page);
     });
-    // A page of an older segment appears after the tail, at a position that it never had.
+    // A page of an older segment appears after the tail, at a different position than it was written for.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &oldest(aged), 3);
         put_page(disk, &newest(aged), 14, &page);
@@ -283,11 +283,12 @@ fn an_idle_marker_reveals_a_lost_last_batch() {
             log.write_idle_marker().unwrap();
             let syncs = log.counters().syncs;
             log.write_idle_marker().unwrap();
-            assert_eq!(log.counters().syncs, syncs, "one mark is enough");
+            assert_eq!(log.counters().syncs, syncs, "a second idle marker was written");
         }
         drop(log);
         after.zero_page(&newest(&aged), pages[0]);
-        // Without the marker no format can detect the loss, because the batch looks as if it had never been written.
+        // Without the idle marker, no log format could detect the loss, because the batch looks as if it had never been
+        // written.
         assert_eq!(verdict(&after, aged.model()), if marked { Verdict::Damage } else { Verdict::Clean });
     }
 }
@@ -369,7 +370,7 @@ fn forge(disk: &MemoryDisk, name: &str, page: u64, byte: usize, change: impl Fn(
     let number = super::super::segment::number(name).unwrap();
     let mut bytes = page_of(disk, name, page);
     let PageState::New(header) = classify(&bytes, 0xfeed, number, page as u32) else {
-        panic!("not a page of this segment")
+        panic!("the page does not belong to this segment")
     };
     bytes[HEADER + byte] = change(bytes[HEADER + byte]);
     stamp(&mut bytes, &header);

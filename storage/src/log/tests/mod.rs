@@ -7,7 +7,7 @@
 //! |---|---|
 //! | the cut is recorded after it is made | `cut::the_cut_of_a_torn_tail_is_recorded_despite_any_crash` (`marks` is empty) |
 //! | a recorded cut is not finished at the next start | `cut::an_interrupted_repair_never_looks_like_a_clean_log` |
-//! | the last write group is not rewritten at open (fsync failed, page readable) | `segments::any_call_may_fail_during_rotation` ("found, then lost") |
+//! | the last write group is not rewritten at open (fsync failed, page readable) | `segments::any_call_may_fail_during_rotation` ("recovered data was lost") |
 //! | file names are not synced at open | `cut::log_creation_survives_a_crash_at_any_call` |
 //! | the manifest has one page | `damage::a_flipped_bit_in_the_manifest_is_harmless` |
 //! | the manifest is not synced between its pages | `segments::the_manifest_survives_a_torn_write` |

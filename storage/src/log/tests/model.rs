@@ -114,7 +114,7 @@ impl Model {
             append.reset = Some(start);
             (last, term) = (start.index.0, start.term.0);
         }
-        // Replica 6 is idle: it rarely writes, and so it pins old segments.
+        // Replica 6 is idle. It rarely writes, so its entries keep old segments from being freed.
         if replica.0 != 6 || rng.chance(1_000) {
             let held = last - start.index.0;
             let cuts = if append.reset.is_none() && rng.chance(1_000) { rng.below(held.min(6) + 1) } else { 0 };
@@ -155,7 +155,7 @@ impl Model {
 /// A log that ran for a while and was killed. It has several segments, some of them recycled.
 pub struct AgedLog {
     pub disk: MemoryDisk,
-    /// The model after each acknowledged append. Opening the log must find the last one.
+    /// The state of the model after each acknowledged append. A reopened log must match the last state.
     pub history: Vec<Model>,
     pub segments: std::ops::RangeInclusive<u64>,
 }
@@ -193,7 +193,7 @@ impl AgedLog {
         let (mut log, _) = open(&after).unwrap();
         let old = after.bytes(&name);
         log.append(work).unwrap();
-        assert_eq!(log.segments(), self.segments, "the test wants it in the same segment");
+        assert_eq!(log.segments(), self.segments, "the batch must not start a new segment");
         drop(log);
         let new = after.bytes(&name);
         let pages = (0..new.len() as u64 / 4096).filter(|&page| differs(&old, &new, page)).collect();

@@ -1,4 +1,4 @@
-//! Tests of the segment life cycle: purging, recycling, pinned segments and a full disk.
+//! Tests of the segment life cycle: purging, recycling, segments that an idle group keeps in use, and a full disk.
 
 use super::model::*;
 use crate::disk::{CrashMode, Fault, MemoryDisk, Op, Rule};
@@ -14,7 +14,7 @@ fn roll(log: &mut Log, replica: u64, from: u64, to: u64) {
 }
 
 #[test]
-fn dead_segments_are_recycled() {
+fn segments_without_live_entries_are_recycled() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     roll(&mut log, 1, 1, 400);
@@ -50,10 +50,10 @@ fn an_idle_groups_entries_move_so_old_segments_are_freed() {
     let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     let idle = &recovered.replicas[&ReplicaId(8)];
     assert_eq!((idle.entries.clone(), idle.hard_state), (entries(1, 7, 1, 50), hard(3, 2, 5)));
-    assert_eq!(recovered.replicas[&ReplicaId(9)].hard_state, hard(9, 4, 0), "a vote is never forgotten");
+    assert_eq!(recovered.replicas[&ReplicaId(9)].hard_state, hard(9, 4, 0), "the vote was lost");
 }
 
-/// The total of live entries bounds the log's size, even if the idle group fills most of a segment.
+/// The log's size is bounded by the total size of its live entries, even if an idle group fills most of a segment.
 #[test]
 fn an_idle_group_that_fills_a_segment_does_not_keep_others_from_being_freed() {
     let disk = MemoryDisk::new(1);
@@ -85,7 +85,7 @@ fn a_destroyed_replica_does_not_keep_segments_from_being_freed() {
     assert_eq!(recovered.replicas.keys().copied().collect::<Vec<_>>(), [ReplicaId(1)]);
 }
 
-/// A spare that a kill left half zeroed, or full of arbitrary data, is zeroed again before it is used.
+/// A spare segment file that a kill left half zeroed, or full of arbitrary data, is zeroed again before it is used.
 #[test]
 fn a_half_zeroed_spare_is_not_trusted() {
     let disk = MemoryDisk::new(1);
@@ -187,7 +187,7 @@ fn any_call_may_fail_during_rotation() {
                 assert!(found == model || Some(&found) == in_flight.as_ref(), "{on:?} {fault:?} {skip}");
                 // The failed fsync may have dropped pages. Whatever opening the log found must now really be on disk.
                 let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
-                assert_eq!(recovered.replicas, found.replicas, "{on:?} {fault:?} {skip}: found, then lost");
+                assert_eq!(recovered.replicas, found.replicas, "{on:?} {fault:?} {skip}: recovered data was lost");
             }
         }
     }
@@ -228,7 +228,7 @@ fn the_manifest_survives_a_torn_write() {
 
 /// Later versions must be able to read these bytes.
 #[test]
-fn the_format_is_frozen() {
+fn the_on_disk_format_does_not_change() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     let mut one = entry(2, 1, 5000);

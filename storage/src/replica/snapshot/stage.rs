@@ -48,9 +48,9 @@ impl Staging {
     /// Accepts the next chunk and writes its rows as one engine batch. After the last chunk it returns the staged
     /// snapshot.
     ///
-    /// Any error ends the staging. Abandon it and start again from the first chunk.
+    /// Any error ends the transfer. Call [`Staging::abandon`], and start again from the first chunk.
     pub fn feed(&mut self, chunk: Bytes) -> Result<Option<Staged>, Error> {
-        // The progress is restored only on success, so an error leaves the staging ended.
+        // `self.progress` is set again only on success, so after an error it stays `Ended`.
         let progress = mem::replace(&mut self.progress, Progress::Ended);
         let chunk = Chunk::read(chunk, self.next)?;
         if chunk.number != self.next {

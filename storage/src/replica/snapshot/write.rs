@@ -22,7 +22,7 @@ pub fn write(
     rows.visit_all(&mut |key, value| {
         running.row(&key, &value);
         for part in [&key, &value] {
-            body.put_u32(u32::try_from(part.len()).expect("a row of less than 4 GiB"));
+            body.put_u32(u32::try_from(part.len()).expect("a row is smaller than 4 GiB"));
             body.put_slice(part);
         }
         if body.len() >= chunk_bytes {
@@ -54,7 +54,7 @@ struct Chunks<'a> {
 impl Chunks<'_> {
     fn send(&mut self, kind: u8, body: &[u8]) -> ControlFlow<()> {
         let number = self.next;
-        self.next = number.checked_add(1).expect("four billion chunks");
+        self.next = number.checked_add(1).expect("a snapshot has fewer than 2^32 chunks");
         if number < self.from {
             return ControlFlow::Continue(());
         }

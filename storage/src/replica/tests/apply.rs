@@ -4,7 +4,7 @@ use super::*;
 use crate::state::Fault;
 
 #[test]
-fn a_round_of_several_replicas_is_one_batch() {
+fn an_apply_round_writes_several_replicas_in_one_batch() {
     let (memory, engine) = memory();
     let (one, two) = (bootstrapped(&engine, R1), bootstrapped(&engine, R2));
     let mut round = Round::new();
@@ -14,7 +14,7 @@ fn a_round_of_several_replicas_is_one_batch() {
     round.apply(&one, Applied { conf_state: Some(bytes("voters 1 2")), ..at(3, 2) }, []);
     round.apply(&one, at(5, 2), [Op::Delete { key: bytes("b") }]);
     assert!(!round.is_empty() && round.bytes() > 0);
-    assert_eq!(line(&one), "", "nothing shows before the round is written");
+    assert_eq!(line(&one), "", "rows were visible before the round was written");
     round.write().expect("written");
     assert_eq!(memory.unflushed(), 1);
     assert_eq!((line(&one), line(&two)), ("a=one".into(), "a=two".into()));
@@ -32,7 +32,7 @@ fn a_round_of_several_replicas_is_one_batch() {
 fn an_empty_round_writes_nothing() {
     let (memory, engine) = memory();
     bootstrapped(&engine, R1);
-    Round::new().write().expect("nothing to do");
+    Round::new().write().expect("writing an empty round failed");
     assert_eq!(memory.unflushed(), 0);
 }
 
@@ -104,7 +104,7 @@ impl Engine for Busy {
     }
     fn flush(&self) -> Result<(), crate::state::Error> {
         self.memory.flush()?;
-        self.next.lock().expect("one thread").take().map_or(Ok(()), |batch| self.memory.write(batch))
+        self.next.lock().expect("not poisoned").take().map_or(Ok(()), |batch| self.memory.write(batch))
     }
     fn stats(&self) -> Stats {
         self.memory.stats()
@@ -121,7 +121,7 @@ fn p18_entries_applied_during_a_flush_are_not_reported_as_flushed() {
     bootstrapped(&engine, R1);
     let newer = ReplicaState { applied: Index(2), ..start() };
     let ops = vec![Op::Put { key: Bytes::copy_from_slice(&keys::state(R1)), value: layout::live(&newer) }];
-    *busy.next.lock().expect("one thread") = Some(Batch { ops });
+    *busy.next.lock().expect("not poisoned") = Some(Batch { ops });
     assert_eq!(flush(&*engine).expect("flushed"), [(R1, start())]);
     assert_eq!(replicas(&*engine).expect("read"), [(R1, newer)]);
     assert_eq!(replicas(&busy.memory.crash()).expect("read"), [(R1, start())]);

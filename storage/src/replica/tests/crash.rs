@@ -22,8 +22,8 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
     let (neighbours, mut olds) = (neighbour.hash().expect("read"), vec![follower.hash().expect("read")]);
     watched.images();
 
-    // One staging is abandoned midway, and a second one is installed. Entries are applied to the old generation
-    // throughout.
+    // One snapshot transfer is abandoned midway, and a second snapshot is installed. Entries are applied to the old
+    // generation throughout.
     let mut lost = follower.stage().expect("staged");
     let mut index = 1;
     let mut old = |follower: &ReplicaStore| {
@@ -50,19 +50,20 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
 
     let (mut was_old, mut was_new) = (0, 0);
     let mut check = |image: &Memory, may_be_old: bool, may_be: &[StateHash]| {
-        // Also open the image twice with a crash in between, so that the first cleanup is lost and must be repeated.
+        // Also open the crashed engine twice with another crash in between, so that the first cleanup is lost and must
+        // be repeated.
         for image in [image.crash(), { reopened_engine(image.crash(), R2).crash() }] {
             let (engine, follower, neighbour) = reopened_pair(image);
             assert_eq!(neighbour.hash().expect("read"), neighbours);
             assert_eq!(orphaned_keys(&*engine), [""; 0]);
             let (hash, state) = (follower.hash().expect("read"), follower.state());
             if state.generation == Generation(0) {
-                assert!(may_be_old, "flipped and forgotten");
-                assert!(olds.contains(&hash), "neither old nor new");
+                assert!(may_be_old, "the crash lost an installed snapshot");
+                assert!(olds.contains(&hash), "the rows match no state of the old generation");
                 assert_eq!(state.conf_state, bytes("voters 1"));
                 was_old += 1;
             } else {
-                assert!(may_be.contains(&hash), "neither old nor new");
+                assert!(may_be.contains(&hash), "the rows match no state of the new generation");
                 assert_eq!((state.generation, state.conf_state), (Generation(2), bytes("voters 1 2")));
                 was_new += 1;
             }
@@ -78,7 +79,7 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
     before_flip.iter().for_each(|image| check(image, true, &[]));
     through_flip.iter().for_each(|image| check(image, true, &[new]));
     after_flip.iter().for_each(|image| check(image, false, &[new, after]));
-    assert!(was_old > 500 && was_new > 5, "old {was_old}, new {was_new}");
+    assert!(was_old > 500 && was_new > 5, "too few crashes were tested: {was_old} old states, {was_new} new ones");
 }
 
 fn reopened_engine(image: Memory, replica: ReplicaId) -> Arc<Memory> {

@@ -45,7 +45,7 @@ fn a_short_state_row_is_refused() {
 }
 
 #[test]
-fn ranges_hold_one_generation_and_nothing_else() {
+fn the_key_range_of_a_generation_holds_only_its_own_rows() {
     for replica in [0, 1, 0xff, 0xffff_ffff_ffff_fffe, u64::MAX].map(ReplicaId) {
         for generation in [0, 1, 0xff, u32::MAX].map(Generation) {
             let key = keys::row(&keys::rows_prefix(replica, generation), &[0xff; 40]);
@@ -73,7 +73,7 @@ fn bootstrap_is_durable_and_happens_once() {
     assert!(ReplicaStore::open(engine.clone(), R1).expect("opened").is_none());
     let store = bootstrapped(&engine, R1);
     assert_eq!(reopened(memory.crash(), R1).state(), start());
-    assert_eq!(ReplicaStore::bootstrap(engine, R1, start()).expect_err("there already"), Error::Used(R1));
+    assert_eq!(ReplicaStore::bootstrap(engine, R1, start()).expect_err("id reused"), Error::Used(R1));
     assert_eq!(store.state(), start());
 }
 

@@ -83,7 +83,7 @@ fn install(store: &ReplicaStore, chunks: &[Bytes]) -> Staged {
     let mut staging = store.stage().expect("staged");
     let mut staged = None;
     for chunk in chunks {
-        assert!(staged.is_none(), "the end is the last chunk");
+        assert!(staged.is_none(), "a chunk follows the end of the snapshot");
         staged = staging.feed(chunk.clone()).expect("taken");
     }
     staged.expect("whole")
@@ -99,11 +99,11 @@ struct CrashRecorder {
 impl CrashRecorder {
     fn keep(&self) {
         let kept = (0..=self.memory.unflushed()).map(|batches| self.memory.crash_keeping(batches));
-        self.images.lock().expect("one thread").extend(kept);
+        self.images.lock().expect("not poisoned").extend(kept);
     }
 
     fn images(&self) -> Vec<Memory> {
-        std::mem::take(&mut *self.images.lock().expect("one thread"))
+        std::mem::take(&mut *self.images.lock().expect("not poisoned"))
     }
 }
 

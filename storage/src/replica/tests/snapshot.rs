@@ -21,7 +21,7 @@ fn a_snapshot_is_installed_completely() {
         assert_eq!(SnapshotHeader::of_first(&chunks[0]), Ok(header.clone()));
         let staged = install(&follower, &chunks);
         assert_eq!((staged.header(), staged.rows(), staged.replica()), (&header, rows, R2));
-        assert_eq!(line(&follower), "old=1 row 00001=old", "staged is not installed");
+        assert_eq!(line(&follower), "old=1 row 00001=old", "staging the snapshot changed the visible rows");
         follower.flip(&staged).expect("flipped");
         assert_eq!(follower.hash().expect("read"), leader.hash().expect("read"));
         let expected = ReplicaState { generation: Generation(1), ..leader.state() };
@@ -29,7 +29,7 @@ fn a_snapshot_is_installed_completely() {
             (follower.state(), follower.view(|rows| Ok(rows.state().clone()))),
             (expected.clone(), Ok(expected))
         );
-        assert_eq!(orphaned_keys(&**follower.engine()), [""; 0], "the old generation is gone");
+        assert_eq!(orphaned_keys(&**follower.engine()), [""; 0], "rows of the old generation remain");
     }
 }
 
@@ -120,7 +120,7 @@ fn a_transfer_resumes_from_any_chunk() {
         let mut staging = follower.stage().expect("staged");
         assert_eq!(staging.next(), Some(0));
         all[..have].iter().for_each(|chunk| assert!(staging.feed(chunk.clone()).expect("taken").is_none()));
-        let from = staging.next().expect("it goes on");
+        let from = staging.next().expect("the transfer ended early");
         assert_eq!(from as usize, have);
         let mut rest = Vec::new();
         let ended = leader.view(|rows| {
@@ -130,7 +130,7 @@ fn a_transfer_resumes_from_any_chunk() {
             })
         });
         assert!(ended.expect("read"));
-        assert_eq!(rest, all[have..], "the same moment gives the same chunks");
+        assert_eq!(rest, all[have..], "the same state gave different chunks");
         let staged = rest.into_iter().find_map(|chunk| staging.feed(chunk).expect("taken")).expect("whole");
         assert_eq!((staging.next(), staged.rows()), (None, 300));
         follower.abandon(staged).expect("abandoned");
@@ -145,15 +145,15 @@ fn the_size_estimate_is_close_to_the_snapshot_size() {
     assert!(follower.bytes() < 100);
 }
 
-/// Feeds chunks until one is rejected, and returns the reason. The staging must then reject further chunks, and leave
-/// no rows once it is abandoned.
+/// Feeds snapshot chunks until one is rejected, and returns the reason. All further chunks must then be rejected, and
+/// abandoning the transfer must leave no rows.
 fn refused(follower: &ReplicaStore, chunks: Vec<Bytes>) -> &'static str {
     let before = (follower.state(), line(follower));
     let mut staging = follower.stage().expect("staged");
     let last = chunks.last().cloned().expect("chunks");
     let why = chunks.into_iter().find_map(|chunk| match staging.feed(chunk) {
         Ok(staged) => {
-            assert!(staged.is_none(), "not whole");
+            assert!(staged.is_none(), "an invalid snapshot was staged");
             None
         }
         Err(Error::Chunk { why, .. }) => Some(why),
@@ -248,7 +248,7 @@ fn a_snapshot_that_is_not_ahead_is_not_installed() {
 }
 
 #[test]
-fn installing_a_snapshot_supersedes_an_older_staging() {
+fn installing_a_snapshot_supersedes_one_that_was_staged_earlier() {
     let (leader, follower) = pair(10);
     let chunks = chunks_of(&leader, 1);
     let mut lost = follower.stage().expect("staged");

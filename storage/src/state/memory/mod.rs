@@ -39,9 +39,9 @@ struct Inner {
 /// A fault to inject. Operations are counted from the call of [`Memory::inject`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// The write fails, nothing of it is applied, and the engine is dead from then on.
+    /// The write fails, nothing of it is applied, and every later operation fails too.
     Write,
-    /// The flush fails, and the engine is dead from then on. The durable rows remain a prefix of the batches.
+    /// The flush fails, and every later operation fails too. The durable rows remain a prefix of the batches.
     Flush,
     /// This and all later writes and flushes fail with a full disk, until [`Memory::free`] is called.
     Full,
@@ -67,7 +67,7 @@ impl Memory {
         Memory { inner: Mutex::new(Inner { flushed: rows.clone(), ..Inner::default() }) }
     }
 
-    /// Simulates a crash in which `choice`, any random number, selects the batches that survive. All prefixes are
+    /// Simulates a crash. The random number `choice` selects how many unflushed batches survive, and each count is
     /// equally likely.
     pub fn crash_by(&self, choice: u64) -> Memory {
         let prefixes = self.unflushed() as u64 + 1;
@@ -169,7 +169,8 @@ impl Inner {
         self.since.back().unwrap_or(&self.flushed)
     }
 
-    /// Counts one operation of this kind, and fails if the engine is dead, the disk is full or a fault is due.
+    /// Counts one operation of this kind. Fails after a fatal error, while the disk is full, or if an injected fault is
+    /// due.
     fn check_faults(&mut self, kind: Fault) -> Result<(), Error> {
         if let Some(error) = &self.dead {
             return Err(error.clone());

@@ -25,8 +25,8 @@ fn a_crash_leaves_any_prefix_from_the_last_flush_on() {
     assert_eq!(rows(&memory.crash()), 3);
     assert_eq!((0..5).map(|kept| rows(&memory.crash_keeping(kept))).collect::<Vec<_>>(), [3, 4, 5, 6, 6]);
     assert_eq!((0..8).map(|choice| rows(&memory.crash_by(choice))).collect::<Vec<_>>(), [3, 4, 5, 6, 3, 4, 5, 6]);
-    assert_eq!(memory.crash_by(2).unflushed(), 0, "what a restart finds is on disk");
-    assert_eq!(rows(&memory), 6, "the crashed engine itself is left as it was");
+    assert_eq!(memory.crash_by(2).unflushed(), 0, "batches that survive a crash must count as flushed");
+    assert_eq!(rows(&memory), 6, "simulating a crash changed the original engine");
 }
 
 #[test]
@@ -57,7 +57,7 @@ fn a_failed_flush_is_fatal() {
     assert_eq!(write(&memory, 0), Ok(()));
     let error = memory.flush().expect_err("injected");
     assert!(error.is_fatal());
-    assert_eq!(memory.flush(), Err(error.clone()), "a flush that failed is never believed later");
+    assert_eq!(memory.flush(), Err(error.clone()), "every flush after a failed one must fail");
     assert_eq!(write(&memory, 1), Err(error));
 }
 
@@ -82,7 +82,7 @@ fn a_flipped_bit_stays_flipped_after_a_crash() {
     assert_eq!(memory.flip(7), None);
     (0..3).for_each(|n| write(&memory, n).expect("written"));
     memory.flush().expect("flushed");
-    let key = memory.flip(4 + (17 << 32)).expect("there are rows");
+    let key = memory.flip(4 + (17 << 32)).expect("the engine has no rows");
     assert_eq!(key, 1u64.to_be_bytes()[..]);
     for memory in [memory.crash(), memory] {
         memory.view(&mut |view| assert!(view.get(&key).expect_err("damaged").is_damage()));

@@ -74,8 +74,8 @@ pub fn check(db: &DB) -> Result<(), Error> {
 
 /// Deletes the blob files that were never finished. A file that cannot be deleted stays until the next call.
 pub fn remove_unfinished(db: &DB) {
-    // The order of these three checks matters. A file can never become live if it first existed, then was not being
-    // written, and then was not live.
+    // The next three reads must stay in this order. A file that exists at the first, is no longer being written at the
+    // second and is not live at the third can never become live.
     let numbers = on_disk(db);
     let Ok(Some(written_from)) = db.property_int_value(properties::MIN_OBSOLETE_SST_NUMBER_TO_KEEP) else { return };
     let Ok(live) = live(db) else { return };

@@ -102,7 +102,7 @@ fn reclaiming_removes_deleted_values_with_little_free_space() {
     write(&rocks, [Op::DeleteRange { from: key(100), to: key(120) }].into_iter());
     let before = blob_paths(&folder);
     rocks.reclaim(10 * VALUE_BYTES);
-    assert_eq!(blob_paths(&folder), before[..5], "the live values of the oldest file do not fit");
+    assert_eq!(blob_paths(&folder), before[..5], "with this little space, only the newest file can be freed");
     rocks.reclaim(44 * VALUE_BYTES);
     assert_eq!((rocks.garbage_bytes(), rocks.stats().live_bytes / VALUE_BYTES), (0, 40));
     assert!(is_in_a_blob_file(&folder, 20) && !is_in_a_blob_file(&folder, 21) && !is_in_a_blob_file(&folder, 99));
@@ -111,7 +111,7 @@ fn reclaiming_removes_deleted_values_with_little_free_space() {
     let collected = blob_paths(&folder);
     delete(&rocks, 500..501);
     rocks.reclaim(PLENTY);
-    assert_eq!(blob_paths(&folder), collected, "no value is moved while there is no garbage");
+    assert_eq!(blob_paths(&folder), collected, "values were moved although there is no garbage");
 }
 
 #[test]
@@ -150,11 +150,11 @@ fn change_time(path: &Path, change: impl Fn(SystemTime) -> SystemTime) {
 }
 
 #[test]
-fn old_blob_files_are_collected_together_and_none_outlives_the_limit() {
+fn old_blob_files_are_collected_together_and_none_exceeds_the_maximum_age() {
     let folder = temp_dir();
     let (mut collections, step) = (0, DAY + Duration::from_secs(1));
     // Each day adds a file with one deleted value. The engine is reopened daily, to show that the files' modification
-    // times alone determine the schedule.
+    // times alone determine when garbage is collected.
     for day in 0..45 {
         blob_paths(&folder).iter().for_each(|path| change_time(path, |time| time - step));
         let rocks = open(folder.path(), Presence::MayCreate);
@@ -169,7 +169,7 @@ fn old_blob_files_are_collected_together_and_none_outlives_the_limit() {
         }
         assert!(day < 30 || !is_in_a_blob_file(&folder, 3 * (day - 30) + 1), "day {day}");
     }
-    assert_eq!(collections, 2, "on days 30 and 38");
+    assert_eq!(collections, 2, "expected collections on days 30 and 38");
     assert_holds(&open(folder.path(), Presence::MustExist), (0..135).filter(|n| n % 3 != 1));
 }
 

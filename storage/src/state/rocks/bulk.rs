@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_read_after_a_large_neighbour_bypasses_the_cache() {
+    fn a_read_bypasses_the_block_cache_only_after_a_neighbouring_row_was_large() {
         let bulk = Bulk::default();
         for (key, bytes, cached) in [
             ("film0001", LARGE_BYTES, true),

@@ -9,7 +9,7 @@ use std::path::Path;
 use tempfile::TempDir;
 
 pub fn temp_dir() -> TempDir {
-    TempDir::new().expect("a temporary directory")
+    TempDir::new().expect("cannot create a temporary directory")
 }
 
 pub struct OnDisk {
@@ -57,7 +57,7 @@ impl Fixture for OnDisk {
             let rocks = Rocks::open(copy.path(), Presence::MustExist, &Settings::default()).ok()?;
             Some((rocks, copy))
         });
-        let (rocks, copy) = copied.expect("a consistent copy of the files within 20 attempts");
+        let (rocks, copy) = copied.expect("20 attempts gave no consistent copy of the files");
         self.rocks = Some(rocks);
         self.folder = copy;
     }

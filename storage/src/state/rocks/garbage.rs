@@ -14,19 +14,19 @@ use std::time::{Duration, SystemTime};
 
 /// The approximate maximum size that one compaction of tables rewrites.
 const COMPACTED_AT_A_TIME: u64 = 512 << 20;
-/// How many bytes of live values one step of a collection moves. Other compactions wait for the step.
+/// How many bytes of live values one step of a garbage collection moves. Other compactions wait for the step.
 const STEP_BYTES: u64 = 128 << 20;
 /// Less garbage than this is not worth a collection.
 const GARBAGE_BYTES_MIN: u64 = 8 << 20;
-/// Every flush of a large value adds a blob file, however small. They are merged when there are more than this many,
-/// plus one for every [`BYTES_PER_FILE`] of the state.
+/// Every flush of a large value adds a blob file, however small. Blob files are merged when there are more than this
+/// many, plus one for every [`BYTES_PER_FILE`] of the state.
 pub(super) const SPARE_FILES: u64 = if cfg!(test) { 64 } else { 1024 };
 const BYTES_PER_FILE: u64 = 2 << 20;
 /// While there is any garbage, blob files older than this are rewritten, so that erased values do not stay on the disk
 /// for ever. RocksDB compacts deletes in tables after the same time.
 pub(super) const AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
-/// A collection rewrites all tables, however few blob files it empties. It therefore also includes the files that would
-/// reach [`AGE_MAX`] within this interval, and age triggers no other collection until the interval has passed.
+/// The minimum time between two garbage collections that are triggered by file age. Each one rewrites all tables,
+/// however few blob files it empties, so it also includes the files that would reach [`AGE_MAX`] within this time.
 pub(super) const AGE_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
 impl Rocks {
@@ -56,7 +56,7 @@ impl Rocks {
         if free_bytes / 2 <= in_tables.min(COMPACTED_AT_A_TIME) || self.flush().is_err() {
             return;
         }
-        // This moves no large values. It finds out which of them are garbage.
+        // This compaction moves no large values. It only determines which of them are garbage.
         self.db.compact_range(None::<&[u8]>, None::<&[u8]>);
         if let Some(last) = self.blob_files().iter().rfind(|file| file.garbage_bytes > 0) {
             self.rewrite_through(last.number, free_bytes);
@@ -67,7 +67,7 @@ impl Rocks {
         self.due_by_size(free_bytes).or_else(|| self.due_by_age()).is_some()
     }
 
-    /// Runs the collection that is due, if one is.
+    /// Runs a garbage collection if one is due.
     pub(super) fn collect(&self, free_bytes: u64) {
         if let Some(last) = self.due_by_size(free_bytes) {
             self.rewrite_through(last, free_bytes);
@@ -87,8 +87,8 @@ impl Rocks {
             return self.blob_files().last().map(|file| file.number);
         }
         let garbage = self.garbage_bytes();
-        // A collection may rewrite all tables and all live values. If the disk has space, it therefore waits until
-        // there is a similar amount of garbage.
+        // A collection may rewrite all tables and all live values. So if the disk has space, wait until there is about
+        // as much garbage as there is data to rewrite.
         let tolerated = self.live_blob_bytes().max(self.table_bytes()).min(free_bytes).max(GARBAGE_BYTES_MIN);
         if garbage < tolerated {
             return None;
@@ -105,13 +105,13 @@ impl Rocks {
 
     /// Returns the newest blob file to rewrite if the oldest has outlived [`AGE_MAX`].
     fn due_by_age(&self) -> Option<u64> {
-        // The files' modification times alone would enforce the interval, except on a file system whose clock is behind
-        // the node's.
+        // Remember the last collection in case the file system's clock is behind the node's. Otherwise the files'
+        // modification times would be enough to enforce `AGE_INTERVAL`.
         let collected = *self.collected_by_age.lock().unwrap_or_else(PoisonError::into_inner);
         if self.garbage_bytes() == 0 || collected.is_some_and(|at| at.elapsed().is_ok_and(|ago| ago < AGE_INTERVAL)) {
             return None;
         }
-        // A file that was written while the clock was ahead has no age, and must not hold up the newer ones.
+        // Skip files whose modification time is in the future, so that they do not delay the collection of newer files.
         let age = |number: &u64| blob_files::path(&self.db, *number).metadata().ok()?.modified().ok()?.elapsed().ok();
         let mut numbers = blob_files::on_disk(&self.db);
         numbers.sort_unstable();
@@ -123,7 +123,8 @@ impl Rocks {
 
     /// Moves the live values out of all blob files up to number `last`, in steps that fit into half of `free_bytes`.
     fn rewrite_through(&self, last: u64, free_bytes: u64) {
-        // Each step also rewrites the tables. To make that worthwhile, it moves at least as many bytes as they hold.
+        // Each step also rewrites the tables. To make that worthwhile, a step moves at least as many bytes as the
+        // tables hold.
         let step_bytes = STEP_BYTES.max(self.table_bytes()).min(free_bytes / 2);
         if free_bytes / 2 <= self.table_bytes().min(COMPACTED_AT_A_TIME) {
             return;

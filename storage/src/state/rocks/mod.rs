@@ -47,8 +47,8 @@ use std::time::{Duration, Instant, SystemTime};
 use view::RocksView;
 
 /// How long flushes are suspended after the disk was full. RocksDB checks every 5 s whether at least one write buffer
-/// fits, and then resumes. It never resumes if flushes keep failing between those checks (0 of 12 attempts succeeded,
-/// at one a second).
+/// fits, and then resumes. It never resumes if flushes keep failing between those checks: with one flush a second, it
+/// resumed in 0 of 12 trials.
 const PAUSE_WHEN_FULL: Duration = Duration::from_secs(11);
 
 /// How long a snapshot installation waits for disk space. A node that gives up must start again, which takes longer.
@@ -61,8 +61,8 @@ pub struct Rocks {
     unlogged: WriteOptions,
     bulk: Bulk,
     rows: RowCache,
-    /// The buffered writes, which take precedence over RocksDB's rows. It is replaced only under the write lock of
-    /// `rows`.
+    /// The buffered writes, which take precedence over RocksDB's rows. The buffer is replaced only under the write lock
+    /// of `rows`.
     pending: RwLock<Arc<Pending>>,
     /// The fatal error, if there was one. Every later operation fails with it.
     dead: OnceLock<Error>,

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 /// The version of RocksDB in this binary. A test compares it with the version that RocksDB writes.
 pub(super) const VERSION: Version = Version(11, 8, 1);
 
-/// The size of the ballast file, which is enough for a manifest of a few thousand tables.
+/// The size of the ballast file, which reserves disk space for opening the database. It is enough for a manifest of a
+/// few thousand tables.
 const BALLAST_BYTES: u64 = 1 << 20;
 
 /// Whether the directory is allowed to have no database yet.
@@ -130,7 +131,7 @@ mod tests {
             let ends = RefCell::new(ends.iter().cloned());
             with_ballast(folder.path(), || {
                 assert_eq!(ballast(), None);
-                ends.borrow_mut().next().expect("no more tries")
+                ends.borrow_mut().next().expect("the open was retried too often")
             })
         };
         let (full, broken) = (Err(Error::Full("options".into())), Err(Error::Io("options".into())));

@@ -74,7 +74,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     // The base level is as large as the four flushes that are merged into it. By default each merge rewrites up to 256
     // MiB, however small the flushes are.
     options.set_max_bytes_for_level_base(4 * settings.write_buffer_bytes as u64);
-    // Small files in the upper levels make short compactions.
+    // Small files in the upper levels keep compactions short.
     options.set_target_file_size_base(2 << 20);
     options.set_target_file_size_multiplier(2);
     // Large values go to blob files, so that compactions rewrite only their keys. The module `garbage` frees the unused

@@ -17,7 +17,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 /// that long.
 const WRITES_MAX: usize = 4096;
 const BYTES_MAX: usize = 1 << 20;
-/// The size of the filter. It has sixteen bits for each write, so at most one absent key in sixteen passes it.
+/// The size of the key filter in 64-bit words. It has sixteen bits for each write, so at most one absent key in sixteen
+/// is a false positive.
 const WORDS: usize = WRITES_MAX / 4;
 
 pub struct Pending {
@@ -54,7 +55,8 @@ impl Pending {
         self.writes + writes <= WRITES_MAX && self.bytes + bytes <= BYTES_MAX
     }
 
-    /// Returns these writes followed by `batch`, which must be in key order and have no duplicate key.
+    /// Returns a new buffer with this buffer's writes followed by `batch`, which must be in key order and have no
+    /// duplicate key.
     pub fn and<'k>(&self, batch: impl Iterator<Item = (Hashed<'k>, Row)>) -> Pending {
         let noted = batch.map(|(key, row)| {
             let (word, bit) = self.bit(key);
@@ -150,8 +152,8 @@ mod tests {
         view.scan(b""..&[0xff; 3], Order::Ascending, usize::MAX).unwrap()
     }
 
-    /// The shared engine test suite uses range deletes so often that few of its batches are ever buffered together. The
-    /// values in this test are too long for the row cache.
+    /// This test covers the buffer, which the shared engine suite rarely fills because its frequent range deletes
+    /// bypass it. The values here are too long for the row cache.
     #[test]
     fn many_small_batches_agree_with_a_map_and_open_views_do_not_change() {
         let (mut fixture, mut rng, mut model) = (OnDisk::new(), Rng::new(11), BTreeMap::new());

@@ -22,8 +22,8 @@ const BYTES_MAX: usize = 64 << 10;
 const SKIPPED_MAX: usize = 256;
 
 impl Rocks {
-    /// Returns operations with the effect of `ops`: the deletions of large ranges, and then the last write of each key
-    /// in key order. The guard keeps the stored rows from changing until these are written.
+    /// Returns operations with the same effect as `ops`: the deletions of large ranges, and then the last write of each
+    /// key in key order. The guard keeps the stored rows from changing until the returned operations are written.
     pub(super) fn without_small_ranges(&self, ops: Vec<Op>, _write_guard: &Writing) -> Vec<Op> {
         let (mut ranges, mut rows) = (Vec::new(), BTreeMap::new());
         for op in ops {

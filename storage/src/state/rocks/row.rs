@@ -16,7 +16,8 @@ impl Hashed<'_> {
         Hashed { key, hash: xxh3_64(key) }
     }
 
-    /// Returns the upper half of the hash, which selects neither the cache slot nor the filter bit.
+    /// Returns the upper half of the hash. It is independent of the cache slot and the filter bit, which use other bits
+    /// of the hash.
     fn tag(self) -> u32 {
         (self.hash >> 32) as u32
     }

@@ -24,14 +24,14 @@ pub struct RowCache {
     slots: Box<[Mutex<Slot>]>,
     /// The number of the last batch that is certainly visible in the engine.
     finished: AtomicU64,
-    /// Rows that were cached before this batch are invalid.
+    /// Rows that were cached before the batch with this number are invalid.
     cleared: AtomicU64,
     writer: Mutex<()>,
 }
 
 #[derive(Default)]
 struct Slot {
-    /// No batch after the one with this number has written any key of this slot.
+    /// The number of a batch after which no key of this slot has been written.
     since: u64,
     /// The rows, most recently used first.
     rows: [Option<Row>; WAYS],

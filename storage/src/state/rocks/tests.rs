@@ -56,7 +56,7 @@ fn refused(folder: &TempDir, presence: Presence) -> String {
     };
     let before: Vec<_> = all().collect();
     let error = Rocks::open(folder.path(), presence, &Settings::default()).err().expect("refused");
-    assert_eq!(all().collect::<Vec<_>>(), before, "a refusal changes nothing");
+    assert_eq!(all().collect::<Vec<_>>(), before, "the rejected open changed files");
     error.to_string().replace(&folder.path().display().to_string(), "DIR")
 }
 
@@ -208,12 +208,12 @@ fn a_failed_flush_is_permanent() {
     fill(&rocks, 0..10);
     let away = folder.path().with_extension("away");
     fs::rename(folder.path(), &away).expect("moved");
-    let error = rocks.flush().expect_err("its folder is gone");
+    let error = rocks.flush().expect_err("a flush succeeded without the directory");
     assert!(error.is_fatal() && !error.is_damage(), "{error}");
     fs::rename(&away, folder.path()).expect("moved back");
-    assert_eq!(rocks.flush(), Err(error.clone()), "though it could go on now");
+    assert_eq!(rocks.flush(), Err(error.clone()), "the failure must persist after the directory is back");
     assert_eq!(rocks.write(Batch { ops: vec![Op::Delete { key: row(1).0 }] }), Err(error));
-    assert_eq!(scan(&rocks).expect("read").len(), 10, "what was visible stays so until the node has ended");
+    assert_eq!(scan(&rocks).expect("read").len(), 10, "rows must stay readable after the failure");
 }
 
 /// RocksDB recovers from some failures by itself, but the engine must stay failed.
@@ -222,7 +222,7 @@ fn a_failure_is_permanent_even_if_rocksdb_recovers() {
     let folder = temp_dir();
     let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..10);
-    let failure = DB::open(&rocksdb::Options::default(), folder.path().join("nothing")).expect_err("nothing there");
+    let failure = DB::open(&rocksdb::Options::default(), folder.path().join("nothing")).expect_err("no database");
     let error = rocks.record_failure(failure);
     assert!(error.is_fatal());
     assert_eq!(rocks.flush(), Err(error.clone()));
@@ -261,7 +261,7 @@ fn a_snapshot_installs_over_rocksdb() {
     copy_files(folder.path(), copy.path()).expect("copied");
     let engine: Arc<dyn Engine> = Arc::new(open(copy.path(), Presence::MustExist));
     let follower = ReplicaStore::open(engine, ReplicaId(2)).expect("opened").expect("there");
-    assert_eq!(follower.hash().expect("read"), hash, "a flip is on disk when it returns");
+    assert_eq!(follower.hash().expect("read"), hash, "the installed snapshot was not durable");
 }
 
 /// Gets go through the row cache, scans do not.

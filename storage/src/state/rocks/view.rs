@@ -22,8 +22,8 @@ pub struct RocksView<'a> {
 impl RocksView<'_> {
     pub fn of(rocks: &Rocks) -> RocksView<'_> {
         let seen = rocks.rows.finished();
-        // The lock is held while the snapshot is taken. RocksDB receives nothing newer than the buffer until the buffer
-        // is replaced.
+        // Hold the lock while taking the snapshot, so that the snapshot is not newer than the buffer. RocksDB receives
+        // newer writes only after the buffer is replaced.
         let pending = rocks.pending.read().unwrap_or_else(PoisonError::into_inner);
         RocksView { snapshot: rocks.db.snapshot(), pending: pending.clone(), seen, rocks }
     }

@@ -13,7 +13,7 @@ pub fn an_empty_engine_holds_nothing(fixture: &mut impl Fixture) {
 pub fn reads_find_what_was_written(fixture: &mut impl Fixture) {
     write(fixture, [put("a", "1"), put("b", "")]);
     assert_eq!(get(fixture, "a"), Ok(Some("1".into())));
-    assert_eq!(get(fixture, "b"), Ok(Some("".into())), "an empty value is a value");
+    assert_eq!(get(fixture, "b"), Ok(Some("".into())), "an empty value must differ from a missing row");
     write(fixture, [put("a", "2"), delete("b"), delete("never there")]);
     assert_eq!(all(fixture), "a=2");
 }

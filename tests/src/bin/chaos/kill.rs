@@ -23,7 +23,8 @@ pub enum Moment {
 #[derive(Clone, Debug)]
 pub struct Kill {
     pub moment: Moment,
-    /// For each start that is interrupted by another kill, how long the process runs.
+    /// The node may be killed again while it starts. For each such start, this is how long the process runs before the
+    /// kill.
     pub interrupted_starts: Vec<Duration>,
 }
 
@@ -40,7 +41,7 @@ impl Kill {
         Kill { moment, interrupted_starts }
     }
 
-    /// Restarts the node, after first going through the interrupted starts.
+    /// Starts and kills the node once for each of `interrupted_starts`, and then restarts it normally.
     pub async fn revive(&self, node: &mut Node) -> Result<()> {
         for uptime in &self.interrupted_starts {
             node.spawn()?;
@@ -55,7 +56,7 @@ impl fmt::Display for Kill {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self.moment {
             Moment::UnderLoad(after) => format!("under load, {} ms", after.as_millis()),
-            Moment::AfterBurst(each) => format!("after {each} ops each"),
+            Moment::AfterBurst(each) => format!("after {each} ops per client"),
             Moment::AtRest(_, rest) => format!("idle, {} ms", rest.as_millis()),
         };
         f.pad(&match self.interrupted_starts.len() {

@@ -22,7 +22,7 @@ pub const REPEATED_CALLS: usize = 12;
 pub struct Chaos {
     random: StdRng,
     node: Node,
-    /// The listeners of each client.
+    /// Each client's connections to the node.
     listeners: Vec<Listeners>,
     records: Vec<Record>,
     before: [Vec<Entry>; WALLETS],
@@ -131,7 +131,7 @@ impl Chaos {
         Ok(())
     }
 
-    /// Checks that the data of all earlier eras is still there.
+    /// Checks that the data of all earlier eras (runs of rounds that share wallets) is still there.
     pub async fn end(&mut self) -> Result<String> {
         for one in &self.kept {
             check::kept(&self.listeners[0].client, one).await?;

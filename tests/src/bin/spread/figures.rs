@@ -92,12 +92,12 @@ impl Machine {
     pub fn since(self, cluster: &Cluster, elapsed: Duration) -> Result<()> {
         let now = Machine::now(cluster)?;
         let mib = (now.loopback_bytes - self.loopback_bytes) >> 20;
-        println!("{mib} MiB over loopback meanwhile; load {}", std::fs::read_to_string("/proc/loadavg")?.trim());
+        println!("loopback traffic {mib} MiB; load average {}", std::fs::read_to_string("/proc/loadavg")?.trim());
         for (number, node) in cluster.nodes.iter().enumerate() {
             let before = self.cpu.get(number).copied().unwrap_or(0);
             // A tick is 10 ms.
             let share = (now.cpu[number] - before) as f64 / elapsed.as_secs_f64();
-            println!("node {}: {share:.0} % of a core, {} MiB at most", number + 1, peak_kib(node.pid())? >> 10);
+            println!("node {}: {share:.0} % of a core, peak memory {} MiB", number + 1, peak_kib(node.pid())? >> 10);
         }
         Ok(())
     }
@@ -105,13 +105,13 @@ impl Machine {
 
 fn loopback_bytes() -> Result<u64> {
     let devices = std::fs::read_to_string("/proc/net/dev")?;
-    let line = devices.lines().find_map(|line| line.trim().strip_prefix("lo:")).context("a loopback device")?;
-    Ok(line.split_whitespace().next().context("bytes received")?.parse()?)
+    let line = devices.lines().find_map(|line| line.trim().strip_prefix("lo:")).context("no loopback device")?;
+    Ok(line.split_whitespace().next().context("the loopback device has no byte count")?.parse()?)
 }
 
 fn cpu_ticks(pid: u32) -> Result<u64> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    let fields: Vec<&str> = stat.rsplit_once(") ").context("a stat line")?.1.split(' ').collect();
+    let fields: Vec<&str> = stat.rsplit_once(") ").context("malformed /proc/PID/stat")?.1.split(' ').collect();
     Ok(fields[11].parse::<u64>()? + fields[12].parse::<u64>()?)
 }
 

@@ -67,7 +67,7 @@ fn parse(args: &[String]) -> Result<Options> {
             "--groups" => options.groups = u16::try_from(number)?,
             "--nodes" => options.nodes = usize::try_from(number)?,
             other => {
-                bail!("no flag {other}; usage: spread [--mib N] [--rate N] [--move-mib N] [--groups N] [--nodes N]")
+                bail!("bad flag {other}; usage: spread [--mib N] [--rate N] [--move-mib N] [--groups N] [--nodes N]")
             }
         }
     }
@@ -134,7 +134,7 @@ async fn fill(client: &Client, mib: u64) -> Result<()> {
 /// Adds one node to the cluster.
 async fn add(cluster: &mut Cluster) -> Result<()> {
     let first = &cluster.nodes[0];
-    let token = first.token().context("the first node has a token")?;
+    let token = first.token().context("the first node has no token")?;
     let setup = Setup::new(Verb::Start)?.token(&token)?.arg("--join").arg(first.listen().to_string());
     let node = setup.arg("--secret-file").arg(first.path("secret")).start().await?;
     cluster.nodes.push(node);

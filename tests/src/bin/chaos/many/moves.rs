@@ -167,7 +167,7 @@ async fn remove(stage: &mut Stage<'_>, number: usize, id: Value) -> Result<()> {
 async fn roll(stage: &mut Stage<'_>) -> Result<()> {
     for number in stage.cluster.members() {
         stage.clear(None).await?;
-        stage.until("cluster at rest", async |cluster| cluster.rests().await).await?;
+        stage.until("settled cluster", async |cluster| cluster.rests().await).await?;
         stage.stop(number).await?;
         stage.start(number).await?;
     }

@@ -28,7 +28,7 @@ const TAIL: Duration = Duration::from_millis(300);
 pub struct Many {
     random: StdRng,
     cluster: Cluster,
-    /// The listeners of each client. The clients are spread over all nodes.
+    /// Each client's connections to the nodes. The clients are spread over all nodes.
     listeners: Vec<Listeners>,
     leaders: Leaders,
     recorder: Recorder,
@@ -113,7 +113,8 @@ impl Many {
         check::create(&self.listeners[0]).await
     }
 
-    /// Runs the clients through the fault and the action until the cluster has settled, and collects all their replies.
+    /// Runs the clients during the fault and the operator's action, until the cluster has settled, and collects all
+    /// their replies.
     async fn load(&mut self, round: u64, plan: &Plan) -> Result<(Counts, Duration)> {
         if self.sabotage {
             sabotage::prepare(&self.cluster)?;
@@ -131,7 +132,7 @@ impl Many {
         let gaps = stage.end().await?;
         let rest = self.cluster.at_rest(REST_WITHIN).await?;
         if let (Some(kind), Some(gaps)) = (plan.fault.takes_leaders(), gaps) {
-            let amid = if plan.wanted.is_some() { ", amid a move" } else { "" };
+            let amid = if plan.wanted.is_some() { " during an operator action" } else { "" };
             self.gaps.add(&format!("{kind}{amid}"), gaps);
         }
         wait::pass(TAIL).await;
@@ -140,7 +141,7 @@ impl Many {
         let mut events = collect(readers).await?;
         let reads = read_all(&self.listeners, &self.recorder, &events).await?;
         events.extend(reads);
-        // The search may take a while, so it runs on a blocking thread while the nodes continue.
+        // The linearizability check may take a while, so it runs on a blocking thread while the nodes continue.
         let checked = tokio::task::spawn_blocking(move || history::check(&events)).await??;
         self.checked.add(checked);
         let counts = Counts::of(&records, 1);

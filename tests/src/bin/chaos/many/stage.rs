@@ -183,9 +183,9 @@ impl<'a> Stage<'a> {
 
     /// Waits until the node's process has exited.
     pub async fn ended(&mut self, number: usize) -> Result<()> {
-        let what = format!("end of node {}", number + 1);
+        let what = format!("exit of node {}", number + 1);
         self.until(&what, async |cluster| {
-            ensure!(!cluster.nodes[number].is_running(), "it runs");
+            ensure!(!cluster.nodes[number].is_running(), "the node is still running");
             Ok(())
         })
         .await
@@ -200,7 +200,7 @@ impl<'a> Stage<'a> {
     }
 
     pub async fn ready(&mut self, number: usize) -> Result<()> {
-        let what = format!("ready node {}", number + 1);
+        let what = format!("ready signal from node {}", number + 1);
         self.until(&what, async |cluster| {
             let ready = cluster.http(number).get("/readyz").await?;
             ensure!(ready.code == 200, "{}", ready.text());
