@@ -17,7 +17,8 @@ pub const CLASS: &str = "Account";
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Account {
     pub balance: i64,
-    /// The sequence number of the last message sent to each account. `received` has the same for each sender.
+    /// The sequence number of the last message sent to each account. `received` holds the last number received from
+    /// each sender.
     sent: BTreeMap<String, u64>,
     received: BTreeMap<String, u64>,
     /// The calls to `wallet` that have no reply yet.
@@ -34,7 +35,8 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value) -> Result<HttpR
         let classes = json!([{"name": CLASS, "methods": [], "open": [], "state_version": 1}]);
         return Ok(HttpResponse::json(200, classes.to_string()));
     };
-    // Some turns are slow, so that a runner on another node has time to race with this one.
+    // Sometimes delay this turn (the actor's handling of a batch of messages), so that another node that runs the same
+    // actor has time to race with this node.
     let ms = if run.is_faulty() && run.between(0, 24) == 0 { run.between(0, 3000) } else { run.between(0, 20) };
     // tidy: sleep because running a script takes virtual time
     tokio::time::sleep(Duration::from_millis(ms)).await;
@@ -54,7 +56,7 @@ pub fn run_turn(turn: &Turn, code: u64, random: u64) -> (Json, Vec<Outcome>) {
         let mut changed = account.clone();
         let mut outcome = changed.handle(message, code).id(message.id.clone()).result(Json(json!(random)));
         if changed.balance < 0 {
-            // The outcome keeps its effects, which the service must ignore.
+            // The failed outcome still contains its effects. The `actor` service must ignore them.
             outcome.error = Some(Problem::default().code(400).reason("insufficient".into()).detail(random.to_string()));
         } else {
             account = changed;
@@ -78,7 +80,7 @@ impl Account {
                 let (last, number) =
                     (self.received.entry(message.sender.clone()).or_default(), args["number"].as_u64());
                 if number != Some(*last + 1) {
-                    self.out_of_order = Some(format!("message {number:?} from {:?} followed {last}", message.sender));
+                    self.out_of_order = Some(format!("message {number:?} from {:?} came after {last}", message.sender));
                 }
                 *last += 1;
                 self.balance += amount;

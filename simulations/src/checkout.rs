@@ -42,8 +42,8 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
         };
         break;
     }
-    // Sometimes delay the response. This leaves time for the node to crash after a step has taken effect, or for a
-    // runner on another node to race with this one.
+    // Sometimes delay the response. This leaves time for the node to crash after a step has taken effect, or for
+    // another node to execute the same workflow run concurrently.
     let ms = if run.is_faulty() && run.between(0, 2) == 0 { run.between(0, 2000) } else { run.between(0, 20) };
     // tidy: sleep because running a script takes virtual time
     tokio::time::sleep(Duration::from_millis(ms)).await;

@@ -3,10 +3,11 @@
 
 use std::fmt::Debug;
 
-/// Returns the first seed below `within` that `fails`, and prints the failure. Panics if there is none.
+/// Returns the first seed below `within` for which `fails` returns a failure, and prints that failure. Panics if there
+/// is no such seed.
 pub fn found(rule: impl Debug, within: u64, fails: impl Fn(u64) -> Option<String>) -> u64 {
     let found = (0..within).find_map(|seed| Some((seed, fails(seed)?)));
-    let (seed, why) = found.unwrap_or_else(|| panic!("{rule:?} is not found in {within} seeds"));
+    let (seed, why) = found.unwrap_or_else(|| panic!("none of {within} seeds detected the mutant {rule:?}"));
     println!("{rule:?}: seed {seed}: {why:.200}");
     seed
 }

@@ -33,8 +33,8 @@ pub mod worlds;
 pub use run::{Client, Items, Run};
 pub use simulation::Simulation;
 
-/// Returns how many messages of a chain a shard delivers locally for this seed: the usual number, one, or none. The
-/// lower limits put messages in flight even in a world with a single group.
+/// Returns, for this seed, how many messages in a row a shard may deliver to its own entities without using the outbox:
+/// the usual number, one, or none. The lower limits put messages in flight even in a world with a single group.
 fn local_messages_max(seed: u64) -> usize {
     [actors::env::LOCAL_MESSAGES_MAX, 1, 0][(seed % 3) as usize]
 }

@@ -181,7 +181,7 @@ struct Session {
     waits: BTreeSet<u64>,
 }
 
-/// Holds a call's number in its session until the call is answered.
+/// Keeps a call's number in its session's set of pending calls until the call is answered.
 struct Ticket {
     session: Arc<Mutex<Session>>,
     n: u64,

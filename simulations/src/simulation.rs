@@ -32,7 +32,7 @@ use std::time::Duration;
 ///     .seeds(20)
 ///     .check();
 /// ```
-#[must_use = "`check` runs it"]
+#[must_use = "a simulation does nothing until `check` is called"]
 pub struct Simulation {
     services: Services,
     workloads: Vec<Workload>,

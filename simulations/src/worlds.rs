@@ -8,7 +8,7 @@ use std::fmt;
 /// A deterministic simulation, in which the seed determines everything that happens.
 pub struct World {
     pub name: &'static str,
-    /// Runs a seed; prints every step if `trace`.
+    /// Runs a seed, and prints every step if `trace` is true.
     pub run: fn(seed: u64, trace: bool) -> Result<RunSummary, String>,
     /// Returns the whole configuration that a seed expands to, as text.
     pub explain: fn(seed: u64) -> String,
@@ -60,7 +60,7 @@ pub static WORLDS: &[World] = &[
 impl RunSummary {
     fn new(counts: &impl Serialize, trace_hash: u64, virtual_ms: u64) -> Result<RunSummary, String> {
         let counts = serde_json::to_value(counts).and_then(serde_json::from_value);
-        let covered = Coverage(counts.map_err(|error| format!("counts are not numbers by name: {error}"))?);
+        let covered = Coverage(counts.map_err(|error| format!("the counts are not a map of numbers: {error}"))?);
         Ok(RunSummary { covered, trace_hash, virtual_ms })
     }
 }

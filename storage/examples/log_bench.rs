@@ -49,7 +49,7 @@ fn main() {
 fn reopen(folder: &str) {
     let _ = std::fs::remove_dir_all(folder);
     let open = || {
-        let disk = Arc::new(RealDisk::open(folder).expect("the folder can be made"));
+        let disk = Arc::new(RealDisk::open(folder).expect("the directory can be created"));
         Log::open(disk, &Options::new(ClusterId([1; 16]), NodeId(1)).create(1)).expect("the log opens")
     };
     let (mut log, _) = open();
@@ -84,7 +84,7 @@ struct Round {
 }
 
 fn floor(disk: &dyn Disk, pages: usize) -> Vec<Duration> {
-    let file = disk.create("floor").expect("a file can be made");
+    let file = disk.create("floor").expect("a file can be created");
     let len = 16 << 20;
     file.zero(0, len).and_then(|()| file.sync()).expect("the disk works");
     let page = vec![7; pages * 4096];
@@ -104,7 +104,7 @@ fn floor(disk: &dyn Disk, pages: usize) -> Vec<Duration> {
 
 fn round(folder: &str, entries: usize, seed: u64) -> Round {
     let _ = std::fs::remove_dir_all(folder);
-    let disk = Arc::new(RealDisk::open(folder).expect("the folder can be made"));
+    let disk = Arc::new(RealDisk::open(folder).expect("the directory can be created"));
     let floor = floor(&*disk, (entries * (ENTRY + 8)).div_ceil(4056));
     let options = Options::new(ClusterId([1; 16]), NodeId(1)).create(seed);
     let (mut log, _) = Log::open(disk, &options).expect("a new log opens");

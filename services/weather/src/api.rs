@@ -76,10 +76,10 @@ api_types! {
         pub source: String,
         /// When the provider answered.
         pub updated: Time,
-        /// Whether this is an old reply, served because the provider has failed.
+        /// Whether this is an old, cached reply that is served because the provider has failed.
         pub stale: bool,
-        /// Other places that the location may mean, and the other time zones of a country or a region. It is empty if
-        /// the location is not ambiguous.
+        /// Other places that match the location, and the other time zones of a country or a region. It is empty if the
+        /// location is not ambiguous.
         pub alternatives: Vec<String>,
     }
 
@@ -115,10 +115,10 @@ api_types! {
         pub source: String,
         /// When the provider answered.
         pub updated: Time,
-        /// Whether this is an old reply, served because the provider has failed.
+        /// Whether this is an old, cached reply that is served because the provider has failed.
         pub stale: bool,
-        /// Other places that the location may mean, and the other time zones of a country or a region. It is empty if
-        /// the location is not ambiguous.
+        /// Other places that match the location, and the other time zones of a country or a region. It is empty if the
+        /// location is not ambiguous.
         pub alternatives: Vec<String>,
     }
 
@@ -138,8 +138,8 @@ api_types! {
         pub avg_temp_c: f64,
         /// The mean of the hourly temperatures in °F.
         pub avg_temp_f: f64,
-        /// Whether the chance of rain is at least 50 percent. If the chance is unknown, whether `condition` is a kind
-        /// of precipitation.
+        /// Whether the chance of rain is at least 50 percent. If the chance is unknown, it is true when `condition` is
+        /// a kind of precipitation.
         pub will_it_rain: bool,
         /// The day's highest hourly chance of rain or snow in percent, if the provider has one.
         pub chance_of_rain: Option<i32>,

@@ -1,7 +1,8 @@
 //! The `workflow` service runs users' durable functions, whose steps survive crashes and deploys.
 //!
-//! A workflow is a class of the `actor` service, and each run is an actor. That service stores the code and the runs,
-//! and executes them (P38). This one is their public interface, and stores only each workflow's schedule and topic.
+//! A workflow is a class of the `actor` service, and each run is an actor. The `actor` service stores the code and the
+//! runs, and executes them (P38). The `workflow` service is their public interface, and stores only each workflow's
+//! schedule and topic.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -27,7 +27,8 @@ pub const PREFIX: &[u8] = &[0xff];
 
 /// Any secret would do, but a fixed one keeps runs repeatable.
 pub static SECRET: LazyLock<Secret> = LazyLock::new(|| {
-    Secret::parse("cms_0000000000000000000000000000000000000000000000000000000000000000190a55ad").expect("it is valid")
+    Secret::parse("cms_0000000000000000000000000000000000000000000000000000000000000000190a55ad")
+        .expect("the fixed secret is valid")
 });
 
 /// Returns the task with which a node archives the log, given its agent and the meta group.
@@ -36,15 +37,16 @@ pub type ArchiveTask = Arc<dyn Fn(Agent, GroupHandle) -> BoxFuture<'static, ()> 
 /// How the nodes of a world take backups.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mode {
-    /// Disables the optimizations that only make a backup's consistent snapshot more likely to succeed: no proposal is
-    /// held back, followers claim to lead, and the requests between nodes are delayed. Fewer snapshots succeed then,
-    /// but those that do must still be correct.
+    /// Makes it as hard as possible to take a consistent snapshot for a backup: no proposal is held back, followers
+    /// claim to lead, and the requests between nodes are delayed. Fewer snapshots succeed then, but those that do must
+    /// still be correct.
     pub unaided: bool,
     pub mutant: Option<Mutant>,
 }
 
 impl Mode {
-    /// Creates a node's backup agent, and wraps each of `groups` in a `Gate`, with which it can hold back proposals.
+    /// Creates a node's backup agent, and wraps each of `groups` in a `Gate`, with which the agent can hold back
+    /// proposals.
     pub fn agent(
         self,
         groups: &mut BTreeMap<GroupId, GroupEntry>,

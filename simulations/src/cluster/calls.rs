@@ -35,7 +35,7 @@ impl World {
                 TaskOutput::Answer { to, answer } => self.answer_peer(machine, to, answer),
                 TaskOutput::Back { visit, what } => self.answer_client(machine, visit, what),
                 TaskOutput::Failed(why) => {
-                    return Err(format!("the router of machine {machine} does not start: {why}"));
+                    return Err(format!("the router of machine {machine} failed to start: {why}"));
                 }
             }
         }
@@ -62,7 +62,7 @@ impl World {
         tasks.standing.agreed_ns.store(life.compared.agreed.map_or(0, |wall| wall.ns(self.now)), Ordering::Relaxed);
     }
 
-    /// Returns the groups that a machine cannot use (P22).
+    /// Returns the groups that a machine cannot use because it is in contact with too few nodes (P22).
     pub(super) fn cut_off_groups(&self, machine: usize) -> BTreeMap<GroupId, CutOff> {
         let at = &self.machines[machine];
         let (Some(me), Some(life), Some(meta)) = (at.node, &at.life, &at.meta) else { return BTreeMap::new() };

@@ -1,5 +1,6 @@
-//! The basic load of the cluster world. Like a shard, each client proposes fenced entries to its group's leader and
-//! reads through it.
+//! The basic load of the cluster world. Like a shard, each client proposes entries to its group's leader and reads
+//! through that leader. Each entry carries a fence (writer, epoch and sequence number), so that outdated ones are
+//! rejected.
 
 use super::plan::Plan;
 use super::world::{Event, World};
@@ -141,7 +142,7 @@ impl World {
     }
 
     fn read(&mut self, number: usize, machine: usize, group: GroupId) {
-        // A group is founded with its first index applied.
+        // A new group starts with index 1 already applied.
         let floor = self.checkers.reads.floor(group).max(Index(1));
         let life = self.living(machine);
         let reads = life.reads.clone();
@@ -155,7 +156,7 @@ impl World {
         while let Some((id, how)) = self.machines[machine].life.as_ref().and_then(|life| life.settled.take()) {
             self.checkers.settled(&id, how)?;
             self.trace.line(self.now, format_args!("{id:?} {how:?}"));
-            let client: usize = id.1.trim_start_matches("client-").parse().map_err(|_| "no client's entry")?;
+            let client: usize = id.1.trim_start_matches("client-").parse().map_err(|_| "the writer is not a client")?;
             let client = &mut self.clients[client];
             match how {
                 Settled::Applied => {

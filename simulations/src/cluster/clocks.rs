@@ -85,13 +85,13 @@ impl World {
         // A starting node trusts its wall clock. In all other cases the slewed clock must not exceed this limit.
         let most = true_ns(0) + now * 1_050 + (500 + self.plan.clock_ms_max as i64) * MS_NS + now;
         if told > most && !self.believed {
-            return Err(format!("the clock of machine {machine} leapt {} ms", (told - true_ns(self.now)) / MS_NS));
+            return Err(format!("the clock of machine {machine} jumped {} ms", (told - true_ns(self.now)) / MS_NS));
         }
         Ok(told)
     }
 
-    /// Records whether a node starts with its clock ahead. Worker numbers are leased by that clock, whether or not the
-    /// other nodes agree with it.
+    /// Records whether a node starts with its clock ahead. The node uses that clock for leases of worker numbers,
+    /// whether or not the other nodes agree with it.
     pub(super) fn believes(&mut self, machine: usize) {
         self.believed |= self.machines[machine].wall.ahead_ns > OFF_MS * MS_NS;
     }
@@ -169,8 +169,8 @@ impl World {
             return;
         }
         let (others, at) = (self.others(machine), self.clock());
-        // A sole voter has no other clock to compare with, and request ids expire by the clock. Clients have no
-        // guarantees across a jump of a day, so the offset is limited to one minute.
+        // A sole voter has no other clock to compare with, so a large offset would make request ids expire early.
+        // Clients have no guarantees across a jump of a day, so the offset is limited to one minute.
         let has_none = self.crowd.is_some() && (alone || others.is_empty());
         let compared = &mut self.living(machine).compared;
         if has_none && compared.agreed.is_none() {
@@ -202,9 +202,9 @@ impl World {
         life.is_some_and(|life| matches!(life.compared.standing, SkewStatus::Off(_)))
     }
 
-    /// Returns a description of a violation of these rules, if there is one. A node whose clock differs from all others
-    /// must detect that, and must lead no group that another node could lead. No other node may consider its own clock
-    /// off.
+    /// Checks how nodes react to wrong clocks, and describes the first violation. A node whose clock differs from all
+    /// others must detect that, and must lead no group that another node could lead. No other node may consider its own
+    /// clock off.
     pub fn unheeded(&self) -> Option<String> {
         let alive = |at: &&usize| self.machines[**at].life.is_some() && !self.machines[**at].removed;
         let all: Vec<usize> = (0..self.machines.len()).collect();
@@ -225,7 +225,7 @@ impl World {
                 let view = life.ready_loop.core().view(*group)?;
                 let others = view.peers.iter().any(|peer| peer.active && view.conf.votes(peer.replica));
                 if others {
-                    return Some(format!("machine {machine} leads {group}, and its clock is off"));
+                    return Some(format!("machine {machine} leads {group} although its clock is off"));
                 }
             }
         }

@@ -5,7 +5,7 @@ use cluster::meta::{DesiredState, controller, desired_state};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{Index, NodeId};
 
-/// Longer than any run.
+/// A downtime that is longer than any run.
 const FOR_EVER_US: u64 = u64::MAX / 2;
 /// How often the operator repeats the removal.
 const REPEAT_MS: u64 = 500;

@@ -72,7 +72,7 @@ impl World {
     fn examine(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         let options = log_options(&self.plan, self.row(machine).node);
         let Err(error) = Log::open(Arc::new(self.machines[machine].disk.clone()), &options) else { return Ok(()) };
-        let damage = error.damage().ok_or_else(|| format!("machine {machine} does not start again: {error}"))?;
+        let damage = error.damage().ok_or_else(|| format!("machine {machine} failed to restart: {error}"))?;
         self.counts.damaged_logs += 1;
         self.trace.line(self.now, format_args!("machine {machine} finds damage: {}", damage.found));
         if self.plan.has(Mutant::CutDamage) {
@@ -83,11 +83,11 @@ impl World {
         Ok(())
     }
 
-    /// Handles a detected rollback as `node::damage` does: the process ends, and the next one sets the log and the rows
-    /// aside. This is a bug unless the disk was restored from an old copy.
+    /// Handles a node that finds that its disk has gone back to an older state. As in `node::damage`, the process ends,
+    /// and the next one sets the log and the rows aside. This is a bug unless the disk was restored from an old copy.
     pub(super) fn rolled_back(&mut self, machine: usize, damage: &Damage) -> Result<(), String> {
         if !std::mem::take(&mut self.machines[machine].put_back) {
-            return Err(format!("machine {machine} stops: {damage}"));
+            return Err(format!("machine {machine} stopped unexpectedly: {damage}"));
         }
         self.trace.line(self.now, format_args!("machine {machine} finds its disk old: {damage}"));
         self.wipe(machine, RESTART_MS * MS);
@@ -106,7 +106,7 @@ impl World {
     pub(super) fn log_failed(&mut self, machine: usize, fatal: &Fatal) -> Result<(), String> {
         let life = self.living(machine);
         if !(life.fsync_fails && life.writer.log().is_dead()) {
-            return Err(format!("machine {machine} stops: {fatal}"));
+            return Err(format!("machine {machine} stopped unexpectedly: {fatal}"));
         }
         self.counts.failed_fsyncs += 1;
         self.trace.line(self.now, format_args!("machine {machine}: an fsync fails"));

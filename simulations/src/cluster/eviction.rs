@@ -12,7 +12,7 @@ use storage::state::Engine;
 use wire::ids::{GroupId, Index};
 
 impl World {
-    /// Removes one rule of recovery from this world.
+    /// Disables one rule of recovery in this world, so that a test can check that its absence is detected.
     pub fn remove_rule(&mut self, mutant: RecoveryMutant) {
         self.recovery_mutant = Some(mutant);
     }

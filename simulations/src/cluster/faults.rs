@@ -207,7 +207,7 @@ pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
 /// Marks `replica` as leaving, and places a new replica of its group on `to`.
 pub fn move_to(meta: &mut Meta, replica: ReplicaId, to: NodeId) -> Result<(), String> {
     let placed = meta.topology.placed.iter_mut().find(|p| p.replica == replica && p.stage == ReplicaStage::Active);
-    let placed = placed.ok_or("it has left")?;
+    let placed = placed.ok_or("the replica is leaving or already gone")?;
     placed.stage = ReplicaStage::Leaving;
     let group = placed.group;
     meta.topology.place(group, to);

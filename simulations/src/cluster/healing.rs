@@ -37,7 +37,7 @@ impl World {
         if self.has_clock_off() {
             self.run_until(self.now + CLOCKS_MS * MS, |world| world.unheeded().is_none())?;
             if let Some(why) = self.unheeded() {
-                return Err(format!("{CLOCKS_MS} ms after the last fault {why}"));
+                return Err(format!("{CLOCKS_MS} ms after the last fault: {why}"));
             }
             self.trace.line(self.now, format_args!("clocks are set right"));
             self.set_clocks_right();
@@ -73,7 +73,7 @@ impl World {
         let ended = |world: &World| world.crowd.as_ref().is_none_or(|crowd| crowd.is_content());
         self.run_until(u64::MAX, |world| ended(world) || late(world).is_some())?;
         match late(self) {
-            Some(name) => Err(format!("{} ms after the last fault {name} still waits", (self.now - healed) / MS)),
+            Some(name) => Err(format!("{name} is unfinished {} ms after the last fault", (self.now - healed) / MS)),
             None => Ok(()),
         }
     }
@@ -90,7 +90,7 @@ impl World {
         }
         match self.unrest() {
             None => self.all_is_equal(),
-            Some(why) => Err(format!("{} ms after the last fault {why}", 2 * HEALING_MS)),
+            Some(why) => Err(format!("not converged {} ms after the last fault: {why}", 2 * HEALING_MS)),
         }
     }
 
@@ -190,7 +190,7 @@ impl World {
             return Some(format!("{} is being drained or removed, but still holds {}", placed.node, placed.replica));
         }
         if view.conf.voters != here || !view.conf.learners.is_empty() || !view.conf.voters_outgoing.is_empty() {
-            return Some(format!("{group} is {:?} and should be {here:?}; {:?}", view.conf, view.peers));
+            return Some(format!("{group} has members {:?}, expected {here:?}; peers: {:?}", view.conf, view.peers));
         }
         let model = self.checkers.history.model(group)?;
         for (number, machine) in self.members() {
@@ -203,7 +203,7 @@ impl World {
                         return Some(format!("{} of {group} has not caught up", placed.replica));
                     }
                 }
-                (mine, store) => return Some(format!("machine {number} should have {mine:?} and has {store:?}")),
+                (mine, store) => return Some(format!("machine {number} has {store:?}, expected {mine:?}")),
             }
         }
         None

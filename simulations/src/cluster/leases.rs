@@ -1,4 +1,5 @@
-//! Leases of worker numbers, which the meta leader grants as in `actors::node_services` and `actors::router`.
+//! Leases of worker numbers. A worker number is a node's unique part of the ids that it generates. The meta leader
+//! grants the leases, as in `actors::node_services` and `actors::router`.
 
 use super::network::Arrival;
 use super::world::{MS, Step, World};

@@ -26,8 +26,8 @@ pub struct Machine {
     pub engine: Arc<Memory>,
     /// The cluster metadata that this node last stored on disk.
     pub meta: Option<Arc<Meta>>,
-    /// The lowest replica id that this disk may open. Replicas with lower ids were never on this disk or are lost. It
-    /// is `None` if the disk was lost and meta has not recorded that yet.
+    /// The lowest replica id that may be opened from this disk. Replicas with lower ids were never on this disk or are
+    /// lost. It is `None` if the disk was lost and the meta group has not recorded that yet.
     pub floor: Option<ReplicaId>,
     /// The nodes whose eviction is recorded on its disk.
     pub evicted: BTreeSet<NodeId>,
@@ -121,7 +121,7 @@ impl World {
         let tasks = self.crowd.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants, local_messages_max));
         self.book.insert(node, machine);
         let at = &mut self.machines[machine];
-        let life = life.map_err(|error: OpenFailure| format!("machine {machine} does not start again: {error}"))?;
+        let life = life.map_err(|error: OpenFailure| format!("machine {machine} failed to restart: {error}"))?;
         at.life = Some(NodeProcess { tasks, lease: NodeLease::new(at.evicted.clone(), now), ..life });
         self.renew_lease(machine);
         self.counts.lives += 1;
@@ -141,7 +141,7 @@ impl World {
     /// Restarts a machine's process, as an operator would.
     #[cfg(test)]
     pub fn start_again(&mut self, machine: usize) {
-        self.restart(machine).expect("it opens");
+        self.restart(machine).expect("the node restarts");
     }
 
     pub(super) fn pause(&mut self, machine: usize, us: u64) {

@@ -22,7 +22,7 @@ const BEAT_MS: u64 = 100;
 const SWEEP_BEATS: u64 = 10;
 const REPORT_MS: u64 = 500;
 const REGISTER_MS: u64 = 300;
-/// A node that has been silent for longer than this is not asked for a newer meta.
+/// A node that has been silent for longer than this is not asked for newer cluster metadata.
 const HEARD_MS: u64 = 1000;
 
 /// The membership state of a node's process, which is lost when the process ends.
@@ -131,7 +131,7 @@ impl World {
         Ok(())
     }
 
-    /// Adopts a newer meta. It is stored on disk first, because replicas are created according to it.
+    /// Adopts newer cluster metadata. It is stored on disk first, because replicas are created according to it.
     pub(super) fn learn(&mut self, machine: usize, meta: &Meta) -> Result<(), String> {
         let at = &mut self.machines[machine];
         if at.meta.as_ref().is_none_or(|known| meta.version() > known.version()) {
@@ -157,9 +157,9 @@ impl World {
         }
     }
 
-    /// Returns a node that has a newer meta and recently contacted this machine, but only if no such node is listed in
-    /// `meta`. A production node would find it by trying all live nodes; the failed requests of that search are not
-    /// simulated. The contact happens because every node sends clock requests to all nodes in its registry.
+    /// Returns a node that has newer cluster metadata and recently contacted this machine, but only if no such node is
+    /// listed in `meta`. A production node would find it by trying all live nodes; the failed requests of that search
+    /// are not simulated. The contact happens because every node sends clock requests to all nodes in its registry.
     fn unknown_member(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
         let heard = self.machines[machine].life.as_ref()?.member.heard.iter();
         let heard = heard.filter(|(_, at)| self.now < **at + HEARD_MS * MS).map(|(there, _)| &self.machines[*there]);
@@ -322,13 +322,13 @@ impl World {
             }
             MetaResponse::Meta(Some(meta)) => self.learn(machine, &meta)?,
             MetaResponse::Lost { floor, meta } => {
-                // The floor is stored on disk before any replica is created.
+                // The floor (the lowest replica id that this disk may open) is stored before any replica is created.
                 self.machines[machine].floor.get_or_insert(floor);
                 self.learn(machine, &meta)?;
             }
             MetaResponse::Elsewhere(hint) => self.living(machine).member.hint = hint.map(|(node, _)| node),
             MetaResponse::Refused(why) if why == desired_state::removed(self.row(machine).node) => self.end(machine),
-            MetaResponse::Refused(why) => return Err(format!("machine {machine} is refused: {why}")),
+            MetaResponse::Refused(why) => return Err(format!("a request of machine {machine} was refused: {why}")),
             _ => {}
         }
         Ok(())

@@ -36,7 +36,7 @@ pub enum Mutant {
     Shard(actors::mutants::Mutant),
 }
 
-/// A mutant of the rules for lost nodes. Scripted scenarios find these.
+/// A mutant that removes one rule of the recovery from lost nodes. Scripted scenarios detect these mutants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RecoveryMutant {
@@ -54,7 +54,7 @@ pub enum RecoveryMutant {
     ReuseMessageNumbers,
     /// Placement does not know which nodes are down (P30).
     IgnoreAbsence,
-    /// Learners count towards node leases (P29).
+    /// A learner counts like a voter when a node renews its lease (P29).
     CountLearners,
     /// A move to a node that is down and being removed is never cancelled (P30).
     KeepDeadMoves,

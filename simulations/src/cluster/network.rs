@@ -79,8 +79,8 @@ impl Machine {
 }
 
 impl World {
-    /// Sends a frame through the simulated network. As in production, a turn sends one frame of Raft messages to each
-    /// node.
+    /// Sends a frame through the simulated network. As in production, each iteration of the ready loop sends one frame
+    /// of Raft messages to each node.
     pub(super) fn send(&mut self, from: usize, to: usize, arrival: Arrival) {
         if from == to {
             return self.at(1, Event::Arrive(to, arrival));

@@ -1,4 +1,4 @@
-//! Steps the components of a node. It does with events what `cluster::runtime::threads` does with threads and channels.
+//! Steps the components of a node. Events take the place of the threads and channels of `cluster::runtime::threads`.
 
 use super::mutants::{self, Mutant};
 use super::network::Arrival;
@@ -12,7 +12,8 @@ use storage::state::Engine;
 use wire::ids::{GroupId, Index, ReplicaId};
 
 const ASKS_A_TURN: usize = 64;
-/// The request bytes that one turn accepts. As in production, this is a quarter of a segment.
+/// The request bytes that one iteration of the ready loop accepts. As in production, this is a quarter of a log
+/// segment.
 const ASK_BYTES_A_TURN: usize = 16 << 10;
 const LOG_QUIET_MS: u64 = 200;
 /// In worlds with services, the replicas' rows are compared only at multiples of this index.
@@ -169,7 +170,7 @@ impl World {
             Some(Mutant::MoveDropsTail) => jobs.iter_mut().for_each(|job| mutants::drop_tail(job, &mut life.moved_in)),
             _ => {}
         }
-        let inputs = life.applier.apply(jobs).map_err(|fatal| format!("machine {machine} stops: {fatal}"))?;
+        let inputs = life.applier.apply(jobs).map_err(|fatal| format!("machine {machine} stopped: {fatal}"))?;
         for input in &inputs {
             self.trace.line(self.now, format_args!("machine {machine}: {input:?}"));
             if let Input::Applied { group, .. } | Input::Flipped { group, .. } = input

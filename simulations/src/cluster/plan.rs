@@ -177,7 +177,7 @@ impl Plan {
         }
     }
 
-    /// Returns the same plan with logs and snapshots that are large enough for whole blob pieces.
+    /// Returns the same plan with log segments and snapshot chunks that are large enough for a whole piece of a blob.
     pub fn roomy(self) -> Plan {
         Plan { segment_bytes: 8 << 20, window_bytes_max: 1 << 20, chunk_bytes: 256 << 10, ..self }
     }
@@ -233,8 +233,8 @@ impl Plan {
     }
 }
 
-/// Draws a fault's interval in milliseconds. The fault is enabled in `pm` of a thousand plans, and never in a calm one.
-/// Otherwise this returns 0.
+/// Picks a fault's interval in milliseconds, or 0 to disable the fault. The fault is enabled with a probability of `pm`
+/// per mille, and never if the plan is `calm`.
 fn every(rng: &mut Rng, calm: bool, pm: u64, low: u64, high: u64) -> u64 {
     let (happens, ms) = (rng.chance(pm), rng.between(low, high));
     if happens && !calm { ms } else { 0 }

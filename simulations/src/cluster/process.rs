@@ -54,7 +54,7 @@ pub struct NodeProcess {
     pub built: u64,
     pub member: Membership,
     pub lease: NodeLease,
-    /// The end of the lease, as consensus last received it.
+    /// The end of the node's lease, as last passed to the consensus core.
     pub active_until: Option<Duration>,
     pub amends: Vec<Amending>,
     pub leases: Vec<Leasing>,
@@ -94,7 +94,8 @@ impl NodeProcess {
             boot: node.0 << 32 | number,
             seed: plan.seed,
             window_bytes_max: plan.window_bytes_max,
-            // For every third seed, the node's limit for all in-memory logs together is only that of one replica.
+            // For every third seed, all in-memory logs of the node together get only the size limit of a single
+            // replica's log.
             all_windows_bytes_max: if plan.seed % 3 == 2 { plan.window_bytes_max } else { usize::MAX },
             held_bytes_max: plan.window_bytes_max * 4,
             archive_bytes_max: plan.window_bytes_max * 10,

@@ -165,8 +165,8 @@ impl World {
             return self.end_stream(stream, Err("broken off".into()));
         }
         let (again, view) = (self.delay(self.plan.chunk_us), self.living(from).ready_loop.core().view(stream.group));
-        // As with the production throttle, a snapshot is sent at full speed once the log has reached its retention
-        // limit during the transfer. Otherwise new writes would overtake the next snapshot too.
+        // As in production, throttling stops once the log has reached its retention limit during the transfer.
+        // Otherwise the next snapshot would be outdated by new writes too, before its transfer ends.
         let again = if view.is_some_and(|view| view.pressure == 8) { self.plan.chunk_us.0 } else { again };
         if self.machines[from].paused || self.machines[to].paused {
             self.streams.insert(number, stream);

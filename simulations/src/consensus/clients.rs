@@ -192,8 +192,8 @@ impl World {
             return Ok(());
         }
         if let Some((_, group, floor)) = self.clients.reads.remove(&ticket) {
-            // The replica may be destroyed in the same turn that answers the read. Like the router, this client then
-            // reads nothing.
+            // The replica may be destroyed in the same iteration of the ready loop that answers the read. Like the
+            // router, this client then reads nothing.
             if let Outcome::ReadAt(index) = outcome
                 && let Some(applied) = self.place(node, group).map(|place| place.live.applied)
             {

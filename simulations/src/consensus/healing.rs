@@ -28,7 +28,7 @@ impl World {
             }
             if self.now >= deadline {
                 return Err(format!(
-                    "liveness: {} s after the last fault {}",
+                    "liveness: not recovered {} s after the last fault: {}",
                     self.plan.healing_ms / 1000,
                     unrecovered.join("; ")
                 ));
@@ -48,14 +48,14 @@ impl World {
             return Err("the test write has not been applied yet".into());
         };
         if !view.conf.voters_outgoing.is_empty() {
-            return Err(format!("still joint: {:?}", view.conf));
+            return Err(format!("the membership is still in joint consensus: {:?}", view.conf));
         }
         for member in view.conf.voters.iter().chain(&view.conf.learners) {
             let home = self.homes[member];
             let place = self.place(home, group).filter(|place| place.replica == *member);
             let Some(place) = place else { return Err(format!("{member} is a member, but no node holds it")) };
             if place.live.applied < committed {
-                return Err(format!("{member} has applied {} of {committed}", place.live.applied));
+                return Err(format!("{member} has applied only up to {}, not {committed}", place.live.applied));
             }
         }
         Ok(())

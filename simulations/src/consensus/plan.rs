@@ -21,7 +21,8 @@ pub enum Kind {
     Leases,
 }
 
-/// A deliberate bug in the *driver*. A [`Mutant`] is a deliberate bug in the core.
+/// A deliberate bug in the *driver*, which is the code that runs the consensus core and does its I/O. A [`Mutant`] is a
+/// deliberate bug in the core itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sabotage {
     /// The vote is forgotten at restart.
@@ -30,7 +31,7 @@ pub enum Sabotage {
     ForgetCommit,
     /// A wiped replica comes back under its old id.
     ReuseIds,
-    /// At restart the membership is newer than the applied index.
+    /// A restart uses a membership that is newer than the applied index.
     NewerConf,
     /// The clock is read before the inbox is drained.
     OldNow,

@@ -237,7 +237,7 @@ impl World {
     }
 
     fn turn(&mut self, node: usize) -> Result<(), Violation> {
-        // The node was paused after this turn was scheduled, so postpone the turn.
+        // The node was paused after this iteration of its ready loop was scheduled, so postpone the iteration.
         if self.now < self.nodes[node].paused_until {
             let (when, life) = (self.nodes[node].paused_until, self.nodes[node].life);
             self.at(when, Event::Turn { node, life });
@@ -264,10 +264,10 @@ impl World {
         let clock = self.nodes[node].clock(if old { self.nodes[node].inbox_since } else { self.now });
         self.trace.line(self.now, format_args!("n{node} turn {}", inputs.len()));
         let mut effects = Vec::new();
-        let core = self.nodes[node].core.as_mut().expect("only a running node has turns");
+        let core = self.nodes[node].core.as_mut().expect("the ready loop runs only on a running node");
         core.turn(inputs, clock, &mut effects);
         if let Some(damage) = core.rolled_back() {
-            return Err(format!("n{node} stops: {damage}"));
+            return Err(format!("n{node} stopped unexpectedly: {damage}"));
         }
         let next = core.next_tick();
         for effect in effects {
@@ -431,7 +431,7 @@ impl World {
         }
         self.trace.line(self.now, format_args!("n{node} start"));
         let World { nodes, plan, now, .. } = self;
-        nodes[node].start(node, *now, plan).map_err(|damage| format!("n{node} does not start: {damage}"))?;
+        nodes[node].start(node, *now, plan).map_err(|damage| format!("n{node} failed to start: {damage}"))?;
         let life = self.nodes[node].life;
         let when = self.nodes[node].world_time(self.nodes[node].core.as_ref().expect("just started").next_tick());
         self.at(when, Event::Wake { node, life });

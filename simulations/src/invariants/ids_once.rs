@@ -19,10 +19,10 @@ impl Ids {
             let (now, id) = ((placed.group, placed.node), placed.replica);
             let first = *self.placed.entry(id).or_insert(now);
             if first != now {
-                return Err(format!("{id} is placed as {now:?} and was {first:?}"));
+                return Err(format!("{id} was reused: its group and node were {first:?}, and are now {now:?}"));
             }
             if meta.removed.contains(&placed.node) {
-                return Err(format!("{} was removed, and {id} of {} is on it", placed.node, placed.group));
+                return Err(format!("{} was removed, but still holds {id} of {}", placed.node, placed.group));
             }
         }
         if let Some(row) = meta.nodes.iter().find(|row| meta.removed.contains(&row.node)) {

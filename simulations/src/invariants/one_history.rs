@@ -1,5 +1,6 @@
 //! Each group has one history. Every replica applies the same entry at each index, and every acknowledged entry is in
-//! the history exactly once and stays there. A rebuild cuts the history, but never before what any survivor had applied.
+//! the history exactly once and stays there. Rebuilding a group may truncate its history, but must keep every entry
+//! that a survivor had applied.
 
 use crate::oracle::Ledger;
 use bytes::Bytes;
@@ -121,7 +122,7 @@ impl History {
         }
         let last = entries.keys().next_back().copied().unwrap_or(applied);
         if start.applied.0 != last.0 + 1 {
-            return Err(format!("{group} is rebuilt at {}, and its survivor's log ends at {last}", start.applied));
+            return Err(format!("{group} is rebuilt at {}, but its survivor's log ends at {last}", start.applied));
         }
         entries.insert(start.applied, (start.applied_term, EntryPayload::Members(start.conf.clone())));
         self.entries.retain(|(of, _), _| *of != group);

@@ -46,7 +46,7 @@ impl World {
             }
         }
         self.clocks.wall_off_ns += latest - self.clocks.wall_ns(self.now);
-        // A router does the same when it starts, once it has read every high-water mark.
+        // Advance the slewed clock too, as a router does when it starts and has read every high-water mark.
         self.living().hand.not_before(wire::Rfc3339(latest));
         self.sleep(25 * DAY_US / 24);
         if self.plan.sweep_every_ms > 0 {
@@ -96,7 +96,7 @@ impl World {
         for store in self.living().stores.clone().values() {
             let left = leftovers(store)?;
             if let Some(first) = left.first() {
-                return Err(format!("a day later {} rows are left, the first {first}", left.len()));
+                return Err(format!("{} rows were not cleaned up after a day; the first is {first}", left.len()));
             }
         }
         Ok(())

@@ -56,10 +56,10 @@ impl World {
                     self.disk = self.disk.crash(CrashMode::Pages);
                     self.engine = Arc::new(self.engine.crash_by(self.rng.next()));
                 }
-                Err(error) => return Err(format!("the node does not start again: {error}")),
+                Err(error) => return Err(format!("the node failed to restart: {error}")),
             }
         }
-        Err("the node does not start again".into())
+        Err("the node failed to restart".into())
     }
 
     fn open_once(&mut self) -> Result<NodeProcess, OpenError> {

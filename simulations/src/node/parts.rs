@@ -1,4 +1,4 @@
-//! Steps the components of the node. It does with events what `cluster::runtime::threads` does with threads and channels.
+//! Steps the components of the node. Events take the place of the threads and channels of `cluster::runtime::threads`.
 
 use super::mutants::Mutant;
 use super::process::{NodeProcess, ShardId};
@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 use storage::state::Engine;
 use wire::ids::{GroupId, Index};
 
-/// The limit on requests in one turn. It works as in production, but is low enough for the simulation's small segments.
+/// The most requests in one iteration of the ready loop. The limit works as in production, but is low enough for the
+/// simulation's small log segments.
 const ASKS_A_TURN: usize = 64;
 const ASK_BYTES_A_TURN: usize = 64 << 10;
 /// The log writes an idle marker after it has been idle for this long.
@@ -232,7 +233,7 @@ impl World {
         self.counts.fatals += 1;
         self.trace.line(self.now, format_args!("fatal: {fatal}"));
         if !self.faulty {
-            return Err(format!("without faults the node stopped: {fatal}"));
+            return Err(format!("the node stopped although no fault was injected: {fatal}"));
         }
         self.crash();
         Ok(())

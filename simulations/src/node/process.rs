@@ -201,7 +201,7 @@ impl NodeProcess {
             driver.set_format(if lags { wire::Format::V3 } else { wire::Formats::KNOWN.newest });
             self.hosts.insert(shard, driver);
         }
-        self.hosts.get_mut(&shard).expect("just made")
+        self.hosts.get_mut(&shard).expect("the driver was just inserted")
     }
 }
 

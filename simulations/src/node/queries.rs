@@ -79,7 +79,7 @@ impl World {
     ) -> Result<Reply, String> {
         let service = super::process::service(endpoint.service);
         let Some((_, Run::Query(run))) = service.run(endpoint.name) else {
-            return Err(format!("{} is no query", endpoint.id()));
+            return Err(format!("{} is not a query", endpoint.id()));
         };
         let scope = Scope {
             account: Scope::space(endpoint, account),

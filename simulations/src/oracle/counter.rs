@@ -18,7 +18,8 @@ impl Counter {
         self.highest
     }
 
-    /// Checks the reply `value` to a call that began at `floor` and added `by`, which is 0 for a read.
+    /// Checks the reply `value` to a call that added `by`, which is 0 for a read. `floor` is the highest value that was
+    /// known when the call began.
     pub fn told(&mut self, value: i64, by: i64, floor: i64) -> Result<(), Violation> {
         if value < floor + by {
             return Err(format!("adding {by} returned {value}, but the counter had already reached {floor}"));

@@ -48,7 +48,7 @@ impl EntityHistory {
     /// Checks the reply to a call that read all items and began when the known length was `floor`.
     pub fn whole(&mut self, floor: u64, seen: &Seen) -> Result<(), String> {
         if seen.items.len() as u64 != seen.len {
-            return Err(format!("the head counts {} items, there are {}", seen.len, seen.items.len()));
+            return Err(format!("the head row counts {} items, but there are {}", seen.len, seen.items.len()));
         }
         let mut hash = 0;
         for (item, len) in seen.items.iter().zip(1..) {
@@ -63,7 +63,7 @@ impl EntityHistory {
         self.told(seen.len, seen.hash, floor)?;
         let known = self.longest.len().min(seen.items.len());
         if self.longest[..known] != seen.items[..known] {
-            return Err(format!("saw {:?} where others saw {:?}", seen.items, self.longest));
+            return Err(format!("the items {:?} contradict the earlier read {:?}", seen.items, self.longest));
         }
         for item in &seen.items[known..] {
             if !self.tokens.insert(*item) {

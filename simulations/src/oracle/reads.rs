@@ -31,7 +31,8 @@ impl ReadsNeverGoBack {
         self.floor.get(&group).copied().unwrap_or_default()
     }
 
-    /// Checks a read that began at `floor` and is served from the state at index `state`.
+    /// Checks a read that is served from the state at index `state`. `floor` is the highest index that had been seen
+    /// when the read began.
     pub fn read(&mut self, group: GroupId, floor: Index, state: Index, how: impl Display) -> Result<(), Violation> {
         self.served += 1;
         if state < floor {

@@ -36,8 +36,8 @@ requests! {
     RefuseRequest { token: u64 }
     /// Writes an item, then panics.
     ExplodeRequest { token: u64 }
-    /// Appends an item, and replaces the rows of the previous fill with `rows` rows. Each holds `token` and `bytes`
-    /// bytes of padding.
+    /// Appends an item, and replaces the rows of the previous `Fill` call with `rows` new rows. Each row holds `token`
+    /// and `bytes` bytes of padding.
     FillRequest { token: u64, rows: u32, bytes: u32 }
     /// Appends an item, and writes a row that expires after `ttl_ms`.
     LendRequest { token: u64, ttl_ms: u64 }

@@ -1,5 +1,5 @@
-//! The handlers of the probe service. An entity's rows are a head, its items, the rows of its latest fill, and rows
-//! that expire.
+//! The handlers of the probe service. An entity has a head row with the length and hash of its history, a row for each
+//! item, the rows of its latest `Fill` call, and rows that expire.
 
 use super::api::*;
 use actors::invariants::never_early;

@@ -100,7 +100,7 @@ pub fn measure(nodes: usize) -> Gossip {
 async fn wait_until_all_know(all: &[ChitchatHandle], nodes: usize) {
     for chitchat in all {
         while chitchat.with_chitchat(|chitchat| chitchat.node_states().len()).await < nodes {
-            // tidy: sleep because chitchat notifies only of live nodes, and this waits for all known ones
+            // tidy: sleep because chitchat sends notifications only about live nodes, and this waits for all nodes
             sleep(Duration::from_millis(20)).await;
         }
     }
@@ -127,5 +127,5 @@ async fn start(net: &Net, node: usize) -> ChitchatHandle {
         ("topology", "12"),
     ];
     let state = state.map(|(key, value)| (key.to_string(), value.to_string())).into();
-    spawn_chitchat(config, state, net).await.expect("this network opens")
+    spawn_chitchat(config, state, net).await.expect("opening a simulated socket cannot fail")
 }

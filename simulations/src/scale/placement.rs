@@ -34,7 +34,7 @@ pub fn measure(nodes: usize) -> Placement {
     let meta_bytes = wire::codec::encode(&meta).map_or(0, |bytes| bytes.len());
     join(&mut meta);
     let began = Instant::now();
-    controller::plan(&mut meta).expect("there are nodes");
+    controller::plan(&mut meta).expect("the cluster has nodes");
     let plan_ms = began.elapsed().as_secs_f64() * 1000.0;
     let moved = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving).count();
     // Leaders are spread evenly over the nodes that hold replicas.
@@ -45,14 +45,14 @@ pub fn measure(nodes: usize) -> Placement {
 
 fn join(meta: &mut Meta) {
     let node = controller::join(meta, Formats::KNOWN).expect("the new node supports the cluster's format");
-    controller::register(meta, row(node.0)).expect("it was let in");
+    controller::register(meta, row(node.0)).expect("the node has just joined");
 }
 
 /// Plans and completes moves until none are left.
 fn settle(meta: &mut Meta) {
     for _ in 0..10 {
         let before = meta.topology.placed.len();
-        controller::plan(meta).expect("there are nodes");
+        controller::plan(meta).expect("the cluster has nodes");
         let leaves = meta.topology.placed.iter().any(|placed| placed.stage == ReplicaStage::Leaving);
         meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
         if !leaves && before == meta.topology.placed.len() {

@@ -106,12 +106,12 @@ impl Bank {
         }
     }
 
-    /// Acts as a worker that takes actor turns and commits them. During the faults it drops some turns, and commits
-    /// some after their reservation has expired.
+    /// Acts as an external worker, which takes batches of an actor's messages (turns), runs them and commits the
+    /// results. During the faults it drops some turns, and commits some after their reservation has expired.
     async fn work(&self) -> Result<(), String> {
         while !self.is_over.load(Relaxed) {
             let take = TakeRequest::default().class(CLASS.into()).wait(1);
-            for turn in sure("a take", self.client.call(take).await)?.turns {
+            for turn in sure("Take", self.client.call(take).await)?.turns {
                 match if self.run.goes_on() { self.run.between(0, 30) } else { 2 } {
                     0 => continue,
                     1 => self.run.pause(6000).await,

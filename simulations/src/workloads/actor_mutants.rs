@@ -18,7 +18,7 @@ fn found_in((services, workloads): (Services, Vec<Workload>), mutant: Mutant) {
 }
 
 #[test]
-fn detects_a_stale_turn_that_is_committed() {
+fn detects_a_stale_actor_turn_that_is_committed() {
     found(Mutant::CommitStaleTurn);
 }
 
@@ -33,7 +33,7 @@ fn detects_a_failed_message_that_keeps_its_effects() {
 }
 
 #[test]
-fn detects_a_message_that_a_retry_posts_again() {
+fn detects_a_retry_that_enqueues_its_message_again() {
     found(Mutant::PostAgain);
 }
 
@@ -68,6 +68,6 @@ fn detects_a_step_whose_calls_get_new_ids() {
 }
 
 #[test]
-fn detects_a_once_step_that_is_repeated() {
+fn detects_a_run_once_step_that_is_repeated() {
     found_in(super::workflows(), Mutant::RepeatOnce);
 }

@@ -83,7 +83,7 @@ async fn work(run: &Run, teller: usize) -> Result<Vec<SentTransfer>, String> {
             Ok(_) => TransferOutcome::Done,
             Err(error) if error.is(&INVALID_ACCOUNT) && astray => TransferOutcome::CameBack,
             Err(error) if error.is(&INSUFFICIENT_CREDIT) || error.is(&TOO_MANY_TRANSFERS) => TransferOutcome::Refused,
-            Err(error) => return broken(format!("a transfer is refused: {error}")),
+            Err(error) => return broken(format!("a transfer was refused unexpectedly: {error}")),
         };
         all.push(SentTransfer { reference, from, to, amount, told });
         run.pause(150).await;
@@ -103,7 +103,7 @@ async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(
         let sums = services::wallet::reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice())));
         let sums = sums.map_err(|fault| fault.to_string())?;
         if total(&sums) != i128::from(WALLETS as i64 * EACH) {
-            return broken(format!("an audit finds {sums:?}"));
+            return broken(format!("an audit found a wrong total: {sums:?}"));
         }
     }
     Ok(())
@@ -130,11 +130,11 @@ async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String>
             }
         }
         if let Some((reference, amounts)) = due.first_key_value() {
-            return broken(format!("w{wallet} has no entry of {amounts:?} for {reference}, which was answered"));
+            return broken(format!("w{wallet} lacks the entries {amounts:?} that the reply to {reference} implies"));
         }
         let sum: i64 = entries.iter().map(|entry| entry.amount).sum();
         if sum != balance || balance < 0 {
-            return broken(format!("w{wallet} has {balance}, and its entries add up to {sum}"));
+            return broken(format!("w{wallet} has a balance of {balance}, but its entries add up to {sum}"));
         }
         total += balance;
     }

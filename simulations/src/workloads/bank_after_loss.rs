@@ -18,7 +18,7 @@ const WALLETS: u64 = 6;
 const EACH: i64 = 100;
 const TELLERS: usize = 2;
 const ATTEMPT: Duration = Duration::from_millis(300);
-/// The most by which two simulated clocks differ, with their drift.
+/// The largest difference between two simulated clocks, including their drift.
 const CLOCKS_DIFFER_BY: Duration = Duration::from_millis(250);
 
 /// Returns the losses that the cluster reported. No writes may be lost before the wallets are funded.
@@ -120,7 +120,7 @@ async fn check_account(client: &Client, losses: impl Iterator<Item = &Loss>) -> 
     let total: i128 = wallets.iter().map(|wallet| i128::from(wallet.balance)).sum();
     let expected = i128::from(WALLETS as i64 * EACH) + too_much - too_little;
     if (total, sums.in_flight, sums.ahead) != (expected, too_little, too_much) {
-        return broken(format!("the wallets hold {total} and not {expected}: {sums:?}"));
+        return broken(format!("the wallets hold {total}, expected {expected}: {sums:?}"));
     }
     try_join_all(wallets.into_iter().map(|wallet| delete(client, wallet.id))).await.map(drop)
 }

@@ -89,10 +89,10 @@ fn service() -> Service {
 async fn issue(run: &Run) -> std::result::Result<(), String> {
     let client = run.client(run.account());
     while run.goes_on() {
-        // Some chains are longer than local delivery allows.
+        // Some chains have more messages than a shard delivers locally, so the rest goes through the outbox.
         let request = IssueRequest { entity: "start".into(), count: run.between(1, 12) };
         let issued = sure("a chain", client.call(request).await)?;
-        let arrived = sure("a look", client.call(LookRequest { entity: "end".into() }).await)?;
+        let arrived = sure("a read", client.call(LookRequest { entity: "end".into() }).await)?;
         if arrived.misplaced > 0 || arrived.next < issued.next {
             return broken(format!("{} numbers were confirmed, but the last entity has {arrived:?}", issued.next));
         }

@@ -80,7 +80,7 @@ pub async fn run(run: Run) -> Result<(), String> {
             has.sort_unstable();
             added.sort_unstable();
             if has != added {
-                return broken(format!("{record:?} has {has:?}, and {added:?} were added"));
+                return broken(format!("{record:?} has the words {has:?}, expected {added:?}"));
             }
         }
         sure("a delete", client.call(notes::DeleteRequest { id }).await)
@@ -112,7 +112,7 @@ async fn edit(run: &Run, editor: usize, records: &[Record; 4]) -> Result<Vec<(us
 
 /// Follows the change feed, and checks that it delivers every version of the note up to its deletion.
 async fn follow(run: &Run, client: &Client) -> Result<(), String> {
-    // A position expires after ten minutes, which pass only if a clock jumps ahead.
+    // A feed position expires after ten minutes. A run is shorter, so this happens only if a clock jumps ahead.
     let is_over = |error: &Error| error.is(&notes::POSITION_EXPIRED) && run.leapt();
     let (mut after, mut version) = ("0".to_string(), 0);
     loop {

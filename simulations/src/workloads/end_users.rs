@@ -77,7 +77,7 @@ async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
         let page = sure("a read", me.call(&format!("read-{n}"), ReadV2Request::default().table(table())).await)?;
         let is_current = |found: &JsonObject| found.0["owner"] == name && found.0["n"] == n;
         if page.records.len() != 2 || !page.records.iter().all(is_current) {
-            return broken(format!("in round {n}, {name} reads {:?}", page.records));
+            return broken(format!("round {n}: {name} expected their two current records, but got {:?}", page.records));
         }
         me.write(&format!("delete-{n}"), DeleteRequest { table: table(), id: created, if_version: 0 }).await?;
         run.pause(600).await;

@@ -32,7 +32,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         let of = read.iter().filter(|(by, ..)| *by == writer as u64);
         let (numbers, read): (Vec<u64>, Vec<&String>) = of.map(|(_, n, id)| (*n, id)).unzip();
         if !numbers.iter().copied().eq(0..numbers.len() as u64) || !read.into_iter().eq(ids) {
-            return broken(format!("{} events were published by {writer}, and {numbers:?} read", ids.len()));
+            return broken(format!("writer {writer} published {} events, but the reader got {numbers:?}", ids.len()));
         }
     }
     Ok(())

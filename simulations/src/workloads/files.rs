@@ -9,8 +9,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 const PATH: &str = "/a.txt";
 const PROJECT: &str = "p";
-/// The file size. It is far less than a blob piece, because a whole piece fits into the log only with
-/// [`crate::cluster::Plan::roomy`].
+/// The file size. It is far less than one piece of a blob (large files are stored in pieces), because a whole piece
+/// fits into the log only with [`crate::cluster::Plan::roomy`].
 const BYTES: u64 = 6_000;
 
 pub async fn run(run: Run) -> Result<(), String> {
@@ -19,7 +19,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     put(&run, content(0)).await?;
     try_join(write(&run, &saved), read(&run, &saved)).await?;
     let last = look(&run, saved.load(Ordering::Relaxed)).await?;
-    if last == saved.load(Ordering::Relaxed) { Ok(()) } else { broken(format!("file {last} was never saved")) }
+    if last == saved.load(Ordering::Relaxed) { Ok(()) } else { broken(format!("version {last} was never saved")) }
 }
 
 /// Saves a few files of two pieces each. Each is read while it replaces the previous one, and again afterwards.
@@ -80,5 +80,5 @@ async fn look(run: &Run, floor: u64) -> Result<u64, String> {
     if n == u64::MAX || found != content(n) {
         return broken(format!("a file of {} bytes is corrupt: it begins with {:.20}", found.len(), found));
     }
-    if n < floor { broken(format!("reads file {n} after {floor} was saved")) } else { Ok(n) }
+    if n < floor { broken(format!("read version {n} after version {floor} was saved")) } else { Ok(n) }
 }

@@ -26,7 +26,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     let history = History::default();
     try_join_all((0..CLIENTS).map(|_| work(&run, &history))).await?;
     let client = run.client(run.account());
-    let seen = sure("a look", client.call(LookRequest { entity: ENTITY.into() }).await)?;
+    let seen = sure("Look", client.call(LookRequest { entity: ENTITY.into() }).await)?;
     judge(&history, &seen)
 }
 
@@ -46,15 +46,15 @@ async fn work(run: &Run, history: &History) -> Result<(), String> {
                 lock(&history.refused).insert(token);
             }
             1 => {
-                let seen = sure("a peek", client.call(PeekRequest { entity: entity() }).await)?;
+                let seen = sure("Peek", client.call(PeekRequest { entity: entity() }).await)?;
                 lock(&history.line).whole(floor, &seen)?;
             }
             2 => {
-                let seen = sure("a look", client.call(LookRequest { entity: entity() }).await)?;
+                let seen = sure("Look", client.call(LookRequest { entity: entity() }).await)?;
                 lock(&history.line).whole(floor, &seen)?;
             }
             _ => {
-                let added = sure("an item", client.call(AppendRequest { entity: entity(), token }).await)?;
+                let added = sure("Append", client.call(AppendRequest { entity: entity(), token }).await)?;
                 lock(&history.line).told(added.len, added.hash, floor + 1)?;
                 lock(&history.added).insert(added.len, token);
             }

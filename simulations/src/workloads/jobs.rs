@@ -25,7 +25,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         match client.call(TriggerRequest { id: JOB.into() }).await {
             Ok(begun) => fired.push(begun.fire.to_string()),
             Err(error) if error.is(&STILL_RUNNING) => {}
-            Err(error) => return broken(format!("a run is refused: {error}")),
+            Err(error) => return broken(format!("a run of the job was refused: {error}")),
         }
         run.pause(1_000).await;
     }

@@ -12,7 +12,7 @@ use std::fmt::Debug;
 const SEEDS: u64 = 3;
 
 fn same<T: PartialEq + Debug>(what: &str, found: T, told: T) -> Result<(), String> {
-    if found == told { Ok(()) } else { broken(format!("{what}: {found:?}, and should be {told:?}")) }
+    if found == told { Ok(()) } else { broken(format!("{what}: found {found:?}, expected {told:?}")) }
 }
 
 #[test]
@@ -65,7 +65,7 @@ async fn moves(run: Run) -> Result<(), String> {
         let first = sure("a search", client.call(search.clone()).await)?;
         let rest = sure("a search", client.call(location::SearchRequest { cursor: first.cursor, ..search }).await)?;
         let found = first.entities.into_iter().chain(rest.entities).map(|it| location::Entity { distance: 0.0, ..it });
-        same("the nearest", found.collect(), entities)?;
+        same("the nearest entities", found.collect(), entities)?;
         run.pause(400).await;
     }
     // Messages may still be in flight. The world limits how long this can take.
@@ -99,7 +99,7 @@ async fn names(run: Run) -> Result<(), String> {
     let codes = sure("codes", client.call(qr::CodesRequest { limit: 1000, ..Default::default() }).await)?.codes;
     let images = sure("images", client.call(image::ListRequest { limit: 1000, ..Default::default() }).await)?.images;
     same(
-        "what is kept",
+        "the stored files",
         codes.iter().map(|it| name(&it.file)).chain(images.iter().map(|it| name(&it.url))).collect(),
         told,
     )
@@ -146,7 +146,7 @@ async fn objects(run: Run) -> Result<(), String> {
         }
         let read = space::ReadRequest { name: name.clone() };
         let old = seen(sure("a read", client.call(read.clone()).await)?);
-        same("creates that won", winners, vec![old.clone()])?;
+        same("the successful creates", winners, vec![old.clone()])?;
 
         let update = space::UpdateRequest { name, object: content(3), if_match: old.0.clone(), ..Default::default() };
         let (updated, meanwhile) = join(client.call(update), client.call(read.clone())).await;
@@ -161,7 +161,7 @@ async fn objects(run: Run) -> Result<(), String> {
         run.pause(600).await;
     }
     let kept = sure("a list", client.call(space::ListRequest { limit: 1000, ..Default::default() }).await)?.objects;
-    same("what is kept", kept.into_iter().map(|object| object.etag).collect(), told)
+    same("the stored objects", kept.into_iter().map(|object| object.etag).collect(), told)
 }
 
 /// A service through which the test reads images. These worlds have no HTTP listeners, and so no public routes.

@@ -132,7 +132,7 @@ fn broken<T>(why: String) -> Result<T, String> {
     Err(why)
 }
 
-/// Turns the error of a call that must succeed into a violation.
+/// Turns the error of a call that must succeed into a violation. `what` names the call in the message.
 fn sure<T>(what: &str, answer: Result<T, wire::Error>) -> Result<T, String> {
-    answer.map_err(|error| format!("{what} is refused: {error}"))
+    answer.map_err(|error| format!("a call that must succeed was refused ({what}): {error}"))
 }

@@ -113,7 +113,8 @@ fn detects_a_command_that_runs_on_another_accounts_rows() {
     found(OfShard::WrongAccount, 25);
 }
 
-/// P10 is a rule for readers, so this mutant is in the auditor.
+/// P10 is a rule for clients that read several groups, so this mutant changes the workload's auditor instead of the
+/// production code.
 #[test]
 fn detects_an_audit_that_treats_reads_of_several_groups_as_one_snapshot() {
     let bank = [Workload::new("bank", |run| bank::audited_by(run, |sums| sums.balances))];
@@ -122,8 +123,8 @@ fn detects_an_audit_that_treats_reads_of_several_groups_as_one_snapshot() {
     });
 }
 
-/// A network partition separates the name entities from the entities that claim them, for longer than a reservation may
-/// take.
+/// A network partition separates the entities that hold usernames and email addresses from the users that claim them,
+/// for longer than a reservation may take.
 #[test]
 fn detects_a_reservation_that_is_released_only_because_it_is_overdue() {
     let plan = |seed| Plan {
@@ -142,7 +143,8 @@ fn detects_a_deadline_that_is_extended_when_a_call_is_forwarded() {
     trapped(OfShard::HopAddsTime, Workload::new("hurried", hurried), plan);
 }
 
-/// A shard's first command waits for the fsync that opens its view. This command's deadline is shorter than that.
+/// A shard's first command has to wait for an fsync before it can run. This sends one whose deadline is shorter than
+/// that wait, so the command must not run.
 async fn hurried(run: Run) -> Result<(), String> {
     let client = run.client(run.account());
     while run.goes_on() {
@@ -150,7 +152,7 @@ async fn hurried(run: Run) -> Result<(), String> {
     }
     let append = |token| AppendRequest { entity: "e".into(), token };
     let first = client.try_once("1", Duration::from_millis(20), append(1)).await;
-    sure("an item", client.call(append(2)).await)?;
-    let items = sure("a look", client.call(LookRequest { entity: "e".into() }).await)?.items;
+    sure("Append", client.call(append(2)).await)?;
+    let items = sure("Look", client.call(LookRequest { entity: "e".into() }).await)?.items;
     if items == [2] { Ok(()) } else { broken(format!("a call ran after its deadline: {items:?}, {first:?}")) }
 }

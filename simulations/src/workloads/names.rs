@@ -78,7 +78,7 @@ async fn compare(client: &Client, id: &str, own: &Option<Names>) -> Result<(), S
         };
         let found = found.map(|user| (user.id, [user.username, user.email]));
         if found != own.clone().map(|own| (id.to_string(), own)) {
-            return broken(format!("{id} was told that it has {own:?}, and {way:?} finds {found:?}"));
+            return broken(format!("{id} should have the names {own:?}, but the lookup {way:?} found {found:?}"));
         }
     }
     Ok(())

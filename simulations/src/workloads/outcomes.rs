@@ -20,7 +20,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         }
         run.pause(600).await;
     }
-    let items = sure("a look", client.call(LookRequest { entity: ENTITY.into() }).await)?.items;
+    let items = sure("Look", client.call(LookRequest { entity: ENTITY.into() }).await)?.items;
     if items == done { Ok(()) } else { broken(format!("{done:?} were reported as done, but {items:?} ran")) }
 }
 
@@ -41,6 +41,6 @@ async fn race(run: &Run, client: &Client, token: u64) -> Result<bool, String> {
     match told.state.as_str() {
         "done" if first != Err(Outcome::NotRun) => Ok(true),
         "not_seen" if first.is_err() && late.is_err() => Ok(false),
-        state => broken(format!("call {token} is {state}; its first attempt got {first:?}, a late copy {late:?}")),
+        state => broken(format!("call {token} is {state}, but it got {first:?} and a late duplicate {late:?}")),
     }
 }

@@ -95,7 +95,7 @@ async fn work(client: Client, seen: &Mutex<Seen>) -> Result<(), String> {
         while let Some(job) = jobs.next().await {
             let ConsumeV2Response { id, message, attempt, gap, .. } = sure("the next job", job)?;
             if gap || attempt > MAX_ATTEMPTS {
-                return broken(format!("job {id} came with attempt {attempt} and gap {gap}"));
+                return broken(format!("job {id} came after a gap ({gap}) or with too many attempts ({attempt})"));
             }
             let failures: i32 = message.0["failures"].as_str().and_then(|text| text.parse().ok()).unwrap_or(0);
             let (topic, group, ids) = (TOPIC.to_string(), GROUP.to_string(), vec![id.clone()]);

@@ -39,7 +39,7 @@ async fn each_attempt_once(run: Run) -> Result<(), String> {
     let deliveries = relay(run).await?;
     let events = deliveries.last().map_or(0, |(n, _)| n + 1).max(EVENTS_MIN);
     let expected = (0..events).flat_map(|n| (1..=attempts_needed(n)).map(move |attempt| (n, attempt)));
-    if deliveries.iter().copied().eq(expected) { Ok(()) } else { broken(format!("the workers got {deliveries:?}")) }
+    if deliveries.iter().copied().eq(expected) { Ok(()) } else { broken(format!("wrong deliveries: {deliveries:?}")) }
 }
 
 fn attempts_needed(n: u64) -> i32 {

@@ -27,7 +27,7 @@ pub async fn run(run: Run) -> Result<(), String> {
                 SearchRequest { index: INDEX.into(), query: format!("text == '{word}'"), ..Default::default() };
             let found = sure("a search", client.call(request).await)?.records;
             if !found.iter().map(|record| &record.id).eq(words.keys().filter(|id| words[*id] == word)) {
-                return broken(format!("{word} finds {found:?} among {words:?}"));
+                return broken(format!("the search for {word} found {found:?}, but the records are {words:?}"));
             }
         }
         run.pause(500).await;

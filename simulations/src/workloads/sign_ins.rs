@@ -50,7 +50,10 @@ pub async fn run(run: Run) -> Result<(), String> {
         sure("the events", client.call(event::ReadRequest { topic: TOPIC.into(), ..Default::default() }).await)?.events;
     let published: Vec<_> = events.iter().map(|event| event.message.0["id"].as_str().unwrap_or_default()).collect();
     if left.len() != deleted.len() || published != deleted {
-        return broken(format!("after the deletion of {deleted:?}, the topic has {published:?} and {left:?} are left"));
+        return broken(format!(
+            "expected one event for each deleted user of {deleted:?} and as many imported users, \
+             but found the events {published:?} and the users {left:?}"
+        ));
     }
     Ok(())
 }

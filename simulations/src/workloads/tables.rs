@@ -60,7 +60,7 @@ async fn read(client: &Client, query: String) -> Result<ReadResponse, String> {
     if page.records.iter().map(|record| &record.0["id"]).eq(IDS) {
         Ok(page)
     } else {
-        broken(format!("{query} finds {page:?}"))
+        broken(format!("the query {query} should return all records, but returned {page:?}"))
     }
 }
 
@@ -77,7 +77,7 @@ async fn claims(run: &Run) -> Result<(), String> {
     }
     let count =
         sure("a count", client.call(CountRequest { table: CLAIMS.into(), query: "n >= 0".into() }).await)?.count;
-    if i64::from(count) == values { Ok(()) } else { broken(format!("{count} records hold {values} values")) }
+    if i64::from(count) == values { Ok(()) } else { broken(format!("{count} records, expected {values}")) }
 }
 
 async fn claim(client: &Client, value: i64) -> Result<bool, String> {

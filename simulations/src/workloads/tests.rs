@@ -5,7 +5,7 @@ use crate::consensus::Trace;
 #[test]
 fn the_same_seed_gives_the_same_trace_byte_for_byte() {
     for seed in if cfg!(feature = "long-tests") { vec![0, 3] } else { vec![3] } {
-        let run = || run_with(Plan::of(seed), Trace::kept(), &services(), &all()).expect("a clean seed");
+        let run = || run_with(Plan::of(seed), Trace::kept(), &services(), &all()).expect("the seed passes");
         let traces: Vec<_> = (0..3).map(|_| run()).collect();
         assert!(traces[0].counts.calls > 100, "{:?}", traces[0].counts);
         for other in &traces[1..] {
@@ -59,10 +59,10 @@ fn workflows_end_and_their_steps_take_effect_once() {
 }
 
 #[test]
-fn transactions_without_their_checks_are_found_not_to_be_serializable() {
+fn detects_that_transactions_without_read_checks_are_not_serializable() {
     let unchecked = crate::workload::Workload::new("unchecked", |run| super::transactions::run_with_checks(run, false));
     let why =
-        run_with(Plan::of(0), Trace::default(), &super::apps().0, &[unchecked]).map(drop).expect_err("a violation");
+        run_with(Plan::of(0), Trace::default(), &super::apps().0, &[unchecked]).map(drop).expect_err("must fail");
     assert!(why.to_string().contains("not serializable"), "{why}");
 }
 
@@ -71,7 +71,8 @@ fn no_row_is_seen_by_another_account() {
     crate::Simulation::of(|| vec![::services::cache::service()]).clients(1, super::accounts::run).seeds(5).check();
 }
 
-/// The workload is not in `all`, because that would change what the recorded seeds below reproduce.
+/// The queue workload is not in `all`, because adding it would change what the fixed seeds in the tests below
+/// reproduce.
 #[test]
 fn a_work_queue_loses_no_job() {
     // The jobs of a lost consumer are redelivered only after its lease expires.
@@ -91,12 +92,12 @@ fn chains_of_messages_keep_their_order_with_and_without_local_delivery() {
 
 #[test]
 fn timers_fire_under_a_leader_whose_clock_started_a_day_behind_and_was_corrected() {
-    run_with(Plan::of(107), Trace::default(), &services(), &all()).expect("all of them ring");
+    run_with(Plan::of(107), Trace::default(), &services(), &all()).expect("all timers fire");
 }
 
 fn storm(seed: u64) {
     let (plan, workloads) = super::storm(seed);
-    run_with(plan, Trace::default(), &services(), &workloads).expect("a clean seed");
+    run_with(plan, Trace::default(), &services(), &workloads).expect("the seed passes");
 }
 
 #[test]

@@ -21,7 +21,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     }
     let (mut rung, mut items) = (0, 0);
     for _ in 0..TRIES {
-        let alarms = sure("a look", client.call(RungRequest { entity: ENTITY.into() }).await)?;
+        let alarms = sure("a read", client.call(RungRequest { entity: ENTITY.into() }).await)?;
         if let Some(wrong) = alarms.rung.iter().find(|(_, times, early)| *times != 1 || *early) {
             return broken(format!("a timer fired early or more than once (token, times, early): {wrong:?}"));
         }

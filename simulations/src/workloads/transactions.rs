@@ -47,7 +47,8 @@ pub async fn run(run: Run) -> Result<(), String> {
     run_with_checks(run, true).await
 }
 
-/// Without checks the transactions are not serializable, and the workload must notice that.
+/// If `sends_checks` is false, the transactions do not check that their reads are unchanged. They are then not
+/// serializable, and the workload must notice that.
 pub(super) async fn run_with_checks(run: Run, sends_checks: bool) -> Result<(), String> {
     let client = run.client(run.account());
     let schema = json!({"database": "app", "lookups": {"open": "gates.id where n >= 50"}, "tables": {
@@ -63,12 +64,12 @@ pub(super) async fn run_with_checks(run: Run, sends_checks: bool) -> Result<(), 
     for (table, id) in TABLES.into_iter().flat_map(|table| IDS.map(|id| (table, id))) {
         let (found, _) = read(&client, table, Read::Record(id)).await?;
         if found != expected(&model, table, Read::Record(id)) {
-            return broken(format!("{table} ends with {id} = {found:?}, and the serial order with {model:?}"));
+            return broken(format!("{table} ends with {id} = {found:?}, but a serial replay gives {model:?}"));
         }
     }
     let (commits, _) = read(&client, "app/clock", Read::Record("commits")).await?;
     if commits != [history.len() as u64] {
-        return broken(format!("{} transactions were acknowledged, and {commits:?} took effect", history.len()));
+        return broken(format!("{} transactions were acknowledged, but {commits:?} took effect", history.len()));
     }
     Ok(())
 }
@@ -120,7 +121,8 @@ async fn work(run: &Run, is_end_user: bool, sends_checks: bool) -> Result<Vec<Co
     Ok(history)
 }
 
-/// Returns the numbers that a read finds, and the check that it still finds them.
+/// Performs a read. Returns the numbers that it found, and a check with which a transaction can require that they are
+/// unchanged.
 async fn read(client: &Client, table: &str, what: Read) -> Result<(Vec<u64>, Value), String> {
     let mut check = match what {
         Read::Record(id) => json!({"table": table, "id": id}),
@@ -155,7 +157,7 @@ fn replay(history: &[Committed]) -> Result<Model, String> {
     let mut model = Model::new();
     for (at, one) in history.iter().enumerate() {
         if let Some(earlier) = history[..at].iter().find(|earlier| one.ended < earlier.began) {
-            return broken(format!("{one:?} ended before {earlier:?} began, and is ordered after it"));
+            return broken(format!("{one:?} ended before {earlier:?} began, but is ordered after it"));
         }
         if one.reads.iter().any(|(table, what, found)| *found != expected(&model, table, *what)) {
             return broken(format!("the history is not serializable: {one:?} committed on {model:?}"));

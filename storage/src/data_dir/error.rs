@@ -34,10 +34,10 @@ pub enum DataDirError {
         file.display()
     )]
     Damaged { file: PathBuf, why: &'static str },
-    #[error("{} has {format}, this program knows {known}: start the newer program again", file.display())]
+    #[error("{} has {format}, but this program knows {known}: start the newer program again", file.display())]
     Newer { file: PathBuf, format: Format, known: Formats },
     #[error(
-        "{} has {format}, this program knows {known}: start it once with a program that knows both {format} and {} (`commons version` tells what a program knows). If the cluster has moved on without this node, that is not possible: remove it, and start it on an empty directory",
+        "{} has {format}, but this program knows {known}: start it once with a program that knows both {format} and {} (`commons version` tells what a program knows). If the cluster has moved on without this node, that is not possible: remove it, and start it on an empty directory",
         file.display(), known.oldest
     )]
     Older { file: PathBuf, format: Format, known: Formats },

@@ -74,7 +74,7 @@ impl DataDir {
     /// A directory whose format is not in `known` is rejected and left unchanged.
     pub fn open(dir: &Path, known: Formats) -> Result<DataDir, DataDirError> {
         if !dir.is_dir() {
-            atomic::make_dir(dir).map_err(|error| DataDirError::unusable(dir, "making it", error))?;
+            atomic::make_dir(dir).map_err(|error| DataDirError::unusable(dir, "creating it", error))?;
         }
         let fresh = !exists(&dir.join(IDENTITY))?;
         if fresh {
@@ -104,7 +104,7 @@ impl DataDir {
     /// # Panics
     /// If the directory already has an identity. An identity is never replaced.
     pub fn settle(&mut self, format: Format, cluster: ClusterId, node: NodeId) -> Result<&Identity, DataDirError> {
-        assert!(self.identity.is_none(), "{} is the home of a node already", self.dir.display());
+        assert!(self.identity.is_none(), "{} already belongs to a node", self.dir.display());
         for engine in [LOG, STATE] {
             atomic::make_dir(&self.dir.join(engine))
                 .map_err(|error| DataDirError::unusable(&self.dir, "creating its directories", error))?;
@@ -134,7 +134,7 @@ impl DataDir {
     pub fn set_aside(&mut self) -> Result<Vec<PathBuf>, DataDirError> {
         let identity = self.identity.clone().expect("the directory has an identity");
         let life = identity.incarnation;
-        // This comes first, so that a missing engine no longer counts as lost data.
+        // Mark the directory as incomplete first, so that a missing engine no longer counts as lost data.
         self.write(Identity { complete: false, ..identity })?;
         let mut aside = Vec::new();
         for engine in [LOG, STATE] {
@@ -165,7 +165,7 @@ impl DataDir {
     /// If the directory has no identity.
     pub fn replace_with(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, DataDirError> {
         let old = self.identity.clone().expect("the directory has an identity");
-        assert_ne!(old.node, node, "a recovery makes another node");
+        assert_ne!(old.node, node, "a recovered node must have a new id");
         let (life, known) = (Incarnation(1), Formats::only(old.format));
         let new = Identity { cluster, node, incarnation: life, complete: true, ..old };
         draft.decide(&self.dir, &new)?;
@@ -239,7 +239,7 @@ pub fn raise(dir: &Path, format: Format) -> Result<(), DataDirError> {
 }
 
 fn exists(path: &Path) -> Result<bool, DataDirError> {
-    path.try_exists().map_err(|error| DataDirError::unusable(path, "looking at it", error))
+    path.try_exists().map_err(|error| DataDirError::unusable(path, "checking that it exists", error))
 }
 
 /// Returns whether `dir` is empty or missing.

@@ -1,4 +1,4 @@
-//! Transfers between two wallets. Each step is a commit on one wallet and runs exactly once, as messages do.
+//! Transfers between two wallets. Each step is one commit on one wallet, and runs exactly once.
 //!
 //! | Wallet | Request | Effect |
 //! |---|---|---|
@@ -52,7 +52,8 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
     Ok(TransferResponse {})
 }
 
-/// Records a transfer as in flight and sends its amount. The caller has counted it in the wallet's row.
+/// Records a transfer as in flight and sends its amount to the payee. The caller must already have counted the transfer
+/// in the wallet's row.
 pub fn send(tx: &mut Tx, transfer_id: String, sent: Sent) -> Result<()> {
     tx.put_at(&SENT, &transfer_id, &sent)?;
     let (from_id, Sent { to_id, amount, reference, visible, .. }) = (tx.key().to_string(), sent);

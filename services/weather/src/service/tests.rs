@@ -1,4 +1,4 @@
-//! Tests the lookup of places, gaps in the forecast, and icons.
+//! Tests the lookup of places, missing values in the forecast, and icons.
 
 use super::*;
 use sdk::Sandbox;
@@ -20,14 +20,14 @@ fn only_locations_that_are_not_known_cities_are_sent_to_the_geocoder() {
     let sandbox = recorded();
     let now = |location: &str| sandbox.call(NowRequest { location: location.into() });
     assert_eq!(now("london").unwrap().location, now("51.509,-0.126").unwrap().location);
-    assert_eq!(sandbox.fetches().len(), 1, "a city and its coordinates share one reply");
+    assert_eq!(sandbox.fetches().len(), 1, "a city and its coordinates must share one cached reply");
     assert_eq!(now("Place du Casino").unwrap().timezone, "Europe/Monaco");
     assert!(now("Narnia").unwrap_err().is(&LOCATION_NOT_FOUND));
     assert!(now(" ").unwrap_err().is(&INVALID_LOCATION));
 }
 
 #[test]
-fn gaps_are_not_filled_with_zeros_and_the_forecast_starts_today() {
+fn missing_values_are_not_reported_as_zero_and_the_forecast_starts_today() {
     let sandbox = recorded();
     let forecast = |days| sandbox.call(ForecastRequest { location: "London".into(), days });
     let second = forecast(2).unwrap().forecast.remove(1);

@@ -84,5 +84,5 @@ fn reveal(view: &dyn Read, challenge: &str) -> Option<&'static str> {
 
 fn keyed(view: &dyn Read, purpose: &str, number: u64) -> u64 {
     let digest = view.cluster_digest(&[purpose.as_bytes(), &number.to_le_bytes()].concat());
-    u64::from_le_bytes(*digest.first_chunk().expect("32 bytes"))
+    u64::from_le_bytes(*digest.first_chunk().expect("the digest has 32 bytes"))
 }

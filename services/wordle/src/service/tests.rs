@@ -37,7 +37,7 @@ fn each_letter_of_the_answer_marks_at_most_one_letter_of_the_guess() {
 fn no_answer_repeats_before_all_have_been_used() {
     let days = (20_000..).take(ANSWERS.len());
     let mut words: Vec<_> = Sandbox::new(service()).view("1", |view| days.map(|day| of_day(view, Day(day))).collect());
-    assert!(words.windows(2).filter(|pair| pair[0] > pair[1]).count() > words.len() / 3, "they are shuffled");
+    assert!(words.windows(2).filter(|pair| pair[0] > pair[1]).count() > words.len() / 3, "the order must be random");
     words.sort_unstable();
     assert!(words == *ANSWERS && words.len() > 1900);
     assert!(words.iter().all(|word| word.len() == 5 && accepted(word).is_some()));

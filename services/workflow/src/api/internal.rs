@@ -10,13 +10,13 @@ api_types! {
     /// The empty reply of an internal endpoint.
     pub struct Done {}
 
-    /// The schedule and the topic that start a workflow's runs.
+    /// The schedule and the topic that trigger a workflow's runs.
     pub struct Triggers {
         /// The schedule, if any.
         pub schedule: String,
         /// The topic, if any.
         pub topic: String,
-        /// The sequence number of the last event that has started its run.
+        /// The sequence number of the last event for which a run was started.
         pub position: u64,
     }
 
@@ -55,7 +55,7 @@ api_types! {
         /// The name of the workflow.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The error of the last such job, if it failed.
+        /// The error of the previous job for these events. It is empty unless that job failed.
         #[schemars(transform = TEXT.on())]
         pub why: String,
     }

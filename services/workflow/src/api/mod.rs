@@ -128,7 +128,7 @@ api_types! {
         /// A topic of the `event` service. Each new event starts a run. An empty text removes it.
         #[schemars(transform = TOPIC.on())]
         pub topic: Option<String>,
-        /// What the server knows about the call.
+        /// The caller's scopes, request id and limits. The server fills this in.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -153,7 +153,7 @@ api_types! {
         /// The workflow's argument, which is any JSON value. It is ignored if the run exists.
         #[schemars(transform = VALUE.on())]
         pub input: Json,
-        /// What the server knows about the call.
+        /// The caller's scopes, request id and limits. The server fills this in.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -183,7 +183,7 @@ api_types! {
         /// What `waitFor` returns, which is any JSON value but null. The default is true.
         #[schemars(transform = VALUE.on())]
         pub value: Json,
-        /// What the server knows about the call.
+        /// The caller's scopes, request id and limits. The server fills this in.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -236,7 +236,7 @@ api_types! {
         /// The run's id.
         #[schemars(transform = ID.on())]
         pub id: String,
-        /// What the server knows about the call.
+        /// The caller's scopes, request id and limits. The server fills this in.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -256,10 +256,10 @@ api_types! {
         /// The run's id.
         #[schemars(transform = ID.on())]
         pub id: String,
-        /// Repeat the failed step even if that is unsafe: it may run only once, it is a week old, or later steps have
-        /// already handled its failure.
+        /// Repeat the failed step even if that is unsafe, because the step is allowed to run only once, is a week old,
+        /// or has had its failure handled by later steps.
         pub force: bool,
-        /// What the server knows about the call.
+        /// The caller's scopes, request id and limits. The server fills this in.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
@@ -279,7 +279,7 @@ api_types! {
         /// The run's id. The run does not have to exist.
         #[schemars(transform = ID.on())]
         pub id: String,
-        /// What the server knows about the call.
+        /// The caller's scopes, request id and limits. The server fills this in.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,

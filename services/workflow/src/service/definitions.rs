@@ -8,7 +8,8 @@ use service_actor::runs::{self, workflow_entity, workflow_name};
 use service_actor::{self as actor, Class};
 use service_support_common::inner::{self, as_own};
 
-/// The scope that is needed to change a workflow with a topic, because its runs get the topic's events.
+/// The scope that a caller needs to change a workflow that has a topic, because the workflow's runs receive the topic's
+/// events.
 const TOPIC_SCOPE: &str = "event:Consume";
 
 pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
@@ -39,8 +40,8 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     let mut workflows = vec![];
     for change in changes {
         let set = set.clone().name(triggers_of(&change.entity).name);
-        // Remove a topic before storing the new code, so that this code never sees its events. Add triggers only after
-        // the code is stored.
+        // Remove a topic before storing the new code, so that the new code never sees that topic's events. Add triggers
+        // only after the code is stored.
         if set.topic.as_deref() == Some("") {
             inner::call(cx, set.clone().schedule(None)).await?;
         }

@@ -27,7 +27,7 @@ pub async fn start(cx: Cx, StartRequest { name, id, input, context }: StartReque
     let id = match (id.is_empty(), context.invoker().1) {
         (false, _) => id,
         (true, "") => sdk::hex(&cx.node_context().random::<16>()),
-        // A retry must reach the same run (P12).
+        // Derive the run's id from the request id, so that a retry reaches the same run (P12).
         (true, request_id) => digest(request_id.as_bytes())[..32].into(),
     };
     let reply = send(&cx, message(name, id.clone(), "start", context).value(input), "input").await?;

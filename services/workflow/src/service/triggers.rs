@@ -1,7 +1,8 @@
 //! Starts runs on a schedule, and for the events of a topic.
 //!
-//! A run's id is made from its time or event, so a job that is repeated starts nothing twice. As with a function, the
-//! `event` service sends `Wake` when the topic has an event after the workflow's position.
+//! A run's id is derived from its scheduled time or its event, so a job that is repeated does not start a run twice.
+//! The `event` service sends `Wake` when the topic has an event after the workflow's position, as it does for
+//! functions.
 
 use super::runs;
 use crate::api::*;
@@ -159,7 +160,8 @@ async fn admit(cx: &Cx, name: &str, due: Time) -> Result<()> {
     let (account, guest) = (cx.account().to_string(), format!("workflow:{name}"));
     let call = GuestCall { account, guest, service, endpoint, depth: 1, time: BLOCKED_WAIT, ..GuestCall::default() };
     match gateway.0.admit(call).await {
-        // A job is retried only after a 5xx error. The detail reaches `wake` as its `why`.
+        // Report the refusal as 503, because a job is retried only after a 5xx error. `wake` receives the detail in the
+        // field `why`.
         Err(error) if error.code == 403 => Err(Error { code: 503, detail: error.reason.to_string(), ..error }),
         _ => Ok(()),
     }

@@ -50,7 +50,7 @@ pub async fn check(cx: Cx) -> Result<String> {
         invidious_request("water").decode(&cx, decode_invidious).await?;
         return Ok("invidious answered a search".into());
     }
-    // This costs a hundredth of the quota that a search does.
+    // This request checks the key, and uses only a hundredth of the quota that a search uses.
     YOUTUBE.get("/i18nRegions").query("part", "snippet").accept(&[400, 403]).decode(&cx, check_status).await?;
     Ok("youtube accepted the key".into())
 }

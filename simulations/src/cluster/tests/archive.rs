@@ -175,7 +175,7 @@ impl Archived {
         self.shared.bank.acknowledged.lock().unwrap().iter().sum()
     }
 
-    /// Takes the store down for a while. The transfers must go on meanwhile.
+    /// Takes the backup store down for a while. The transfers must go on meanwhile.
     fn outage(&mut self, seconds: u64) -> Result<(), String> {
         self.shared.is_down.store(true, Ordering::Relaxed);
         for second in 0..seconds {
@@ -187,8 +187,8 @@ impl Archived {
         pass(&mut self.world, 3_000)
     }
 
-    /// Restores the route's backup, replays the archived log up to its restore point, and returns the rows of all
-    /// groups other than meta.
+    /// Restores the backup that `route` starts from, replays the archived log up to the route's restore point, and
+    /// returns the rows of all groups other than meta.
     fn restore(&self, route: &Route) -> Result<Vec<Rows>, String> {
         let (store, engine): (_, Arc<dyn Engine>) = (&self.shared.files, Arc::new(storage::state::Memory::new()));
         let backup = Unlocked::new(route.manifest.clone(), std::slice::from_ref(&SECRET)).map_err(text)?;
@@ -227,7 +227,7 @@ impl Archived {
         let (ranges, samples) = (catalog.ranges(&backups), self.shared.samples.lock().unwrap());
         let lead_ns = self.lead_ns();
         for point_ns in ranges.iter().flat_map(|range| range.points.iter().copied()) {
-            let route = catalog.route(&backups, point_ns).expect("a listed point has a route");
+            let route = catalog.route(&backups, point_ns).expect("every listed point can be restored");
             // A new archiver with a slower clock can give a later point an earlier timestamp. The catalog then chooses
             // that later point.
             assert!((0..=2 * plan.clock_ms_max as i64 * 1_000_000).contains(&(point_ns - route.point_ns)));
@@ -237,7 +237,7 @@ impl Archived {
         }
         // Start from each backup in turn, because an older backup has to replay more of the archived log.
         for backup in &backups {
-            self.restore(&catalog.route(std::slice::from_ref(backup), i64::MAX).expect("the backup is a point"))?;
+            self.restore(&catalog.route(std::slice::from_ref(backup), i64::MAX).expect("a backup is restorable"))?;
         }
         let newest = self.restore(&catalog.route(&backups, i64::MAX).ok_or("there is no backup")?)?;
         let data =
@@ -246,7 +246,7 @@ impl Archived {
             let mut lives = self.world.machines.iter().filter_map(|machine| machine.life.as_ref());
             let live = lives.find_map(|life| life.slots[&group].get()).expect("the group has a replica");
             if data(restored) != data(all_rows(&live)?) {
-                return Err(format!("the newest point does not have the rows of {group}"));
+                return Err(format!("the newest restore point differs from the live rows of {group}"));
             }
         }
         Ok(ranges)
@@ -267,7 +267,7 @@ fn handed_over(seed: u64, mutant: Option<Mutant>) -> Result<Vec<Range>, String> 
     archived.finish()
 }
 
-/// The store is down until the replicas have dropped entries.
+/// The backup store is down until the replicas have dropped log entries that were not archived yet.
 fn long_outage(seed: u64, mutant: Option<Mutant>) -> Result<Vec<Range>, String> {
     let mut archived = Archived::calm(seed, 3, mutant)?;
     archived.outage(15)?;
@@ -323,7 +323,7 @@ fn random_faults(seed: u64) -> Result<Vec<Range>, String> {
 /// Runs a scenario with some seeds, and returns the number of points in each range. `ARCHIVE_SEEDS=100` runs more.
 fn ranges(scenario: impl Fn(u64) -> Result<Vec<Range>, String>) -> Vec<Vec<usize>> {
     let usual = if cfg!(feature = "long-tests") { 5 } else { 1 };
-    let seeds = std::env::var("ARCHIVE_SEEDS").map_or(usual, |seeds| seeds.parse().expect("a number"));
+    let seeds = std::env::var("ARCHIVE_SEEDS").map_or(usual, |seeds| seeds.parse().expect("invalid seed count"));
     let run = |seed| scenario(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let points: Vec<Vec<_>> =
         (0..seeds).map(|seed| run(seed).iter().map(|range| range.points.len()).collect()).collect();
@@ -332,19 +332,20 @@ fn ranges(scenario: impl Fn(u64) -> Result<Vec<Range>, String>) -> Vec<Vec<usize
 }
 
 #[test]
-fn every_point_can_be_restored_under_random_faults() {
+fn every_restore_point_can_be_restored_under_random_faults() {
     let seeds = ranges(random_faults);
     assert!(seeds.iter().flatten().sum::<usize>() >= 4 * seeds.len());
 }
 
 #[test]
-fn a_chain_survives_a_short_outage_and_the_crash_of_its_archiver() {
+fn the_archive_has_no_gap_after_a_short_store_outage_and_a_crash_of_the_archiver() {
     assert!(ranges(|seed| handed_over(seed, None)).iter().all(|ranges| matches!(ranges[..], [points] if points >= 8)));
 }
 
 #[test]
-fn a_long_outage_does_not_stall_writes_and_begins_a_new_chain() {
-    // The first new chain can break too, if its entries were dropped before the replicas were asked to hold them.
+fn a_long_store_outage_does_not_stall_writes_and_begins_a_new_archive_chain() {
+    // A chain is a part of the archive without gaps. There may be more than two, because the first new chain also ends
+    // if its entries were dropped before the replicas were asked to retain them.
     assert!(
         ranges(|seed| long_outage(seed, None))
             .iter()
@@ -360,7 +361,7 @@ fn the_entries_of_a_deposed_leader_are_not_archived() {
 }
 
 #[test]
-fn a_rebuild_begins_a_new_chain() {
+fn rebuilding_a_group_begins_a_new_archive_chain() {
     assert!(
         ranges(|seed| rebuilt(seed, None))
             .iter()
@@ -369,7 +370,7 @@ fn a_rebuild_begins_a_new_chain() {
 }
 
 #[test]
-fn a_clock_that_is_set_back_begins_a_new_chain_which_the_next_archiver_continues() -> Result<(), String> {
+fn setting_clocks_back_begins_a_new_archive_chain_which_the_next_archiver_continues() -> Result<(), String> {
     const SECOND_NS: i64 = 1_000_000_000;
     let mut archived = Archived::calm(0, 3, None)?;
     let world = &mut archived.world;
@@ -411,12 +412,12 @@ mod mutants {
     }
 
     #[test]
-    fn detects_a_chain_with_a_gap() {
+    fn detects_an_archive_chain_with_a_gap() {
         found(Mutant::AcceptGap, long_outage, &["point", "replay"]);
     }
 
     #[test]
-    fn detects_a_chain_across_a_rebuild() {
+    fn detects_an_archive_chain_that_continues_across_a_group_rebuild() {
         found(Mutant::ChainAcrossRebuild, rebuilt, &["point", "replay"]);
     }
 }

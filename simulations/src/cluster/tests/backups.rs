@@ -32,7 +32,7 @@ const AT_REST_MS: u64 = 20_000;
 #[derive(Default)]
 pub(super) struct Record {
     store: Memory,
-    /// The number of each teller's transfers that have been acknowledged.
+    /// The number of acknowledged transfers of each teller. A teller is a client that makes transfers in sequence.
     pub acknowledged: Mutex<[usize; TELLERS]>,
     /// Ends the transfers early.
     pub is_closed: AtomicBool,
@@ -193,10 +193,10 @@ fn run(plan: Plan, mode: Mode) -> Result<usize, String> {
     Ok(backups.len())
 }
 
-/// `BACKUP_SEEDS=100` runs more seeds.
+/// Checks that the backups of a few seeds can be restored. `BACKUP_SEEDS=100` runs more seeds.
 fn holds(unaided: bool) {
     let usual = if cfg!(feature = "long-tests") { 40 } else { 2 };
-    let seeds = std::env::var("BACKUP_SEEDS").map_or(usual, |seeds| seeds.parse().expect("a number"));
+    let seeds = std::env::var("BACKUP_SEEDS").map_or(usual, |seeds| seeds.parse().expect("invalid seed count"));
     let run =
         |seed| run(Plan::of(seed), Mode { unaided, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let restored: usize = (0..seeds).map(run).sum();
@@ -234,7 +234,7 @@ mod mutants {
     }
 
     #[test]
-    fn detects_a_snapshot_that_is_accepted_although_a_group_advanced() {
+    fn detects_a_backup_snapshot_that_is_accepted_although_a_group_advanced_meanwhile() {
         found(Mutant::IgnoreMoves);
     }
 

@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 
 const SECOND_NS: i64 = 1_000_000_000;
 const HOUR_NS: i64 = 3600 * SECOND_NS;
-/// How far the nodes' times may differ while they are ahead of the wall clock. A clock may run three seconds past the
-/// last time that was recorded in a log, and one heartbeat is added to that.
+/// How far the nodes' times may differ while they are ahead of the wall clock. A node's clock may run three seconds
+/// past the last time that was recorded in a log, and this limit allows one more heartbeat interval.
 const APART_MAX_NS: i64 = 4 * SECOND_NS;
 
 /// Checks that time never runs much faster than real time, in whichever group and on whichever node it is read.
@@ -54,7 +54,7 @@ async fn time_moves_on(run: Run) -> Result<(), String> {
     };
     match check.await.map_err(|error| error.to_string())? {
         seen if seen == [(1, vec![]), (0, vec![(2, 1, false)])] => Ok(()),
-        seen => Err(format!("rows and fired timers after 5 and 15 seconds: {seen:?}")),
+        seen => Err(format!("the row and the timer were due at 10 s, but at 5 s and 15 s there were: {seen:?}")),
     }
 }
 
@@ -92,7 +92,7 @@ fn p13_time_moves_on_after_clocks_that_were_hours_days_or_years_ahead_are_correc
 }
 
 #[test]
-fn p13_services_keep_their_promises_when_all_clocks_are_corrected_under_faults() {
+fn p13_services_keep_their_guarantees_when_all_clocks_are_corrected_under_faults() {
     for seed in 0..if cfg!(feature = "long-tests") { 20 } else { 2 } {
         let is_wanted = |workload: &Workload| ["bank", "counters", "jobs", "timers"].contains(&workload.name);
         let workloads = crate::workloads::all().into_iter().filter(is_wanted).collect();

@@ -9,24 +9,24 @@ const SEEDS: u64 = 90;
 #[test]
 fn random_runs_produce_every_kind_of_event_often_enough() {
     let runs: Vec<Counts> =
-        (0..SEEDS).map(|seed| run(Plan::of(seed), Trace::default()).expect("clean").counts).collect();
+        (0..SEEDS).map(|seed| run(Plan::of(seed), Trace::default()).expect("the seed passes").counts).collect();
     let sum = |of: fn(&Counts) -> u64| runs.iter().map(of).sum::<u64>();
     let met = [
         ("drains", sum(|c| c.drains), 23),
         ("drained", sum(|c| c.drained), 18),
         ("undrains", sum(|c| c.undrains), 5),
         ("removes", sum(|c| c.removes), 9),
-        ("weighs", sum(|c| c.weighs), 14),
+        ("weight changes", sum(|c| c.weighs), 14),
         ("full disks", sum(|c| c.fulls), 30),
-        ("refused for want of room", sum(|c| c.no_rooms), 150),
+        ("proposals limited by a full disk", sum(|c| c.no_rooms), 150),
         ("slow disks", sum(|c| c.slows), 3),
         ("stops", sum(|c| c.stops), 45),
-        ("stops that handed over", sum(|c| c.handed_over), 30),
+        ("stops that transferred all leaderships", sum(|c| c.handed_over), 30),
         ("clocks set wrong", sum(|c| c.clocks), 15),
-        ("clocks found off", sum(|c| c.clock_offs), 8),
-        ("worker numbers", sum(|c| c.leases), 300),
+        ("wrong clocks that were detected", sum(|c| c.clock_offs), 8),
+        ("leases of worker numbers", sum(|c| c.leases), 300),
     ];
     let seldom: Vec<_> = met.iter().filter(|(_, times, least)| times < least).collect();
-    assert!(seldom.is_empty(), "in {SEEDS} seeds, and at least: {seldom:?} of {met:?}");
-    println!("in {SEEDS} seeds, and at least: {met:?}");
+    assert!(seldom.is_empty(), "too rare in {SEEDS} seeds (event, count, minimum): {seldom:?}; all events: {met:?}");
+    println!("in {SEEDS} seeds (event, count, minimum): {met:?}");
 }

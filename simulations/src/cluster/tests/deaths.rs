@@ -26,10 +26,10 @@ fn pass(world: &mut World, ms: u64) -> Result<(), String> {
 }
 
 fn meta(world: &World) -> &Meta {
-    world.newest().expect("founded")
+    world.newest().expect("the cluster exists")
 }
 
-/// The milliseconds after a join at which a fault strikes. They cover every step of the moves.
+/// The delays after a join, in milliseconds, at which to inject a fault. They cover every step of the replica moves.
 fn moments() -> impl Iterator<Item = u64> {
     (0..3_000).step_by(if cfg!(feature = "long-tests") { 50 } else { 500 })
 }
@@ -54,7 +54,7 @@ fn serving(world: &mut World) -> Result<BTreeSet<GroupId>, String> {
 }
 
 #[test]
-fn two_of_three_keep_serving_when_the_replacement_of_the_third_dies() {
+fn two_of_three_nodes_keep_serving_when_the_replacement_of_the_third_dies() {
     let scenario = |ms, mutant: Option<RecoveryMutant>| {
         let mut world = cluster(ms, 3);
         mutant.into_iter().for_each(|mutant| world.remove_rule(mutant));
@@ -94,7 +94,7 @@ fn a_node_that_dies_while_it_joins_is_removed_and_no_group_loses_a_voter() {
 }
 
 #[test]
-fn groups_with_a_quorum_keep_serving_without_the_meta_group_and_a_learner() {
+fn groups_with_a_quorum_keep_serving_after_a_learner_and_the_meta_quorum_are_lost() {
     let mut world = cluster(1, 5);
     let holders = |world: &World, group| meta(world).topology.of(group).map(|placed| placed.node).collect::<Vec<_>>();
     let lost: Vec<NodeId> = holders(&world, GroupId::META)[..2].to_vec();
@@ -124,7 +124,7 @@ fn rebuilt_by(world: &World, side: &[usize]) -> BTreeSet<GroupId> {
         })
     };
     let surveys: Vec<Survey> = side.iter().filter_map(survey).collect();
-    let newest = surveys.iter().map(|survey| &survey.meta).max_by_key(|meta| meta.version()).expect("one is up");
+    let newest = surveys.iter().map(|survey| &survey.meta).max_by_key(|meta| meta.version()).expect("a node is up");
     let others = newest.nodes.iter().map(|row| row.node).filter(|node| !side.contains(&world.book[node])).collect();
     let planned = eviction::plan(newest, &others, &surveys).ok().flatten();
     planned.into_iter().flat_map(|eviction| eviction.rebuilt.into_keys()).collect()
@@ -137,24 +137,27 @@ fn a_partition_during_a_join_never_lets_one_side_rebuild_a_group_that_the_other_
     for (ms, pair) in moments().chain([4_000, 5_000, 6_000, 7_000]).zip(pairs.cycle()) {
         let mut world = cluster(ms, 3);
         join(&mut world, 2);
-        pass(&mut world, ms).expect("nothing is violated");
+        pass(&mut world, ms).expect("no checker fails");
         let rest: Vec<usize> = (0..5).filter(|machine| !pair.contains(machine)).collect();
         for (one, other) in pair.iter().flat_map(|one| rest.iter().map(move |other| (*one, *other))) {
             world.wires.cut(one, other, u64::MAX);
             world.wires.cut(other, one, u64::MAX);
         }
-        pass(&mut world, LEASES_END_MS).expect("nothing is violated");
+        pass(&mut world, LEASES_END_MS).expect("no checker fails");
         for group in [&pair, &rest].into_iter().flat_map(|side| rebuilt_by(&world, side)) {
-            assert!(world.leader(group).is_none(), "after {ms} ms, {pair:?} are cut off and {group} still runs");
+            assert!(
+                world.leader(group).is_none(),
+                "{pair:?} were cut off after {ms} ms, and {group} could be rebuilt although it still has a leader"
+            );
             rebuilds += 1;
         }
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
     }
     assert!(rebuilds > 0, "no forced removal was ever allowed");
 }
 
 #[test]
-fn nodes_die_at_random_while_they_join() {
+fn the_cluster_recovers_when_joining_nodes_die_at_random() {
     let seeds = if cfg!(feature = "long-tests") { 60 } else { 6 };
     let run = |seed| {
         let mut world = World::new(Plan { nodes: 5, ..Plan::of(seed) }, Trace::default());

@@ -21,8 +21,8 @@ pub(super) fn settled(plan: Plan) -> World {
 }
 
 pub(super) fn until(world: &mut World, enough: impl Fn(&World) -> bool) {
-    world.run_until(world.now + LONG, &enough).expect("nothing is violated");
-    assert!(enough(world), "it comes to that: {:?}", world.unrest());
+    world.run_until(world.now + LONG, &enough).expect("no checker fails");
+    assert!(enough(world), "the awaited condition never became true; not converged because: {:?}", world.unrest());
 }
 
 /// Returns the group's replica on a node, according to the placement in meta.
@@ -52,40 +52,40 @@ pub(super) fn cut_off(world: &mut World, machine: usize, ms: u64) {
 }
 
 #[test]
-fn a_replica_that_moved_away_comes_back_under_a_new_id_and_is_cut_off_in_mid_replay() {
+fn a_replica_that_moves_back_gets_a_new_id_and_survives_a_partition_while_catching_up() {
     for seed in 0..5 {
         let mut world = settled(Plan { chunk_us: (2_000, 9_000), chunk_bytes: 60, ..Plan::calm(seed, 4) });
-        let free = (1..=4).find(|node| on(&world, *node).is_none()).expect("three of four have it");
-        let home = (2..=4).find(|node| *node != free).expect("a node that is not the founder's");
-        let old = on(&world, home).expect("placed");
+        let free = (1..=4).find(|node| on(&world, *node).is_none()).expect("one of four nodes has no replica");
+        let home = (2..=4).find(|node| *node != free).expect("a node other than the founder has a replica");
+        let old = on(&world, home).expect("the replica is placed");
         moves(&mut world, old, free);
         until(&mut world, |world| on(world, free).is_some() && has(world, home as usize - 1).is_none());
-        let there = on(&world, free).expect("placed");
+        let there = on(&world, free).expect("the replica is placed");
         moves(&mut world, there, home);
         let machine = home as usize - 1;
         until(&mut world, |world| has(world, machine).is_some() && !world.streams.is_empty());
-        world.run_until(world.now + 15 * MS, |_| false).expect("nothing is violated");
-        assert_ne!(has(&world, machine), Some(old), "an id is used once");
+        world.run_until(world.now + 15 * MS, |_| false).expect("no checker fails");
+        assert_ne!(has(&world, machine), Some(old), "a replica id must not be reused");
         cut_off(&mut world, machine, 2_500);
-        world.run_until(world.now + 1_000 * MS, |_| false).expect("nothing is violated");
+        world.run_until(world.now + 1_000 * MS, |_| false).expect("no checker fails");
         world.crash(machine, 10 * MS);
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
     }
 }
 
 #[test]
-fn a_voter_restarts_while_an_old_leader_is_cut_off() {
+fn reads_stay_fresh_when_a_voter_restarts_while_the_old_leader_is_cut_off() {
     for seed in 0..10 {
         let mut world = settled(Plan::calm(seed, 3));
-        let (old, view) = world.leader(GROUP).expect("led");
+        let (old, view) = world.leader(GROUP).expect("the group has a leader");
         cut_off(&mut world, old, 3_000);
-        world.run_until(world.now + 20 * MS, |_| false).expect("nothing is violated");
+        world.run_until(world.now + 20 * MS, |_| false).expect("no checker fails");
         world.crash((old + 1) % 3, MS);
         until(&mut world, |world| world.leader(GROUP).is_some_and(|(_, now)| now.term > view.term && now.serving));
         let reads = world.counts.reads;
-        world.run_until(world.now + 1_000 * MS, |_| false).expect("no read is behind");
-        assert!(world.counts.reads > reads, "the new leader is read from");
-        world.heal().expect("it heals");
+        world.run_until(world.now + 1_000 * MS, |_| false).expect("no read is stale");
+        assert!(world.counts.reads > reads, "the new leader must serve reads");
+        world.heal().expect("the cluster recovers");
     }
 }
 
@@ -95,10 +95,10 @@ fn a_cluster_grows_from_one_to_three_nodes_although_all_crash_at_any_step() {
         let mut world = World::new(Plan { down_ms_max: 10, ..Plan::calm(step, 3) }, Trace::default());
         world.start();
         for crash in 1..=3 {
-            world.run_until(crash * (250 + step * 31) * MS, |_| false).expect("nothing is violated");
+            world.run_until(crash * (250 + step * 31) * MS, |_| false).expect("no checker fails");
             (0..3).for_each(|machine| world.crash(machine, 5 * MS));
         }
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
     }
 }
 
@@ -109,10 +109,10 @@ fn an_interrupted_snapshot_transfer_is_retried() {
         let mut world = World::new(slow, Trace::default());
         world.start();
         until(&mut world, |world| !world.streams.is_empty());
-        world.run_until(world.now + 20 * MS, |_| false).expect("nothing is violated");
+        world.run_until(world.now + 20 * MS, |_| false).expect("no checker fails");
         cut_off(&mut world, 1, 700);
         until(&mut world, |world| world.counts.broken_snapshots > 0);
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
         assert!(world.counts.flips > 0 && world.counts.snapshots > world.counts.flips.min(1));
     }
 }
@@ -129,18 +129,18 @@ fn an_interrupted_snapshot_transfer_is_resumed() {
         cut_off(&mut world, 1, 700);
         until(&mut world, |world| world.counts.broken_snapshots > 0);
         until(&mut world, |world| world.counts.resumed_snapshots > 0);
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
     }
 }
 
 #[test]
 fn random_runs_also_resume_snapshot_transfers() {
-    let resumed = |seed| run(Plan::of(seed), Trace::default()).expect("clean").counts.resumed_snapshots;
+    let resumed = |seed| run(Plan::of(seed), Trace::default()).expect("the seed passes").counts.resumed_snapshots;
     assert!((0..100).map(resumed).any(|resumed| resumed > 0));
 }
 
 #[test]
-fn a_crash_between_snapshot_install_and_log_reset_leaves_one_complete_generation() {
+fn a_replica_recovers_from_a_crash_between_snapshot_install_and_log_reset() {
     for seed in 0..10 {
         let mut world = World::new(Plan::calm(seed, 3), Trace::default());
         world.start();
@@ -151,34 +151,34 @@ fn a_crash_between_snapshot_install_and_log_reset_leaves_one_complete_generation
                 let slots = &world.machines[*at].life.as_ref()?.slots;
                 slots.values().find(|slot| slot.get().is_some_and(|store| store.state().generation.0 > 0)).map(drop)
             };
-            let machine = (1..3).find(|at| flipped(at).is_some()).expect("somebody has installed one");
+            let machine = (1..3).find(|at| flipped(at).is_some()).expect("a node has installed a snapshot");
             world.crash(machine, 5 * MS);
         }
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
     }
 }
 
 /// Erases one disk of a converged cluster, and checks that its replica is replaced under a new id.
 fn lose_a_disk(plan: Plan) -> Result<(), String> {
     let mut world = settled(plan);
-    let old = on(&world, 2).expect("placed");
+    let old = on(&world, 2).expect("the replica is placed");
     assert!(world.may_lose(1));
     world.wipe(1, 50 * MS);
     world.run_until(world.now + 5_000 * MS, |_| false)?;
     world.heal()?;
     match on(&world, 2) {
         Some(new) if new != old => Ok(()),
-        still => Err(format!("{old} was lost, and {still:?} is there")),
+        still => Err(format!("expected a new replica in place of the lost {old}, but found {still:?}")),
     }
 }
 
 #[test]
-fn a_node_that_lost_its_disk_is_replaced_and_its_old_replicas_never_count() {
+fn a_node_that_lost_its_disk_gets_new_replicas_and_never_reuses_the_old_ids() {
     for seed in 0..5 {
-        lose_a_disk(Plan::calm(seed, 3)).expect("replaced");
+        lose_a_disk(Plan::calm(seed, 3)).expect("the lost replica is replaced");
         // Usually a panic in the Raft library detects the mutant, because the old replica has forgotten what it
         // acknowledged.
         let noticed = catch_unwind(|| lose_a_disk(Plan::calm(seed, 3).with_mutant(Mutant::OldIds)));
-        assert!(!matches!(noticed, Ok(Ok(()))), "an old id that counts again is noticed");
+        assert!(!matches!(noticed, Ok(Ok(()))), "the reuse of an old replica id must be detected");
     }
 }

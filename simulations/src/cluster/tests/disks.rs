@@ -8,22 +8,22 @@ fn is_replaced(fault: fn(&mut World, usize, u64) -> Result<(), String>) {
     for seed in 0..3 {
         let (mut world, machine) = (settled(Plan::calm(seed, 3)), seed as usize);
         assert!(world.may_lose(machine));
-        fault(&mut world, machine, 50 * MS).expect("damage, and no other error");
-        assert_eq!(world.counts.damaged_logs, 1, "seed {seed}: the log refuses");
-        world.heal().expect("it heals");
-        let (node, floor) = (world.row(machine).node, world.machines[machine].floor.expect("meta heard of it"));
-        let placed = &world.newest().expect("founded").topology.placed;
+        fault(&mut world, machine, 50 * MS).expect("the fault causes no error other than log damage");
+        assert_eq!(world.counts.damaged_logs, 1, "seed {seed}: the damaged log must fail to open");
+        world.heal().expect("the cluster recovers");
+        let (node, floor) = (world.row(machine).node, world.machines[machine].floor.expect("the loss is recorded"));
+        let placed = &world.newest().expect("the cluster exists").topology.placed;
         assert!(floor.0 > 0 && placed.iter().all(|placed| placed.node != node || placed.replica >= floor));
     }
 }
 
 #[test]
-fn a_flipped_bit_in_a_synced_record_is_damage_and_the_replicas_are_replaced() {
+fn a_flipped_bit_in_a_synced_record_is_detected_and_the_replicas_are_replaced() {
     is_replaced(World::flip_bit);
 }
 
 #[test]
-fn a_misdirected_read_is_damage_and_the_replicas_are_replaced() {
+fn a_misdirected_read_is_detected_and_the_replicas_are_replaced() {
     is_replaced(World::misdirect_read);
 }
 
@@ -33,6 +33,6 @@ fn a_failed_fsync_ends_the_process_and_loses_nothing_acknowledged() {
         let mut world = settled(Plan::calm(seed, 3));
         (0..3).for_each(|machine| world.fail_fsync(machine));
         until(&mut world, |world| world.counts.failed_fsyncs == 3);
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
     }
 }

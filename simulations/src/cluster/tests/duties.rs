@@ -10,7 +10,7 @@ use wire::ids::NodeId;
 /// as the lease of a worker number, can cause it to be rejected.
 fn want(world: &mut World, node: u64, wanted: Option<DesiredState>) {
     let is_recorded = move |world: &World| {
-        let meta = world.newest().expect("founded");
+        let meta = world.newest().expect("the cluster exists");
         meta.duties.get(&NodeId(node)).copied() == wanted || meta.removed.contains(&NodeId(node))
     };
     for _ in 0..3 {
@@ -20,7 +20,7 @@ fn want(world: &mut World, node: u64, wanted: Option<DesiredState>) {
             controller::plan(meta)
         });
         assert!(asked);
-        world.run_until(world.now + 1_000_000, is_recorded).expect("nothing is violated");
+        world.run_until(world.now + 1_000_000, is_recorded).expect("no checker fails");
         if is_recorded(world) {
             return;
         }
@@ -29,7 +29,7 @@ fn want(world: &mut World, node: u64, wanted: Option<DesiredState>) {
 }
 
 fn replicas(world: &World, node: u64) -> usize {
-    let placed = world.newest().expect("founded").topology.placed.iter();
+    let placed = world.newest().expect("the cluster exists").topology.placed.iter();
     placed.filter(|placed| placed.node == NodeId(node)).count()
 }
 
@@ -40,12 +40,12 @@ fn a_drained_node_holds_no_replicas_until_it_is_returned_to_service() {
         let node = 1 + seed % 4;
         want(&mut world, node, Some(DesiredState::Drain));
         until(&mut world, |world| replicas(world, node) == 0 && world.unrest().is_none());
-        let life = world.machines[world.book[&NodeId(node)]].life.as_ref().expect("it is up");
-        assert!(life.slots.values().all(|slot| slot.get().is_none()), "what it had is deleted");
+        let life = world.machines[world.book[&NodeId(node)]].life.as_ref().expect("the node is up");
+        assert!(life.slots.values().all(|slot| slot.get().is_none()), "the drained node's replicas must be deleted");
         want(&mut world, node, None);
         until(&mut world, |world| world.unrest().is_none());
-        assert!(replicas(&world, node) > 0, "it takes replicas again");
-        world.heal().expect("it heals");
+        assert!(replicas(&world, node) > 0, "the node must get replicas again");
+        world.heal().expect("the cluster recovers");
     }
 }
 
@@ -59,10 +59,10 @@ fn a_removed_node_exits_and_cannot_rejoin_with_its_data_directory() {
         until(&mut world, |world| world.counts.removes == 1 && world.machines[machine].life.is_none());
         world.start_again(machine);
         let lives = world.machines[machine].lives;
-        world.run_until(world.now + 2_000_000, |_| false).expect("nothing is violated");
+        world.run_until(world.now + 2_000_000, |_| false).expect("no checker fails");
         let at = &world.machines[machine];
-        assert!(at.lives == lives && at.removed && at.life.is_none(), "it was started, and ended");
-        world.heal().expect("it heals without it");
+        assert!(at.lives == lives && at.removed && at.life.is_none(), "the removed node must exit after its restart");
+        world.heal().expect("the cluster recovers without the removed node");
     }
 }
 
@@ -75,9 +75,9 @@ fn a_node_that_is_removed_while_down_learns_of_it_when_it_restarts() {
         world.crash(machine, 15_000_000);
         want(&mut world, node, Some(DesiredState::Leave));
         until(&mut world, |world| world.counts.removes == 1);
-        assert!(world.machines[machine].life.is_none(), "it is down still");
+        assert!(world.machines[machine].life.is_none(), "the node must still be down");
         until(&mut world, |world| world.machines[machine].removed);
-        world.heal().expect("it heals without it");
+        world.heal().expect("the cluster recovers without the removed node");
     }
 }
 
@@ -91,12 +91,12 @@ fn a_removed_founder_that_knows_only_removed_nodes_stays_unaware_and_leads_nothi
     for node in 1..=3 {
         want(&mut world, node, Some(DesiredState::Leave));
         until(&mut world, |world| world.counts.removes == node);
-        assert_eq!(world.is_stranded(&world.machines[first]), node == 3, "while one is left, that one would tell it");
+        assert_eq!(world.is_stranded(&world.machines[first]), node == 3, "stranded only once all three are removed");
     }
     until(&mut world, |world| world.machines[1..3].iter().all(|machine| machine.removed));
     world.start_again(first);
-    world.heal().expect("it heals without it");
-    let life = world.machines[first].life.as_ref().expect("nobody has told it");
+    world.heal().expect("the cluster recovers without the removed node");
+    let life = world.machines[first].life.as_ref().expect("the founder runs, unaware of its removal");
     assert!(!life.member.registered);
 }
 
@@ -114,5 +114,5 @@ fn a_node_that_knows_only_removed_nodes_learns_of_its_removal_from_its_join_addr
     until(&mut world, |world| world.machines[0].removed && world.machines[2].removed);
     world.start_again(second);
     until(&mut world, |world| world.machines[second].removed);
-    world.heal().expect("it heals without it");
+    world.heal().expect("the cluster recovers without the removed node");
 }

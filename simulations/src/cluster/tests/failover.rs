@@ -28,7 +28,7 @@ async fn write_steadily(run: &Run, key: u64) -> Result<(), String> {
             run.pause(10).await;
         }
         if began > started + FORMED && began.elapsed() > WAIT_MAX {
-            return Err(format!("a write took {:?}", began.elapsed()));
+            return Err(format!("a write took too long: {:?}", began.elapsed()));
         }
         run.pause(100).await;
     }
@@ -49,7 +49,7 @@ fn writes_resume_soon_after_a_leader_is_killed() {
         world.start();
         world.run_until(FORMED.as_micros() as u64 + 500 * MS, |_| false).expect("the cluster forms");
         until(&mut world, |world| world.unrest().is_none());
-        let (leader, _) = world.leader(GroupId(1)).expect("a leader");
+        let (leader, _) = world.leader(GroupId(1)).expect("the group has a leader");
         world.crash(leader, 2_000 * MS);
         world.run_until(world.now + 2_000 * MS, |_| false).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         world.heal().unwrap_or_else(|why| panic!("seed {seed}: {why}"));

@@ -67,7 +67,7 @@ fn messages_flow_again_after_a_group_has_lost_its_last_writes() {
         world.heal()
     };
     scenario(None).expect("every later transfer arrives");
-    let violation = scenario(Some(RecoveryMutant::ReuseMessageNumbers)).expect_err("a transfer is lost");
+    let violation = scenario(Some(RecoveryMutant::ReuseMessageNumbers)).expect_err("the mutant must lose a transfer");
     assert!(violation.contains("transfers"), "{violation}");
 }
 

@@ -30,7 +30,7 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
     let shared = reported.clone();
     let bank = Workload::new("bank", move |run| {
         let reported = shared.clone();
-        async move { bank_after_loss::run(run).await.map(|losses| *reported.lock().expect("no panic") = losses) }
+        async move { bank_after_loss::run(run).await.map(|losses| *reported.lock().expect("not poisoned") = losses) }
     });
     let mut world = World::new(plan(seed).roomy(), Trace::default());
     let services: Services = Arc::new(|| vec![services::wallet::service()]);
@@ -47,7 +47,7 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
     cut_off(&mut world, heir, 2_000);
     pass(&mut world, 700)?;
     // Other groups may lose their quorum too, and be rolled back to a later point.
-    let other = (0..5).find(|machine| *machine != heir && !lost.contains(machine)).expect("five machines");
+    let other = (0..5).find(|machine| *machine != heir && !lost.contains(machine)).expect("a fourth machine exists");
     cut_off(&mut world, other, 700);
     pass(&mut world, 700)?;
     kill(&mut world, lost);
@@ -67,9 +67,9 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
         .map(|(machine, group)| sagas(&world, machine, group))
         .sum();
     if left > 0 {
-        return Err(format!("{left} sagas never end"));
+        return Err(format!("{left} sagas never finished"));
     }
-    let losses = reported.lock().expect("no panic").clone();
+    let losses = reported.lock().expect("not poisoned").clone();
     Ok(losses)
 }
 
@@ -80,6 +80,6 @@ fn all_money_is_present_or_reported_lost_after_a_forced_removal() {
     let run = |seed| lose_writes(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let losses: Vec<Loss> = seeds.into_iter().flat_map(run).collect();
     for words in ["is finished now", "was refunded", "was credited again", "was reversed", "too much", "messages"] {
-        assert!(losses.iter().any(|loss| loss.what.contains(words)), "no loss says {words:?}: {losses:#?}");
+        assert!(losses.iter().any(|loss| loss.what.contains(words)), "no loss mentions {words:?}: {losses:#?}");
     }
 }

@@ -28,12 +28,12 @@ pub(super) fn pass(world: &mut World, ms: u64) -> Result<(), String> {
 
 /// The machines that hold a group.
 pub(super) fn holders(world: &World, group: GroupId) -> Vec<usize> {
-    world.newest().expect("founded").topology.of(group).map(|placed| world.book[&placed.node]).collect()
+    world.newest().expect("the cluster exists").topology.of(group).map(|placed| world.book[&placed.node]).collect()
 }
 
 /// Returns the group's leader and a follower, and the third machine that holds it.
 pub(super) fn quorum_of(world: &World, group: GroupId) -> (Pair, usize) {
-    let (leader, _) = world.leader(group).expect("led");
+    let (leader, _) = world.leader(group).expect("the group has a leader");
     let others: Vec<usize> = holders(world, group).into_iter().filter(|machine| *machine != leader).collect();
     ([leader, others[0]], others[1])
 }
@@ -168,10 +168,10 @@ impl Operator {
 }
 
 fn assert_found(mutant: RecoveryMutant, words: &str, scenario: impl Fn(&mut World) -> Result<(), String>, plan: Plan) {
-    scenario(&mut settled(plan.clone())).expect("it holds with the rule");
+    scenario(&mut settled(plan.clone())).expect("the scenario passes with the rule");
     let mut world = settled(plan);
     world.remove_rule(mutant);
-    let violation = scenario(&mut world).expect_err("it fails without the rule");
+    let violation = scenario(&mut world).expect_err("the scenario must fail without the rule");
     assert!(violation.contains(words), "{mutant:?}: {violation}");
 }
 
@@ -192,7 +192,7 @@ fn survivors_keep_their_data_whichever_two_of_five_nodes_are_lost() {
 }
 
 #[test]
-fn nodes_are_lost_during_moves_and_survivors_crash_during_the_removal() {
+fn forced_removal_succeeds_if_nodes_are_lost_during_moves_and_survivors_crash() {
     let seeds = if cfg!(feature = "long-tests") { 300 } else { 5 };
     for (seed, lost) in (0..seeds).zip(pairs().collect::<Vec<_>>().into_iter().cycle()) {
         let (mut world, operator) = (settled(plan(seed)), Operator { lost });
@@ -240,7 +240,7 @@ fn a_survivor_that_restarts_among_the_evicted_nodes_still_refuses_them() {
         let (lost, heir) = quorum_of(world, GroupId::META);
         let (operator, torn) = (Operator { lost }, (0..5).find(|at| !lost.contains(at) && *at != heir).expect("five"));
         isolate(world, &lost, FOR_EVER_MS);
-        let prepared = operator.prepare(world)?.ok_or("meta has lost its quorum")?;
+        let prepared = operator.prepare(world)?.ok_or("expected an eviction, because meta has lost its quorum")?;
         world.crash(torn, 10 * MS);
         world.wires.heal();
         isolate(world, &[lost[0], lost[1], torn], 5_000);
@@ -266,14 +266,14 @@ fn entries_that_the_survivor_had_not_applied_are_kept() {
 }
 
 #[test]
-fn the_survivor_with_the_newest_log_is_chosen() {
+fn a_group_is_rebuilt_from_the_survivor_with_the_newest_log() {
     let scenario = |world: &mut World| {
         // A replica is moving in. It has its snapshot and is ahead of the surviving voter, which is cut off.
         let (group, (lost, voter)) = (GroupId(1), quorum_of(world, GroupId(1)));
-        let learner = (0..5).find(|machine| !holders(world, group).contains(machine)).expect("five");
+        let learner = (0..5).find(|machine| !holders(world, group).contains(machine)).expect("a free machine exists");
         let (from, to) = (world.row(voter).node, world.row(learner).node);
         let replica = world.newest().and_then(|meta| meta.topology.of(group).find(|it| it.node == from).copied());
-        let replica = replica.expect("placed").replica;
+        let replica = replica.expect("the replica is placed").replica;
         lost.into_iter().for_each(|machine| world.wires.cut(machine, voter, world.now + 5_000 * MS));
         until(world, |world| (0..5).any(|machine| world.leads_meta(machine)));
         world.script(move |meta| crate::cluster::faults::move_to(meta, replica, to));

@@ -40,7 +40,8 @@ fn detects_leadership_given_to_drained_or_leaving_nodes() {
 
 #[test]
 fn detects_a_node_that_keeps_leading_with_a_wrong_clock() {
-    // A clock is wrong half of the time, and nearly all runs end in a state in which another node could lead.
+    // With this plan, some clock is wrong half of the time. Nearly all runs end in a state in which another node could
+    // take over the leadership, which the check requires.
     let plan = |seed| Plan { nodes: 3, clock_every_ms: 2_500, faulty_ms: 10_000, ..Plan::of(seed) };
     found_in(plan, Mutant::ClockUnheeded, 500);
 }

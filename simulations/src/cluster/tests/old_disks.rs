@@ -38,19 +38,19 @@ impl Backup {
 }
 
 fn pass(world: &mut World, ms: u64) {
-    world.run_until(world.now + ms * MS, |_| false).expect("nothing is violated");
+    world.run_until(world.now + ms * MS, |_| false).expect("no checker fails");
 }
 
 /// Returns a cluster of three nodes with stable leaders, and its machines with the group's leader first.
 fn three(seed: u64) -> (World, [usize; 3]) {
     let mut world = settled(Plan::calm(seed, 3));
     pass(&mut world, 5_000);
-    let (leader, _) = world.leader(GROUP).expect("led");
+    let (leader, _) = world.leader(GROUP).expect("the group has a leader");
     (world, [0, 1, 2].map(|next| (leader + next) % 3))
 }
 
 #[test]
-fn the_same_leader_detects_a_restored_follower_and_its_replicas_are_replaced() {
+fn a_follower_restored_from_an_old_copy_is_detected_and_replaced_if_the_leader_is_unchanged() {
     let mut replaced = 0;
     for seed in 0..20 {
         let (mut world, machines) = three(seed);
@@ -64,12 +64,15 @@ fn the_same_leader_detects_a_restored_follower_and_its_replicas_are_replaced() {
         backup.put_back(&mut world, down_ms);
         pass(&mut world, down_ms + 300);
         // While the node is down, the placement controller may rebalance the leaders.
-        assert!(world.counts.wipes == 1 || term(&world) != before, "seed {seed}: the same leader, and it goes on");
-        world.heal().expect("it heals");
+        assert!(
+            world.counts.wipes == 1 || term(&world) != before,
+            "seed {seed}: the leader is unchanged, but the restored follower was not detected"
+        );
+        world.heal().expect("the cluster recovers");
         replaced += world.counts.wipes;
     }
-    println!("replaced in {replaced} of 20");
-    assert!(replaced >= 8, "{replaced} of 20");
+    println!("the replicas were replaced in {replaced} of 20 seeds");
+    assert!(replaced >= 8, "the restored node's replicas were replaced in only {replaced} of 20 seeds");
 }
 
 #[test]
@@ -80,7 +83,7 @@ fn a_restored_node_that_returns_at_once_is_replaced_or_catches_up_without_loss()
         pass(&mut world, 200 + seed * 200);
         backup.put_back(&mut world, 0);
         pass(&mut world, 300);
-        world.heal().expect("it heals");
+        world.heal().expect("the cluster recovers");
     }
 }
 
@@ -107,7 +110,7 @@ fn a_quorum_of_a_restored_and_a_lagging_node_loses_acknowledged_writes() {
     pass(&mut world, 1_900);
     world.crash(leader, 60_000 * MS);
     backup.put_back(&mut world, 1);
-    let why = world.run_until(world.now + 10_000 * MS, |_| false).expect_err("two histories");
+    let why = world.run_until(world.now + 10_000 * MS, |_| false).expect_err("the histories must diverge");
     assert!(why.contains("another applied"), "{why}");
 }
 
@@ -120,7 +123,7 @@ fn meta_rejects_a_data_directory_that_is_two_incarnations_old() {
         world.crash(1, MS);
         until(&mut world, |world| world.machines[1].life.as_ref().is_some_and(|life| life.member.registered));
     }
-    let mut meta = world.newest().expect("founded").clone();
-    let why = controller::register(&mut meta, put_back).expect_err("refused");
+    let mut meta = world.newest().expect("the cluster exists").clone();
+    let why = controller::register(&mut meta, put_back).expect_err("the registration must be refused");
     assert!(why.contains("old backup"), "{why}");
 }

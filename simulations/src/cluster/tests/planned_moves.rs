@@ -34,7 +34,7 @@ async fn transfers(run: Run) -> Result<(), String> {
         paid += 1;
     }
     let balance = client.call(BalanceRequest { id: name(0) }).await.map_err(|it| it.to_string())?.balance;
-    assert!(paid > 0 && balance == START - paid, "{paid} were paid, and {balance} is left");
+    assert!(paid > 0 && balance == START - paid, "{paid} of {START} was paid, but the balance is {balance}");
     Ok(())
 }
 

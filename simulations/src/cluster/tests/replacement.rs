@@ -1,4 +1,4 @@
-//! Scripted scenarios in which redundancy returns without an operator's command (P30).
+//! Scripted scenarios in which the cluster replaces lost replicas without an operator's command (P30).
 
 use super::directed::{settled, until};
 use crate::cluster::machine::Machine;
@@ -17,7 +17,7 @@ fn three(seed: u64) -> World {
 }
 
 fn meta(world: &World) -> &Meta {
-    world.newest().expect("founded")
+    world.newest().expect("the cluster exists")
 }
 
 fn leaving(world: &World) -> BTreeSet<NodeId> {
@@ -40,7 +40,7 @@ fn all_three_disks_are_replaced_one_after_another() {
             let is_replaced =
                 |world: &World| world.machines[machine].meta.as_ref().is_some_and(|it| it.removed.contains(&old));
             until(&mut world, |world| is_replaced(world) || leaving(world).iter().any(|node| *node != old));
-            assert!(is_replaced(&world), "a replica leaves a running node: {:?}", leaving(&world));
+            assert!(is_replaced(&world), "replicas are being moved off running nodes: {:?}", leaving(&world));
         }
         world.heal().expect("every acknowledged write is on the three new disks");
         assert!(meta(&world).rebuilds.is_empty());
@@ -54,7 +54,7 @@ fn kill_and_add(world: &mut World) -> BTreeSet<NodeId> {
     world.machines.push(Machine::new(3, 7));
     world.at(6_000 * MS, Event::Join(3));
     until(world, |world| meta(world).nodes.len() == 4);
-    world.run_until(world.now + 3_000 * MS, |world| !leaving(world).is_empty()).expect("nothing is violated");
+    world.run_until(world.now + 3_000 * MS, |world| !leaving(world).is_empty()).expect("no checker fails");
     leaving(world)
 }
 
@@ -71,7 +71,7 @@ fn a_dead_node_is_replaced_after_the_delay_and_no_running_node_gives_up_a_replic
     world.crash(0, 3_000 * MS);
     world.start_again(2);
     until(&mut world, |world| holds(meta(world), dead));
-    world.heal().expect("it heals");
+    world.heal().expect("the cluster recovers");
 
     let mut world = three(1);
     world.remove_rule(RecoveryMutant::IgnoreAbsence);

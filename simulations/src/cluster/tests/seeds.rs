@@ -15,5 +15,5 @@ fn random_seeds_pass_all_checks() {
 
 #[test]
 fn a_node_that_knows_only_removed_nodes_learns_meta_from_one_that_contacts_it() {
-    run(Plan { disk_every_ms: 0, ..Plan::of(17_770_574) }, Trace::default()).expect("it registers again");
+    run(Plan { disk_every_ms: 0, ..Plan::of(17_770_574) }, Trace::default()).expect("the node registers again");
 }

@@ -1,5 +1,5 @@
 //! Checks the outcomes of proposals. `Committed(i)` means that the entry stays at index i, an entry reported as
-//! `NotRun` is never applied, and each ticket is resolved once.
+//! `NotRun` is never applied, and each ticket (the id of a proposal) gets exactly one outcome.
 
 use super::Violation;
 use crate::oracle::Ledger;
@@ -32,7 +32,7 @@ impl Outcomes {
         ticket: Option<Ticket>,
     ) -> Result<(), Violation> {
         if ticket.is_some_and(|ticket| ticket.0 != value) {
-            return Err(format!("outcome: {group} at {index}: value {value} carries {ticket:?}"));
+            return Err(format!("outcome: {group} at {index}: value {value} was applied with the wrong {ticket:?}"));
         }
         self.ledger.landed((group, value), index)
     }
@@ -46,7 +46,7 @@ impl Outcomes {
                 self.committed += 1;
                 if self.ledger.acknowledged(&(group, ticket.0))? != *index {
                     return Err(format!(
-                        "outcome: {ticket:?} committed at {index} of {group}, where it is not applied"
+                        "outcome: {ticket:?} was reported as committed at {index} of {group}, but was applied elsewhere"
                     ));
                 }
             }
@@ -55,7 +55,7 @@ impl Outcomes {
                 self.ledger.not_run((group, ticket.0))?;
             }
             Outcome::Unknown => self.unknown += 1,
-            other => return Err(format!("outcome: a proposal was answered {other:?}")),
+            other => return Err(format!("outcome: a proposal got the unexpected outcome {other:?}")),
         }
         Ok(())
     }

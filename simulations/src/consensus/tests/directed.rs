@@ -14,18 +14,18 @@ fn assert_detects(
     scenario: impl Fn(&mut World) -> Result<(), Violation> + Copy,
 ) {
     if let Err(why) = run_scenario(plan.clone(), scenario) {
-        panic!("with all rules on: {why}");
+        panic!("the scenario fails even with all rules: {why}");
     }
     let wrong = without(plan.clone());
     if wrong.mutant.is_none() || cfg!(feature = "mutants") {
-        assert!(run_scenario(wrong, scenario).is_err(), "nobody noticed that the rule is missing");
+        assert!(run_scenario(wrong, scenario).is_err(), "no checker detected that the rule is missing");
     }
 }
 
-/// Raft §4, P27: a sole voter wins an election and sends entries in the same `Ready`. A crash loses its vote, it leads
-/// the same term again with different entries, and the learner mistakes them for those that it has.
+/// Raft §4, P27: a sole voter wins an election and sends entries in the same `Ready`. It loses its vote in a crash and
+/// leads the same term again with different entries, which the learner mistakes for the entries that it already has.
 #[test]
-fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
+fn detects_a_sole_voter_that_sends_entries_before_its_term_is_synced() {
     assert_detects(
         &quiet(1, Kind::Growth),
         |plan| plan.with_mutant(Mutant::SoleVoterSends),
@@ -39,7 +39,7 @@ fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
             world.nodes[0].stalled_until = world.in_ms(60_000);
             world.restart(0)?;
             world.run_for_ms(100)?;
-            assert!(world.leads(0), "it leads, and nothing of that is on its disk");
+            assert!(world.leads(0), "node 0 must lead, although its new term is not on disk yet");
             world.writes(0, 3)?;
             world.run_for_ms(300)?;
             world.crash_losing_all(0);
@@ -51,9 +51,9 @@ fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
     );
 }
 
-/// Raft §1.3, Raft §4: a follower left as sole voter campaigns before its tail is synced.
+/// Raft §1.3, Raft §4: a follower that is left as the sole voter campaigns before the end of its log is synced.
 #[test]
-fn a_follower_left_as_sole_voter_campaigns_before_its_log_is_synced() {
+fn detects_a_follower_left_as_sole_voter_that_campaigns_before_its_log_is_synced() {
     let plan = Plan { leader_may_leave: true, apply_us_max: 1, ..quiet(2, Kind::Growth) };
     assert_detects(
         &plan,
@@ -81,7 +81,7 @@ fn a_follower_left_as_sole_voter_campaigns_before_its_log_is_synced() {
 
 /// Raft §4, P26: a leader demoted so that one other voter remains answers reads at once, without a quorum.
 #[test]
-fn a_demoted_leader_reads_without_a_quorum() {
+fn detects_a_demoted_leader_that_serves_reads_without_a_quorum() {
     let scenario = |world: &mut World| {
         world.lead(0)?;
         let second = world.join(1, GROUP);
@@ -104,16 +104,16 @@ fn a_demoted_leader_reads_without_a_quorum() {
     let mut found = 0;
     for seed in 0..20 {
         let plan = Plan { leader_may_leave: true, ..quiet(seed, Kind::Growth) };
-        run_scenario(plan.clone(), scenario).expect("it steps down by itself");
+        run_scenario(plan.clone(), scenario).expect("the demoted leader steps down by itself");
         let wrong = run_scenario(plan.with_mutant(Mutant::NonVoterLeads), scenario);
         found += usize::from(wrong.is_err_and(|why| why.contains("stale read")));
     }
-    assert!(found > 0 || cfg!(not(feature = "mutants")), "{found} of 20");
+    assert!(found > 0 || cfg!(not(feature = "mutants")), "none of 20 seeds found a stale read");
 }
 
 /// Raft §3: a snapshot is lost in transit, and the sender is never notified.
 #[test]
-fn a_lost_snapshot_blocks_its_follower_without_a_deadline() {
+fn without_a_deadline_a_lost_snapshot_blocks_its_follower() {
     let plan = Plan { healing_ms: 12_000, ..quiet(4, Kind::Three) };
     assert_detects(
         &plan,
@@ -171,7 +171,7 @@ fn a_removed_replica_is_still_needed_after_a_crash() {
 /// changes old. Random membership runs find that bug. This test shows that the stored commit index alone prevents the
 /// campaign.
 #[test]
-fn a_lost_commit_lets_an_old_membership_campaign() {
+fn the_stored_commit_index_is_not_behind_the_applied_index_after_a_crash() {
     let plan = quiet(6, Kind::Growth);
     let scenario = |world: &mut World| {
         world.lead(0)?;
@@ -180,10 +180,10 @@ fn a_lost_commit_lets_an_old_membership_campaign() {
         world.run_for_ms(100)?;
         world.crash(0);
         let kept = world.nodes[0].log.recover(world.replica(0)).hard_state.commit;
-        let applied = world.place(0, GROUP).expect("a place").flushed.applied;
-        if kept < applied { Err(format!("commit {kept} was not kept, {applied} was applied")) } else { Ok(()) }
+        let applied = world.place(0, GROUP).expect("node 0 has a replica").flushed.applied;
+        if kept < applied { Err(format!("the stored commit {kept} is below applied {applied}")) } else { Ok(()) }
     };
-    run_scenario(plan, scenario).expect("the commit is kept");
+    run_scenario(plan, scenario).expect("the commit index survives the crash");
 }
 
 /// Raft §4: a replica id must be used only once. A wiped voter that keeps its id has forgotten the entries that it
@@ -211,7 +211,7 @@ fn a_wiped_replica_under_its_old_id_forgets_what_it_acknowledged() {
         }
         Ok(())
     };
-    run_scenario(plan.clone(), scenario).expect("with its log it remembers");
+    run_scenario(plan.clone(), scenario).expect("the scenario passes if the replica keeps its log");
     assert!(run_scenario(plan.with_sabotage(Sabotage::ReuseIds), scenario).is_err());
 }
 
@@ -248,18 +248,18 @@ fn a_forgotten_vote_elects_two_leaders_in_one_term() {
     };
     let mut found = 0;
     for seed in 0..30 {
-        run_scenario(quiet(seed, Kind::Three), scenario).expect("with its vote it remembers");
+        run_scenario(quiet(seed, Kind::Three), scenario).expect("the scenario passes if the vote is kept");
         let wrong = run_scenario(quiet(seed, Kind::Three).with_sabotage(Sabotage::ForgetVote), scenario);
         found += usize::from(wrong.is_err_and(|why| why.contains("election safety")));
     }
-    assert!(found > 0, "in {found} of 30");
-    println!("found in {found} of 30");
+    assert!(found > 0, "none of 30 seeds elected two leaders in one term");
+    println!("detected in {found} of 30 seeds");
 }
 
 /// Found by seed 535 of `storm`: one of three voters has just died permanently, and the surviving follower is
 /// then to be removed.
 #[test]
-fn a_group_shrinks_to_its_leader_and_a_dead_replica() {
+fn detects_a_removal_that_leaves_only_the_leader_and_a_dead_replica() {
     assert_detects(
         &quiet(8, Kind::Three),
         |plan| plan.with_mutant(Mutant::ShrinkUnasked),
@@ -268,9 +268,9 @@ fn a_group_shrinks_to_its_leader_and_a_dead_replica() {
             world.crash(2);
             world.change(0, GROUP, Change::Remove(world.replica(1)));
             world.run_for_ms(3_000)?;
-            let ticket = world.write(0, GROUP).expect("a replica");
+            let ticket = world.write(0, GROUP).expect("node 0 has a replica");
             world.run_for_ms(500)?;
-            world.checkers.outcomes.place_of(GROUP, ticket).map(drop).ok_or("the quorum is gone".into())
+            world.checkers.outcomes.place_of(GROUP, ticket).map(drop).ok_or("the group has lost its quorum".into())
         },
     );
 }
@@ -278,13 +278,13 @@ fn a_group_shrinks_to_its_leader_and_a_dead_replica() {
 /// Raft §1.2, P27: a follower rejects a write but still forwards it, as the library would. Our follower never does
 /// that, so the scenario injects the message.
 #[test]
-fn a_forwarded_proposal_runs_although_its_caller_was_rejected() {
+fn detects_a_forwarded_proposal_that_runs_although_its_caller_was_rejected() {
     assert_detects(
         &quiet(9, Kind::Three),
         |plan| plan.with_mutant(Mutant::PeersPropose),
         |world| {
             world.lead(0)?;
-            let ticket = world.write(1, GROUP).expect("a replica");
+            let ticket = world.write(1, GROUP).expect("node 1 has a replica");
             world.run_for_ms(10)?;
             let (to, from) = (world.replica(0), world.replica(1));
             // Protobuf: `MsgPropose`, to, from, and one entry with eight bytes of data.

@@ -21,7 +21,7 @@ fn assert_detects(mutant: Mutant, kind: Kind, scenario: impl Fn(&mut World) -> R
     };
     for seed in 0..SEEDS {
         if let Err(why) = run_scenario(quiet(seed, kind), scenario) {
-            panic!("seed {seed}, with all rules on: {why}");
+            panic!("seed {seed} fails even with all rules: {why}");
         }
     }
     let fails = |seed| run_scenario(quiet(seed, kind).with_mutant(mutant), scenario).is_err();
@@ -124,8 +124,8 @@ fn an_election_with_a_split_vote_is_retried_before_the_election_timeout() {
     });
 }
 
-/// The election lasts long enough for every voter's turn to campaign early to come up. It still fits in the election
-/// timeout if reordered messages cost the voter a second fsync.
+/// With slow disks the election takes so long that every voter gets its chance to campaign early. It still ends within
+/// the election timeout, even if reordered messages make a voter fsync twice.
 #[test]
 fn an_election_on_slow_disks_is_not_interrupted() {
     assert_detects(Mutant::InterruptElections, Kind::Three, |world| {
@@ -147,7 +147,7 @@ fn a_replica_without_a_quorum_falls_back_to_its_election_timeout() {
         world.run_for_ms(6_000)?;
         // At most ten election timeouts have passed, and each sends two pre-votes.
         let sent = world.messages - before;
-        if sent <= 20 { Ok(()) } else { Err(format!("{sent} messages were sent")) }
+        if sent <= 20 { Ok(()) } else { Err(format!("{sent} messages were sent, expected at most 20")) }
     });
 }
 
@@ -206,7 +206,7 @@ fn a_flapping_follower_causes_no_election() {
 }
 
 #[test]
-fn wrong_reports_at_different_times_do_not_add_up_to_an_election() {
+fn wrong_reports_at_different_times_that_the_leader_is_down_cause_no_election() {
     assert_detects(Mutant::CampaignDespiteLeader, Kind::Three, |world| {
         world.holds_elections(0, |world| {
             for node in [1, 2, 1, 2] {

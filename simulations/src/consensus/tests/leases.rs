@@ -21,7 +21,7 @@ fn assert_finds_stale_read(
     let mut found = 0;
     for seed in 0..SEEDS {
         if let Err(why) = run_scenario(plan(seed), scenario) {
-            panic!("seed {seed}, with all rules on: {why}");
+            panic!("seed {seed} fails even with all rules: {why}");
         }
         let wrong = without(plan(seed));
         if wrong.mutant.is_none() || cfg!(feature = "mutants") {
@@ -29,8 +29,8 @@ fn assert_finds_stale_read(
         }
     }
     let silent = cfg!(not(feature = "mutants")) && without(plan(0)).mutant.is_some();
-    println!("found in {found} of {SEEDS}");
-    assert!(silent || found > 0, "nobody noticed that the rule is missing");
+    println!("stale reads in {found} of {SEEDS} seeds");
+    assert!(silent || found > 0, "no seed found a stale read without the rule");
 }
 
 impl World {
@@ -69,7 +69,7 @@ impl World {
 
 /// tikv#15035: B is cut off; A renews its lease with C; C restarts at once and votes for B.
 #[test]
-fn a_voter_that_restarts_votes_inside_the_lease_it_granted() {
+fn detects_a_restarted_voter_that_votes_during_the_lease_it_granted() {
     assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::NoRefusal),
         |world| {
@@ -92,7 +92,7 @@ fn a_voter_that_restarts_votes_inside_the_lease_it_granted() {
 
 /// A paused voter resumes, acknowledges the queued heartbeats, catches up on its missed ticks and then votes.
 #[test]
-fn a_voter_that_catches_up_on_ticks_votes_inside_the_lease_it_granted() {
+fn detects_a_resumed_voter_that_votes_during_the_lease_it_granted() {
     assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::TickDebt),
         |world| {
@@ -121,7 +121,7 @@ fn a_voter_that_catches_up_on_ticks_votes_inside_the_lease_it_granted() {
 
 /// A delayed `MsgTimeoutNow` forces an election regardless of any lease.
 #[test]
-fn a_late_timeout_now_forces_an_election_inside_a_lease() {
+fn detects_a_late_timeout_now_message_that_forces_an_election_during_a_lease() {
     assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::LeaseAfterTransfer),
         |world| {
@@ -145,7 +145,7 @@ fn a_late_timeout_now_forces_an_election_inside_a_lease() {
 
 /// A leader is paused, and on resuming uses a clock reading from before it drained its inbox.
 #[test]
-fn a_resumed_leader_trusts_a_clock_reading_from_before_its_pause() {
+fn detects_a_resumed_leader_that_trusts_a_clock_reading_from_before_its_pause() {
     assert_finds_stale_read(
         |plan| plan.with_sabotage(Sabotage::OldNow),
         |world| {
@@ -164,7 +164,7 @@ fn a_resumed_leader_trusts_a_clock_reading_from_before_its_pause() {
 
 /// Both followers conclude that the leader is down, although it is only cut off from them.
 #[test]
-fn followers_that_forget_their_leader_elect_another_inside_its_lease() {
+fn detects_followers_that_elect_a_new_leader_during_the_old_leaders_lease() {
     assert_finds_stale_read(
         |plan| plan.with_mutant(Mutant::ForgetUnderLease),
         |world| {

@@ -138,7 +138,7 @@ fn hunt_detects_every_mutant() {
                     println!("{:20} {:?}: found by seed {seed}: {why}", hunt.name(), hunt.kind);
                     // The same seed must pass without the mutant, which proves that the mutant caused the failure.
                     if let Err(why) = run(hunt.plan(seed), Trace::default()) {
-                        missed.push(format!("{}: seed {seed} fails anyway: {why}", hunt.name()));
+                        missed.push(format!("{}: seed {seed} also fails without the mutant: {why}", hunt.name()));
                     }
                 }
                 None => missed.push(format!("{} in {} seeds", hunt.name(), hunt.within)),
@@ -146,7 +146,7 @@ fn hunt_detects_every_mutant() {
         }
         missed
     });
-    assert!(missed.is_empty(), "not found: {missed:?}");
+    assert!(missed.is_empty(), "these mutants were not detected: {missed:?}");
 }
 
 /// Counts how many seeds detect each mutant, for the table in Raft §10. It runs only with `COUNT_MUTANTS=1`, and takes

@@ -54,12 +54,12 @@ impl World {
                 _ => {}
             }
         }
-        Err(format!("n{node} does not become the leader"))
+        Err(format!("n{node} did not become the leader"))
     }
 
     /// Returns the group's replica on a node.
     pub fn replica(&self, node: usize) -> ReplicaId {
-        self.place(node, GROUP).expect("a replica").replica
+        self.place(node, GROUP).expect("the node has a replica").replica
     }
 
     pub fn leads(&self, node: usize) -> bool {
@@ -86,6 +86,6 @@ impl World {
                 return Ok(());
             }
         }
-        Err(format!("n{node} cannot make {change:?}"))
+        Err(format!("the membership change {change:?} did not take effect on n{node}"))
     }
 }

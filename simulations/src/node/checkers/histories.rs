@@ -44,7 +44,7 @@ impl Histories {
         let earlier = clocks.range(..=len).next_back().is_some_and(|(_, clock)| *clock > now_ns);
         let later = clocks.range(len..).next().is_some_and(|(_, clock)| *clock < now_ns);
         if earlier || later {
-            return Err(format!("the group's clock goes back at item {len}: {now_ns} between {clocks:?}"));
+            return Err(format!("the group's clock goes back at item {len}: it is {now_ns}, the others {clocks:?}"));
         }
         clocks.insert(len, now_ns);
         match line.item(len) {
@@ -84,8 +84,8 @@ impl Histories {
     }
 }
 
-/// Checks that an entity has no items of other entities, that its latest fill is complete, and that its expiring rows
-/// are visible exactly until they expire.
+/// Checks that an entity has no items of other entities, that all rows of its latest `Fill` call are there, and that
+/// its expiring rows are visible exactly until they expire.
 fn judge(call: &Call, calls: &[Call], seen: &Seen) -> Result<(), String> {
     let of = |token: &u64| calls.get((*token as usize).wrapping_sub(1));
     let (mut filling, mut lent) = (None, BTreeSet::new());
@@ -105,7 +105,7 @@ fn judge(call: &Call, calls: &[Call], seen: &Seen) -> Result<(), String> {
     }
     let (marks, rows) = filling.map_or((vec![], 0), |(token, rows)| (vec![token], rows));
     if (&seen.filling, seen.filled) != (&marks, rows) {
-        return Err(format!("sees {} rows of {:?}, not {rows} of {marks:?}", seen.filled, seen.filling));
+        return Err(format!("sees {} rows from calls {:?}, expected {rows} from {marks:?}", seen.filled, seen.filling));
     }
     if let Some(foreign) = seen.lent.iter().find(|token| !lent.iter().any(|(lent, _)| lent == *token)) {
         return Err(format!("sees an expiring row of call {foreign}, which wrote none in this entity"));

@@ -52,7 +52,7 @@ impl Once {
                 counts.repeated += 1;
                 Ok(false)
             }
-            Some(first) => Err(format!("{}: first {first:?}, then {reply:?}", call.names())),
+            Some(first) => Err(format!("{} got two different replies: {first:?}, then {reply:?}", call.names())),
         }
     }
 

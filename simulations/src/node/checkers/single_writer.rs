@@ -44,7 +44,7 @@ impl SingleWriter {
                 match (must, may) {
                     (Some(held), _) if value != held.value => Err(format!("reads {value:?}, not {:?}", held.value)),
                     (_, None) if !value.is_empty() => Err(format!("reads {value:?}, but the key is absent at {at}")),
-                    (_, Some(held)) if !value.is_empty() && value != held.value => Err(format!("reads {value:?}")),
+                    (_, Some(held)) if !value.is_empty() && value != held.value => Err(format!("unexpected {value:?}")),
                     _ => Ok(()),
                 }
             }

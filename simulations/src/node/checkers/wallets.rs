@@ -16,7 +16,7 @@ impl Wallets {
         match (&call.kind, reply) {
             (Kind::Balance, Ok(_)) => {
                 let BalanceResponse { balance, .. } = decoded(reply)?;
-                if balance < 0 { Err(format!("the balance is {balance}")) } else { Ok(()) }
+                if balance < 0 { Err(format!("the balance is negative: {balance}")) } else { Ok(()) }
             }
             (Kind::Create, Err(error)) if error.is(&wallet::ALREADY_EXISTS) => Ok(()),
             (Kind::Debit { .. }, Err(error)) if error.is(&wallet::INSUFFICIENT_CREDIT) => Ok(()),
@@ -47,20 +47,20 @@ impl Wallets {
                 _ => 0,
             };
             if (&call.account, &call.entity, amount) != (&whose.0, &whose.1, entry.amount) || sum < 0 {
-                return Err(format!("{whose:?}: {entry:?} (sum {sum}) is not what {} asked", call.names()));
+                return Err(format!("{whose:?}: {entry:?} (balance {sum}) does not match {}", call.names()));
             }
             if history.iter().any(|(other, _)| *other == token) {
-                return Err(format!("{} counted twice", call.names()));
+                return Err(format!("{} took effect twice", call.names()));
             }
             history.push((token, entry.amount));
         }
         if sum != balance {
-            return Err(format!("{whose:?}: the entries add up to {sum}, the balance is {balance}"));
+            return Err(format!("{whose:?}: the entries add up to {sum}, but the balance is {balance}"));
         }
         let longest = self.longest.entry(whose.clone()).or_default();
         let known = longest.len().min(history.len());
         if longest[..known] != history[..known] {
-            return Err(format!("{whose:?}: {history:?} where others saw {longest:?}"));
+            return Err(format!("{whose:?}: the history {history:?} contradicts the earlier {longest:?}"));
         }
         if history.len() > known {
             *longest = history;

@@ -66,7 +66,7 @@ mod of_production {
     }
 
     #[test]
-    fn detects_a_retry_that_matches_only_one_kind_of_hash() {
+    fn detects_a_retry_that_is_not_recognised_after_the_hash_algorithm_changed() {
         found(Mutant::Shard(OfShard::OneKindOfHash), 100);
     }
 

@@ -17,7 +17,7 @@ fn p13_setting_the_clock_ahead_does_not_expire_anything_immediately() {
         assert_eq!(scenario.look("alice", "e").lent.len(), 1);
     }
     let now_ns = scenario.add(client, Kind::Append, "e").now_ns;
-    assert!(now_ns - before < 2 * SECOND_NS, "it leapt {} ns", now_ns - before);
+    assert!(now_ns - before < 2 * SECOND_NS, "the group's clock jumped {} ns", now_ns - before);
 }
 
 #[test]
@@ -27,7 +27,7 @@ fn p13_the_clock_never_goes_back_not_even_over_restarts() {
     let mut last = 0;
     for _ in 0..6 {
         let position = scenario.add(client, Kind::Lend { ttl_ms: 1 }, "e");
-        assert!(position.now_ns >= last, "{} after {last}", position.now_ns);
+        assert!(position.now_ns >= last, "the clock went back to {} from {last}", position.now_ns);
         last = position.now_ns;
         scenario.world.clocks.wall_off_ns -= 3_600 * SECOND_NS;
         // Restart twice, because the first view that is opened after a restart also writes a high-water mark.
@@ -44,31 +44,31 @@ fn p13_a_query_after_a_restart_sees_no_time_earlier_than_the_last_commit() {
     scenario.run_ms(1000);
     let committed = scenario.add(client, Kind::Append, "e").now_ns;
     scenario.world.clocks.wall_off_ns -= 3_600 * SECOND_NS;
-    // Nothing was flushed since the bootstrap, so the high-water marks that the restart reads are from then.
+    // Nothing was flushed since the bootstrap, so the restart reads the high-water marks that the bootstrap wrote.
     scenario.restart();
     assert!(scenario.look("alice", "e").now_ns >= committed);
 }
 
 #[test]
-fn p15_one_tick_deletes_all_expired_rows_in_bounded_entries_and_calls_run_in_between() {
+fn p15_one_sweep_deletes_all_expired_rows_in_small_batches_and_calls_run_in_between() {
     let mut scenario = Scenario::new();
     let client = scenario.bare("alice");
     let calls: Vec<usize> =
         (0..2000).map(|n| scenario.begin(client, Kind::Lend { ttl_ms: 1 }, &format!("e{n}"))).collect();
     calls.into_iter().for_each(|call| drop(scenario.end(call)));
     scenario.run_ms(10);
-    assert_eq!(scenario.ending_rows(), 2 * 2000, "a row and its place in the index each");
+    assert_eq!(scenario.ending_rows(), 2 * 2000, "each call must leave a row and an expiry index entry");
     scenario.world.plan.sweep_every_ms = 3_600_000;
     scenario.world.at(0, Event::Sweep(scenario.world.lives));
     scenario.add(client, Kind::Append, "e");
     let mut before = scenario.ending_rows();
-    assert!(before > 2000, "the call waited for most of the sweep");
+    assert!(before > 2000, "the call must not wait for most of the sweep");
     let until = scenario.world.now + 500 * MS;
     while before > 0 {
-        assert!(scenario.world.now < until, "{before} rows are left");
-        scenario.world.run_until(scenario.world.now + 10, |_| false).expect("nothing is violated");
+        assert!(scenario.world.now < until, "{before} expired rows were not swept in time");
+        scenario.world.run_until(scenario.world.now + 10, |_| false).expect("no checker fails");
         let left = scenario.ending_rows();
-        assert!(before - left <= 2 * 256, "one sweep took {} rows", before - left);
+        assert!(before - left <= 2 * 256, "one sweep entry deleted too many rows: {}", before - left);
         before = left;
     }
 }
@@ -97,7 +97,7 @@ fn p18_the_log_purges_only_entries_whose_state_is_flushed() {
     for _ in 0..120 {
         scenario.add(client, Kind::Fill { rows: 2, bytes: 200 }, "e");
     }
-    assert_eq!(scenario.world.counts.purges, 0, "purged what only the log has");
+    assert_eq!(scenario.world.counts.purges, 0, "the log purged entries whose state was not flushed");
     scenario.restart();
     assert_eq!(scenario.look("alice", "e").len, 120);
     scenario.world.plan.flush_every_ms = 50;

@@ -20,12 +20,15 @@ fn p3_no_command_is_answered_before_the_fsync_even_if_it_fails_or_only_reads() {
     let client = scenario.bare("alice");
     let calls = [Kind::Append, Kind::Refuse, Kind::Peek].map(|kind| scenario.begin(client, kind, "e"));
     scenario.run_ms(400);
-    assert!(calls.iter().all(|call| scenario.world.calls[*call].done.is_none()), "an answer before the fsync");
+    assert!(calls.iter().all(|call| scenario.world.calls[*call].done.is_none()), "answered before the fsync");
     // P4: the query is answered, from committed rows.
     assert_eq!(scenario.look("alice", "e").len, 1);
     let [added, refused, peeked] = calls.map(|call| scenario.end(call));
     assert!(matches!(added, Done::Ran(Ok(_))) && matches!(peeked, Done::Ran(Ok(_))));
-    assert!(matches!(refused, Done::Ran(Err(error)) if error.detail.starts_with("2 ")), "it saw what was staged");
+    assert!(
+        matches!(refused, Done::Ran(Err(error)) if error.detail.starts_with("2 ")),
+        "the refused call must have seen the uncommitted item"
+    );
 }
 
 #[test]

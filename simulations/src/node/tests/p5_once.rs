@@ -23,10 +23,10 @@ fn p5_a_duplicate_waits_for_the_uncommitted_first_attempt() {
     let id = scenario.world.calls[call].request_id.clone();
     let mut second = scenario.arriving(call, id, None);
     scenario.run_ms(20);
-    assert!(second.try_recv().is_err(), "answered before the first is on disk");
-    let Done::Ran(first) = scenario.end(call) else { panic!("it runs") };
+    assert!(second.try_recv().is_err(), "the duplicate was answered before the first attempt was on disk");
+    let Done::Ran(first) = scenario.end(call) else { panic!("the call must run") };
     scenario.run_ms(200);
-    assert_eq!(digest_of(&second.try_recv().expect("answered by now")), digest_of(&first));
+    assert_eq!(digest_of(&second.try_recv().expect("the duplicate has been answered")), digest_of(&first));
     assert_eq!(scenario.look("alice", "e").len, 2);
 }
 
@@ -61,10 +61,10 @@ fn p5_a_late_duplicate_below_the_sessions_low_water_mark_does_not_run() {
     // The outcome must be unknown, so that no caller concludes that the call never ran.
     assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Unknown, "{error:?}");
     scenario.restart();
-    assert!(scenario.arrive(first, old_id, None).unwrap_err().is(&reasons::ID_REUSED), "known after a restart too");
+    assert!(scenario.arrive(first, old_id, None).unwrap_err().is(&reasons::ID_REUSED), "also after a restart");
     assert_eq!(scenario.look("alice", "e").len, 4);
     let rows = scenario.ending_rows();
-    assert!(rows <= 2, "{rows} replies are kept for a session that waits for none but its last");
+    assert!(rows <= 2, "{rows} rows are kept, although the session needs only its last reply");
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn p5_a_sessions_reply_survives_a_restart_and_a_dropped_shard() {
     let mut scenario = Scenario::new();
     let client = scenario.session("alice");
     let call = scenario.begin(client, Kind::Append, "e");
-    let Done::Ran(first) = scenario.end(call) else { panic!("it runs") };
+    let Done::Ran(first) = scenario.end(call) else { panic!("the call must run") };
     let id = scenario.world.calls[call].request_id.clone();
     scenario.restart();
     assert_eq!(digest_of(&scenario.arrive(call, id.clone(), None)), digest_of(&first));
@@ -86,7 +86,7 @@ fn p5_a_retry_of_a_rejected_call_gets_the_same_error() {
     let mut scenario = Scenario::new();
     let client = scenario.caller("alice");
     let call = scenario.begin(client, Kind::Refuse, "e");
-    let Done::Ran(first @ Err(_)) = scenario.end(call) else { panic!("it refuses") };
+    let Done::Ran(first @ Err(_)) = scenario.end(call) else { panic!("the call must run and return an error") };
     let id = scenario.world.calls[call].request_id.clone();
     scenario.add(client, Kind::Append, "e");
     scenario.restart();
@@ -99,16 +99,16 @@ fn p5_a_callers_id_survives_a_restart_and_expires_after_24_hours() {
     let mut scenario = Scenario::with(Plan { sweep_every_ms: 1000, ..Plan::quiet() });
     let client = scenario.caller("alice");
     let call = scenario.begin(client, Kind::Append, "e");
-    let Done::Ran(first) = scenario.end(call) else { panic!("it runs") };
+    let Done::Ran(first) = scenario.end(call) else { panic!("the call must run") };
     let id = scenario.world.calls[call].request_id.clone();
     scenario.restart();
     assert_eq!(digest_of(&scenario.arrive(call, id.clone(), None)), digest_of(&first));
     scenario.world.sleep(24 * HOUR_US - 60_000_000);
-    assert_eq!(digest_of(&scenario.arrive(call, id.clone(), None)), digest_of(&first), "a minute before");
+    assert_eq!(digest_of(&scenario.arrive(call, id.clone(), None)), digest_of(&first), "the id expired too early");
     scenario.world.sleep(60_000_000);
     scenario.run_ms(3_000);
-    assert_eq!(scenario.ending_rows(), 0, "swept");
-    assert_ne!(digest_of(&scenario.arrive(call, id, None)), digest_of(&first), "a new call");
+    assert_eq!(scenario.ending_rows(), 0, "the expired id must be swept");
+    assert_ne!(digest_of(&scenario.arrive(call, id, None)), digest_of(&first), "an expired id must run again");
 }
 
 #[test]

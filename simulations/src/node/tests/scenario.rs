@@ -40,7 +40,7 @@ impl Scenario {
             world.life.as_ref().is_some_and(|life| life.groups.values().all(|group| group.leading().is_some()))
         };
         self.world.run_until(until, serves).unwrap();
-        assert!(serves(&self.world), "it serves within ten seconds");
+        assert!(serves(&self.world), "the node must serve within ten seconds");
     }
 
     pub fn run_ms(&mut self, ms: u64) {
@@ -69,7 +69,7 @@ impl Scenario {
     pub fn end(&mut self, call: usize) -> Done {
         let until = self.world.now + 20_000 * MS;
         self.world.run_until(until, |world| world.calls[call].done.is_some()).unwrap();
-        self.world.calls[call].done.clone().expect("answered within twenty seconds")
+        self.world.calls[call].done.clone().expect("the call is answered within twenty seconds")
     }
 
     /// Runs a call that must succeed, and returns the position of the item that it added.
@@ -117,7 +117,7 @@ impl Scenario {
         if self.world.attempts[&number].forged.is_none() {
             self.world.calls[call].open -= 1;
         }
-        self.world.attempts.remove(&number).expect("delivered just now").from
+        self.world.attempts.remove(&number).expect("the attempt was just delivered").from
     }
 
     /// Crashes and restarts the machine. Call `serve` to wait until it is serving again.

@@ -56,7 +56,7 @@ impl Wallets {
 
     /// Runs a call of one client's session to its end, and returns the number of row operations in each of its entries.
     fn call<R: Request>(&mut self, wallet: &str, request: &R) -> Vec<usize> {
-        let Some((_, Run::Command(run))) = service().run(R::ENDPOINT).cloned() else { panic!("it is no command") };
+        let Some((_, Run::Command(run))) = service().run(R::ENDPOINT).cloned() else { panic!("not a command") };
         let (reply, mut answer) = tokio::sync::oneshot::channel();
         self.calls += 1;
         let command = Command {
@@ -79,7 +79,7 @@ impl Wallets {
         let ((shard, rows), random) = (&mut self.shards[at], &mut self.random);
         let committed = Layered { base: &NoRows, delta: rows };
         for step in shard.run(commands, batches, &committed, self.now, &mut || random.random()) {
-            let Step::Propose { entry, replies, .. } = step else { panic!("every step has effects") };
+            let Step::Propose { entry, replies, .. } = step else { panic!("every step must propose an entry") };
             self.entries.push(entry.ops.len());
             for op in entry.ops {
                 let op = match op {

@@ -34,7 +34,7 @@ impl Draft {
         sweep(folder)?;
         let dir = folder.join(DRAFT);
         for engine in [LOG, STATE] {
-            atomic::make_dir(&dir.join(engine)).map_err(|error| DataDirError::unusable(&dir, "making it", error))?;
+            atomic::make_dir(&dir.join(engine)).map_err(|error| DataDirError::unusable(&dir, "creating it", error))?;
         }
         Ok(Draft { dir })
     }

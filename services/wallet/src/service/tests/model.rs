@@ -32,8 +32,8 @@ fn the_layouts_of_rows_are_frozen() {
         format!("{key} 01020002260ff929000001fb580202696e00000001fb580200"),
         // Row `shown` 0: id, created, amount 300, reference, no metadata, balance 300, credited 300.
         format!("{head}73686f776e{default}0000000000000000 {never_due}24{}00fb580202696e00fb5802fb2c01", ids[0]),
-        // Row `wallet`: name, no description, currency or overdraft, balance 299, credited 300, 2 entries, the last
-        // hold expires in a second, nothing in flight.
+        // Row `wallet`: a name, no description, no currency, no overdraft, balance 299, credited 300, 2 entries, the
+        // expiry of the last hold (in a second), and no transfers in flight.
         format!(
             "{head}77616c6c6574{default} 01020000000000000000010f44656661756c74206163636f756e74000000fb5602fb2c0102fc009435770000"
         ),

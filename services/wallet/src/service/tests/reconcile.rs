@@ -30,7 +30,7 @@ const CAME: (i64, &str, &str, &str) = (4, "t", "from_id", "a");
 const BACK: (i64, &str, &str, &str) = (4, "t", "to_id", "b");
 
 #[test]
-fn whichever_side_is_seen_first_the_total_is_the_same() {
+fn the_total_is_the_same_whichever_side_of_a_transfer_is_seen_first() {
     assert_eq!(check(&[IN], &[]).unwrap(), (10, 0, 0));
     assert_eq!(check(&[IN, LEFT], &[]).unwrap(), (10, 4, 0));
     assert_eq!(check(&[IN], &[CAME]).unwrap(), (10, 0, 4));

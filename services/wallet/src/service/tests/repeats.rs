@@ -12,7 +12,7 @@ fn a_repeated_request_gets_the_same_reply_and_writes_nothing() {
     assert_eq!(keyed_credit(&wallets, "", 5, "r", "k").unwrap(), 5);
     assert_eq!(credit(&wallets, "", 1).unwrap(), 6);
     let before = wallets.dump();
-    assert_eq!(keyed_credit(&wallets, "", 5, "r", "k").unwrap(), 5, "the balance of then");
+    assert_eq!(keyed_credit(&wallets, "", 5, "r", "k").unwrap(), 5, "the repeat must return the original balance");
     assert_eq!(wallets.dump(), before);
 }
 
@@ -34,7 +34,7 @@ fn a_key_belongs_to_one_wallet_and_operation() {
     assert_eq!(keyed_debit(&wallets, "w", 3, "r", "k").unwrap(), 4);
     assert_eq!(keyed_debit(&wallets, "w", 3, "r", "k").unwrap(), 4);
     assert_eq!(keyed_credit(&wallets, "w", 1, "r", "").unwrap(), 5);
-    assert_eq!(keyed_credit(&wallets, "w", 1, "r", "").unwrap(), 6, "no key, no memory");
+    assert_eq!(keyed_credit(&wallets, "w", 1, "r", "").unwrap(), 6, "a request without a key must run again");
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn keys_are_kept_for_seven_days_and_no_longer() {
     assert_eq!(keyed_credit(&wallets, "", 5, "r", "k").unwrap(), 10);
     wallets.advance(7 * DAY);
     wallets.sweep().unwrap();
-    assert_eq!(wallets.row_count(), 3, "the wallet and its two transactions");
+    assert_eq!(wallets.row_count(), 3, "only the wallet and its two transactions must remain");
 }
 
 #[test]
@@ -64,8 +64,8 @@ fn idempotency_keys_survive_the_deletion_of_their_wallet() {
     let wallets = wallets();
     keyed_credit(&wallets, "", 5, "r", "k").unwrap();
     delete(&wallets, "default").unwrap();
-    assert_eq!(keyed_credit(&wallets, "", 5, "r", "k").unwrap(), 5, "a late repetition");
-    assert_eq!(balance(&wallets, ""), 0, "does not credit the successor");
+    assert_eq!(keyed_credit(&wallets, "", 5, "r", "k").unwrap(), 5, "a late repeat must get the original reply");
+    assert_eq!(balance(&wallets, ""), 0, "the repeat must not credit the new default wallet");
     wallets.advance(7 * DAY);
     wallets.sweep().unwrap();
     assert_eq!(wallets.row_count(), 0);

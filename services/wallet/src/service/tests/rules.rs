@@ -195,8 +195,8 @@ fn errors_are_reported_in_order_of_precedence() {
     }
 }
 
-/// Asserts that the call is refused and changes nothing. Beforehand, wallet `w` has a balance of 10, of which 4 is
-/// held, and the idempotency key `used` has been used for different requests.
+/// Asserts that the call is refused and changes nothing. Before the call, wallet `w` has a balance of 10, of which 4 is
+/// held, and other requests have already used the idempotency key `used`.
 #[track_caller]
 fn refused(id: &str, call: Call, detail: &str, reason: Reason) -> sdk::Error {
     let wallets = wallets();
@@ -210,7 +210,7 @@ fn refused(id: &str, call: Call, detail: &str, reason: Reason) -> sdk::Error {
     let error = call(&wallets).unwrap_err();
     assert_eq!((error.id.as_str(), error.detail.as_str()), (id, detail));
     assert!(error.is(&reason), "{error:?}");
-    assert_eq!(wallets.dump(), before, "{id} was refused ({detail}) and yet wrote");
+    assert_eq!(wallets.dump(), before, "{id} was refused ({detail}), but changed the rows");
     error
 }
 
@@ -380,7 +380,7 @@ fn accounts_do_not_see_each_other() {
         assert_eq!((balance(&stranger, "w"), history(&stranger, "w")), (0, vec![]));
         assert!(credit(&stranger, "w", 1).unwrap_err().is(&INVALID_ACCOUNT));
         create(&stranger, "w").unwrap();
-        assert_eq!(keyed_credit(&stranger, "w", 9, "theirs", "k").unwrap(), 9, "keys are an account's own");
+        assert_eq!(keyed_credit(&stranger, "w", 9, "theirs", "k").unwrap(), 9, "keys must be per account");
         delete(&stranger, "w").unwrap();
     }
     assert_eq!((balance(&wallets, "w"), history(&wallets, "w")), (5, vec![5]));

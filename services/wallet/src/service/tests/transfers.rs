@@ -115,7 +115,7 @@ fn a_transfer_is_refunded_if_the_payee_is_deleted_meanwhile() {
     assert!(transfer(&wallets, "a", "b", 4).is_err());
     delete(&wallets, "b").unwrap();
     wallets.deliver(0).unwrap();
-    assert_eq!((balance(&wallets, "a"), in_flight(&wallets, "a").len()), (6, 1), "it is on its way back");
+    assert_eq!((balance(&wallets, "a"), in_flight(&wallets, "a").len()), (6, 1), "the refund is still in flight");
     assert!(delete(&wallets, "a").unwrap_err().is(&HAS_TRANSFERS));
     wallets.release_messages().unwrap();
     assert_eq!((balance(&wallets, "a"), in_flight(&wallets, "a")), (10, vec![]));
@@ -157,7 +157,7 @@ fn a_repeated_transfer_with_an_idempotency_key_moves_money_once() {
     wallets.call(request("a", "b", 4, "k")).unwrap();
     let before = wallets.dump();
     wallets.call(request("a", "b", 4, "k")).unwrap();
-    assert_eq!(wallets.dump(), before, "nothing is written");
+    assert_eq!(wallets.dump(), before, "the repeat must write nothing");
     let (other_amount, other_payee) = (request("a", "b", 5, "k"), request("a", "default", 4, "k"));
     let other_reference = TransferRequest { reference: "r".into(), ..request("a", "b", 4, "k") };
     for other in [other_amount, other_payee, other_reference] {
@@ -169,7 +169,7 @@ fn a_repeated_transfer_with_an_idempotency_key_moves_money_once() {
     assert_eq!(balances(&wallets), (5, 3));
     wallets.advance(Duration::from_secs(7 * 86_400));
     wallets.call(request("a", "b", 4, "k")).unwrap();
-    assert_eq!(balances(&wallets), (1, 7), "a week later it is another one");
+    assert_eq!(balances(&wallets), (1, 7), "after a week the key has expired, so this is a new transfer");
 }
 
 #[test]
@@ -192,7 +192,7 @@ fn repeating_a_transfer_that_is_in_flight_gets_a_conflict_and_changes_nothing() 
     }
     wallets.deliver(0).unwrap();
     wallets.call(request("a", "b", 4, "k")).unwrap();
-    assert_eq!(balances(&wallets), (6, 4), "done, and done once");
+    assert_eq!(balances(&wallets), (6, 4), "the money must move exactly once");
     wallets.advance(Duration::from_secs(7 * 86_400));
     wallets.sweep().unwrap();
     delete(&wallets, "a").unwrap();
@@ -239,7 +239,7 @@ fn transfers_cannot_reach_the_wallets_of_another_account() {
     let stranger = wallets.account("loca");
     create(&stranger, "a").unwrap();
     credit(&stranger, "a", 5).unwrap();
-    assert!(transfer(&stranger, "a", "b", 1).unwrap_err().is(&INVALID_ACCOUNT), "b is another account's");
+    assert!(transfer(&stranger, "a", "b", 1).unwrap_err().is(&INVALID_ACCOUNT), "wallet b is in another account");
     transfer(&stranger, "a", "default", 2).unwrap();
     assert_eq!((balances(&wallets), balance(&wallets, "")), ((10, 0), 0));
     assert_eq!((balance(&stranger, "a"), balance(&stranger, "")), (3, 2));

@@ -1,8 +1,9 @@
 //! Fakes of the JavaScript engine and of the gateway through which scripts call services.
 //!
-//! A script is a JSON list of stages, and a stage is a list of steps that run in parallel, in the form in which the
-//! prelude reports them. A step makes its `calls` to the gateway, and returns its `result` or its name. The workflow
-//! returns the results of all steps, and throws the first error of a step that is not `caught`.
+//! A script is a JSON list of stages, and a stage is a list of steps that run in parallel. The steps have the form in
+//! which the JavaScript side of workflows (the prelude) reports them. A step makes its `calls` to the gateway, and
+//! returns its `result` or its name. The workflow returns the results of all steps, and throws the first error of a
+//! step that is not `caught`.
 
 use super::super::examples::REVIEW;
 use futures::future::BoxFuture;

@@ -46,7 +46,7 @@ fn a_generated_id_is_the_same_for_a_retry_and_runs_are_listed_newest_first() {
 }
 
 #[test]
-fn early_signals_wait_and_are_used_once_in_order() {
+fn signals_that_arrive_early_are_stored_and_consumed_once_in_order() {
     let waits = (0..40).map(|n| json!([wait(&format!("item {n}"), None)]));
     let test = Test::started([json!([wait("go", None)])].into_iter().chain(waits).collect());
     for n in 0..40 {

@@ -37,7 +37,7 @@ fn a_refused_call_is_not_retried_if_its_step_went_on_to_make_another_write() {
 }
 
 #[test]
-fn wherever_a_node_is_lost_calls_take_effect_once_and_a_once_step_begins_at_most_once() {
+fn a_node_loss_at_any_point_repeats_neither_a_calls_effect_nor_a_run_once_step() {
     let mut seen = std::collections::BTreeSet::new();
     for (calls, is_once) in (0..10).flat_map(|calls| [(calls, false), (calls, true)]) {
         let test = Test::started(json!([[if is_once { once("pay", &["Debit"]) } else { step("pay", &["Debit"]) }]]));
@@ -58,7 +58,7 @@ fn wherever_a_node_is_lost_calls_take_effect_once_and_a_once_step_begins_at_most
 }
 
 #[test]
-fn a_once_step_waits_for_a_busy_engine_and_is_repeated_only_by_force() {
+fn a_run_once_step_waits_for_a_busy_engine_and_is_repeated_only_by_a_forced_retry() {
     let test = Test::started(json!([[once("ship", &["Ship"])]]));
     test.world.lock().failures.push(Failure::Busy("busy".into()));
     test.fail("Ship", lost_reply(), 1);
@@ -87,7 +87,7 @@ fn steps_and_replays_wait_while_other_functions_use_the_memory() {
 }
 
 #[test]
-fn new_code_can_handle_the_failure_of_a_once_step() {
+fn new_code_can_handle_the_failure_of_a_run_once_step() {
     let test = Test::started(json!([[once("ship", &["Ship"])]]));
     test.fail("Ship", lost_reply(), 1);
     test.run();

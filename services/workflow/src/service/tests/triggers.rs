@@ -1,4 +1,4 @@
-//! Runs that schedules and topics start.
+//! Tests of runs that are started by a schedule or by the events of a topic.
 
 use super::*;
 use service_event::{PublishRequest, ReadRequest};
@@ -8,7 +8,7 @@ fn ids(test: &Test) -> Vec<String> {
 }
 
 #[test]
-fn a_schedule_starts_one_run_for_each_time_and_keeps_its_timing_across_deploys() {
+fn a_schedule_starts_one_run_for_each_scheduled_time_and_keeps_its_timing_across_deploys() {
     let test = Test::empty();
     test.workflows.call(deploy(json!([])).schedule(Some("@every 1m".into()))).unwrap();
     test.advance(30 * SECOND);
@@ -38,7 +38,7 @@ fn a_scheduled_run_waits_for_three_days_while_the_account_is_over_its_quota() {
 }
 
 #[test]
-fn events_start_runs_within_an_hour_if_the_topic_has_lost_its_watcher() {
+fn events_start_runs_within_an_hour_if_the_topic_subscription_was_lost() {
     let test = Test::empty();
     test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
     for runs in 1..=2 {
@@ -66,7 +66,7 @@ fn a_bad_trigger_deploys_nothing() {
 }
 
 #[test]
-fn each_new_event_starts_one_run_wherever_a_node_is_lost() {
+fn each_new_event_starts_one_run_despite_a_node_loss_at_any_point() {
     for calls in 0..8 {
         let test = Test::empty();
         let publish = |text: String| {
