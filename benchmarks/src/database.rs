@@ -45,7 +45,7 @@ pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let client = ours.client(&ours.account_token).await?;
     for (table, expected) in [("app/tasks", records), ("app/later", written)] {
         let count = call(&client, "Count", json!({"table": table})).await?;
-        ensure!(count["count"] == expected, "LOST: the new node has {count} records of {table}, expected {expected}");
+        ensure!(count["count"] == expected, "LOST: the new node has {count} for {table}, expected {expected} records");
     }
     Ok(vec![
         figure("dbsize", format!("records loaded per second, of {records}"), per_second),

@@ -128,9 +128,7 @@ pub enum GossipError {
     Bind { bind: SocketAddr, error: io::Error },
     #[error("could not resolve the advertised gossip address `{advertise}` ({error})")]
     Advertise { advertise: String, error: io::Error },
-    #[error(
-        "gossip listens on the wildcard address {bind}: use --advertise to name the address for other nodes"
-    )]
+    #[error("gossip listens on the wildcard address {bind}: use --advertise to name the address for other nodes")]
     AdvertiseMissing { bind: SocketAddr },
     #[error("could not start the gossip thread ({0})")]
     Thread(io::Error),

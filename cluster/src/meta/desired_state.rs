@@ -116,7 +116,7 @@ mod tests {
         set(&mut meta, N(3), Some(DesiredState::Leave), true).unwrap();
         set(&mut meta, N(2), Some(DesiredState::Drain), true).unwrap();
         let refused = set(&mut meta, N(1), Some(DesiredState::Drain), true).unwrap_err();
-        assert!(refused.contains("no other node would take"), "{refused}");
+        assert!(refused.contains("no other node can take"), "{refused}");
         assert!(set(&mut meta, N(9), None, true).unwrap_err().contains("its nodes are n1, n2, n3"));
     }
 

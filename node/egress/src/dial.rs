@@ -104,7 +104,7 @@ impl Client {
     /// Fails if this node makes no outbound calls now.
     pub(crate) fn check_enabled(&self) -> Result<()> {
         if self.reach == Reach::Off {
-            return Err(OUTBOUND_OFF.refuse("this node makes no calls to other servers: --outbound"));
+            return Err(OUTBOUND_OFF.refuse("this node makes no calls to other servers: see --outbound"));
         }
         if self.pause.is_set() {
             return Err(

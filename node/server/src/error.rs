@@ -22,15 +22,11 @@ pub enum StartError {
     LogFolder { folder: PathBuf, error: std::io::Error },
     #[error("{0}")]
     Assembly(#[from] AssemblyError),
-    #[error(
-        "cannot listen on {0} ({1}). If the port is in use, choose other addresses with --http and --listen"
-    )]
+    #[error("cannot listen on {0} ({1}). If the port is in use, choose other addresses with --http and --listen")]
     Listen(SocketAddr, std::io::Error),
     #[error("dev mode answers without a token, so it listens on loopback only, and {0} is not a loopback address")]
     NotLoopback(SocketAddr),
-    #[error(
-        "--listen {0} is a wildcard address: use --advertise HOST:PORT to tell other nodes how to reach this node"
-    )]
+    #[error("--listen {0} is a wildcard address: use --advertise HOST:PORT to tell other nodes how to reach this node")]
     Unreachable(SocketAddr),
     #[error("{} is not a node's data directory yet, so there is nothing to repair", .0.display())]
     NoNode(PathBuf),

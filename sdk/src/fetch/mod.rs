@@ -152,7 +152,7 @@ pub struct Offline;
 
 impl Outbound for Offline {
     fn fetch(&self, _: Fetch, _: Url) -> BoxFuture<'static, Result<Fetched>> {
-        Box::pin(async { Err(OUTBOUND_OFF.refuse("this node makes no calls to other servers: --outbound")) })
+        Box::pin(async { Err(OUTBOUND_OFF.refuse("this node makes no calls to other servers: see --outbound")) })
     }
 }
 

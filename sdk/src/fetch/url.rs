@@ -29,7 +29,7 @@ impl Url {
             return Err(format!("has more than {URL_MAX} bytes"));
         }
         if let Some(c) = text.chars().find(|c| !matches!(c, '!'..='~') || matches!(c, '\\' | '<' | '>' | '"' | '`')) {
-            return Err(format!("{c:?} must be percent-encoded, or punycode in a name"));
+            return Err(format!("{c:?} must be percent-encoded (a host name must use punycode)"));
         }
         let (scheme, rest) = text.split_once("://").ok_or("must begin with http:// or https://")?;
         let https = match scheme.to_ascii_lowercase().as_str() {

@@ -5,12 +5,12 @@ use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
 endpoints! { carbon since(Format::V4):
     Handler Offset(OffsetRequest) -> OffsetResponse;
-    Query Purchases(PurchasesRequest) -> PurchasesResponse, key(ledger, "one for the account");
-    internal Command Begin(BeginRequest) -> BeginResponse, key(ledger, "one for the account");
+    Query Purchases(PurchasesRequest) -> PurchasesResponse, key(ledger, "the account, which has only one");
+    internal Command Begin(BeginRequest) -> BeginResponse, key(ledger, "the account, which has only one");
     internal Handler Buy(BuyRequest) -> BuyResponse;
-    internal Command Finish(FinishRequest) -> FinishResponse, key(ledger, "one for the account");
-    internal Command Abandon(AbandonRequest) -> AbandonResponse, key(ledger, "one for the account");
-    internal Query Read(ReadRequest) -> ReadResponse, key(ledger, "one for the account");
+    internal Command Finish(FinishRequest) -> FinishResponse, key(ledger, "the account, which has only one");
+    internal Command Abandon(AbandonRequest) -> AbandonResponse, key(ledger, "the account, which has only one");
+    internal Query Read(ReadRequest) -> ReadResponse, key(ledger, "the account, which has only one");
 }
 
 /// Returns the key of the single entity that stores and numbers an account's purchases.

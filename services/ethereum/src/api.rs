@@ -7,7 +7,7 @@ endpoints! { ethereum since(Format::V4):
     reads Handler Balance(BalanceRequest) -> BalanceResponse;
     Handler Broadcast(BroadcastRequest) -> BroadcastResponse;
     reads Handler Transaction(TransactionRequest) -> TransactionResponse;
-    internal Command Claim(ClaimRequest) -> ClaimResponse, key(broadcasts, "one for the account");
+    internal Command Claim(ClaimRequest) -> ClaimResponse, key(broadcasts, "the account, which has only one");
 }
 
 fn broadcasts(_: &ClaimRequest) -> String {

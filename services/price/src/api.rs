@@ -4,15 +4,15 @@ use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
 endpoints! { price since(Format::V4):
-    Command Add(AddRequest) -> AddResponse, key(book, "one for the account");
+    Command Add(AddRequest) -> AddResponse, key(book, "the account, which has only one");
     reads Handler Get(GetRequest) -> GetResponse;
     reads Handler List(ListRequest) -> ListResponse;
     reads Handler Index(IndexRequest) -> IndexResponse;
-    Command Report(ReportRequest) -> ReportResponse, key(book, "one for the account");
-    Query History(HistoryRequest) -> HistoryResponse, key(book, "one for the account");
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key(book, "one for the account");
-    Query Reports(ReportsRequest) -> ReportsResponse, key(book, "one for the account");
-    internal Query Own(OwnRequest) -> OwnResponse, key(book, "one for the account");
+    Command Report(ReportRequest) -> ReportResponse, key(book, "the account, which has only one");
+    Query History(HistoryRequest) -> HistoryResponse, key(book, "the account, which has only one");
+    frees Command Delete(DeleteRequest) -> DeleteResponse, key(book, "the account, which has only one");
+    Query Reports(ReportsRequest) -> ReportsResponse, key(book, "the account, which has only one");
+    internal Query Own(OwnRequest) -> OwnResponse, key(book, "the account, which has only one");
 }
 
 /// An account's prices are one entity, so that they can be listed and found by name in one read.

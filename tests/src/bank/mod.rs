@@ -250,7 +250,8 @@ pub async fn statements(client: &Client) -> Result<Vec<Statement>> {
         last.lock().unwrap().clone_from(&all);
         Ok((all.iter().map(|one| one.balance).sum::<i64>() == FUNDS * ACCOUNTS as i64).then_some(all))
     };
-    let all = wait::until("the right total", SOON, audit).await.with_context(|| format!("{:?}", last.lock().unwrap()))?;
+    let all =
+        wait::until("the right total", SOON, audit).await.with_context(|| format!("{:?}", last.lock().unwrap()))?;
     ensure!(all.iter().all(|one| one.disorder == 0), "deposits arrived out of order: {all:?}");
     Ok(all)
 }

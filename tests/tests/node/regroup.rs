@@ -133,6 +133,7 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     let runs = async || owner.call("/v1/cron/Runs", &json!({"id": "tick"})).await?.done();
     let paused = runs().await?;
     ensure!(operate(&seven, &["resume"])?.code == Some(0));
-    wait::until("a cron run", Duration::from_secs(60), || async { Ok((runs().await? != paused).then_some(())) }).await?;
+    wait::until("a cron run", Duration::from_secs(60), || async { Ok((runs().await? != paused).then_some(())) })
+        .await?;
     [sixteen, seven].iter().try_for_each(Node::check_no_panic)
 }

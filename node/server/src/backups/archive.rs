@@ -22,7 +22,9 @@ pub static ARCHIVE_EVERY: Setting = Setting::duration(
 )
 .default("10s")
 .validated(|every| match parse_duration(every) {
-    Some(every) if every > Duration::from_secs(60) => Err("expected at most 1m, or 0 to turn the log archive off".into()),
+    Some(every) if every > Duration::from_secs(60) => {
+        Err("expected at most 1m, or 0 to turn the log archive off".into())
+    }
     _ => Ok(()),
 });
 

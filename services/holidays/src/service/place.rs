@@ -21,8 +21,9 @@ impl Place {
         let table = CountryTable::find(country_code)?;
         let (country, calendar) = (&table.country, table.calendar());
         let Some((region, week)) = calendar.weeks.get_key_value(&region.to_ascii_uppercase()) else {
-            return Err(UNKNOWN_REGION
-                .because(format!("holidays.Countries lists no region {region:?} for {}", country.code)));
+            return Err(
+                UNKNOWN_REGION.because(format!("holidays.Countries lists no region {region:?} for {}", country.code))
+            );
         };
         let known = ends(country.first_year.into()).0..=ends(country.last_year.into()).1;
         Ok(Place { country, calendar, region, known, week })

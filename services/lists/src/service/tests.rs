@@ -39,7 +39,7 @@ fn rejected_requests_change_nothing() {
 }
 
 #[test]
-fn the_largest_list_fits_its_row_and_the_feed() {
+fn a_list_of_the_maximum_size_can_be_stored_and_published_as_an_event() {
     let on = Sandbox::new(service());
     let id = create(&on, &"n".repeat(1024), vec!["\0".repeat(8192); 127]).id;
     let push = |bytes| on.call(PushRequest { id: id.clone(), items: vec!["a".repeat(bytes)], front: false });

@@ -49,7 +49,7 @@ async fn load(cx: &Cx, uri: &str) -> Result<JsonObject> {
             safe.fold(METADATA.get("/ipfs"), |request, segment| request.segment(segment))
         }
         None if uri.starts_with("https://") || uri.starts_with("http://") => METADATA.get("").at(uri),
-        None => return Err(bad_reply("the contract", "gives no http, ipfs or data URL for the metadata")),
+        None => return Err(bad_reply("the contract", "gives no metadata at an http, ipfs or data URL")),
     };
     // A token with bad metadata must not count as a failure of the gateway, so the body is parsed afterwards.
     let reply =

@@ -34,17 +34,20 @@ fn p5_a_duplicate_waits_for_the_uncommitted_first_attempt() {
 fn p5_a_different_payload_under_the_same_id_gets_422_before_and_after_the_commit() {
     let mut scenario = Scenario::with(Plan { sync_us: (50_000, 50_000), ..Plan::quiet() });
     for client in [scenario.caller("alice"), scenario.session("alice")] {
+        scenario.add(client, Kind::Append, "e");
         let call = scenario.begin(client, Kind::Append, "e");
-        scenario.run_ms(1_000);
+        scenario.run_ms(5);
         let id = scenario.world.calls[call].request_id.clone();
         // A session's request id is valid as long as the client waits for the call. The copied id states that the
         // client is still waiting.
         for body in [body_of(Kind::Append, "e", 99), body_of(Kind::Append, "e", 98)] {
             let error = scenario.arrive(call, id.clone(), body).unwrap_err();
             assert!(error.is(&reasons::ID_REUSED) && error.code == 422, "{error:?}");
+            // The first payload arrives during the fsync, and the second after the commit.
+            scenario.run_ms(1_000);
         }
     }
-    assert_eq!(scenario.look("alice", "e").len, 2);
+    assert_eq!(scenario.look("alice", "e").len, 4);
 }
 
 #[test]

@@ -26,7 +26,9 @@ pub fn items(
         Some(b'[') => Layout::Array,
         Some(b'{') if is_lines => Layout::Lines,
         Some(b'{') => Layout::Sequence,
-        Some(_) => return Err(format!("line {}: JSON must start with [ or {{, not a comment or code fence", text.line)),
+        Some(_) => {
+            return Err(format!("line {}: JSON must start with [ or {{, not a comment or code fence", text.line));
+        }
     };
     if layout == Layout::Array {
         text.take()?;
