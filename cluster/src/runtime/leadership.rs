@@ -1,4 +1,4 @@
-//! The leadership of each local group, which any thread can read without going through the ready loop.
+//! The leadership of each local Raft group. Any thread can read it without asking the thread that runs Raft.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

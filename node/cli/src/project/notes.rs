@@ -17,7 +17,7 @@ pub const PREFIX: &str = "commons-project";
 /// The size limit of [`Note::declared`]. It is the size limit of a secret, minus room for the note's other fields.
 pub const DECLARED_BYTES_MAX: usize = 48 << 10;
 
-/// The note about one entry. Later releases must be able to read it.
+/// What a push recorded about one entry of `commons.toml`. Later releases must be able to read it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Note {

@@ -53,7 +53,7 @@ async fn a_backup_goes_through_the_proxy_and_trusts_outbound_ca() {
 }
 
 #[tokio::test]
-async fn a_command_without_settings_trusts_the_ca_file() {
+async fn a_backup_client_with_default_settings_trusts_the_given_ca_file() {
     let (issuer, file) = (authority(), tempfile::NamedTempFile::new().unwrap());
     let (path, (port, _)) = (file.path().to_str().unwrap(), server(&issuer, "127.0.0.1", &TLS13).await);
     assert!(for_backups(Arc::default(), path).is_err_and(|why| why.contains("holds no certificate")));

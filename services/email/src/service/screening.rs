@@ -68,7 +68,7 @@ pub async fn refuse_spam(cx: &Cx, mail: &SendRequest) -> Result<()> {
     Err(SPAM.because(format!("Error validating email: it looks like spam ({})", verdict.details.join("; "))))
 }
 
-/// Adds up details of the form `NAME, description, points`, in tenths of a point.
+/// Adds up the points of all but the commercial rules, in tenths. Each detail has the form `NAME, description, points`.
 fn score_without_commercial_rules(details: &[String]) -> i64 {
     let points = |detail: &String| {
         let (name, points) = (detail.split(", ").next()?, detail.rsplit(", ").next()?.parse::<f64>().ok()?);

@@ -112,7 +112,7 @@ pub fn url(settings: &Settings, public_url: &str, id: &str) -> Result<Option<Str
     Ok(domain.map(|domain| Url { host: Host::Name(format!("{id}.{domain}")), path: "/".into(), ..public }.to_string()))
 }
 
-/// Returns the id of the app that has this host name, which is in lower case. The public URL's host is never an app's.
+/// Returns the id of the app that is served at `host`, which must be in lower case. No app is served at `public_host`.
 pub fn id_of<'a>(settings: &Settings, public_host: &str, host: &'a str) -> Option<&'a str> {
     let (id, parent) = host.trim_end_matches('.').split_once('.')?;
     let is_app = host.trim_end_matches('.') != public_host && domain(settings, public_host).ok()?? == parent;

@@ -74,8 +74,8 @@ impl Repo {
         Ok(Repo { kind, base, project: project.into(), branch: branch.into(), folder })
     }
 
-    /// Downloads the folder and passes its files to `then` in the CPU pool. It also returns the branch, which is `main`
-    /// if `master` does not exist.
+    /// Downloads the folder and passes its files to `then` in the CPU pool. It also returns the branch that it used. If
+    /// the branch is `master` and does not exist, it uses `main`.
     pub async fn files_with<T: Send + 'static>(
         &self,
         cx: &Cx,

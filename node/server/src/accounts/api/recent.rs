@@ -50,8 +50,8 @@ wire::api_types! {
         pub user: String,
         /// The node that received the call.
         pub node: u64,
-        /// The rule that refused an end user, such as `update` or `fields.role`, or empty. A table or record that does
-        /// not exist is refused in the same way.
+        /// The rule that refused an end user's call, such as `update` or `fields.role`, or empty if none did. A call
+        /// for a table or record that does not exist is also reported as refused by a rule.
         pub rule: String,
         /// The table or search index that has this rule. It is empty for files and pictures.
         pub table: String,

@@ -1,9 +1,10 @@
 //! Brings the `instant()` indexes of earlier releases up to date.
 //!
 //! Before format 5, a time with an offset of whole hours, as in `2025-04-02 09:15:00+00`, was indexed as "missing".
-//! Once format 5 is active, a scan moves these entries. It starts with the first write to the part, or with the first
-//! query that needs it. Until it ends, queries also test the records that are indexed as "missing". They can still miss
-//! an entry that is moved between two of their steps.
+//! Once format 5 is active, a scan indexes these records again by their time. In each partition of a table, the scan
+//! starts with the first write, or with the first query that needs the index. Until it ends, queries also test the
+//! records that are indexed as "missing". A query that reads in several steps can still miss a record that is indexed
+//! again meanwhile.
 
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition};
 use crate::api::inner::BuildRequest;

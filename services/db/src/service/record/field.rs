@@ -91,7 +91,8 @@ fn path(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
     }
 }
 
-/// Canonical text is stored, so this rule must not depend on the version of Unicode's tables of letters.
+/// Returns whether `c` can start an unquoted field name. Field paths are stored as text, so the result must not depend
+/// on the Unicode version.
 fn starts_name(c: char) -> bool {
     c.is_ascii_alphabetic() || c == '_' || !(c.is_ascii() || c.is_whitespace())
 }
