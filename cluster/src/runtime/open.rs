@@ -52,7 +52,7 @@ pub enum OpenError {
     Members(ReplicaId, wire::codec::CodecError),
     #[error("{0}: this node's log and state contradict each other")]
     Damage(#[from] Damage),
-    #[error("this node has Raft logs but no stored state for any replica: the state directory was lost")]
+    #[error("this node has a replica's Raft log but not its stored state: the state directory was lost or replaced")]
     StateLost,
     #[error("{0} has stored state but no Raft log: the log directory was lost or replaced")]
     LogLost(ReplicaId),

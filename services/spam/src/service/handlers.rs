@@ -21,8 +21,8 @@ pub async fn classify(cx: Cx, req: ClassifyRequest) -> Result<ClassifyResponse> 
     let RecallResponse { allowed, blocked, trained, seen } = cx.call(recall).await?;
     let mut more = if commands::is_enough(&trained) { bayes::trained(&trained, &seen) } else { built_in };
     let is_forged = hits.iter().any(|hit| hit.name == AUTH_FAILED);
-    more.push((allowed && !blocked && !is_forged, "SENDER_ALLOWED", -100.0, "From is on your allow list"));
-    more.push((blocked, "SENDER_BLOCKED", 100.0, "From is on your block list"));
+    more.push((allowed && !blocked && !is_forged, "SENDER_ALLOWED", -100.0, "From is on your list to allow"));
+    more.push((blocked, "SENDER_BLOCKED", 100.0, "From is on your list to block"));
     hits.extend(rules::hits(more));
     Ok(verdict(&hits, threshold))
 }

@@ -31,7 +31,7 @@ pub fn service() -> Service {
             is_phishing: false,
         }
     };
-    let blocked = ["MISSING_DATE, Missing Date: header, 1.4", "SENDER_BLOCKED, From is on your block list, 100"];
+    let blocked = ["MISSING_DATE, Missing Date: header, 1.4", "SENDER_BLOCKED, From is on your list to block, 100"];
     let (block, trained) = (vec!["ads.example".to_string()], Counts { spam: 1, ham: 0 });
     Service::new("spam", "Whether an email is spam, and why")
         .category("messaging")

@@ -111,7 +111,9 @@ pub fn keep_indexes(table: &mut Object, old: &Value) -> Vec<String> {
 fn check_change(entry: &mut Entry, _: &Context) -> Result<()> {
     let old = entry.old("tables").as_object().cloned().unwrap_or_default();
     for name in old.keys().filter(|name| entry.canonical["tables"].get(name).is_none()) {
-        entry.warnings.push(format!("tables.{name} is read-only, and keeps its records until you call db.DropTable"));
+        entry.warnings.push(format!(
+            "tables.{name} is read-only and closed to end users, and keeps its records until you call db.DropTable"
+        ));
     }
     Ok(())
 }
