@@ -22,8 +22,7 @@ macro_rules! types {
 }
 
 types! {
-    /// Deploys to each stage in order, once, with `POST SERVER/deploy/STAGE`. After each stage, it checks
-    /// `GET SERVER/health/STAGE`.
+    /// Deploys to each stage in order, once, with `POST SERVER/deploy/STAGE`, and checks `GET SERVER/health/STAGE`.
     ReleaseRequest { id: String, server: String, stages: Vec<String> }
     /// The durable job that carries out a release.
     RollRequest { server: String, stages: Vec<String> }
