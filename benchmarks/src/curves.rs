@@ -1,8 +1,8 @@
-//! Measures how durable writes change as one parameter grows. Everything else is as in `w1` with 64 writers.
+//! Measures how the rate of durable writes changes as one parameter grows. All other settings are those of the case
+//! `w1` with 64 writers.
 //!
-//! The points run in sequence rather than in alternation, so a change in the machine's speed distorts a curve. All
-//! nodes share the same cores and disk, so the curve over nodes shows the cost of replication, not the benefit of more
-//! machines.
+//! The values are measured one after another, so a change in the machine's speed distorts the results. All nodes share
+//! the same cores and disk, so adding nodes shows the cost of replication, not the benefit of more machines.
 
 use crate::cases::SET;
 use crate::load::{Load, Round, VALUE_BYTES, Work};

@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn replica_ids_are_not_node_ids_and_the_next_is_unused() {
+    fn the_next_replica_id_is_greater_than_every_assigned_one() {
         let topology = Topology::founded(NodeId(1), 3);
         assert!(topology.placed.iter().all(|p| p.replica < topology.next_replica));
         assert_eq!(topology.placed.len(), 4);

@@ -124,8 +124,8 @@ impl Router {
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail));
             }
         };
-        // If the command ran but its saga has not ended, the sender must get that error before it times out, so reserve
-        // time for the response.
+        // If the command has run but its saga is unfinished at the deadline, the reply is an error that says so.
+        // Reserve time for that reply to arrive before the sender times out.
         let reserve = if endpoint.settles { RESPONSE_RESERVE } else { Duration::ZERO };
         let deadline = deadline - reserve.min(deadline.saturating_duration_since(monotonic_now()) / 10);
         let (call, codec) = decode_call(service, header, request_id, deadline)?;

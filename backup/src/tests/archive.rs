@@ -103,7 +103,7 @@ async fn a_missing_archive_file_ends_the_restorable_range_and_causes_a_warning()
 }
 
 #[tokio::test]
-async fn a_lost_archive_file_is_damage_but_a_gap_or_an_unfinished_write_is_not() {
+async fn a_lost_archive_file_counts_as_damage_but_a_gap_or_an_unfinished_write_does_not() {
     let store = archive();
     let check = async |catalog: &Catalog, name: &str, until_ns: i64| {
         let backup = read::manifest(&store, name).await.unwrap();

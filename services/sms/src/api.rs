@@ -18,7 +18,7 @@ pub const BAD_NUMBER: Reason = Reason::bad_request("bad_number");
 pub const BAD_SENDER: Reason = Reason::bad_request("bad_sender");
 /// The sender's name or the message has a word that the operator blocks.
 pub const BLOCKED: Reason = Reason::bad_request("blocked");
-/// The message and the sender's name together have more than 1,600 characters.
+/// The text has more than 1,600 characters, including `Sent from` and the sender's name.
 pub const TOO_LONG: Reason = Reason::bad_request("too_long");
 /// The account has sent too many messages to this number. The error says when to try again.
 pub const TOO_MANY: Reason = Reason::too_many("too_many_messages");

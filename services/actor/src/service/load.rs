@@ -15,7 +15,7 @@ const JOBS_MAX: u32 = 40;
 /// A kind of work, which is counted separately for each account.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Work {
-    /// A job that runs turns.
+    /// A job that runs an actor's code to handle its messages.
     Run,
     /// A job that calls a service.
     Call,

@@ -73,7 +73,7 @@ impl Draft {
         }
     }
 
-    /// Keeps a value that has no field as a line of the note, unless it is blank.
+    /// Adds a value that fits no contact field to the note, as a line. Blank values are skipped.
     pub fn keep(&mut self, source: &str, label: &str, value: &str) {
         if value.contains('\u{fffd}') {
             self.warn(source, DAMAGED_TEXT);

@@ -132,7 +132,7 @@ pub struct DescribeTableResponse {
     pub count: i32,
     /// The version of the last change.
     pub version: i64,
-    /// The number of parts that store the table: 1, or up to 17 once it has grown beyond `split_rows`.
+    /// The number of parts that store the table: 1, or up to 17 once it has been split.
     pub parts: i32,
     /// The indexes, oldest first. The field `id` needs no index.
     pub indexes: Vec<IndexState>,

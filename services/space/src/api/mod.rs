@@ -100,7 +100,7 @@ pub struct CreateRequest {
     /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// The media type of a text file, overriding its extension. Binary types are detected from the content.
+    /// A text file's media type. Only common types override the extension. Binary types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
     /// Key/value pairs of your choice.
@@ -135,7 +135,7 @@ pub struct UpdateRequest {
     /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// The media type of a text file, overriding its extension. Binary types are detected from the content.
+    /// A text file's media type. Only common types override the extension. Binary types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
     /// Key/value pairs of your choice.
@@ -280,7 +280,7 @@ pub struct UploadRequest {
     /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// The media type of a text file, overriding its extension. Binary types are detected from the content.
+    /// A text file's media type. Only common types override the extension. Binary types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
     /// Key/value pairs of your choice.

@@ -304,7 +304,7 @@ fn a_collection_does_not_copy_a_damaged_value() {
 }
 
 #[test]
-fn a_missing_or_truncated_blob_file_is_damage_at_opening() {
+fn opening_reports_damage_if_a_blob_file_is_missing_or_truncated() {
     for is_missing in [true, false] {
         let folder = written();
         let path = &blob_paths(&folder)[0];

@@ -75,7 +75,7 @@ impl RowCache {
         let mut slot = locked(place);
         if slot.since <= seen {
             self.invalidate(&mut slot, seen, key);
-            // An empty stored value is damage. It is not cached, because it would then look like a missing row.
+            // An empty stored value is corrupt. It is not cached, because it would then look like a missing row.
             if found.as_ref().is_none_or(|stored| (1..=ROW_BYTES_MAX).contains(&stored.len())) {
                 slot.put(&Row::new(key, &[key.key, found.as_deref().unwrap_or_default()].concat()));
             }

@@ -6,7 +6,7 @@ use crate::service::fields::join_filled;
 use std::collections::BTreeMap;
 
 const PROPERTIES_MAX: usize = 1000;
-const NOT_ENCLOSED: &str = "BEGIN:VCARD and END:VCARD must enclose each card";
+const NOT_ENCLOSED: &str = "BEGIN:VCARD and END:VCARD must enclose it";
 const NO_END: &str = "END:VCARD is missing";
 
 const BINARY: &str = "Not imported, because a contact cannot hold pictures, sounds or other binary data.";

@@ -176,7 +176,7 @@ fn errors_are_reported_in_order_of_precedence() {
     }
 }
 
-/// Checks values just inside each limit, the reply to each call, and the key's value afterwards, if the key exists.
+/// Makes valid calls with values just within the limits. Checks each reply, and the stored value if the key remains.
 #[test]
 fn valid_calls_return_and_store_the_expected_values() {
     let (long, big) = ("k".repeat(256), "v".repeat(65_536));
