@@ -114,8 +114,8 @@ mod tests {
     #[test]
     fn an_invalid_ca_certificate_is_reported_before_anything_is_sent() {
         for (pem, expected) in [
-            ("", "begins with"),
-            ("cms_0123", "begins with"),
+            ("", "must begin with"),
+            ("cms_0123", "must begin with"),
             ("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "cannot be used"),
             ("-----BEGIN CERTIFICATE-----\nAAAA", "cannot be used"),
         ] {

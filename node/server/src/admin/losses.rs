@@ -46,7 +46,7 @@ fn describe(page: &LossesResponse) -> Vec<Finding> {
     if let Some(next) = page.losses.get(findings.len()) {
         let (count, more) =
             (page.losses.len() - findings.len(), if page.cursor.is_empty() { "" } else { "more than " });
-        let what = format!("the audit after lost writes has {more}{count} finding(s); the first is: {next}");
+        let what = format!("findings of an audit after lost writes: {more}{count}, the first: {next}");
         findings.push(finding("warning", what, "commons losses lists them, and --acknowledge clears the list"));
     }
     if page.pending {
