@@ -86,7 +86,7 @@ pub struct Entity {
     pub distance: f64,
 }
 
-/// Report an entity's position. A report older than the latest one is only added to the position history (`Track`).
+/// Report an entity's position. A report older than the latest is only added to its history (`Track`).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SaveRequest {

@@ -193,7 +193,7 @@ api_types! {
         pub file: Option<File>,
     }
 
-    /// Reads the first piece of a byte range of an app's content. It has the fields of `Span`, in the same order.
+    /// Reads the first piece of a span. It has the fields of `Span`, in the same order.
     pub struct ReadContentRequest {
         /// The app's name.
         #[schemars(transform = ID.on())]

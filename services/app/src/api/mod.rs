@@ -169,7 +169,7 @@ api_types! {
         pub service: App,
     }
 
-    /// Deploys a new version of an app. Visitors get the old version until the new one has passed its health check.
+    /// Deploys a new version of an app. Visitors get the old one until the new one passes its health check.
     ///
     /// Without a new source, the app's repository is downloaded again, or its files stay the same if it has none. Your
     /// token needs all scopes of the new version.
@@ -314,8 +314,9 @@ api_types! {
         pub logs: String,
     }
 
-    /// Uploads one piece of a .tar or .tar.gz of up to 64 MiB. Deploy the archive with `Run` or `Update` within an
-    /// hour.
+    /// Uploads one piece of a .tar or .tar.gz of up to 64 MiB.
+    ///
+    /// Deploy the archive with `Run` or `Update` within an hour.
     pub struct UploadRequest {
         /// The app's name. It does not have to exist yet.
         #[schemars(transform = NAME.on())]

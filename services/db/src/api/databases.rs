@@ -142,7 +142,7 @@ api_types! {
     /// The database is deleted.
     pub struct DropDatabaseResponse {}
 
-    /// Read all records of a database, page by page. Unlike a backup, the pages are not a consistent snapshot.
+    /// Read all records of a database, page by page. The pages are not a consistent snapshot.
     pub struct ExportDatabaseRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]
@@ -182,8 +182,8 @@ api_types! {
         pub cursor: String,
     }
 
-    /// Delete all records of a database's table that match a query, and apply the `cascade`, `unset` or `restrict`
-    /// action of each reference to them.
+    /// Delete all records of a database's table that match a query.
+    /// The `cascade`, `unset` or `restrict` action of each reference to them is applied.
     ///
     /// A large deletion is not atomic. It continues in the background, skips records that are created after it began,
     /// and stops at the first record that a `restrict` reference protects. `DescribeDatabase` shows its progress.
@@ -241,8 +241,7 @@ api_types! {
         pub database: String,
     }
 
-    /// Empties a database, and makes it refuse calls until its restore is finished. Only the node can send this
-    /// request.
+    /// Empties a database, and closes it until its restore is finished. Only the node can send it.
     pub struct BeginDatabaseRestoreRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]
@@ -251,7 +250,7 @@ api_types! {
         pub replace: bool,
     }
 
-    /// Makes a database accept calls again after a restore has imported its rows. Only the node can send this request.
+    /// Opens a database whose rows have been imported. Only the node can send it.
     pub struct FinishDatabaseRestoreRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]

@@ -135,7 +135,7 @@ pub struct NextResponse {
     pub full: bool,
 }
 
-/// Removes a consumer that left or whose lease expired, and releases the events that its client had not received.
+/// Removes a consumer that left or whose lease expired, and releases the events that it had not taken.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LeaveRequest {

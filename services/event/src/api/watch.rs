@@ -6,7 +6,7 @@ use super::{NAME, SEQ, TOPIC};
 pub const WORKFLOW_WATCHER: &str = "workflow:";
 
 wire::api_types! {
-    /// Registers a function to receive one `function.Wake` message as soon as the topic has an event after a position.
+    /// Asks for one `function.Wake` message as soon as the topic has an event after a position.
     pub struct WatchRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]

@@ -64,8 +64,7 @@ pub struct PartRequest {
     pub last: bool,
 }
 
-/// Describe the source object of a Copy. This is a command so that its reply is stored, and a retried Copy uses the
-/// same content.
+/// Describe an object in a command, whose stored reply makes a retried Copy use the same content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PinRequest {

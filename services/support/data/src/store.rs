@@ -39,7 +39,7 @@ struct Upload {
 }
 
 api_types! {
-    /// Starts an upload, and discards any unfinished upload of the data set. `commons data add` calls this endpoint.
+    /// Starts an upload, and drops any that is unfinished. `commons data add` makes these calls.
     pub struct BeginDataRequest {
         #[schemars(transform = NAME.on())]
         pub name: String,

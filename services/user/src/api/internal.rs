@@ -28,7 +28,7 @@ pub struct Drawn {
     pub salt: String,
 }
 
-/// Reserve a new user's email address and username, and create the user once both reservations are granted.
+/// Reserve a new user's names, and create the user once both are granted.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InsertRequest {
@@ -300,7 +300,7 @@ wire::api_types! {
         pub token: String,
     }
 
-    /// Record that a signed-in user owns their email address, given a verification token that they have just redeemed.
+    /// Prove an address with a verification token that a signed-in user has just redeemed.
     pub struct ProveRequest {
         /// The token.
         #[schemars(transform = TEXT.on())]

@@ -68,7 +68,7 @@ wire::api_types! {
         pub client: OidcClient,
     }
 
-    /// Check that this service started the sign-in, and that it did so for the holder of this PKCE verifier.
+    /// Check that a sign-in was started here by the holder of this verifier.
     pub struct CheckStateRequest {
         /// The query parameter `state` with which the browser returned.
         #[schemars(transform = STATE.on())]
@@ -102,7 +102,7 @@ wire::api_types! {
         pub provider: String,
     }
 
-    /// Read the identity for which an authorization code was exchanged. If none is stored, the reply's `name` is empty.
+    /// Read the identity for which an authorization code was exchanged. Its name is empty if there is none.
     pub struct RecallRequest {
         /// The key of the sign-in's entity.
         #[schemars(transform = TEXT.on())]
@@ -118,7 +118,7 @@ wire::api_types! {
         pub identity: Identity,
     }
 
-    /// Find the user who has a unique name, such as an email address. The returned key is empty if no user has it.
+    /// Find the user that has a name. The key is empty if there is none.
     pub struct ResolveRequest {
         /// The key of the name's entity.
         #[schemars(transform = TEXT.on())]

@@ -27,8 +27,7 @@ wire::api_types! {
         pub from_now: bool,
     }
 
-    /// Ask the `settings` entity to apply the account's configured session length to a session that a command has
-    /// opened.
+    /// Ask the settings to give the account's length to a session that a command has opened.
     pub struct SessionOpenedRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
@@ -55,7 +54,7 @@ wire::api_types! {
         pub device: String,
     }
 
-    /// Turn a guest into a regular user with an email address. Nothing changes unless the session belongs to a guest.
+    /// Give an address to a guest. It is not accepted unless the session is a guest's.
     pub struct UpgradeGuestRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]
@@ -168,7 +167,7 @@ wire::api_types! {
         pub device: String,
     }
 
-    /// Link a provider identity to a signed-in user. Their session must have begun within the last 10 minutes.
+    /// Give an identity to the user who has a recent session.
     pub struct LinkToSessionRequest {
         /// The key of the user's entity.
         #[schemars(transform = TEXT.on())]

@@ -19,7 +19,7 @@ pub(super) const AUTHORIZATION_CODE: Bound = given(4096, "missing code");
 pub(super) const VERIFIER: Bound = given(128, "missing code_verifier");
 
 wire::api_types! {
-    /// Add or replace a sign-in provider. It can be an OpenID Connect provider, a preset or a plain OAuth 2.0 provider.
+    /// Add or replace a sign-in provider, which uses OpenID Connect, a preset or plain OAuth 2.0.
     ///
     /// Without `preset` or `authorization_url`, this reads and stores the issuer's discovery document.
     pub struct SetOidcProviderRequest {

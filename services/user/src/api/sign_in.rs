@@ -88,7 +88,7 @@ wire::api_types! {
         pub session_id: String,
     }
 
-    /// Finish a sign-in that StartOidc began, and link the provider to a signed-in user. It needs the option `linking`.
+    /// Finish a sign-in from StartOidc, and link the provider to a signed-in user, if `linking` is on.
     ///
     /// The user must have verified their email address. They may use a different address at the provider.
     pub struct LinkProviderRequest {

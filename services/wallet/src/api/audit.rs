@@ -12,7 +12,7 @@ const NUMBER: Bound = Bound::range(0, i64::MAX);
 const SIGNED_AMOUNT: Bound = Bound::range(-i64::MAX, i64::MAX);
 
 api_types! {
-    /// Find the account's transfers that were left incomplete by a loss of writes, and repair or report each.
+    /// Find the account's transfers that lost a step, and repair or report each.
     pub struct AuditLostWritesRequest {
         /// The number of groups that own entities.
         pub groups: u16,
@@ -95,7 +95,7 @@ api_types! {
         pub remedy: Option<Remedy>,
     }
 
-    /// Pass a message through a chain of wallets, to wait until all earlier messages between them have arrived.
+    /// Wait until the messages that are on their way along a path of wallets have arrived.
     pub struct FlushRequest {
         /// The id of the first wallet.
         #[schemars(transform = ID.on())]

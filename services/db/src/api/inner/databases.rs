@@ -17,7 +17,7 @@ api_types! {
         pub apply: ApplyRequest,
     }
 
-    /// Replaces some entries of a table's definition, such as `rules` or `indexes`, in the schema of its database.
+    /// Replaces parts of a table's definition in the schema of its database.
     pub struct EditTableRequest {
         /// The id of the table.
         #[schemars(transform = KEY.on())]

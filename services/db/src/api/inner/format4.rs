@@ -164,8 +164,7 @@ api_types! {
         pub table: String,
     }
 
-    /// Makes one part of a table copy records to its history of replaced records. The table's first part sends this
-    /// request just before the message that changes those records.
+    /// Copies records to a part's history, just before the head's next message changes them.
     pub struct KeepRequest {
         /// The key of the part.
         #[schemars(transform = KEY.on())]
@@ -202,8 +201,7 @@ api_types! {
         pub opened: i64,
     }
 
-    /// Reads a table's changes after a version, and tests the changed records in the table's first part against a
-    /// watcher's filter.
+    /// Reads the changes after a version, and tests the head's records against a filter.
     pub struct FeedRequest {
         /// The id of the table.
         #[schemars(transform = KEY.on())]
@@ -226,7 +224,7 @@ api_types! {
         pub others: Vec<Other>,
     }
 
-    /// Tests the records in one part of a table against a watcher's filter, as they were before and after some changes.
+    /// Tests a part's records against a filter, as they were before and after some changes.
     pub struct EffectsRequest {
         /// The key of the part.
         #[schemars(transform = KEY.on())]
