@@ -12,7 +12,7 @@ pub const LIGHT: &[&str] = &["wire", "sdk", "services", "storage", "cluster", "c
 /// Dependencies that a client which only wants the API types must not get.
 const IMPLEMENTATION_ONLY: &[&str] = &["image", "argon2", "bcrypt", "places", "tzf-rs", "emojis", "zstd"];
 
-/// Black-box tests that take over a minute with an unoptimised node. `--full` runs them against the release binary.
+/// Black-box tests that can take over a minute in the test build. `--full` runs them against the release binary.
 const SLOW_TESTS: &[&str] = &[
     "bad_input::invalid_fields_are_rejected_over_rpc",
     "contract::the_services_and_describe_commands_use_the_built_in_catalogue",
