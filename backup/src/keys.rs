@@ -28,11 +28,11 @@ impl Keys {
         let root = hkdf::Salt::new(hkdf::HKDF_SHA256, b"commons backup, version 1").extract(secret.text().as_bytes());
         let derive = |label: &[u8]| {
             let mut key = [0; 32];
-            root.expand(&[label], hkdf::HKDF_SHA256).and_then(|bytes| bytes.fill(&mut key)).expect("one block of HKDF");
+            root.expand(&[label], hkdf::HKDF_SHA256).and_then(|bytes| bytes.fill(&mut key)).expect("32 bytes are within HKDF's output limit");
             key
         };
         Keys {
-            cipher: LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &derive(b"cipher")).expect("a key of 32 bytes")),
+            cipher: LessSafeKey::new(UnboundKey::new(&AES_256_GCM, &derive(b"cipher")).expect("the key has 32 bytes")),
             nonces: hmac::Key::new(hmac::HMAC_SHA256, &derive(b"nonces")),
             tags: hmac::Key::new(hmac::HMAC_SHA256, &derive(b"tags")),
         }

@@ -46,10 +46,10 @@ fn node_main(node: u64, incarnation: u64, secret: &str, seeds: &str) {
         },
         bind: ([127, 0, 0, 1], 0).into(),
         advertise: None,
-        keyring: Keyring::new(Secret::parse(secret).expect("a secret")).expect("a keyring"),
+        keyring: Keyring::new(Secret::parse(secret).expect("the secret should be valid")).expect("the keyring should accept the secret"),
         seeds: Arc::new(move || seeds.clone()),
     })
-    .expect("gossip starts");
+    .expect("gossip should start");
     println!("address {}", gossip.address());
     let mut watch = gossip.watch();
     thread::spawn(move || {
@@ -91,7 +91,7 @@ struct Node {
 
 impl Node {
     fn start(node: u64, incarnation: u64, secret: &str, seeds: &str) -> Node {
-        let program = std::env::current_exe().expect("the path of this program");
+        let program = std::env::current_exe().expect("the path of this program should be known");
         let mut child = Command::new(program)
             .args(["node", &node.to_string(), &incarnation.to_string(), secret, seeds])
             .stdin(Stdio::piped())

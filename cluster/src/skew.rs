@@ -256,7 +256,7 @@ mod tests {
             skew.compare_with_median(&others, s(at))
         };
         assert!(matches!(hear(&mut skew, &[-600, -600], 1), SkewStatus::Off(_)));
-        assert!(matches!(hear(&mut skew, &[-400, -400], 2), SkewStatus::Off(_)), "not yet");
+        assert!(matches!(hear(&mut skew, &[-400, -400], 2), SkewStatus::Off(_)), "400 ms is above the stricter limit");
         assert!(matches!(hear(&mut skew, &[-400], 3), SkewStatus::Off(_)), "still off with only one peer");
         assert!(matches!(hear(&mut skew, &[], 4), SkewStatus::Off(0)), "still off with no peer");
         assert_eq!(hear(&mut skew, &[-100, -100], 5), SkewStatus::Fine);
@@ -297,7 +297,7 @@ mod tests {
             assert_eq!(
                 skew.status(&others, false, 2 * SAMPLE_MAX_AGE).serves(),
                 standing.serves(),
-                "silence changes nothing"
+                "whether the node serves must not change when its samples expire"
             );
         }
     }

@@ -12,5 +12,5 @@ fuzz_target!(|bytes: &[u8]| {
         frame.encode(&mut again);
     }
     assert!(bytes.starts_with(&again));
-    assert!(input.capacity() <= 4 * bytes.len() + 64, "room for {} after {}", input.capacity(), bytes.len());
+    assert!(input.capacity() <= 4 * bytes.len() + 64, "allocated {} bytes for {} received", input.capacity(), bytes.len());
 });

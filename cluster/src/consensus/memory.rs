@@ -144,7 +144,7 @@ impl Storage for Memory {
         if low <= self.cut.index.0 {
             return Err(Error::Store(StorageError::Compacted));
         }
-        assert!(high <= self.last() + 1, "entries up to {high} asked for, have {}", self.last());
+        assert!(high <= self.last() + 1, "entries up to {high} were requested, but the log ends at {}", self.last());
         let max = max_size.into().unwrap_or(u64::MAX);
         let mut size = 0u64;
         let mut out = Vec::new();

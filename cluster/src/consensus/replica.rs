@@ -158,7 +158,7 @@ impl Replica {
         if index.0 <= self.applied {
             return;
         }
-        assert!(index.0 <= self.emitted, "applied {index}, but only {} was handed out", self.emitted);
+        assert!(index.0 <= self.emitted, "applied {index}, but the last emitted entry is {}", self.emitted);
         self.applied_to(index.0, out);
     }
 

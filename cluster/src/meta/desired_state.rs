@@ -125,7 +125,7 @@ mod tests {
         let mut meta = meta(4);
         set(&mut meta, N(4), Some(DesiredState::Leave), false).unwrap();
         retire(&mut meta);
-        assert!(meta.node(N(4)).is_some(), "it holds replicas");
+        assert!(meta.node(N(4)).is_some(), "a node must not be removed while it holds replicas");
         meta.topology.placed.retain(|placed| placed.node != N(4));
         retire(&mut meta);
         assert!(meta.node(N(4)).is_none() && meta.duties.is_empty());

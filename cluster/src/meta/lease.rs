@@ -104,7 +104,7 @@ mod tests {
     fn worker_numbers_that_may_be_held_are_assigned_last_even_with_a_wrong_clock() {
         let mut rows: BTreeMap<u16, WorkerRow> = BTreeMap::from([(0, row(1, 1, 100)), (1, row(2, 7, 130))]);
         let day = 86_400 * SECOND;
-        assert_eq!(choose(&rows, NodeId(9), Incarnation(1), day), Some(2), "never leased");
+        assert_eq!(choose(&rows, NodeId(9), Incarnation(1), day), Some(2), "an unused number is chosen first");
         rows.extend((2..WORKERS).map(|number| (number, row(3, 1, 50 + i64::from(number)))));
         let choose = |now_s: i64| choose(&rows, NodeId(9), Incarnation(1), now_s * SECOND);
         assert_eq!(choose(86_400), Some(2), "the lease that expired longest ago is chosen");

@@ -138,7 +138,7 @@ mod tests {
         assert_eq!(next(&view(1, &[1], &[], &[]), &placed(&[1], &[]), None), None);
         assert_eq!(next(&view(1, &[1], &[], &[]), &placed(&[1, 2, 3], &[]), None), change(Change::AddLearner(r(2))));
         assert_eq!(next(&view(1, &[1], &[2], &[]), &placed(&[1, 2, 3], &[]), None), change(Change::AddLearner(r(3))));
-        assert_eq!(next(&view(1, &[1], &[2, 3], &[]), &placed(&[1, 2, 3], &[]), None), None, "both far behind");
+        assert_eq!(next(&view(1, &[1], &[2, 3], &[]), &placed(&[1, 2, 3], &[]), None), None, "both learners lag");
         assert_eq!(next(&view(1, &[1], &[2, 3], &[3]), &placed(&[1, 2, 3], &[]), None), change(Change::Promote(r(3))));
         assert_eq!(next(&view(1, &[1, 2, 3], &[], &[2, 3]), &placed(&[1, 2, 3], &[]), None), None);
     }
@@ -154,7 +154,7 @@ mod tests {
     fn replacing_a_replica_never_reduces_the_number_of_voters() {
         let (r, rows) = (ReplicaId, placed(&[1, 2, 4], &[3]));
         assert_eq!(next(&view(1, &[1, 2, 3], &[], &[2]), &rows, None), change(Change::AddLearner(r(4))));
-        assert_eq!(next(&view(1, &[1, 2, 3], &[4], &[2]), &rows, None), None, "it has not caught up");
+        assert_eq!(next(&view(1, &[1, 2, 3], &[4], &[2]), &rows, None), None, "the learner has not caught up");
         let swap = Change::Swap { into: r(4), out: r(3) };
         assert_eq!(next(&view(1, &[1, 2, 3], &[4], &[2, 4]), &rows, None), change(swap));
         assert_eq!(next(&view(1, &[1, 2, 4], &[], &[2, 4]), &rows, None), None);
@@ -191,8 +191,8 @@ mod tests {
             next(&view(1, &[1, 2, 3], &[], &[2]), &rows, Some(ReplicaId(2))),
             Some(MembershipAction::HandOver(ReplicaId(2)))
         );
-        assert_eq!(next(&view(1, &[1, 2, 3], &[], &[2]), &rows, Some(ReplicaId(3))), None, "it is far behind");
-        assert_eq!(next(&view(1, &[1, 2], &[3], &[2]), &rows, Some(ReplicaId(3))), None, "it does not vote yet");
+        assert_eq!(next(&view(1, &[1, 2, 3], &[], &[2]), &rows, Some(ReplicaId(3))), None, "replica 3 lags");
+        assert_eq!(next(&view(1, &[1, 2], &[3], &[2]), &rows, Some(ReplicaId(3))), None, "replica 3 is a learner");
     }
 
     #[test]
@@ -201,7 +201,7 @@ mod tests {
         let coming = meta.topology.next_replica;
         assert!(!has_dropped(&meta, GroupId(1), coming), "this meta is older than the replica");
         assert_eq!(meta.topology.place(GroupId(1), NodeId(2)), coming);
-        assert!(!has_dropped(&meta, GroupId(1), coming), "it is listed");
+        assert!(!has_dropped(&meta, GroupId(1), coming), "the replica is still listed");
         meta.topology.placed.retain(|placed| placed.replica != coming);
         assert!(has_dropped(&meta, GroupId(1), coming), "the id is allocated and no longer listed");
     }

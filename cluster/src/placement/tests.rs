@@ -164,7 +164,7 @@ proptest! {
         let gone = specs.remove(gone % of).node;
         let next = place(&specs, &groups, n, &plan);
         let (its_own, moves) = (self::count(&plan, gone), moved(&plan, &next));
-        prop_assert!(moves <= its_own, "{moves} moves for the {its_own} of {gone}");
+        prop_assert!(moves <= its_own, "{moves} replicas moved, but {gone} held only {its_own}");
     }
 
     #[test]
@@ -183,7 +183,7 @@ proptest! {
         for (group, leader) in &chosen {
             let able = |node: &&NodeId| !excluded.contains(node) || excluded.contains(leader);
             for other in plan[group].iter().filter(able) {
-                prop_assert!(load(leader) <= load(other) + 1, "{group} is led by {leader}, {other} leads less by two");
+                prop_assert!(load(leader) <= load(other) + 1, "{group}: {leader} leads 2+ more groups than {other}");
             }
         }
         prop_assert_eq!(leaders(&plan, &chosen, &excluded), chosen);
@@ -207,7 +207,7 @@ fn a_node_that_comes_back_gets_its_share_of_leaders_and_no_other_leader_changes(
     let plan = place(&specs, &groups(17), 3, &Plan::new());
     let even = leaders(&plan, &BTreeMap::new(), &BTreeSet::new());
     let down = leaders(&plan, &even, &BTreeSet::from([NodeId(2)]));
-    assert!(even.iter().all(|(group, leader)| *leader == NodeId(2) || down[group] == *leader), "other leaders stay");
+    assert!(even.iter().all(|(group, leader)| *leader == NodeId(2) || down[group] == *leader), "the other nodes must keep their leaderships");
     assert!(down.values().all(|leader| *leader != NodeId(2)));
     let back = leaders(&plan, &down, &BTreeSet::new());
     let changed: Vec<_> = back.iter().filter(|(group, leader)| down[group] != **leader).collect();

@@ -242,10 +242,10 @@ mod tests {
         let (ready_loop, on_fatal) = (crate::runtime::tests::founded().ready_loop, Arc::new(|_| {}));
         let driver = LoopDriver::new(ready_loop, sender, inbox, queues, Instant::now(), on_fatal);
         let is_woken = || {
-            driver.turn(TurnedBy::Another).expect("it runs");
+            driver.turn(TurnedBy::Another).expect("the loop should be running");
             driver.sender.notify.wait(Duration::ZERO)
         };
-        driver.turn(TurnedBy::Own).expect("it runs");
+        driver.turn(TurnedBy::Own).expect("the loop should be running");
         assert!(!is_woken());
         driver.state.lock().unwrap().as_mut().unwrap().wakes = Duration::MAX;
         assert_eq!([is_woken(), is_woken()], [true, false]);

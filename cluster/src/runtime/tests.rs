@@ -13,7 +13,7 @@ use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 /// Returns the runtime of a newly bootstrapped one-node cluster.
 pub(super) fn founded() -> RuntimeParts {
     let options = Options::new(ClusterId([7; 16]), NodeId(1)).create(5);
-    let (log, recovered) = Log::open(Arc::new(MemoryDisk::new(1)), &options).expect("a new log");
+    let (log, recovered) = Log::open(Arc::new(MemoryDisk::new(1)), &options).expect("a new log should open");
     RuntimeParts::open(Arc::new(Memory::new()), log, recovered, 1, Settings::default(), Duration::ZERO)
         .expect("founded")
 }
@@ -73,20 +73,20 @@ fn an_interrupted_rebuild_is_not_opened_at_startup_and_can_be_resumed() {
     let (old, recovered) = (parts.stores[&group].clone(), storage::log::Recovered::default());
     let engine = old.engine().clone();
     let opened = || {
-        let stores = super::open::open_stores(&engine, &recovered, super::Origin::Joined(1)).expect("it opens");
+        let stores = super::open::open_stores(&engine, &recovered, super::Origin::Joined(1)).expect("the stores should open");
         let (store, conf) = &stores[&group];
-        super::open::seed(group, store, conf.clone(), &recovered).expect("it needs no log").replica
+        super::open::seed(group, store, conf.clone(), &recovered).expect("the seed should need no log").replica
     };
     let draft = ReplicaStore::bootstrap(engine.clone(), into, ReplicaState::default()).expect("created");
-    assert_eq!(opened(), old.replica(), "an empty draft");
+    assert_eq!(opened(), old.replica(), "an empty draft must not be opened");
     super::recovery::copy_rows(group, &old, &draft).expect("copied");
-    assert_eq!(opened(), old.replica(), "a draft with rows");
+    assert_eq!(opened(), old.replica(), "a draft with rows must not be opened");
     let rebuild = crate::meta::eviction::Rebuild { number: 1, from: Some(old.replica()), into };
     for _ in 0..2 {
         let survivor = Some(super::Survivor { store: old.clone(), tail: Vec::new() });
         let (seed, _) =
             super::rebuild(&engine, &crate::meta::tests::founded(1), group, rebuild, survivor, 0).expect("done");
-        assert_eq!((seed.state.applied.0, opened()), (2, old.replica()), "a complete copy beside the survivor");
+        assert_eq!((seed.state.applied.0, opened()), (2, old.replica()), "the survivor must be opened even if a complete copy exists");
     }
     old.destroy().expect("destroyed");
     assert_eq!(opened(), into);

@@ -41,7 +41,7 @@ mod tests {
         let mut backoff = Backoff { failures: 0, rng: SmallRng::seed_from_u64(1) };
         for longest in [50, 100, 200, 400, 800, 1000, 1000, 1000] {
             let wait = backoff.next().as_millis();
-            assert!((longest / 2..=longest).contains(&wait), "{wait} ms of {longest}");
+            assert!((longest / 2..=longest).contains(&wait), "waited {wait} ms with a maximum of {longest} ms");
         }
         backoff.reset();
         assert!(backoff.next().as_millis() <= 50);

@@ -269,7 +269,7 @@ mod tests {
         assert_eq!((dialled.ended().now_or_never(), calls.ended().now_or_never()), (None, None));
         let mut first = lifecycle.take(&hello(1, 1), ConnectionClass::Snapshot, Side::Accepted).unwrap();
         lifecycle.take(&hello(1, 1), ConnectionClass::Snapshot, Side::Accepted).unwrap();
-        assert_eq!(first.ended().now_or_never(), None, "snapshots have a connection each");
+        assert_eq!(first.ended().now_or_never(), None, "snapshot connections must not replace each other");
     }
 
     #[test]

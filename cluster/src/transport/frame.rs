@@ -186,7 +186,7 @@ mod tests {
     fn a_claimed_frame_length_allocates_no_memory() {
         let mut input = BytesMut::from(&[0, 0, 0x80, 0, LAYOUT][..]);
         assert_eq!(Frame::decode(&mut input), Ok(None));
-        assert!(input.capacity() < 1024, "{} bytes held for 5", input.capacity());
+        assert!(input.capacity() < 1024, "allocated {} bytes for 5 received", input.capacity());
     }
 
     fn frames() -> impl Strategy<Value = Frame> {

@@ -85,7 +85,7 @@ mod tests {
         for took in [1, 30, 2000] {
             let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
             let next = throttle.rest(1 << 20, took * MS, start) - start;
-            assert!(next >= 2 * took * MS && next <= 2 * took * MS + MS, "{next:?} after {took} ms");
+            assert!(next >= 2 * took * MS && next <= 2 * took * MS + MS, "paused {next:?} after sending for {took} ms");
         }
         let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
         assert_eq!(throttle.rest(1, Duration::from_secs(3600), start) - start, REST_MAX, "the pause is capped");

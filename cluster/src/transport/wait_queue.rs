@@ -98,10 +98,10 @@ mod tests {
         drop(gone);
         drop(first);
         assert!(third.as_mut().now_or_never().is_none());
-        let urgent = urgent.now_or_never().expect("urgent is next");
+        let urgent = urgent.now_or_never().expect("the urgent waiter must go first");
         drop((second, urgent));
-        let third = third.now_or_never().expect("then the other");
-        let fourth = line.wait(false).now_or_never().expect("two at a time");
+        let third = third.now_or_never().expect("the ordinary waiter must go next");
+        let fourth = line.wait(false).now_or_never().expect("the second permit must be free");
         assert!(line.wait(false).now_or_never().is_none());
         drop((third, fourth));
         assert!(line.wait(false).now_or_never().is_some());

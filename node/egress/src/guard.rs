@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn a_name_is_refused_if_any_of_its_addresses_is_forbidden() {
         let [public, other, private, metadata] = ["1.1.1.1:80", "[2606::1]:80", "10.0.0.1:80", "169.254.169.254:80"]
-            .map(|text| text.parse::<SocketAddr>().expect("an address"));
+            .map(|text| text.parse::<SocketAddr>().expect("the address is valid"));
         assert!(admits(Reach::Public, &[public, other], &[]));
         assert!(!admits(Reach::Public, &[public, private], &[]));
         assert!(admits(Reach::Private, &[public, private], &[]));
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn addresses_of_the_clusters_own_nodes_are_refused() {
-        let at = |text: &str| text.parse::<SocketAddr>().expect("an address");
+        let at = |text: &str| text.parse::<SocketAddr>().expect("the address is valid");
         let own = [at("1.2.3.4:7070"), at("127.0.0.1:8080"), at("0.0.0.0:9090")];
         // Other ports on a node's public address are refused too, because they also belong to the operator.
         assert!(!admits(Reach::Public, &[at("1.2.3.4:80")], &own));

@@ -348,7 +348,7 @@ proptest! {
         for nanos in expected.iter().filter(later) {
             prop_assert_eq!(all.next().map(shown), Some(shown(Time(*nanos))), "{}", &text);
         }
-        prop_assert!(all.next().is_none_or(|next| next.0 > end), "{} fires once more", &text);
+        prop_assert!(all.next().is_none_or(|next| next.0 > end), "{} fires more often than the model", &text);
         for start in starts.into_iter().map(|start| begin + start * MINUTE).flat_map(|start| [start, start + offset]) {
             let (after, due) = (expected.iter().filter(|nanos| **nanos > start).collect::<Vec<_>>(), Time(start));
             let next = schedule.next(due).filter(|next| next.0 <= end);

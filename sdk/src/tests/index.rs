@@ -90,7 +90,7 @@ fn get(view: &View, req: GetRequest) -> Result<Names> {
             break;
         }
     }
-    assert_eq!(names, found.take(100)?, "pages and the whole");
+    assert_eq!(names, found.take(100)?, "the pages should add up to the full scan");
     names.retain(|(_, name)| name.starts_with(&req.prefix));
     Ok(Names { names })
 }

@@ -6,7 +6,7 @@ use serde_json::json;
 
 fn audited(service: &Service) -> Vec<&Endpoint> {
     let find = |name| service.endpoints().find(|endpoint| endpoint.name == name);
-    service.audited_endpoints().map(|name| find(name).unwrap_or_else(|| panic!("{name} is no endpoint"))).collect()
+    service.audited_endpoints().map(|name| find(name).unwrap_or_else(|| panic!("{name} is not an endpoint"))).collect()
 }
 
 #[test]

@@ -44,7 +44,7 @@ fn the_examples_survive_a_round_trip() {
     for (service, table) in catalogue() {
         for example in service.examples() {
             let endpoint =
-                table.iter().find(|endpoint| endpoint.name == example.endpoint).expect("an endpoint of its service");
+                table.iter().find(|endpoint| endpoint.name == example.endpoint).expect("the example's endpoint exists");
             request(endpoint, example.request.clone());
             match &example.response {
                 Value::Array(items) => items.iter().for_each(|item| response(endpoint, item.clone())),
@@ -63,7 +63,7 @@ fn an_empty_request_has_its_zero_values_and_unknown_fields_are_ignored() {
         let schema = (endpoint.request)();
         for (name, value) in shown.as_object().expect("a request is an object") {
             let want = zero(&schema, &schema["properties"][name]);
-            assert_eq!(*value, want, "{}: {name} when it is not given", endpoint.id());
+            assert_eq!(*value, want, "{}: an omitted {name} must have its zero value", endpoint.id());
         }
         request(&endpoint, shown);
     }

@@ -12,7 +12,7 @@ fn a_rendered_value_is_coerced_back_to_the_original() {
             let (fit, strict) = (Coercer::of(&schema), sample(&schema, &schema));
             let shown = fit.render(strict.clone());
             for (name, part) in properties(&schema).into_iter().filter(|(_, part)| part["format"] == "int64") {
-                assert_eq!(shown[&name], i64::MIN.to_string(), "{}: {part} is a string", endpoint.id());
+                assert_eq!(shown[&name], i64::MIN.to_string(), "{}: {part} must render as a string", endpoint.id());
             }
             assert_eq!(fit.coerce(shown, Origin::Json).unwrap(), strict, "{}", endpoint.id());
             assert_eq!(fit.coerce(strict.clone(), Origin::Json).unwrap(), strict, "{}", endpoint.id());

@@ -28,7 +28,7 @@ fn derived() -> Vec<(String, String)> {
 /// Returns the repository's root. It is read at run time, because clones share a target directory and this binary may
 /// have been built in another clone.
 fn root() -> PathBuf {
-    PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it")).join("..")
+    PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets this variable")).join("..")
 }
 
 fn read(path: &str) -> String {
@@ -89,7 +89,7 @@ fn calls(described: &[Described]) -> String {
                     endpoint.name,
                     raw(&example.request.to_string()),
                 )
-                .expect("a string takes all");
+                .expect("writing to a string cannot fail");
             }
         }
     }
@@ -98,7 +98,7 @@ fn calls(described: &[Described]) -> String {
 
 /// Returns a raw string literal with as many `#` characters as the text needs.
 fn raw(text: &str) -> String {
-    let fence = (1..).map(|n| "#".repeat(n)).find(|fence| !text.contains(&format!("\"{fence}"))).expect("some length");
+    let fence = (1..).map(|n| "#".repeat(n)).find(|fence| !text.contains(&format!("\"{fence}"))).expect("the search is unbounded");
     format!("r{fence}\"{text}\"{fence}")
 }
 

@@ -145,9 +145,9 @@ proptest! {
         // The request type must accept whatever coercion accepts. Otherwise the caller would get a decoding error that
         // they cannot understand.
         let bytes = (endpoint.request_from_json)(strict.clone()).map_err(|error| TestCaseError::fail(error.to_string()))?;
-        prop_assert_eq!(request.coerce(strict.clone(), Origin::Json).unwrap(), strict.clone(), "fitted twice");
+        prop_assert_eq!(request.coerce(strict.clone(), Origin::Json).unwrap(), strict.clone(), "coerced twice");
         let again = request.coerce(request.render(strict), Origin::Json).map_err(|misfit| TestCaseError::fail(misfit.to_string()))?;
-        prop_assert_eq!((endpoint.request_from_json)(again).unwrap(), bytes.clone(), "shown and fitted again");
+        prop_assert_eq!((endpoint.request_from_json)(again).unwrap(), bytes.clone(), "rendered and coerced again");
         // The limit checks must handle any value, and may fail only with a 4xx error.
         if let Err(error) = endpoint.check(&bytes) {
             prop_assert!((400..500).contains(&error.code), "{}", error);
@@ -167,7 +167,7 @@ proptest! {
     fn any_reply_can_be_rendered(at in 0..CASES.len(), reply in value()) {
         let Case { endpoint, response, .. } = &CASES[at];
         let shown = response.render(reply.clone());
-        prop_assert_eq!(response.render(shown.clone()), shown, "shown twice");
+        prop_assert_eq!(response.render(shown.clone()), shown, "rendering must be idempotent");
         let Ok(strict) = response.coerce(reply, Origin::Json) else { return Ok(()) };
         let bytes = (endpoint.response_from_json)(strict.clone()).map_err(|error| TestCaseError::fail(error.to_string()))?;
         let again = response.coerce(response.render(strict), Origin::Json).unwrap();

@@ -57,7 +57,7 @@ fn unbounded(root: &Value, part: &Value, place: &str, depth: u8) -> Vec<String> 
 fn every_field_of_a_request_has_a_limit() {
     let none: Vec<String> =
         endpoints().iter().flat_map(|e| unbounded(&(e.request)(), &(e.request)(), &e.id(), 5)).collect();
-    assert!(none.is_empty(), "say how much may be given, with a Bound or schemars' length and range: {none:#?}");
+    assert!(none.is_empty(), "limit these fields with a Bound or with schemars' length and range: {none:#?}");
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn each_limit_accepts_values_just_inside_and_rejects_values_just_outside() {
     for endpoint in endpoints() {
         let schema = (endpoint.request)();
         check(&endpoint, least(&schema, &schema))
-            .unwrap_or_else(|e| panic!("{}: the least request: {e}", endpoint.id()));
+            .unwrap_or_else(|e| panic!("{}: the minimal request was refused: {e}", endpoint.id()));
         for (request, fits) in probes(&schema, &schema, 4) {
             let shown = request.to_string();
             let place = || format!("{}: {}", endpoint.id(), shown.chars().take(200).collect::<String>());
@@ -250,12 +250,12 @@ fn each_limit_accepts_values_just_inside_and_rejects_values_just_outside() {
                     );
                     assert!((400..500).contains(&error.code) && !error.reason.is_empty(), "{}: {error:?}", place());
                 }
-                (Ok(()), false) => panic!("beyond a limit, and taken: {}", place()),
-                (Err(error), true) => panic!("within its limits, and refused with {error}: {}", place()),
+                (Ok(()), false) => panic!("a request beyond a limit was accepted: {}", place()),
+                (Err(error), true) => panic!("a request within its limits was refused with {error}: {}", place()),
             }
         }
     }
-    assert!(taken > 100 && refused > 100, "{taken} taken, {refused} refused: the test tests nothing");
+    assert!(taken > 100 && refused > 100, "too few cases were covered: {taken} accepted, {refused} refused");
 }
 
 /// If a schema stated a limit that is not enforced, the documentation would be wrong.

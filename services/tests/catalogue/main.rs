@@ -41,7 +41,7 @@ fn every_endpoint_in_an_api_table_is_implemented() {
         let is_sdks = |endpoint: &Endpoint| endpoint.name.contains('~') || endpoint.id() == "user.authenticate";
         let built: Vec<_> = service.endpoints().filter(|endpoint| !is_sdks(endpoint)).map(of).collect();
         let told: Vec<_> = table.iter().map(of).collect();
-        assert_eq!(built, told, "service/mod.rs of {} against the table in its api.rs, in order", service.name());
+        assert_eq!(built, told, "{}: service/mod.rs must match the table in api.rs, in order", service.name());
     }
 }
 

@@ -54,7 +54,7 @@ fn check(endpoint: &Endpoint, side: &str, schema: &Value, fields: &Value, messag
     let mut want = theirs(fields);
     for (.., field, kind) in ADDED.iter().filter(|(id, at, ..)| *id == endpoint.id() && *at == side) {
         let before = want.insert(field.to_string(), kind.to_string());
-        assert_eq!(before, None, "{} {side}: {field} is the original's, no addition", endpoint.id());
+        assert_eq!(before, None, "{} {side}: {field} is listed as added, but the original has it", endpoint.id());
     }
     // Any response may say where its data comes from and how old it is.
     let provenance = [("source", "string"), ("updated", "string"), ("stale", "bool")];
@@ -74,7 +74,7 @@ fn check(endpoint: &Endpoint, side: &str, schema: &Value, fields: &Value, messag
         let ours_too = ADDED_INSIDE.iter().filter(|(service, at, ..)| *service == endpoint.service && at == name);
         for (.., field, kind) in ours_too {
             let before = want.insert(field.to_string(), kind.to_string());
-            assert_eq!(before, None, "{name}: {field} is the original's, no addition");
+            assert_eq!(before, None, "{name}: {field} is listed as added, but the original has it");
         }
         assert_eq!(ours(part), want, "{} {side} {name}", endpoint.id());
     }
@@ -147,6 +147,6 @@ fn endpoints_and_fields_match_the_original_api() {
             .filter(|endpoint| !theirs.iter().any(|their| their["name"] == endpoint.name));
         let own: Vec<String> = own.map(Endpoint::id).collect();
         let added = ADDED_ENDPOINTS.iter().filter(|id| id.split('.').next() == Some(service.name()));
-        assert!(added.eq(own.iter()), "{} has endpoints of its own: {own:?}", service.name());
+        assert!(added.eq(own.iter()), "{}: ADDED_ENDPOINTS must list exactly {own:?}", service.name());
     }
 }

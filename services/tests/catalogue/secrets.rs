@@ -23,7 +23,7 @@ impl Rows for Nothing {
 /// Runs a command against `rows` with the clock at second 100, and returns its reply and effects.
 fn run<R: Request>(rows: &dyn Rows, request: R) -> (R::Response, Delta, Option<Time>) {
     let service = otp::service();
-    let Some((_, Run::Command(run))) = service.run(R::ENDPOINT) else { panic!("{} is no command", R::ENDPOINT) };
+    let Some((_, Run::Command(run))) = service.run(R::ENDPOINT) else { panic!("{} is not a command", R::ENDPOINT) };
     let scope = Scope {
         account: "local".into(),
         caller: "local".into(),

@@ -238,7 +238,7 @@ impl Inner {
             if !self.entities.contains_key(&entity) && taken.entry(entity).or_default().try_add(&command, ROUND_MAX) {
                 round.push_back(command);
             } else {
-                assert!(self.try_push(command), "the command fitted before");
+                assert!(self.try_push(command), "a command that was just taken out must fit again");
                 self.has_backlog = true;
             }
         }

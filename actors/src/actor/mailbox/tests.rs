@@ -117,7 +117,7 @@ async fn a_backlog_delays_another_entity_by_one_round_and_wakes_the_actor_again(
     assert!(mailbox.is_empty() && !mailbox.is_batch());
     actor.drain().unwrap();
     ended.await.unwrap();
-    assert_eq!(wake_ups.load(Ordering::SeqCst), 3, "one at the start, and one for each round that left a backlog");
+    assert_eq!(wake_ups.load(Ordering::SeqCst), 3, "expected a first wake-up, and one per round with a backlog");
 }
 
 #[test]
@@ -150,12 +150,12 @@ async fn an_actor_stops_only_if_nothing_has_arrived() {
     let mailbox = Mailbox::default();
     let (actor, _, _) = actor().await;
     mailbox.attach(actor.clone());
-    assert!(!mailbox.detach(actor.get_id()), "its first wake-up is under way");
+    assert!(!mailbox.detach(actor.get_id()), "an actor must not stop while its first wake-up is in flight");
     mailbox.wake_received();
     mailbox.push(command(0));
     assert!(!mailbox.detach(actor.get_id()));
     mailbox.wake_received();
-    assert!(!mailbox.detach(actor.get_id()), "a command waits");
+    assert!(!mailbox.detach(actor.get_id()), "an actor must not stop while a command is waiting");
     mailbox.drain();
     assert!(mailbox.detach(actor.get_id()));
     assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
@@ -199,5 +199,5 @@ async fn an_actor_that_died_before_it_was_attached_is_replaced() {
     dead.kill();
     ended.await.unwrap();
     mailbox.attach(dead.clone());
-    assert!(mailbox.lost(dead.get_id()), "the command still waits");
+    assert!(mailbox.lost(dead.get_id()), "the waiting command needs a new actor");
 }

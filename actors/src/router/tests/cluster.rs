@@ -254,7 +254,7 @@ impl Cluster {
         // Wait for the lease before any leader changes, so that its requests are not among those that tests count.
         let give_up = Instant::now() + Duration::from_secs(20);
         while routers[&1].parts.handlers.context.worker().is_err() {
-            assert!(Instant::now() < give_up, "no worker number");
+            assert!(Instant::now() < give_up, "timed out waiting for a worker number");
             tokio::task::yield_now().await;
         }
         Cluster { routers, state, meta, raft: Some(raft) }

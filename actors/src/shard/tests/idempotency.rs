@@ -36,10 +36,10 @@ fn p5_the_reply_is_stored_in_the_commands_own_entry() {
         fixture.settle(proposed, Settled::Applied);
         assert_eq!(repeat(&mut fixture, &bump("e", 1), id.clone()).unwrap().count, 1);
         fixture.open();
-        assert_eq!(repeat(&mut fixture, &bump("e", 1), id).unwrap().count, 1, "after reopening the shard");
+        assert_eq!(repeat(&mut fixture, &bump("e", 1), id).unwrap().count, 1, "the reply must survive a reopening");
     }
     let mut fixture = TestShard::new();
-    assert_eq!(fixture.propose(&bump("e", 1), RequestId::None).0.entry.ops.len(), 1, "no id, so no record");
+    assert_eq!(fixture.propose(&bump("e", 1), RequestId::None).0.entry.ops.len(), 1, "a call without an id must store no record");
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn a_full_disk_rejects_new_commands_and_replays_old_ones() {
     let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("the retry ran again") };
     replies.finish(Settled::Applied);
     assert_eq!(reply_of::<BumpRequest>(answer).unwrap().unwrap().count, 1);
-    assert_eq!(fixture.call(&bump("e", 1), caller("after")).unwrap().count, 2, "the disk has space again");
+    assert_eq!(fixture.call(&bump("e", 1), caller("after")).unwrap().count, 2, "the call must run once there is space");
 }
 
 #[test]

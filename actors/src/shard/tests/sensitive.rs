@@ -36,7 +36,7 @@ fn a_sensitive_reply_is_stored_only_encrypted_and_is_replayed() {
         // The hash of a short payload is keyed too. A different payload under the same id is still detected and
         // rejected.
         let (other, mut answer) = fixture.command(&whisper(999), id);
-        let Some(Step::Confirm { replies, .. }) = fixture.run([other]).pop() else { panic!("the reused id ran") };
+        let Some(Step::Confirm { replies, .. }) = fixture.run([other]).pop() else { panic!("a call with a reused id must not run") };
         replies.finish(Settled::Applied);
         assert!(answer.try_recv().unwrap().unwrap_err().is(&reasons::ID_REUSED));
     }
@@ -57,6 +57,6 @@ fn a_record_expires_at_the_time_that_its_command_set() {
             panic!("the expired record of {id:?} was not swept")
         };
         fixture.settle(Proposed { entry, replies }, Settled::Applied);
-        assert_eq!(fixture.rows.0.len(), rows, "{id:?}: nothing of it is left");
+        assert_eq!(fixture.rows.0.len(), rows, "{id:?}: the expired record must leave no rows");
     }
 }

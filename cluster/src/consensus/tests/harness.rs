@@ -64,7 +64,7 @@ impl Harness {
     pub fn open(&mut self, seed: ReplicaSeed) {
         let id = seed.replica.0;
         let (disk, state) = (seed.log.clone(), seed.state.clone());
-        let core = Core::open(self.settings.clone(), vec![seed], self.now).expect("a whole seed");
+        let core = Core::open(self.settings.clone(), vec![seed], self.now).expect("the seed should be consistent");
         let test_node = TestNode {
             core,
             written: Vec::new(),
@@ -160,7 +160,7 @@ impl Harness {
                 return;
             }
         }
-        panic!("the bench does not come to rest");
+        panic!("the replicas never became idle");
     }
 
     fn deliver_from(&mut self, id: u64) -> bool {
@@ -217,7 +217,7 @@ impl Harness {
             self.tick_alone(id);
             self.run();
         }
-        panic!("{id} does not get elected");
+        panic!("replica {id} was not elected");
     }
 
     pub fn ticket(&mut self) -> Ticket {
@@ -267,7 +267,7 @@ impl Harness {
                 return;
             }
         }
-        panic!("{id} does not catch up: {:?}", self.view(leader));
+        panic!("replica {id} did not catch up: {:?}", self.view(leader));
     }
 
     /// Carries out all requested snapshot steps: building, streaming, staging and installing.

@@ -76,7 +76,7 @@ fn votes_are_refused_after_a_start() {
         hear(&mut harness, 3, &ask);
         harness.sync(3);
         assert!(harness.at(3).outbox.is_empty());
-        assert_eq!(harness.view(3).term.0, 1, "not even the term moves");
+        assert_eq!(harness.view(3).term.0, 1, "a refused vote request must not change the term");
     }
     harness.wait_out_refusals();
     let mut ask = message(MsgRequestVote, 1, 3, 9);

@@ -31,7 +31,7 @@ fn a_group_grows_from_one_voter_to_three_and_then_swaps_a_voter() {
     assert!(matches!(harness.answer(ticket), Some(Outcome::Committed(_))));
     let conf = harness.view(1).conf;
     assert_eq!(conf.voters, [ReplicaId(1), ReplicaId(3), ReplicaId(4)]);
-    assert!(conf.voters_outgoing.is_empty(), "the joint phase ended by itself");
+    assert!(conf.voters_outgoing.is_empty(), "joint consensus must end automatically");
 }
 
 /// Without the flush, an idle group whose nodes all crash would revert to its previous voters, and wait for one that
@@ -47,13 +47,13 @@ fn every_replica_flushes_after_applying_a_change_of_voters() {
     harness.add_learner(1, 4);
     harness.ticks(6);
     for id in 1..=4 {
-        assert_eq!(flushes(&mut harness, id), 0, "replica {id}: who learns has no vote");
+        assert_eq!(flushes(&mut harness, id), 0, "replica {id}: adding a learner must cause no flush");
     }
     harness.at(2).holds_applies = true;
     harness.change(1, Change::Promote(ReplicaId(4)));
     harness.run();
     harness.ticks(6);
-    assert_eq!(flushes(&mut harness, 2), 0, "its state does not show them yet");
+    assert_eq!(flushes(&mut harness, 2), 0, "a replica must not flush before it applies the change");
     harness.at(2).holds_applies = false;
     harness.run();
     for id in 1..=4 {
@@ -183,7 +183,7 @@ fn a_removed_replica_still_votes() {
     let hard_state = &mut harness.at(1).disk.hard_state;
     hard_state.commit = wire::ids::Index(hard_state.commit.0 - 1);
     harness.restart(1);
-    assert_eq!(harness.view(1).conf.voters.len(), 2, "it needs 2 again");
+    assert_eq!(harness.view(1).conf.voters.len(), 2, "replica 2 must count as a voter again");
     harness.elect(1);
     assert_eq!(harness.view(1).conf.voters, [ReplicaId(1)]);
 }

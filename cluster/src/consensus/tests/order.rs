@@ -72,8 +72,8 @@ fn nothing_is_applied_before_it_is_on_our_disk() {
     let ticket = harness.propose(1, "one");
     harness.run();
     let view = harness.view(1);
-    assert_eq!(view.commit, view.last, "the followers are a quorum");
-    assert_eq!(harness.answer(ticket), None, "but our own fsync is missing");
+    assert_eq!(view.commit, view.last, "the followers alone must be able to commit the entry");
+    assert_eq!(harness.answer(ticket), None, "the reply must wait for the leader's own fsync");
     harness.at(1).holds_syncs = false;
     harness.run();
     assert_eq!(harness.answer(ticket), Some(&Outcome::Committed(view.last)));
@@ -106,7 +106,7 @@ fn missed_ticks_are_dropped_and_not_run_later() {
     for _ in 0..11 {
         harness.give(2, Input::Tick);
     }
-    assert_eq!(harness.view(2).role, Role::Follower, "30 s of silence are one tick, however often it rings");
+    assert_eq!(harness.view(2).role, Role::Follower, "a pause of 30 s must count as only one tick");
     let next = harness.stands[&2].core.next_tick();
     assert_eq!(next, harness.now + harness.settings.tick);
 }
@@ -131,6 +131,6 @@ fn a_vote_is_durable_before_it_is_sent() {
     harness.give(3, ask(2));
     harness.sync(3);
     let answers: Vec<_> = harness.at(3).outbox.iter().map(|(_, bytes)| super::harness::decode(bytes).reject).collect();
-    assert_eq!(answers, [true], "it voted for 1 in this term");
+    assert_eq!(answers, [true], "replica 3 must remember that it voted for replica 1 in this term");
     assert_eq!(harness.view(3).term, Term(5));
 }

@@ -78,7 +78,7 @@ fn proposals_that_arrive_together_are_sent_in_order_in_one_message() {
     let tickets: Vec<_> = (0..5).map(|_| harness.ticket()).collect();
     let ask = |ticket: &Ticket| Input::Propose { group: GROUP, ticket: *ticket, entry: Bytes::from_static(b"x"), term };
     harness.turn(1, tickets.iter().map(ask).collect());
-    assert_eq!(harness.at(1).outbox.len(), 2, "one to each peer");
+    assert_eq!(harness.at(1).outbox.len(), 2, "the leader must send one message to each peer");
     harness.run();
     let indexes: Vec<_> = tickets.iter().map(|ticket| harness.answer(*ticket).cloned()).collect();
     let first = harness.view(1).commit.0 - 4;
@@ -94,7 +94,7 @@ fn a_destroyed_replica_answers_all_pending_requests() {
     let (write, read) = (harness.propose(1, "x"), harness.read(1));
     harness.run();
     harness.give(1, Input::Destroy { group: GROUP, replica: ReplicaId(9) });
-    assert_eq!(harness.answer(write), None, "another replica's id destroys nothing");
+    assert_eq!(harness.answer(write), None, "a Destroy for another replica must be ignored");
     harness.give(1, Input::Destroy { group: GROUP, replica: ReplicaId(1) });
     assert_eq!(harness.answer(write), Some(&Outcome::Unknown));
     assert_eq!(harness.answer(read), Some(&Outcome::NotRun));
@@ -115,7 +115,7 @@ fn only_an_idle_leader_announces_a_commit_at_once() {
     harness.propose(1, "right behind it");
     harness.run();
     assert!(harness.view(2).commit < harness.view(1).commit);
-    assert!(harness.stands[&1].core.next_turn() <= harness.now + wait, "its driver is to come back for that");
+    assert!(harness.stands[&1].core.next_turn() <= harness.now + wait, "a turn must be due to announce the commit");
     harness.now += wait;
     harness.turn(1, vec![]);
     harness.run();
@@ -133,5 +133,5 @@ fn only_an_idle_leader_announces_a_commit_at_once() {
     harness.now += wait;
     harness.turn(1, vec![]);
     harness.run();
-    assert_eq!(harness.view(2).commit, harness.view(1).commit, "no later entry came to take it along");
+    assert_eq!(harness.view(2).commit, harness.view(1).commit, "the commit must be announced without a new entry");
 }

@@ -49,7 +49,7 @@ fn a_read_never_joins_a_round_that_began_before_it() {
     let round = contexts(&harness, 1);
     assert_eq!(round.len(), 2);
     let second = harness.read(1);
-    assert_eq!(contexts(&harness, 1).len(), 2, "no second round beside the first");
+    assert_eq!(contexts(&harness, 1).len(), 2, "a second round must not start while the first is in flight");
     harness.run();
     assert!(harness.answer(first).is_some() && harness.answer(second).is_some());
 }
@@ -111,7 +111,7 @@ fn a_new_leader_reads_only_after_its_first_commit() {
     harness.at(3).holds_syncs = true;
     assert!(view.commit < view.last);
     let read = harness.read(2);
-    assert!(contexts(&harness, 2).iter().all(Vec::is_empty), "no round yet");
+    assert!(contexts(&harness, 2).iter().all(Vec::is_empty), "no round may start before the first commit");
     harness.at(2).holds_syncs = false;
     harness.at(3).holds_syncs = false;
     harness.run();
@@ -139,7 +139,7 @@ fn a_follower_requests_a_read_index_only_after_the_new_leader_has_committed() {
     harness.at(2).holds_syncs = false;
     harness.sync(2);
     harness.run();
-    assert_eq!(harness.answer(read), Some(&Outcome::ReadAt(harness.view(2).commit)), "and no time has passed");
+    assert_eq!(harness.answer(read), Some(&Outcome::ReadAt(harness.view(2).commit)), "the read must not need a tick");
 }
 
 fn with_leases() -> Harness {
@@ -155,7 +155,7 @@ fn a_lease_ends_one_tick_plus_the_drift_before_the_election_timeout() {
     let lease = |harness: &Harness, after_ms: u64| {
         harness.stands[&1].core.lease(super::harness::GROUP, harness.now + Duration::from_millis(after_ms))
     };
-    assert_eq!(lease(&harness, 0), None, "no round was answered yet");
+    assert_eq!(lease(&harness, 0), None, "there must be no lease before a round is answered");
     harness.read(1);
     harness.run();
     let commit = harness.view(1).commit;

@@ -85,7 +85,7 @@ fn a_crash_between_switching_to_a_snapshot_and_resetting_the_log_is_repaired() {
         Effect::Append { batch, sync: Sync::Disk, .. } => batch.appends.first(),
         _ => None,
     });
-    let append = append.expect("the repair is written first");
+    let append = append.expect("the first turn must write the repair");
     assert_eq!(append.reset, Some(start(90, 5)));
     assert_eq!(append.hard_state, Some(hard_state(6, 2, 90)));
 }
@@ -133,7 +133,7 @@ fn a_replica_does_not_campaign_while_a_committed_membership_change_is_unapplied(
     harness.restart(1);
     harness.at(1).holds_applies = true;
     harness.ticks(60);
-    assert_eq!(harness.view(1).role, Role::Follower, "the change is handed out again, and not applied");
+    assert_eq!(harness.view(1).role, Role::Follower, "the replica must not campaign before it applies the change");
     harness.at(1).holds_applies = false;
     harness.ticks(30);
     assert_eq!(harness.view(1).role, Role::Leader);

@@ -15,7 +15,7 @@ fn is_found_out(harness: &mut Harness, old: ReplicaSeed) {
     harness.ticks(5);
     assert_eq!(harness.view(id).role, Role::Damaged);
     assert!(harness.at(id).core.rolled_back().is_some());
-    assert_eq!(harness.at(id).state.applied, applied, "nothing more was applied");
+    assert_eq!(harness.at(id).state.applied, applied, "a damaged replica must apply no more entries");
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn a_restored_log_with_overwritten_entries_is_reported_as_damaged_and_not_applie
     harness.ticks(5);
     assert!(
         harness.view(1).commit == harness.view(2).last && harness.view(2).last < last,
-        "its length gives nothing away"
+        "the old log must be longer than the current one, so that its length does not reveal the rollback"
     );
     is_found_out(&mut harness, old);
 }

@@ -41,7 +41,7 @@ fn third_behind() -> (Harness, StagedSnapshot) {
             }
         }
     }
-    panic!("no snapshot is streamed");
+    panic!("the leader never streamed a snapshot");
 }
 
 fn flips(harness: &Harness, id: u64) -> usize {
@@ -136,11 +136,11 @@ fn the_log_reset_and_all_other_writes_wait_until_a_snapshots_rows_are_live() {
     harness.give(3, Input::Message { group: GROUP, to: ReplicaId(3), bytes: encode(&beat) });
     assert!(harness.at(3).written.is_empty() && harness.at(3).outbox.is_empty());
     harness.give(3, Input::Flipped { group: GROUP, generation: Generation(99_999) });
-    assert!(harness.at(3).written.is_empty(), "another generation is not meant");
+    assert!(harness.at(3).written.is_empty(), "a Flipped for another generation must be ignored");
     harness.give(3, Input::Flipped { group: GROUP, generation });
     let first = &harness.at(3).written[0].1.appends[0];
     assert!(first.reset.is_some() && first.hard_state.is_some());
-    assert!(harness.at(3).outbox.is_empty(), "and its messages wait for the fsync");
+    assert!(harness.at(3).outbox.is_empty(), "the replica's messages must wait for the fsync");
     assert!(harness.view(3).installing);
     harness.sync(3);
     assert!(!harness.view(3).installing);
@@ -164,7 +164,7 @@ fn a_replica_does_not_campaign_while_it_installs_a_snapshot() {
     assert_eq!(harness.view(3).role, Role::Follower);
     harness.give(3, Input::Flipped { group: GROUP, generation });
     (0..60).for_each(|_| harness.tick_alone(3));
-    assert_eq!(harness.view(3).role, Role::Follower, "the reset is not on disk yet");
+    assert_eq!(harness.view(3).role, Role::Follower, "the replica must not campaign before the reset is on disk");
     harness.cut.clear();
     harness.ticks(20);
     assert_eq!(harness.view(3).applied, harness.view(1).applied);
@@ -185,7 +185,7 @@ fn an_unwanted_snapshot_is_discarded() {
     harness.carry_snapshots();
     let again = StagedSnapshot { generation: Generation(803), ..staged };
     harness.give(3, Input::Staged(again));
-    assert_eq!(discarded(&harness), [803], "it stands there already");
+    assert_eq!(discarded(&harness), [803], "a snapshot that is already installed must be discarded");
 }
 
 fn discarded(harness: &Harness) -> Vec<u64> {
@@ -209,7 +209,7 @@ fn a_lost_snapshot_is_retried_after_its_deadline() {
     harness.ticks(40);
     let again =
         harness.at(1).effects.iter().any(|effect| matches!(effect, Effect::Stream { .. } | Effect::Build { .. }));
-    assert!(again, "it is tried again");
+    assert!(again, "the leader must retry the snapshot");
 }
 
 /// A lost snapshot acknowledgement delays the peer only until the next heartbeat, not until the deadline. The commit
@@ -225,7 +225,7 @@ fn a_heartbeat_replaces_a_lost_snapshot_acknowledgement() {
     harness.carry_snapshots();
     assert!(!harness.view(3).installing && harness.view(3).applied.0 > 0);
     harness.cut.clear();
-    assert_eq!(state(&harness), Some(PeerState::Snapshot), "nobody heard it");
+    assert_eq!(state(&harness), Some(PeerState::Snapshot), "the acknowledgement must have been lost");
     harness.ticks(10);
     assert_eq!((state(&harness), harness.view(3).applied), (Some(PeerState::Replicate), harness.view(1).applied));
 }
@@ -240,7 +240,7 @@ fn a_delivered_snapshot_that_is_not_installed_is_sent_again_soon() {
     harness.ticks(40);
     let again =
         harness.at(1).effects.iter().any(|effect| matches!(effect, Effect::Stream { .. } | Effect::Build { .. }));
-    assert!(again, "it is tried again");
+    assert!(again, "the leader must retry the snapshot");
 }
 
 /// The log after a snapshot is retained while the snapshot is streamed, however much is written.
@@ -255,7 +255,7 @@ fn the_log_after_a_snapshot_is_retained_while_it_streams() {
     let start = harness.at(1).disk.start.index;
     let built = harness.at(1).disk.entries.first().map(|entry| entry.index.0 - 1);
     assert!(start >= held && built == Some(start.0));
-    assert!(harness.view(1).log_bytes > 2_000, "more than the window, for the stream's sake");
+    assert!(harness.view(1).log_bytes > 2_000, "the log must be retained beyond the window during the stream");
 }
 
 /// An interrupted stream resumes with the same snapshot, and the log after it is retained however much is written
@@ -270,7 +270,7 @@ fn an_interrupted_stream_resumes_with_the_same_snapshot() {
         harness.tick();
         again.extend(std::mem::take(&mut harness.at(1).effects).into_iter().filter_map(|effect| match effect {
             Effect::Stream { snapshot, .. } => Some(snapshot),
-            Effect::Build { .. } => panic!("another is built, which cannot go on with the first"),
+            Effect::Build { .. } => panic!("the stream must resume without building a new snapshot"),
             _ => None,
         }));
     }
@@ -300,7 +300,7 @@ fn the_log_is_retained_until_a_snapshots_receiver_has_caught_up() {
     assert_eq!(
         (peer(&harness).matched, peer(&harness).state == PeerState::Snapshot),
         (index, false),
-        "it stands on it"
+        "the leader must see that the peer has installed the snapshot"
     );
     harness.ticks(2);
     write(&mut harness);
@@ -312,7 +312,7 @@ fn the_log_is_retained_until_a_snapshots_receiver_has_caught_up() {
     write(&mut harness);
     harness.ticks(1);
     assert_eq!(harness.view(3).applied, harness.view(1).applied);
-    assert!(harness.view(1).log_bytes <= harness.settings.window_bytes_max, "and no longer");
+    assert!(harness.view(1).log_bytes <= harness.settings.window_bytes_max, "the log must shrink once the peer has caught up");
 }
 
 /// If a snapshot is streamed more slowly than the log grows, its urgency (`pressure`) rises, and finally the transfer
@@ -333,7 +333,7 @@ fn the_retained_log_is_limited_and_pressure_rises_as_it_grows() {
     assert!(seen.contains(&3) && seen.contains(&5), "{seen:?}");
     assert!(harness.view(1).log_bytes <= limit, "{}", harness.view(1).log_bytes);
     harness.run();
-    assert_eq!(harness.view(1).pressure, 8, "and goes on pressing, for the next one");
+    assert_eq!(harness.view(1).pressure, 8, "the pressure must stay at its maximum until the peer catches up");
 }
 
 /// A snapshot that waits in the receiver's queue counts as making progress, so it is requested only once.

@@ -54,7 +54,7 @@ fn a_sole_voter_does_not_tick_while_its_log_has_unsynced_entries() {
     harness.sync(2);
     harness.propose(1, "tail");
     harness.run();
-    assert_eq!(harness.view(2).conf.voters, [ReplicaId(2)], "2 is alone now");
+    assert_eq!(harness.view(2).conf.voters, [ReplicaId(2)], "replica 2 must be the only voter");
     assert!(!harness.at(2).written.is_empty());
     harness.ticks(60);
     assert_eq!(harness.view(2).role, Role::Follower);

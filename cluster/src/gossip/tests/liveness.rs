@@ -68,7 +68,7 @@ fn a_silent_node_is_dead_and_two_heartbeats_revive_it() {
     let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
     beat(&mut detector, &[peer], 1, 20);
     silence(&mut detector, &[peer], 20, SUSPECT);
-    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)], "not yet");
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)], "the peer must stay alive until the timeout");
     silence(&mut detector, &[peer], 20, 1);
     assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)]);
     assert_eq!(detector.others()[0].since, Duration::ZERO);

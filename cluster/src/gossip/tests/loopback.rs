@@ -101,7 +101,7 @@ fn nodes_find_each_other_through_one_seed_and_share_their_state() {
     until("topology", || three.seen()[1].topology_version == 41);
     assert!(watch.has_changed().unwrap());
     assert_eq!(watch.borrow()[1].topology_version, 41);
-    assert_eq!(two.seen()[1].topology_version, 41, "its own");
+    assert_eq!(two.seen()[1].topology_version, 41, "a node must see its own topology version");
     let counters = three.counters();
     assert_eq!((counters.bad_state, counters.bad_message, counters.replayed, counters.entries), (0, 0, 0, 3));
 }

@@ -114,7 +114,7 @@ fn a_recorded_datagram_is_not_accepted_by_a_later_incarnation_or_another_node() 
         for record in &records {
             let (to, hello) = answer(observe(&mut receiver, 1, record));
             assert_eq!(to, address(1));
-            assert!(hello.len() < HEADER_BYTES + TAG + 9, "no more than a hello");
+            assert!(hello.len() < HEADER_BYTES + TAG + 9, "the reply must be only a hello");
         }
     }
 }

@@ -39,7 +39,7 @@ pub async fn say(stream: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite
     let _ = stream.write_all(bytes).await;
     let _ = stream.shutdown().await;
     let mut told = vec![];
-    let _ = timeout(PATIENCE, stream.read_to_end(&mut told)).await.expect("it closes");
+    let _ = timeout(PATIENCE, stream.read_to_end(&mut told)).await.expect("the node should close the connection");
     String::from_utf8_lossy(&told).into_owned()
 }
 
@@ -67,7 +67,7 @@ async fn a_missing_or_partial_hello_times_out() {
     for half in [&[][..], &[65, 0, 0, 0, 2, 1]] {
         let (mut far, near) = duplex(1 << 16);
         far.write_all(half).await.unwrap();
-        let served = timeout(PATIENCE, node.network.serve(near, anywhere())).await.expect("given up");
+        let served = timeout(PATIENCE, node.network.serve(near, anywhere())).await.expect("the node should stop waiting");
         assert!(served.unwrap_err().contains("no hello within"));
     }
     let (far, near) = duplex(1 << 16);
@@ -141,7 +141,7 @@ proptest! {
                 let _ = link.stream().write_all(&noise).await;
             };
             let both = async { tokio::join!(node.network.serve(near, anywhere()), stranger) };
-            timeout(PATIENCE, both).await.expect("it ends").0.unwrap();
+            timeout(PATIENCE, both).await.expect("the connection should end").0.unwrap();
             // The node must still serve calls.
             let (far, near) = duplex(1 << 16);
             let asking = async {
@@ -151,7 +151,7 @@ proptest! {
                 assert_eq!(answer, Frame::new(Kind::Answer, 1, "still there?"));
             };
             let both = async { tokio::join!(node.network.serve(near, anywhere()), asking) };
-            timeout(PATIENCE, both).await.expect("it answers").0.unwrap();
+            timeout(PATIENCE, both).await.expect("the node should still answer").0.unwrap();
         });
     }
 }

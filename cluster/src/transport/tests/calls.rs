@@ -65,11 +65,11 @@ async fn an_expired_oversized_or_unroutable_call_is_not_sent() {
     let not_sent = |answer| matches!(answer, Err(CallError::NotSent(_)));
     assert!(not_sent(one.network.call(two.id, ECHO, Bytes::new(), Instant::now()).await));
     assert!(not_sent(one.call(two.id, ECHO, vec![0; BODY_BYTES_MAX + 1]).await));
-    assert!(not_sent(one.network.call(NodeId(9), ECHO, Bytes::new(), soon()).await), "nobody knows node 9");
-    assert!(not_sent(one.network.call(NodeId(1), ECHO, Bytes::new(), soon()).await), "that is this node");
+    assert!(not_sent(one.network.call(NodeId(9), ECHO, Bytes::new(), soon()).await), "node 9 is unknown");
+    assert!(not_sent(one.network.call(NodeId(1), ECHO, Bytes::new(), soon()).await), "node 1 is the caller");
     let closed = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     testbed.set(3, closed);
-    assert!(not_sent(one.network.call(NodeId(3), ECHO, Bytes::new(), soon()).await), "nobody listens there");
+    assert!(not_sent(one.network.call(NodeId(3), ECHO, Bytes::new(), soon()).await), "node 3 is not listening");
 }
 
 #[tokio::test]
@@ -146,7 +146,7 @@ async fn a_draining_node_finishes_its_calls_and_receives_no_new_ones() {
         assert_eq!(answer, "new");
     }
     assert!(matches!(one.call(two.id, ECHO, "new").await, Err(CallError::NotSent(_))));
-    assert!(!drained.is_finished(), "a call is under way");
+    assert!(!drained.is_finished(), "the drain must wait for the call in flight");
     two.told.gate.add_permits(1);
     assert_eq!(slow.await.unwrap(), "slow");
     assert!(drained.await.unwrap());

@@ -102,8 +102,8 @@ impl Inbound for Recorder {
         let mut tells = RecordOnDrop(Some(self));
         match kind {
             HANG => std::future::pending().await,
-            GATE => self.gate.acquire().await.expect("never closed").forget(),
-            PANIC => panic!("as asked"),
+            GATE => self.gate.acquire().await.expect("the semaphore is never closed").forget(),
+            PANIC => panic!("the test asked for this panic"),
             _ => {}
         }
         tells.0 = None;
@@ -129,7 +129,7 @@ impl Inbound for Recorder {
         have.send_replace(Some(from));
         loop {
             if head.starts_with(b"slow") {
-                self.gate.acquire().await.expect("never closed").forget();
+                self.gate.acquire().await.expect("the semaphore is never closed").forget();
             }
             let Some(chunk) = chunks.recv().await else { break };
             if taken.is_empty() {
@@ -215,7 +215,7 @@ impl Node {
     }
 
     async fn event(&mut self) -> Event {
-        timeout(PATIENCE, self.events.recv()).await.expect("nothing came").expect("the node is there")
+        timeout(PATIENCE, self.events.recv()).await.expect("an event should arrive").expect("the node should be running")
     }
 
     /// The returned future does not borrow the node, so a test can inspect the nodes while the call is in flight.

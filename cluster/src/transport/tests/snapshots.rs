@@ -229,5 +229,5 @@ async fn a_silent_sender_times_out() {
         while link.receive().await.is_ok() {}
     };
     let both = async { tokio::join!(two.network.serve(near, anywhere()), mute) };
-    assert_eq!(timeout(PATIENCE, both).await.expect("given up").0, Ok(()));
+    assert_eq!(timeout(PATIENCE, both).await.expect("the receiver should stop waiting").0, Ok(()));
 }

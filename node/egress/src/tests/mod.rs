@@ -26,7 +26,7 @@ pub struct Book(Arc<Mutex<BTreeMap<String, VecDeque<Vec<SocketAddr>>>>>, Arc<Mut
 
 impl Book {
     fn says(&self, name: &str, answers: &[&[&str]]) {
-        let parse = |address: &&str| SocketAddr::new(address.parse().expect("an address"), 0);
+        let parse = |address: &&str| SocketAddr::new(address.parse().expect("the address is valid"), 0);
         let answers = answers.iter().map(|addresses| addresses.iter().map(parse).collect()).collect();
         self.0.lock().unwrap().insert(name.into(), answers);
     }
@@ -70,7 +70,7 @@ async fn fetch(fetch: Fetch) -> Result<Fetched> {
 }
 
 fn word(answer: &Result<Fetched>) -> (&str, Outcome) {
-    let error = answer.as_ref().expect_err("no answer");
+    let error = answer.as_ref().expect_err("the request should fail");
     (&error.reason, error.outcome)
 }
 

@@ -28,8 +28,8 @@ impl Node {
 
     pub fn set(&self, values: &[(&str, &str)]) {
         let parse = |(key, value): &(&str, &str)| {
-            let setting = settings().into_iter().find(|setting| setting.key == *key).expect("a declared setting");
-            (key.to_string(), setting.parse(value).expect("a valid value"))
+            let setting = settings().into_iter().find(|setting| setting.key == *key).expect("the setting is declared");
+            (key.to_string(), setting.parse(value).expect("the value is valid"))
         };
         self.resources.get_or_default::<Settings>().replace(values.iter().map(parse).collect());
     }

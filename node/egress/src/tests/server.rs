@@ -39,7 +39,7 @@ pub struct Server {
 
 impl Server {
     pub async fn start(answer: impl Fn(&str) -> (String, Behind) + Send + Sync + 'static) -> Server {
-        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port on loopback");
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a loopback port should be free");
         let (at, seen, answer) = (listener.local_addr().expect("bound"), watch::Sender::default(), Arc::new(answer));
         let tell = seen.clone();
         let running = tokio::spawn(async move {
@@ -131,7 +131,7 @@ async fn serve_one(
         }
         Behind::Continues(bytes) => return stream.write_all(&bytes).await.is_ok(),
         Behind::Relays(port) => {
-            let mut target = tokio::net::TcpStream::connect(("127.0.0.1", port)).await.expect("the test's own server");
+            let mut target = tokio::net::TcpStream::connect(("127.0.0.1", port)).await.expect("the test's server is running");
             let _ = tokio::io::copy_bidirectional(&mut stream, &mut target).await;
         }
     }

@@ -14,7 +14,7 @@ use tokio_rustls::rustls::{ServerConfig, SupportedProtocolVersion};
 type Issuer = CertifiedIssuer<'static, KeyPair>;
 
 pub fn authority() -> Issuer {
-    let mut params = CertificateParams::new([]).expect("no names");
+    let mut params = CertificateParams::new([]).expect("an empty list of names is valid");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a certificate")
 }
@@ -35,7 +35,7 @@ pub async fn server(
         .with_no_client_auth()
         .with_single_cert(vec![certificate.der().clone()], PrivateKeyDer::Pkcs8(key.serialize_der().into()))
         .expect("the key matches the certificate");
-    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port on loopback");
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a loopback port should be free");
     let (port, accepted) = (listener.local_addr().expect("bound").port(), Arc::new(AtomicUsize::new(0)));
     let (acceptor, count) = (TlsAcceptor::from(Arc::new(config)), accepted.clone());
     tokio::spawn(async move {

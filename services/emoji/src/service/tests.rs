@@ -28,7 +28,7 @@ fn aliases_are_found() {
     for (alias, tone, want) in rows {
         assert_eq!(call(FindRequest { alias: alias.into(), tone }).unwrap().emoji, want, "{alias}");
     }
-    assert_eq!(emojis::UNICODE_VERSION.major(), 18, "the docs of Find name the version");
+    assert_eq!(emojis::UNICODE_VERSION.major(), 18, "update the Unicode version in the docs of Find");
 }
 
 #[test]

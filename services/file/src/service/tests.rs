@@ -105,8 +105,8 @@ fn a_large_file_is_uploaded_in_parts_and_appears_only_when_complete() {
     save(&files, "big", "old").unwrap();
     assert_eq!(upload(&files, 0, part(0), false).unwrap().received, PIECE_BYTES as i64);
     refused(upload(&files, 2 * PIECE_BYTES, part(2), true), "file.upload", WRONG_PLACE);
-    assert_eq!(upload(&files, 0, part(0), false).unwrap().received, PIECE_BYTES as i64, "sent twice");
-    assert_eq!(upload(&files, 0, b"", false).unwrap().received, PIECE_BYTES as i64, "asked how far it is");
+    assert_eq!(upload(&files, 0, part(0), false).unwrap().received, PIECE_BYTES as i64, "a repeated part must count once");
+    assert_eq!(upload(&files, 0, b"", false).unwrap().received, PIECE_BYTES as i64, "an empty part must report the progress");
     upload(&files, PIECE_BYTES, part(1), false).unwrap();
     assert_eq!(read(&files, "big").unwrap().content, "old");
     let done = upload(&files, 2 * PIECE_BYTES, part(2), true).unwrap();
@@ -127,7 +127,7 @@ fn a_large_file_is_uploaded_in_parts_and_appears_only_when_complete() {
     refused(download(&files, 5, 0, done.version), "file.download", CHANGED);
     files.call(DeleteRequest { path: "big".into(), ..Default::default() }).unwrap();
     files.advance(Duration::from_secs(100_000));
-    assert_eq!(files.row_count(), 0, "old content went with its file");
+    assert_eq!(files.row_count(), 0, "deleting a file must delete its old content too");
 }
 
 #[test]
@@ -150,10 +150,10 @@ fn parts_of_different_uploads_with_the_same_name_are_never_mixed() {
     refused(upload(&files, 0, &ours, true), "file.upload", WRONG_PLACE);
     refused(upload(&files, 0, b"", true), "file.upload", WRONG_PLACE);
     let done = upload(&files, PIECE_BYTES, &theirs, true).unwrap();
-    assert_eq!(done.received as usize, 2 * PIECE_BYTES, "its last part was sent without a word, then with it");
+    assert_eq!(done.received as usize, 2 * PIECE_BYTES, "resending the final part with `last` must finish the upload");
     refused(upload(&files, PIECE_BYTES, &theirs, true), "file.upload", WRONG_PLACE);
     refused(upload(&files, 0, b"", true), "file.upload", WRONG_PLACE);
-    assert_eq!(upload(&files, 0, b"", false).unwrap(), done, "who has lost the answer hears it");
+    assert_eq!(upload(&files, 0, b"", false).unwrap(), done, "an empty part must return the finished upload's reply");
     assert_eq!(download(&files, 0, 0, 0).unwrap()[0].content.0, ours);
 }
 

@@ -61,5 +61,5 @@ fn giphy_is_used_once_it_has_a_key() {
     assert_eq!((reply.data[0].short_url.as_str(), reply.pagination.total_count), ("b", 250));
     assert!(sandbox.fetches()[0].url.ends_with("search?q=a%26b&limit=25&offset=0&rating=pg-13&lang=en&api_key=key"));
     sandbox.configure("gifs.provider", "commons");
-    assert_eq!(sandbox.call(query("a")).unwrap_err().code, 502, "Giphy's reply is not that of a wiki");
+    assert_eq!(sandbox.call(query("a")).unwrap_err().code, 502, "the wiki provider must reject Giphy's reply");
 }

@@ -15,9 +15,9 @@ pub static COUNTRIES: LazyLock<Vec<CountryTable>> = LazyLock::new(|| {
     let mut rest: &[u8] = include_bytes!("../../data/holidays.zst");
     let mut frame = || {
         let bytes = zstd::zstd_safe::find_frame_compressed_size(rest).expect("one zstd frame per country");
-        rest.split_off(..bytes).expect("a whole frame")
+        rest.split_off(..bytes).expect("the embedded frame is complete")
     };
-    let countries: Vec<Country> = serde_json::from_slice(&embedded::unpack(frame())).expect("countries come first");
+    let countries: Vec<Country> = serde_json::from_slice(&embedded::unpack(frame())).expect("the first frame lists the countries");
     countries.into_iter().map(|country| CountryTable { country, packed: frame(), unpacked: OnceLock::new() }).collect()
 });
 

@@ -29,7 +29,7 @@ fn a_subscriber_receives_only_new_messages_of_its_topic() {
     });
     mq.meanwhile(move |mq| publish(mq, "a", 5));
     assert_eq!(subscribe(&mq, "a").unwrap(), [1, 2, 5]);
-    assert!(subscribe(&mq, "a").unwrap().is_empty(), "nothing is kept");
+    assert!(subscribe(&mq, "a").unwrap().is_empty(), "a new subscriber must get no earlier messages");
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn an_update_replaces_title_and_text_and_keeps_ten_versions() {
     on.call(DeleteRequest { id: note.id }).unwrap();
     on.advance(Duration::from_secs(600));
     on.sweep().unwrap();
-    assert_eq!(on.row_count(), 1, "only the feed's number stays");
+    assert_eq!(on.row_count(), 1, "only the feed's sequence number must remain");
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn versions_and_feed_positions_lost_in_a_restore_are_refused() {
     (6..30).for_each(|step| _ = edit(restored + step).unwrap());
     on.advance(Duration::from_secs(600));
     on.sweep().unwrap();
-    assert_eq!(on.row_count(), rows, "the revisions from before the restore are deleted in their turn");
+    assert_eq!(on.row_count(), rows, "revisions from before the restore must be deleted like any others");
 }
 
 #[test]

@@ -183,7 +183,7 @@ fn an_entry_without_a_readable_date_is_marked_undated_and_keeps_its_first_seen_t
     serve(&sandbox, 200, &[], &unreadable("edited"));
     refetch(&sandbox);
     let [dated, undated] = &sandbox.call(FeedRequest::default()).unwrap().entries[..] else {
-        panic!("there must be two")
+        panic!("expected exactly two entries")
     };
     assert_eq!(
         (dated.undated, undated.undated, undated.date, undated.title.as_str()),

@@ -186,7 +186,7 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
 
 /// The size of a record as JSON.
 pub fn size_bytes(data: &JsonObject) -> usize {
-    serde_json::to_vec(data).expect("JSON is plain data").len()
+    serde_json::to_vec(data).expect("a JSON object always serializes").len()
 }
 
 fn insert(tx: &mut Tx, head: &mut Head, id: &String, data: &JsonObject, terms: Terms) -> Result<()> {

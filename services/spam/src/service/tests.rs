@@ -115,7 +115,7 @@ fn training_overrules_the_built_in_model_for_one_account() {
     assert_eq!(ask(&sandbox.account("other")), untrained);
     sandbox.call(ForgetRequest {}).unwrap();
     assert_eq!((ask(&sandbox), sandbox.row_count()), (untrained, 0));
-    assert_eq!(bayes::buckets(&["abc".into()].into()), [0x678ba], "what was trained lies under these keys");
+    assert_eq!(bayes::buckets(&["abc".into()].into()), [0x678ba], "stored training data depends on this hash");
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn each_refusal_names_what_is_wrong() {
     refused(links.call(DeleteRequest::default()), "url.delete", MISSING_ID, "missing id or short url");
     let error = create_to(&links, "x", "").unwrap_err();
     assert_eq!((error.detail.as_str(), error.outcome), ("missing destination url", Outcome::NotRun));
-    assert_eq!(list(&links).len(), 2, "what was refused is not there");
+    assert_eq!(list(&links).len(), 2, "a refused call must create no link");
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn a_link_is_resolved_from_any_url_that_ends_in_its_id() {
         assert_eq!(found.destination_url, LONG, "{short}");
     }
     let both = ResolveRequest { id: "mine".into(), short_url: "https://x.org/u/other".into() };
-    assert_eq!(links.call(both).unwrap().destination_url, LONG, "the id wins");
+    assert_eq!(links.call(both).unwrap().destination_url, LONG, "the id must take precedence over the short URL");
 }
 
 #[test]
@@ -96,7 +96,7 @@ fn ids_are_unique_across_accounts_and_other_accounts_see_only_the_destination() 
     assert_eq!(ann.call(one).unwrap().url_pairs.len(), 1);
     assert_eq!((list(&ann), resolve(&ann, "mine").unwrap()), (vec![("mine".into(), 1)], LONG.into()));
     delete(&ann, "mine");
-    assert_eq!((list(&ann), ann.row_count()), (vec![], 0), "nothing is left behind");
+    assert_eq!((list(&ann), ann.row_count()), (vec![], 0), "a deleted link must leave no rows");
     create(&bob, "mine").unwrap();
 }
 
@@ -144,7 +144,7 @@ fn a_link_stops_resolving_after_max_hits_visits() {
     resolve(&links, "twice").unwrap();
     let detail = "not found: the link has reached its maximum number of visits";
     refused(resolve(&links, "twice"), "url.resolve", NOT_FOUND, detail);
-    assert_eq!(list(&links), [("twice".to_string(), 2)], "its owner still sees it");
+    assert_eq!(list(&links), [("twice".to_string(), 2)], "the link's owner must still see it");
 }
 
 #[test]

@@ -24,9 +24,9 @@ const BCRYPT_BYTES_MAX: usize = 72;
 /// Returns an Argon2id hash as a PHC string. `salt` is 8 to 48 bytes that a command generated.
 pub fn make(password: &str, salt: &str) -> String {
     let params = Params::new(MEMORY_KIB, PASSES, 1, None).expect("the constants are within Argon2's bounds");
-    let salt = SaltString::encode_b64(salt.as_bytes()).expect("our salts fit");
+    let salt = SaltString::encode_b64(salt.as_bytes()).expect("the salt is within the length limit");
     let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
-    argon2.hash_password(password.as_bytes(), &salt).expect("passwords are bounded").to_string()
+    argon2.hash_password(password.as_bytes(), &salt).expect("the password's length is limited").to_string()
 }
 
 /// Returns the password in form NFKC.

@@ -94,7 +94,7 @@ fn an_idle_actor_has_no_timer_or_job_and_a_deleted_one_leaves_no_rows() {
     sandbox.advance(week);
     sandbox.advance(week);
     sandbox.sweep().unwrap();
-    assert_eq!(sandbox.row_count(), before + 2, "its record and its state");
+    assert_eq!(sandbox.row_count(), before + 2, "an idle actor must store only its record and its state");
     let timers = json!([{"seconds": 1e8, "method": "do"}]);
     call(&sandbox, "a", json!({"timers": timers, "events": [{"name": "e"}], "rows": [{"key": "k", "value": 1}]}))
         .unwrap();

@@ -20,7 +20,7 @@ fn every_change_increases_the_version_and_reads_do_not() {
     let _ = set_if("k", "v", 0, true).on(&cache).unwrap_err();
     assert_eq!(version(&cache, "k"), 4);
     cache.advance(secs(3));
-    assert_eq!(set_at(&cache, "k"), 3_000_000_000, "the clock is what grows");
+    assert_eq!(set_at(&cache, "k"), 3_000_000_000, "the version must follow the clock");
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn versions_increase_even_if_a_key_changes_just_before_it_expires() {
         cache.advance(secs(1) - Duration::from_nanos(1));
         (0..3).for_each(|_| increment("n", 1).on(&cache).map(drop).unwrap());
         let last = version(&cache, "n");
-        assert_eq!(last, 1_000_000_001, "ahead of the clock");
+        assert_eq!(last, 1_000_000_001, "the version must be ahead of the clock");
         cache.advance(Duration::from_nanos(1));
         if swept {
             cache.sweep().unwrap();
@@ -68,14 +68,14 @@ fn the_version_of_a_deleted_key_is_kept_only_until_the_clock_passes_it() {
     let cache = cache();
     set_at(&cache, "k");
     delete("k").on(&cache).unwrap();
-    assert_eq!(cache.row_count(), 2, "the floor and its place in the due index");
+    assert_eq!(cache.row_count(), 2, "only the version floor and its due index entry must remain");
     cache.advance(Duration::from_nanos(2));
     cache.sweep().unwrap();
     assert_eq!(cache.row_count(), 0);
     set_at(&cache, "k");
     cache.advance(Duration::from_nanos(1));
     delete("k").on(&cache).unwrap();
-    assert_eq!(cache.row_count(), 0, "the clock has passed it: nothing is to be remembered");
+    assert_eq!(cache.row_count(), 0, "a version that the clock has passed must not be stored");
 }
 
 /// This follows the recipe in the documentation of Set.
@@ -98,5 +98,5 @@ fn versions_work_as_fencing_tokens_for_a_lock() {
     cache.advance(secs(10));
     let second = take("bob").unwrap();
     assert!(second > prolonged, "a newer holder has a greater token");
-    assert!(prolong(prolonged).unwrap_err().is(&OTHER_VERSION), "the older one is told");
+    assert!(prolong(prolonged).unwrap_err().is(&OTHER_VERSION), "the previous holder's token must be refused");
 }

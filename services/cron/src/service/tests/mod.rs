@@ -205,7 +205,7 @@ fn a_paused_job_does_not_run_and_too_many_failures_pause_a_job() {
     world.on.advance(5 * HOUR);
     assert!(world.on.fetches().is_empty());
     let job = world.on.call(ResumeRequest { id: "a".into() }).unwrap().job;
-    assert_eq!(job.next, "1970-01-01T06:00:00Z", "the period starts again");
+    assert_eq!(job.next, "1970-01-01T06:00:00Z", "the period must restart when the job resumes");
     world.answer(404);
     for n in 0..FAILURES_MAX {
         assert!(!world.job("a").paused, "{n}");

@@ -17,7 +17,7 @@ fn the_planner_reads_no_more_than_it_must() {
         assert!(!s.ask::<CreateIndexRequest>(json!({"field": field})).unwrap().ready);
     }
     let plan = |query, by| s.ask::<ExplainRequest>(json!({"query": query, "orderBy": by, "limit": 3})).unwrap();
-    assert_eq!(plan("n == 50", "").index, "", "not while it is being built");
+    assert_eq!(plan("n == 50", "").index, "", "an index must not be used while it is being built");
     finish_builds(&s);
     for (query, by, want) in [
         ("", "", ("", false, 4)),

@@ -188,7 +188,7 @@ fn an_old_instant_index_is_migrated_to_include_times_in_postgresql_format() {
         upsert(&s, json!({"id": id, "at": at}));
     }
     let query = json!({"query": "instant(at) >= '2025-04-02T09:15:00Z'", "orderBy": "instant(at)"});
-    assert_eq!(ids(&s, query.clone()), "", "the entries are those that an older node expects");
+    assert_eq!(ids(&s, query.clone()), "", "in format 4 the index must hold only what older nodes expect");
     s.set_format(Format::V5);
     assert_eq!(ids(&s, query.clone()), "abc");
     s.ask::<DeleteRequest>(json!({"id": "c"})).unwrap();

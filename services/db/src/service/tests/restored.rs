@@ -21,7 +21,7 @@ fn watch(sandbox: &Sandbox, after: i64) -> sdk::Result<Vec<i64>> {
 fn a_version_lost_in_a_restore_matches_no_record() {
     let s = holding(0, json!([{"id": "a"}]));
     s.set_history(RESTORED);
-    assert_eq!(described(&s).version, 1, "a restore alone changes no answer");
+    assert_eq!(described(&s).version, 1, "a restore alone must not change the version");
     let first = update(&s, 1).unwrap();
     assert!(first > RESTORED && first < 1 << 53);
     assert!(update(&s, 2).unwrap_err().is(&OTHER_VERSION));

@@ -51,7 +51,7 @@ fn the_events_of_a_lost_consumer_go_to_another_consumer() {
     assert_eq!(
         values(&next(&events, "c", &[], &[], 9).events),
         "0123",
-        "a has lapsed, and b holds nothing by its own word"
+        "c must get all events, because a's lease has expired and b reported that it holds none"
     );
 }
 
@@ -76,14 +76,14 @@ impl Model {
         for (seq, event) in answer.seqs.into_iter().zip(answer.events) {
             let (value_of, key) = self.published.entry(seq).or_insert((value(&event), event.key.clone())).clone();
             assert_eq!((value(&event), &event.key), (value_of, &key), "seed {seed}");
-            assert!(!self.done.contains(&seq), "seed {seed}: {seq} was done");
+            assert!(!self.done.contains(&seq), "seed {seed}: event {seq} was delivered after it was done");
             let other = self.held.iter().any(|(of, held)| *of != member && held.contains(&seq));
-            assert!(!other, "seed {seed}: {seq} is with two at once");
+            assert!(!other, "seed {seed}: two consumers hold event {seq}");
             let mine = self.held.entry(member).or_default();
             let is_open = |(other, (_, of)): (&u64, &(String, String))| {
                 *other < seq && *of == key && !key.is_empty() && !self.done.contains(other) && !mine.contains(other)
             };
-            assert!(!self.published.iter().any(is_open), "seed {seed}: {seq} overtakes another of its key");
+            assert!(!self.published.iter().any(is_open), "seed {seed}: {seq} overtook an event with the same key");
             mine.push(seq);
         }
     }
@@ -150,7 +150,7 @@ fn every_event_is_processed_in_key_order_even_when_consumers_are_lost() {
             }
             model.given("d", answer, seed);
         }
-        assert_eq!(model.done.len(), published, "seed {seed}: some were skipped");
+        assert_eq!(model.done.len(), published, "seed {seed}: some events were skipped");
         assert_eq!((group_of(&events).lag, group_of(&events).given), (0, 0), "seed {seed}");
         events.call(DeleteRequest { topic: topic() }).unwrap();
         events.advance(DAY * 9);
@@ -188,7 +188,7 @@ fn each_event_gets_the_full_ack_wait_and_a_timeout_fails_only_the_oldest_event()
     let ids = ["d", "e", "f"].map(|value| publish(&events, value));
     assert_eq!(values(&consume(&events, request()).unwrap()), "def");
     events.advance(Duration::from_secs(10));
-    assert_eq!((ack(&ids[0]), ack(&ids[0])), (1, 0), "late, but nobody has got it meanwhile");
+    assert_eq!((ack(&ids[0]), ack(&ids[0])), (1, 0), "a late Ack must count once if the event was not redelivered");
     assert_eq!(values(&consume(&events, request()).unwrap()), "ef");
     events.advance(Duration::from_secs(10));
     let open = events.view("user", |view| view.scan(&crate::service::groups::FREE).take(9).unwrap());
@@ -204,7 +204,7 @@ fn an_unacknowledged_event_becomes_a_dead_letter_after_five_attempts() {
     let request = || ConsumeRequest { manual_ack: true, ack_wait: 10, ..of_group() };
     let word = |ids: &str| AckRequest { topic: topic(), group: group(), ids: vec![ids.into()] };
     assert_eq!(values(&consume(&events, request()).unwrap()), "a");
-    assert!(consume(&events, request()).unwrap().is_empty(), "somebody has it");
+    assert!(consume(&events, request()).unwrap().is_empty(), "an event in flight must not be delivered again");
     assert_eq!(events.call(word(&id)).unwrap().events, 1);
     assert_eq!(events.call(word(&id)).unwrap().events, 0);
     events.advance(Duration::from_secs(60));

@@ -91,7 +91,7 @@ fn events_are_read_in_the_order_of_publishing() {
     let read = |limit, offset| events.call(ReadRequest { topic: topic(), limit, offset }).unwrap().events;
     let all = read(1000, 0);
     assert!(all.iter().map(|event| &event.id).eq(&ids));
-    assert!(all.windows(2).all(|pair| pair[0].timestamp < pair[1].timestamp), "though the clock stands still");
+    assert!(all.windows(2).all(|pair| pair[0].timestamp < pair[1].timestamp), "timestamps must strictly increase");
     assert_eq!((read(0, 0).len(), read(2, 29).len(), read(2, 30).len()), (25, 1, 0));
     assert_eq!(read(1, 3)[0].message, message("v", "3 "));
     assert!(
@@ -160,7 +160,7 @@ fn events_expire_after_a_week_and_a_consumer_sees_the_gap() {
     assert_eq!(values(&from(&old)), "bc");
     events.advance(DAY * 2);
     let rest = from(&old);
-    assert_eq!((values(&rest), rest[0].gap), ("c".into(), true), "b went before it was read");
+    assert_eq!((values(&rest), rest[0].gap), ("c".into(), true), "b expired unread, so c must report a gap");
     let place = events.call(PlaceRequest { topic: topic(), ..Default::default() }).unwrap().after;
     let late = events.call(AfterRequest { topic: topic(), after: place - 2 }).unwrap();
     assert_eq!((values(&late.events), late.events[0].gap), ("c".into(), true));

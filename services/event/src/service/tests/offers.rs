@@ -117,7 +117,7 @@ fn an_event_is_not_offered_while_an_earlier_one_is_undelivered_or_has_the_same_k
     let third = b.ask(16);
     assert_eq!((values(&third), ack(&events, &third[0].id), ack(&events, &first)), ("3".into(), 1, 1));
     publish_as(&events, "4", "k");
-    assert_eq!((a.news(), b.news()), ("?".into(), "?".into()), "an earlier event is free");
+    assert_eq!((a.news(), b.news()), ("?".into(), "?".into()), "an earlier event can be delivered");
     assert_eq!(values(&b.ask(16)), "2");
 }
 

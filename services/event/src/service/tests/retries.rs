@@ -103,7 +103,7 @@ fn the_back_off_doubles_up_to_its_maximum_and_a_nack_can_replace_it() {
     comes_after(&events, 7, "a80");
     events.call_json("Nack", json!({"topic": "user", "group": "g", "ids": [id], "delay_ms": 0})).unwrap();
     assert_eq!(take(&events), "a81");
-    assert_eq!(events.call(rejection(&id).attempt(80)).unwrap().events, 0, "that attempt is over");
+    assert_eq!(events.call(rejection(&id).attempt(80)).unwrap().events, 0, "a Nack of an old attempt must be ignored");
     assert_eq!(events.call(rejection(&id).attempt(81)).unwrap().events, 1);
     assert_eq!((ack(&events, &id), state(&events).lag), (1, 0), "an Ack during the back-off counts");
     events.advance(DAY);

@@ -73,11 +73,11 @@ fn an_extended_job_returns_only_after_its_new_deadline() {
     assert_eq!(events.call(extension(&ids[0], 0)).unwrap().events, 1);
     events.advance(29 * SECOND);
     assert_eq!(events.call(extension(&ids[0], 600)).unwrap().events, 1);
-    assert_eq!(events.call(extension(&ids[0], 1)).unwrap().events, 1, "this does not shorten the time");
+    assert_eq!(events.call(extension(&ids[0], 1)).unwrap().events, 1, "a shorter extension must be accepted");
     events.advance(600 * SECOND - MS);
     assert_eq!(take(&events), "");
     events.advance(MS);
-    assert_eq!(events.call(extension(&ids[0], 600)).unwrap().events, 0, "the attempt is over");
+    assert_eq!(events.call(extension(&ids[0], 600)).unwrap().events, 0, "an expired attempt must not be extended");
     assert_eq!(take(&events), "a2");
     assert_eq!([1, 2].map(|attempt| events.call(extension(&ids[0], 9).attempt(attempt)).unwrap().events), [0, 1]);
 }

@@ -83,7 +83,7 @@ fn the_function_keeps_its_own_scopes_and_users_share_no_request_ids() {
     for id in ["ann", "ann", "bob"] {
         call_once_as(&sandbox, &user(id), "1", json!({"calls": ["Debit"], "fail": true})).unwrap_err();
     }
-    let [first, retry, other] = &gateway.calls().clone()[..] else { panic!("the function makes one call each time") };
+    let [first, retry, other] = &gateway.calls().clone()[..] else { panic!("expected one call from each run") };
     assert_eq!(first.scopes, ["wallet:Debit"]);
     assert!(first.request_id == retry.request_id && first.request_id != other.request_id);
 }

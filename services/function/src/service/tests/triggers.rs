@@ -125,7 +125,7 @@ fn events_wait_while_the_account_is_suspended() {
     assert!(requests(&both.functions).is_empty());
     both.functions.provide(Arc::new(FakeGateway::default().shared()));
     both.run(3);
-    assert!(requests(&both.functions).is_empty(), "it polls seldom");
+    assert!(requests(&both.functions).is_empty(), "the trigger must poll rarely after a suspension");
     both.run(300);
     assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
 }
@@ -138,7 +138,7 @@ fn a_failing_event_is_tried_five_times_and_then_moved_to_the_dead_letter_topic()
     both.publish(json!({"n": 2}));
     for (seconds, calls) in [(0, 1), (1, 2), (3, 2), (1, 3), (16, 4), (64, 6)] {
         both.run(seconds);
-        assert_eq!(requests(&both.functions).len(), calls, "after {seconds} s more");
+        assert_eq!(requests(&both.functions).len(), calls, "after another {seconds} s");
     }
     assert_eq!(requests(&both.functions)[5], r#"{"n":2}"#);
     let dead = both.events.call_json("Read", json!({"topic": "orders.dead"})).unwrap();

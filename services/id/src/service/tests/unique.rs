@@ -35,7 +35,7 @@ fn ids_of_sortable_types_are_generated_in_ascending_order() {
         let numbers: Vec<u128> = drawn(kind).iter().map(|id| id.parse().unwrap()).collect();
         assert!(numbers.is_sorted(), "{}", kind.name());
         let digits = |len: usize| numbers.iter().all(|number| number.to_string().len() == len);
-        assert!(digits(if kind == Kind::Snowflake { 19 } else { 32 }), "as texts they are in order too");
+        assert!(digits(if kind == Kind::Snowflake { 19 } else { 32 }), "ids must have one length to sort as text");
     }
     for kind in [Kind::Ksuid, Kind::Xid, Kind::ObjectId] {
         let node = node();
@@ -45,7 +45,7 @@ fn ids_of_sortable_types_are_generated_in_ascending_order() {
         })
         .take(1000)
         .collect();
-        assert!(later.is_sorted(), "{} by second", kind.name());
+        assert!(later.is_sorted(), "{}: ids of different seconds must be in order", kind.name());
     }
 }
 

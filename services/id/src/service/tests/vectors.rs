@@ -125,7 +125,7 @@ fn snowflakes_and_bigflakes_have_the_documented_bit_layout() {
     let number = flake::bigflake(1_795_521_600_000, worker, 0).unwrap();
     assert_eq!(number.to_string().len(), 32);
     let told = parts(1_795_521_600_000 * MS, 0x1234_5678_9abc, 1);
-    assert_eq!(flake::of_bigflake(number), told, "the low 48 bits of the node, the sequence from 1");
+    assert_eq!(flake::of_bigflake(number), told, "expected the worker's low 48 bits and a sequence that starts at 1");
     assert_eq!(flake::of_bigflake(flake::bigflake(0, 0, flake::BIGFLAKES - 1).unwrap()).sequence, 65_535);
     assert_eq!(flake::bigflake(0, 0, flake::BIGFLAKES), None);
 }

@@ -114,7 +114,7 @@ fn a_user_can_list_private_pictures_and_view_their_thumbnails_for_an_hour() {
     images.call_as_user(&ann, picture("private/ann/my trip/a.png").variants(true)).unwrap();
     let list = |prefix: &str| images.call_as_user(&ann, ListV2Request::default().prefix(prefix.into()));
     assert!(["", "private/", "private/ann"].iter().all(|prefix| list(prefix).unwrap_err().is(&NOT_ALLOWED)));
-    let [listed] = &list("private/ann/").unwrap().images[..] else { panic!("Ann has one picture") };
+    let [listed] = &list("private/ann/").unwrap().images[..] else { panic!("expected exactly one picture") };
     let thumbnail = images.public_get(&format!("{}&w=4", listed.url)).unwrap();
     assert_eq!(Picture::decode(&thumbnail.content.0).unwrap().0.width, 4);
 

@@ -123,7 +123,7 @@ fn a_recovery_code_works_only_once() {
         let left = 10 - n as i32 - if n < 3 { 2 } else { 1 };
         assert_eq!(verify(&otp, "a", &code.replace('-', "")), (true, true, left));
     }
-    assert_eq!(verify(&otp, "a", &app.code(101)), (true, false, 0), "codes of the app go on");
+    assert_eq!(verify(&otp, "a", &app.code(101)), (true, false, 0), "the app's codes must still work");
 }
 
 #[test]
@@ -175,8 +175,8 @@ fn a_lockout_lasts_an_hour_at_most_and_does_not_block_recovery_codes() {
 fn a_new_app_replaces_the_old_one_when_its_first_code_is_verified() {
     let (otp, old) = in_use();
     let new = enroll(&otp, "a");
-    assert_eq!(verify(&otp, "a", &new.recovery[0]), NO, "not yet in use");
-    assert_eq!(verify(&otp, "a", &old.code(101)), YES, "the old one still is");
+    assert_eq!(verify(&otp, "a", &new.recovery[0]), NO, "the new app's recovery codes must not work yet");
+    assert_eq!(verify(&otp, "a", &old.code(101)), YES, "the old app must still work");
     assert_eq!(verify(&otp, "a", &new.code(100)), YES);
     otp.advance(secs(60));
     assert_eq!(verify(&otp, "a", &old.code(102)), NO);
@@ -212,7 +212,7 @@ fn unenrolling_deletes_all_authenticator_state() {
     for code in [app.code(101), next.code(101), app.recovery[0].clone()] {
         assert_eq!(verify(&otp, "a", &code), NO);
     }
-    assert_eq!(otp.row_count(), 0, "an id without an app leaves no trace of wrong codes");
+    assert_eq!(otp.row_count(), 0, "wrong codes for an id without an app must store nothing");
 }
 
 #[test]

@@ -72,7 +72,7 @@ fn five_wrong_attempts_cancel_a_code() {
         for _ in 0..wrong {
             assert!(!validates(&otp, "a", &other(&code)));
         }
-        assert_eq!(validates(&otp, "a", &code), wrong < 5, "after {wrong} wrong ones");
+        assert_eq!(validates(&otp, "a", &code), wrong < 5, "after {wrong} wrong attempts");
     }
 }
 
@@ -144,7 +144,7 @@ fn at_most_ten_codes_are_generated_per_minute_and_the_error_says_when_to_retry()
         assert!(!error.is_refusal() && error.outcome == wire::Outcome::NotRun);
     };
     refused(42_000, "too many codes: retry after 42 s");
-    assert_eq!(otp.dump(), before, "a refused call voids nothing");
+    assert_eq!(otp.dump(), before, "a refused call must not cancel any code");
     make(&otp, "b");
     otp.advance(secs(42) - 2 * NS);
     refused(1, "too many codes: retry after 1 s");
@@ -166,7 +166,7 @@ fn no_row_holds_a_code() {
         let rows = otp.dump().concat();
         assert!(!rows.contains(&hex(&code)) && !rows.contains(&hex(&code.to_lowercase())));
         let as_number = code.parse::<u64>().map(|number| format!("{number:x}")).unwrap_or("none".into());
-        assert!(!rows.contains(&as_number), "{code} as a number");
+        assert!(!rows.contains(&as_number), "a row holds {code} as a number");
     }
 }
 
@@ -203,7 +203,7 @@ fn bytes_beyond_the_largest_multiple_of_the_alphabet_size_are_discarded() {
         let drawn = draw::signs(alphabet, fair, |out| out[0] = all.next().unwrap());
         let each = fair / alphabet.len();
         assert!(alphabet.iter().all(|sign| drawn.bytes().filter(|drawn| drawn == sign).count() == each));
-        assert_eq!(all.next(), Some(fair as u8), "each byte was looked at once");
+        assert_eq!(all.next(), Some(fair as u8), "each random byte must be read exactly once");
     }
 }
 

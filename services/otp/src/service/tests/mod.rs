@@ -39,7 +39,7 @@ fn validates_for(on: &Sandbox, id: &str, code: &str, purpose: &str) -> bool {
 
 /// Returns a different code of the same length.
 fn other(code: &str) -> String {
-    let last = code.chars().last().expect("a code has signs");
+    let last = code.chars().last().expect("a code is never empty");
     format!("{}{}", &code[..code.len() - 1], if last == '0' { '1' } else { '0' })
 }
 

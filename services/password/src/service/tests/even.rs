@@ -27,7 +27,7 @@ fn all_symbols_are_equally_likely() {
     let reply = generate_on(&on, |r| (r.length, r.count) = (256, 400)).unwrap();
     let seen = counts(reply.passwords.concat().chars().map(String::from));
     let value = chi2(&seen, 69);
-    assert!(seen.len() == 69 && value < 111.1, "68 degrees of freedom: {value}");
+    assert!(seen.len() == 69 && value < 111.1, "chi-squared is {value} with 68 degrees of freedom");
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn the_characters_of_a_single_class_are_equally_likely() {
     let on = Sandbox::new(service());
     let reply = generate_on(&on, |r| (r.length, r.count, r.lowercase) = (100, 1000, true)).unwrap();
     let value = chi2(&counts(reply.passwords.concat().chars().map(String::from)), 26);
-    assert!(value < 52.7, "25 degrees of freedom: {value}");
+    assert!(value < 52.7, "chi-squared is {value} with 25 degrees of freedom");
 }
 
 /// With two letters and three digits, there are 5⁴ − 2⁴ − 3⁴ = 528 passwords of four characters that contain both
@@ -47,7 +47,7 @@ fn all_valid_passwords_of_two_classes_are_equally_likely() {
     let mut draw = || classes.draw(4, |bound| random.random_range(0..bound));
     let seen = counts((0..264_000).map(|_| draw()));
     let value = chi2(&seen, 528);
-    assert!(seen.len() == 528 && value < 633.0, "527 degrees of freedom: {value}");
+    assert!(seen.len() == 528 && value < 633.0, "chi-squared is {value} with 527 degrees of freedom");
     assert!((classes.entropy_bits(4) - 528_f64.log2()).abs() < 1e-9);
     // Placing one character of each class and shuffling is not uniform, and this test detects that.
     let placed = counts((0..264_000).map(|_| classes.placed(4, |bound| random.random_range(0..bound))));

@@ -119,7 +119,7 @@ fn a_password_contains_every_requested_class_and_no_other() {
                     r.length = length;
                 });
                 let seen = classes_of(&reply.unwrap().password);
-                assert_eq!(seen.iter().sum::<usize>(), length as usize, "no other sign");
+                assert_eq!(seen.iter().sum::<usize>(), length as usize, "every character must belong to a class");
                 assert!((0..4).all(|class| (seen[class] > 0) == wanted(class)), "{flags:04b}: {seen:?}");
             }
         }

@@ -67,7 +67,7 @@ fn a_selective_search_reads_a_small_part_of_the_postings() {
         let [(fast, few), (slow, many)] = both_ways(&sandbox, &request, user);
         assert_eq!((&fast, fast.total), (&slow, total), "{request}");
         println!("{few} reads instead of {many}: {request}");
-        assert!(few * 10 < many, "{few} of {many} reads: {request}");
+        assert!(few * 10 < many, "{few} reads with shortcuts, {many} without: {request}");
     }
 }
 

@@ -19,7 +19,7 @@ fn text_outside_the_changed_path_is_preserved_exactly() {
     let added = set(text, &names(&["new"]), "v").unwrap();
     assert_eq!(added, text.replace(" ] }", " ],\"new\":\"v\" }"));
     assert_eq!(delete(text, &names(&["ab"])).unwrap(), "\n{\"n\" : 123456789012345678901234567890.10e+5}\n");
-    assert_eq!(delete(text, &names(&["ab", "01"])), None, "no position");
+    assert_eq!(delete(text, &names(&["ab", "01"])), None, "01 is not a valid array index");
 }
 
 #[test]

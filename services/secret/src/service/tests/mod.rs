@@ -245,12 +245,12 @@ fn each_write_changes_the_update_time_and_version_but_not_the_creation_time() {
     set("k", "a", "x").on(&secrets).unwrap();
     assert_eq!(seen(&secrets), (at(0), at(5), 5_000_000_000));
     delete("k", "no/such").on(&secrets).unwrap();
-    assert_eq!(seen(&secrets), (at(0), at(5), 5_000_000_000), "nothing was changed");
+    assert_eq!(seen(&secrets), (at(0), at(5), 5_000_000_000), "deleting a missing path must change nothing");
     delete("k", "a").on(&secrets).unwrap();
-    assert_eq!(seen(&secrets), (at(0), at(5), 5_000_000_001), "two changes of one moment");
+    assert_eq!(seen(&secrets), (at(0), at(5), 5_000_000_001), "changes at the same time must differ in version");
     delete("k", "").on(&secrets).unwrap();
     set("k", "", "v").on(&secrets).unwrap();
-    assert_eq!(seen(&secrets), (at(5), at(5), 5_000_000_002), "a new key, and no version comes twice");
+    assert_eq!(seen(&secrets), (at(5), at(5), 5_000_000_002), "a recreated key must not reuse a version");
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn a_secret_expires_to_the_nanosecond_and_a_change_at_a_path_keeps_the_expiry() 
         }
         assert!(get("k", "").on(&secrets).unwrap_err().is(&NOT_FOUND) && keys(&secrets).is_empty());
         set("k", "b", "v").on(&secrets).unwrap();
-        assert_eq!((read(&secrets, "k").value, read(&secrets, "k").ttl), ("{\"b\":\"v\"}".into(), 0), "a new one");
+        assert_eq!((read(&secrets, "k").value, read(&secrets, "k").ttl), ("{\"b\":\"v\"}".into(), 0), "a recreated secret must not inherit the old value or expiry");
         set_for("k", "b", "v", 3).on(&secrets).unwrap();
         assert_eq!(read(&secrets, "k").ttl, 3);
         set_for("k", "b", "v", -1).on(&secrets).unwrap();

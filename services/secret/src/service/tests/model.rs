@@ -136,7 +136,7 @@ fn replies_to_random_calls_match_the_model() {
                 let last = model.versions.insert(key.clone(), now.version).unwrap_or(0);
                 assert!(now.version >= last, "seed {seed}, step {step}: {key} went from {last} to {}", now.version);
                 if held.updated == model.now && last < model.now as i64 {
-                    assert!(now.version > last, "seed {seed}, step {step}: {key} changed and is {last} still");
+                    assert!(now.version > last, "seed {seed}, step {step}: {key} changed but kept version {last}");
                 }
             }
             if random.random_ratio(1, 4) {

@@ -18,7 +18,7 @@ fn rows_never_show_a_value_or_a_part_of_it() {
     set_for("j", "login/password", PLAIN, 9).on(&secrets).unwrap();
     set("j", "user", PLAIN).on(&secrets).unwrap();
     delete("j", "user").on(&secrets).unwrap();
-    assert_eq!(secrets.row_count(), 3, "and the place of one in the due index");
+    assert_eq!(secrets.row_count(), 3, "expected two secrets and one due index entry");
     for word in [PLAIN, "plain", "login", "password", "user"] {
         assert!(!shown(&secrets, word), "{word}");
     }
@@ -62,7 +62,7 @@ fn scope(account: &str, entity: &str, key: u8) -> Scope {
 
 fn read_as(rows: &dyn Rows, scope: Scope) -> sdk::Result<GetResponse> {
     let service = service();
-    let Some((_, Run::Query(run))) = service.run(GetRequest::ENDPOINT) else { panic!("Get is a query") };
+    let Some((_, Run::Query(run))) = service.run(GetRequest::ENDPOINT) else { panic!("Get must be a query") };
     let request = GetRequest { key: scope.entity.to_string(), ..Default::default() };
     decode(&run(&sdk::View::new(scope, rows), &encode(&request)?)?)
 }
@@ -70,7 +70,7 @@ fn read_as(rows: &dyn Rows, scope: Scope) -> sdk::Result<GetResponse> {
 /// Returns the key and value of the single row that `Set` writes for account `a` and key `k`.
 fn stored() -> (bytes::Bytes, bytes::Bytes) {
     let service = service();
-    let Some((_, Run::Command(run))) = service.run(SetRequest::ENDPOINT) else { panic!("Set is a command") };
+    let Some((_, Run::Command(run))) = service.run(SetRequest::ENDPOINT) else { panic!("Set must be a command") };
     let disk = Disk::default();
     let mut tx = Tx::new(scope("a", "k", 7), &disk, [1; 32]);
     let request = SetRequest { key: "k".into(), value: PLAIN.into(), ..Default::default() };

@@ -65,5 +65,5 @@ fn check(steps: Vec<Step>) {
     space.advance(Duration::from_secs(86_400));
     space.sweep().unwrap();
     let stays = object.is_some_and(|(_, end)| end == i64::MAX);
-    assert_eq!(space.row_count(), if stays { 2 } else { 0 }, "its row and its piece, and no more");
+    assert_eq!(space.row_count(), if stays { 2 } else { 0 }, "only a live object's row and piece may remain");
 }

@@ -90,7 +90,7 @@ fn every_reported_clock_change_alters_the_offset_or_daylight_saving() {
         let mut at: Timestamp = "1900-01-01T00:00:00Z".parse().unwrap();
         while let Some(next) = zone.next_change(at).filter(|next| next.at < "2040-01-01T00:00:00Z".parse().unwrap()) {
             let (before, after) = (zone.moment(at), zone.moment(next.at));
-            assert!(next.at > at, "{} stands still at {at}", zone.name);
+            assert!(next.at > at, "{}: the next change is not after {at}", zone.name);
             assert_ne!((before.offset_seconds, before.dst), (after.offset_seconds, after.dst), "{} {at}", zone.name);
             assert_eq!((next.offset_seconds, next.abbreviation), (after.offset_seconds, after.abbreviation));
             (at, changes) = (next.at, changes + 1);
@@ -142,7 +142,7 @@ fn every_zone_of_a_place_or_polygon_is_in_the_zone_database() {
     let places: std::collections::BTreeSet<_> = ::places::all().map(|place| place.timezone).collect();
     let points = (-90..=90).flat_map(|lat| (-180..=180).map(move |lng| (lat, lng)));
     let polygons: std::collections::BTreeSet<_> =
-        points.map(|(lat, lng)| ::places::zone_at(lat.into(), lng.into()).expect("all the globe is covered")).collect();
+        points.map(|(lat, lng)| ::places::zone_at(lat.into(), lng.into()).expect("every point has a zone")).collect();
     assert!(places.len() > 300 && polygons.len() > 300);
     for zone in places.union(&polygons) {
         assert!(known.binary_search(&zone.to_string()).is_ok(), "{zone}");

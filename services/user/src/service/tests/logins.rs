@@ -140,12 +140,12 @@ fn with_a_second_factor_neither_password_nor_link_is_enough() {
     let on = with_joe(service());
     let with = |code: &str| on.call(AdmitRequest { code: code.into(), ..checked(&on) }).unwrap().session.is_some();
     let app = on.call(EnrollTotpRequest { user_id: "1".into(), ..Default::default() }).unwrap();
-    assert!(with(""), "not before the app has shown a code");
+    assert!(with(""), "login must need no code until the app is verified");
     assert!(on.call(VerifyTotpRequest { user_id: "1".into(), code: app_code(&app.secret, 1) }).unwrap().success);
     refused(login(&on, "joe", PASSWORD), SECOND_FACTOR);
     on.advance(secs(60));
     assert_eq!([2, 2].map(|step| with(&app_code(&app.secret, step))), [true, false]);
-    assert!((0..4).all(|_| !with("000000")) && !with(&app_code(&app.secret, 3)), "wrong codes are counted");
+    assert!((0..4).all(|_| !with("000000")) && !with(&app_code(&app.secret, 3)), "wrong codes must cause a lockout");
     let token = magic_token(&on);
     assert!(redeem(&on, &token, "").is_none() && redeem(&on, &token, &app.recovery_codes[0]).is_some());
     on.call(DisableTotpRequest { user_id: "1".into() }).unwrap();

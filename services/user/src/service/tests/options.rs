@@ -75,7 +75,7 @@ fn at_format_4_features_that_need_format_5_are_refused_and_older_features_work()
     let token = magic_token(&on);
     on.hold_messages();
     redeem(&on, &token, "").unwrap();
-    assert!(on.call(DeleteRequest { id: joe.user.id }).is_err(), "its messages are held");
+    assert!(on.call(DeleteRequest { id: joe.user.id }).is_err(), "Delete must not finish while messages are held");
     assert!(on.waiting().iter().all(|message| message.entity != "settings"));
 }
 

@@ -61,7 +61,7 @@ fn a_user_verifies_their_own_address_with_the_accounts_template() {
     refused(on.call_as_user(&joe, request().email("ada@example.com".into())), NOT_ALLOWED);
     on.call_as_user(&joe, request()).unwrap();
 
-    let [mail] = &mails(&on)[..] else { panic!("one mail is sent") };
+    let [mail] = &mails(&on)[..] else { panic!("expected exactly one mail") };
     assert_eq!([&mail.to, &mail.from_name, &mail.subject], [JOE, "Photos", "Verify your email address"]);
     assert_eq!(on.public_get(&mail.text).unwrap(), sdk::public::Served::redirect("https://photos.example/".to_owned()));
     assert!(authenticate(&on, &signed_in.access_token).unwrap().verified);

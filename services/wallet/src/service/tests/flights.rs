@@ -128,11 +128,11 @@ fn money_is_neither_lost_nor_made() {
         assert!(wallets.parked().is_empty() && world.under_way() == 0, "seed {seed}");
         for (id, _) in list(wallets) {
             adds_up(wallets, &id);
-            assert!(in_flight(wallets, &id).is_empty(), "seed {seed}: {id} at rest");
+            assert!(in_flight(wallets, &id).is_empty(), "seed {seed}: {id} still has transfers in flight");
             let entries = entries(wallets, &id);
             arrived += entries.iter().filter(|entry| entry.metadata.contains_key("from_id")).count();
             came_back += entries.iter().filter(|e| e.amount > 0 && e.metadata.contains_key("to_id")).count();
         }
     }
-    assert!(arrived > 500 && came_back > 50, "{arrived} arrived, {came_back} came back: too tame");
+    assert!(arrived > 500 && came_back > 50, "too few transfers: {arrived} arrived, {came_back} were refunded");
 }

@@ -69,7 +69,7 @@ fn filtered_pages_contain_each_matching_transaction_once() {
         let mut seen = vec![];
         loop {
             let told = wallets.call(page.clone()).unwrap();
-            assert!(told.transactions.len() == 7 || told.cursor.is_empty(), "a short page that is not the last");
+            assert!(told.transactions.len() == 7 || told.cursor.is_empty(), "only the last page may be short");
             seen.extend(told.transactions.into_iter().map(|transaction| transaction.amount));
             page.cursor = told.cursor;
             if page.cursor.is_empty() {
@@ -87,7 +87,7 @@ fn one_page_examines_at_most_ten_thousand_entries() {
     keyed_credit(&wallets, "", 7, "needle", "").unwrap();
     let request = TransactionsRequest { reference: "needle".into(), ..Default::default() };
     let first = wallets.call(request.clone()).unwrap();
-    assert!(first.transactions.is_empty() && !first.cursor.is_empty(), "short, and not the last");
+    assert!(first.transactions.is_empty() && !first.cursor.is_empty(), "expected an empty page with a cursor");
     let second = wallets.call(TransactionsRequest { cursor: first.cursor, ..request }).unwrap();
     assert_eq!((second.transactions[0].amount, second.cursor.as_str()), (7, ""));
 }
@@ -122,7 +122,7 @@ fn an_empty_wallet_has_an_empty_statement() {
     let StatementResponse { total, periods } = wallets.call(request.clone()).unwrap();
     assert_eq!((total.opening, total.closing, total.transactions, periods.len()), (0, 0, 0, 0));
     let request = StatementRequest { from: at(0).plus(Duration::from_nanos(1)), ..request };
-    assert_eq!(wallets.call(request).unwrap().periods.len(), 1, "a time without transactions is a period all the same");
+    assert_eq!(wallets.call(request).unwrap().periods.len(), 1, "a period without transactions must be listed");
 }
 
 #[test]

@@ -50,8 +50,8 @@ fn a_partial_capture_releases_the_rest_of_the_hold() {
         let hold = authorize(&wallets, "", 7, 0).unwrap().hold;
         assert_eq!(capture(&wallets, "", &hold.id, amount).unwrap(), 10 - taken);
         assert_eq!(told(&wallets), (10 - taken, 0, 10 - taken));
-        assert!(capture(&wallets, "", &hold.id, amount).unwrap_err().is(&INVALID_HOLD), "once only");
-        assert!(void(&wallets, "", &hold.id).unwrap_err().is(&INVALID_HOLD), "it is captured, not voided");
+        assert!(capture(&wallets, "", &hold.id, amount).unwrap_err().is(&INVALID_HOLD), "a second capture must fail");
+        assert!(void(&wallets, "", &hold.id).unwrap_err().is(&INVALID_HOLD), "a captured hold cannot be voided");
         let entry = wallets.call(TransactionsRequest::default()).unwrap().transactions.remove(1);
         assert_eq!((entry.amount, entry.reference.as_str(), &entry.metadata["hold_id"]), (-taken, "hold", &hold.id));
         adds_up(&wallets, "default");
@@ -66,7 +66,7 @@ fn a_capture_inherits_the_visibility_and_metadata_of_its_hold() {
     let request = AuthorizeRequest { amount: 1, reference: "quiet".into(), metadata, ..Default::default() };
     let hold = wallets.call(request).unwrap().hold;
     capture(&wallets, "", &hold.id, 0).unwrap();
-    assert_eq!(history(&wallets, ""), [10], "it was not to be visible");
+    assert_eq!(history(&wallets, ""), [10], "the capture of a hidden hold must be hidden");
     let entry = entries(&wallets, "default").remove(1);
     assert_eq!((entry.metadata["order"].as_str(), &entry.metadata["hold_id"]), ("17", &hold.id));
 }
@@ -102,7 +102,7 @@ fn a_hold_expires_to_the_nanosecond_whether_or_not_its_row_was_swept() {
         adds_up(&wallets, "default");
         delete(&wallets, "default").unwrap();
         wallets.sweep().unwrap();
-        assert_eq!(wallets.row_count(), 0, "an expired hold keeps no wallet, and leaves nothing behind");
+        assert_eq!(wallets.row_count(), 0, "a deleted wallet and its expired hold must leave no rows");
     }
 }
 
@@ -164,7 +164,7 @@ fn a_repeated_hold_or_capture_with_an_idempotency_key_takes_effect_once() {
     };
     let first = ask(4, 60).unwrap();
     credit(&wallets, "", 1).unwrap();
-    assert_eq!(ask(4, 60).unwrap(), first, "the answer of then");
+    assert_eq!(ask(4, 60).unwrap(), first, "the repeat must return the original reply");
     assert!(ask(5, 60).unwrap_err().is(&KEY_REUSED) && ask(4, 61).unwrap_err().is(&KEY_REUSED));
     assert_eq!(told(&wallets), (11, 4, 7));
     let take = |hold_id: &str, amount| {

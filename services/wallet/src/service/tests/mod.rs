@@ -75,7 +75,7 @@ fn entries(on: &Sandbox, id: &str) -> Vec<Entry> {
         let mut all = view.scan(&SHOWN).take(usize::MAX).unwrap();
         all.extend(view.scan(&HIDDEN).take(usize::MAX).unwrap());
         all.sort_by_key(|(number, _)| *number);
-        assert!(all.iter().map(|(number, _)| *number).eq(0..all.len() as u64), "numbers of {id} are not dense");
+        assert!(all.iter().map(|(number, _)| *number).eq(0..all.len() as u64), "{id} has a gap in its entry numbers");
         all.into_iter().map(|(_, entry)| entry).collect()
     })
 }
@@ -90,11 +90,11 @@ fn adds_up(on: &Sandbox, id: &str) {
         sum = sum.checked_add(entry.amount).expect("a sum stays within i64");
         credited += u128::try_from(entry.amount).unwrap_or(0);
         assert!(sum >= -told.account.overdraft_limit, "{id} was overdrawn");
-        assert_eq!((entry.balance, entry.credited), (sum, credited), "the sums in an entry of {id}");
+        assert_eq!((entry.balance, entry.credited), (sum, credited), "an entry of {id} has wrong running totals");
     }
-    assert_eq!(sum, balance(on, id), "entries of {id} against its balance");
+    assert_eq!(sum, balance(on, id), "the entries of {id} must add up to its balance");
     let holds = on.call(HoldsRequest { id: id.into() }).unwrap().holds;
-    assert_eq!(told.held, holds.iter().map(|hold| hold.amount).sum::<i64>(), "holds of {id}");
+    assert_eq!(told.held, holds.iter().map(|hold| hold.amount).sum::<i64>(), "the holds of {id} must add up to `held`");
     assert_eq!(told.available, sum + told.account.overdraft_limit - told.held);
-    assert!(told.available >= 0, "more is held than there is");
+    assert!(told.available >= 0, "the available amount must not be negative");
 }
