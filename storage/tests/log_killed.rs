@@ -68,18 +68,18 @@ fn every_acknowledged_entry_is_in_the_log_after_a_kill() {
             .spawn()
             .unwrap();
         let kill_after = 1 + rng.below(120);
-        let mut heard = 0;
+        let mut acks_read = 0;
         for line in BufReader::new(child.stdout.take().unwrap()).lines().map_while(Result::ok) {
-            let Some((_, said)) = line.split_once("acked ") else { continue };
-            let (replica, index) = said.split_once(' ').unwrap();
+            let Some((_, ack)) = line.split_once("acked ") else { continue };
+            let (replica, index) = ack.split_once(' ').unwrap();
             acked.insert(replica.parse().unwrap(), index.parse().unwrap());
-            heard += 1;
-            if heard == kill_after {
+            acks_read += 1;
+            if acks_read == kill_after {
                 child.kill().unwrap();
             }
         }
         child.wait().unwrap();
-        assert!(heard >= kill_after, "round {round}: the process ended by itself");
+        assert!(acks_read >= kill_after, "round {round}: the process ended by itself");
         let (_, recovered) = open(folder.clone());
         for (replica, last) in &acked {
             let found = &recovered.replicas[&ReplicaId(*replica)];

@@ -9,7 +9,7 @@ use wire::{Format, Formats};
 /// Why a data directory was rejected. Nothing in it was changed except the lock file.
 #[derive(Debug, thiserror::Error)]
 pub enum DataDirError {
-    #[error("{} is in use by another Commons process{}: stop that one, or give this node its own data directory with --data", dir.display(), of(*pid))]
+    #[error("{} is in use by another Commons process{}: stop that one, or give this node its own data directory with --data", dir.display(), pid_suffix(*pid))]
     Locked { dir: PathBuf, pid: Option<u32> },
     #[error("{} is not writable for this user ({error}, {doing}): change its owner, or name another directory with --data", dir.display())]
     NotWritable { dir: PathBuf, doing: &'static str, error: io::Error },
@@ -61,6 +61,6 @@ impl DataDirError {
     }
 }
 
-fn of(pid: Option<u32>) -> String {
+fn pid_suffix(pid: Option<u32>) -> String {
     pid.map_or_else(String::new, |pid| format!(" (pid {pid})"))
 }

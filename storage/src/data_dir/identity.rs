@@ -21,7 +21,7 @@ use std::str::FromStr;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 use wire::{Format, Formats};
 
-const FIRST: &str = "commons node folder";
+const FIRST_LINE: &str = "commons node folder";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
@@ -40,7 +40,7 @@ impl Identity {
         let complete = if self.complete { "yes" } else { "no" };
         let (node, incarnation) = (self.node.0, self.incarnation.0);
         let lines = format!(
-            "{FIRST}\nformat {}\ncluster {}\nnode {node}\nincarnation {incarnation}\ncomplete {complete}\n",
+            "{FIRST_LINE}\nformat {}\ncluster {}\nnode {node}\nincarnation {incarnation}\ncomplete {complete}\n",
             self.format.0, self.cluster
         );
         let sum = crc32fast::hash(lines.as_bytes());
@@ -54,7 +54,7 @@ impl Identity {
             return Err(damaged("its checksum does not match"));
         }
         let mut lines = lines.lines();
-        if lines.next() != Some(FIRST) {
+        if lines.next() != Some(FIRST_LINE) {
             return Err(damaged("it is not an identity file"));
         }
         let mut field = |name: &'static str| {

@@ -79,7 +79,7 @@ impl DataDir {
         let fresh = !exists(&dir.join(IDENTITY))?;
         if fresh {
             // Check this before writing anything, because the directory may belong to another program.
-            nothing_foreign(dir)?;
+            reject_foreign_files(dir)?;
         }
         let lock = lock(dir)?;
         let recovered = recovery::finish(dir, known)?;
@@ -90,11 +90,11 @@ impl DataDir {
         {
             let mut identity = Identity::read(&text, &dir.join(IDENTITY), known)?;
             if identity.complete {
-                folder.engines_are_there()?;
+                folder.check_engines_exist()?;
             }
             identity.incarnation.0 += 1;
             folder.write(identity)?;
-            recovery::sweep(dir)?;
+            recovery::delete_draft(dir)?;
         }
         Ok(folder)
     }
@@ -133,12 +133,12 @@ impl DataDir {
     /// If the directory has no identity.
     pub fn set_aside(&mut self) -> Result<Vec<PathBuf>, DataDirError> {
         let identity = self.identity.clone().expect("the directory has an identity");
-        let life = identity.incarnation;
+        let incarnation = identity.incarnation;
         // Mark the directory as incomplete first, so that a missing engine no longer counts as lost data.
         self.write(Identity { complete: false, ..identity })?;
         let mut aside = Vec::new();
         for engine in [LOG, STATE] {
-            let (from, to) = (self.dir.join(engine), self.dir.join(format!("{engine}.damaged-{}", life.0)));
+            let (from, to) = (self.dir.join(engine), self.dir.join(format!("{engine}.damaged-{}", incarnation.0)));
             let moving = |error| DataDirError::unusable(&self.dir, "setting a damaged engine aside", error);
             if !is_empty(&from)? {
                 fs::rename(&from, &to).map_err(moving)?;
@@ -166,9 +166,9 @@ impl DataDir {
     pub fn replace_with(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, DataDirError> {
         let old = self.identity.clone().expect("the directory has an identity");
         assert_ne!(old.node, node, "a recovered node must have a new id");
-        let (life, known) = (Incarnation(1), Formats::only(old.format));
-        let new = Identity { cluster, node, incarnation: life, complete: true, ..old };
-        draft.decide(&self.dir, &new)?;
+        let (incarnation, known) = (Incarnation(1), Formats::only(old.format));
+        let new = Identity { cluster, node, incarnation, complete: true, ..old };
+        draft.commit(&self.dir, &new)?;
         let aside = recovery::finish(&self.dir, known)?;
         self.identity = Some(new);
         Ok(aside.expect("the draft was just committed"))
@@ -215,7 +215,7 @@ impl DataDir {
         Ok(self.identity.insert(identity))
     }
 
-    fn engines_are_there(&self) -> Result<(), DataDirError> {
+    fn check_engines_exist(&self) -> Result<(), DataDirError> {
         for engine in [LOG, STATE] {
             if is_empty(&self.dir.join(engine))? {
                 return Err(DataDirError::EngineLost { dir: self.dir.clone(), engine });
@@ -251,7 +251,7 @@ fn is_empty(dir: &Path) -> Result<bool, DataDirError> {
     }
 }
 
-fn nothing_foreign(dir: &Path) -> Result<(), DataDirError> {
+fn reject_foreign_files(dir: &Path) -> Result<(), DataDirError> {
     let listing = |error| DataDirError::unusable(dir, "listing it", error);
     let mut names = Vec::new();
     for entry in fs::read_dir(dir).map_err(listing)? {

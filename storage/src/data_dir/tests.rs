@@ -26,7 +26,7 @@ impl TestDir {
     fn settled() -> TestDir {
         let test_dir = TestDir::new();
         let mut folder = open(&test_dir.path).expect("opened");
-        folder.settle(Format(5), CLUSTER, NodeId(17)).expect("settled");
+        folder.settle(Format(5), CLUSTER, NodeId(17)).expect("initialised");
         test_dir
     }
 
@@ -46,7 +46,7 @@ impl TestDir {
 
     /// Returns the error's message, with the directory's path replaced by `DIR`.
     fn refused(&self) -> String {
-        let error = open(&self.path).expect_err("refused");
+        let error = open(&self.path).expect_err("the directory must be rejected");
         error.to_string().replace(&self.path.display().to_string(), "DIR")
     }
 
@@ -56,7 +56,7 @@ impl TestDir {
 }
 
 fn mode(path: &Path) -> u32 {
-    fs::metadata(path).expect("there").permissions().mode() & 0o777
+    fs::metadata(path).expect("the path must exist").permissions().mode() & 0o777
 }
 
 #[test]
@@ -71,13 +71,13 @@ fn a_directory_is_created_initialised_and_reopened() {
         incarnation: Incarnation(1),
         complete: false,
     };
-    assert_eq!(folder.settle(Format(5), CLUSTER, NodeId(17)).expect("settled"), &first);
+    assert_eq!(folder.settle(Format(5), CLUSTER, NodeId(17)).expect("initialised"), &first);
     assert!(folder.log().is_dir() && folder.state().is_dir());
     assert_eq!((mode(&test_dir.path), mode(&test_dir.identity()), mode(&folder.state())), (0o700, 0o600, 0o700));
     drop(folder);
-    for life in 2..5 {
+    for incarnation in 2..5 {
         let folder = open(&test_dir.path).expect("opened");
-        assert_eq!(folder.identity(), Some(&Identity { incarnation: Incarnation(life), ..first.clone() }));
+        assert_eq!(folder.identity(), Some(&Identity { incarnation: Incarnation(incarnation), ..first.clone() }));
     }
 }
 
@@ -120,7 +120,7 @@ fn another_clusters_directory_is_rejected() {
     let test_dir = TestDir::settled();
     let folder = open(&test_dir.path).expect("opened");
     folder.expect_cluster(CLUSTER).expect("the directory's own cluster id was rejected");
-    let error = folder.expect_cluster(ClusterId([1; 16])).expect_err("refused").to_string();
+    let error = folder.expect_cluster(ClusterId([1; 16])).expect_err("the directory must be rejected").to_string();
     assert!(error.contains("belongs to a node of cluster 0f0f"), "{error}");
     assert!(error.contains("not of 0101") && error.contains("--join"), "{error}");
     open(&TestDir::new().path).expect("opened").expect_cluster(CLUSTER).expect("a new directory was rejected");
@@ -130,7 +130,7 @@ fn another_clusters_directory_is_rejected() {
 fn a_directory_with_an_unknown_format_is_rejected_and_left_unchanged() {
     let test_dir = TestDir::settled();
     let text = fs::read_to_string(test_dir.identity()).expect("read");
-    for (format, told) in
+    for (format, expected) in
         [(6, "knows formats 4 to 5: start the newer program again"), (3, "knows both format 3 and format 4")]
     {
         // Another format may have any lines between the second and the last.
@@ -140,7 +140,7 @@ fn a_directory_with_an_unknown_format_is_rejected_and_left_unchanged() {
         fs::write(test_dir.identity(), &other).expect("written");
         let refusal = test_dir.refused();
         assert!(
-            refusal.starts_with(&format!("DIR/identity has format {format}")) && refusal.contains(told),
+            refusal.starts_with(&format!("DIR/identity has format {format}")) && refusal.contains(expected),
             "{refusal}"
         );
         assert_eq!(fs::read_to_string(test_dir.identity()).expect("read"), other, "the identity file was changed");
@@ -151,7 +151,7 @@ fn a_directory_with_an_unknown_format_is_rejected_and_left_unchanged() {
 fn the_directorys_format_is_raised_and_never_lowered() {
     let test_dir = TestDir::complete();
     let mut folder = open(&test_dir.path).expect("opened");
-    let found = folder.identity().expect("settled").clone();
+    let found = folder.identity().expect("the directory has an identity").clone();
     for (format, is) in [(4, 5), (6, 6), (5, 6)] {
         raise(&test_dir.path, Format(format)).expect("raised");
         let text = fs::read_to_string(test_dir.identity()).expect("read");
@@ -161,27 +161,27 @@ fn the_directorys_format_is_raised_and_never_lowered() {
     drop(folder);
     assert!(test_dir.refused().contains("format 6"), "{}", test_dir.refused());
     fs::remove_file(test_dir.identity()).expect("removed");
-    raise(&test_dir.path, Format(6)).expect_err("nobody's");
+    raise(&test_dir.path, Format(6)).expect_err("raising the format must fail without an identity");
 }
 
 #[test]
 fn an_identity_with_any_flipped_bit_is_rejected() {
     let test_dir = TestDir::settled();
-    let whole = fs::read(test_dir.identity()).expect("read");
+    let intact = fs::read(test_dir.identity()).expect("read");
     let check = |content: &[u8], what: String| {
         fs::write(test_dir.identity(), content).expect("written");
         let refusal = test_dir.refused();
         assert!(refusal.starts_with("DIR/identity is damaged (") && refusal.ends_with(')'), "{what}: {refusal}");
     };
-    for bit in 0..whole.len() * 8 {
-        let mut broken = whole.clone();
+    for bit in 0..intact.len() * 8 {
+        let mut broken = intact.clone();
         broken[bit / 8] ^= 1 << (bit % 8);
         check(&broken, format!("bit {bit}"));
     }
-    for len in 0..whole.len() {
-        check(&whole[..len], format!("{len} bytes"));
+    for len in 0..intact.len() {
+        check(&intact[..len], format!("{len} bytes"));
     }
-    fs::write(test_dir.identity(), &whole).expect("written");
+    fs::write(test_dir.identity(), &intact).expect("written");
     open(&test_dir.path).expect("the restored identity was rejected");
 }
 
@@ -207,7 +207,7 @@ fn an_interrupted_write_leaves_the_old_identity() {
     let test_dir = TestDir::settled();
     fs::write(test_dir.path.join("identity.new"), "commons node fol").expect("written");
     let folder = open(&test_dir.path).expect("opened");
-    assert_eq!(folder.identity().expect("settled").incarnation, Incarnation(2));
+    assert_eq!(folder.identity().expect("the directory has an identity").incarnation, Incarnation(2));
     let unsettled = TestDir::new();
     drop(open(&unsettled.path).expect("opened"));
     fs::write(unsettled.path.join("identity.new"), "commons node fol").expect("written");
@@ -217,7 +217,7 @@ fn an_interrupted_write_leaves_the_old_identity() {
 #[test]
 fn a_directory_with_foreign_files_is_rejected_and_left_unchanged() {
     let test_dir = TestDir::new();
-    fs::create_dir_all(test_dir.path.join("photos")).expect("made");
+    fs::create_dir_all(test_dir.path.join("photos")).expect("created");
     assert_eq!(
         test_dir.refused(),
         "DIR holds `photos` and is not a Commons data directory: name an empty or new directory with --data"
@@ -242,13 +242,13 @@ fn a_missing_engine_is_rejected_once_the_directory_is_complete() {
     for engine in [LOG, STATE] {
         for empty in [false, true] {
             let test_dir = TestDir::complete();
-            let life = fs::read(test_dir.identity()).expect("read");
+            let before = fs::read(test_dir.identity()).expect("read");
             fs::remove_dir_all(test_dir.path.join(engine)).expect("removed");
             if empty {
-                fs::create_dir(test_dir.path.join(engine)).expect("made");
+                fs::create_dir(test_dir.path.join(engine)).expect("created");
             }
             assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ directory")));
-            assert_eq!(fs::read(test_dir.identity()).expect("read"), life, "a rejected start changed the identity");
+            assert_eq!(fs::read(test_dir.identity()).expect("read"), before, "a rejected start changed the identity");
         }
     }
 }
@@ -256,7 +256,7 @@ fn a_missing_engine_is_rejected_once_the_directory_is_complete() {
 #[test]
 fn an_unwritable_directory_is_reported_with_the_cause() {
     let test_dir = TestDir::new();
-    fs::create_dir_all(test_dir.path.parent().expect("above")).expect("made");
+    fs::create_dir_all(test_dir.path.parent().expect("the test path has a parent")).expect("created");
     fs::write(&test_dir.path, "a file").expect("written");
     assert!(test_dir.refused().contains("cannot be used as a data directory"), "{}", test_dir.refused());
     let table = [
@@ -265,8 +265,8 @@ fn an_unwritable_directory_is_reported_with_the_cause() {
         (ErrorKind::StorageFull, "is full (testing): free some space, then start again"),
         (ErrorKind::Other, "check the disk"),
     ];
-    for (kind, words) in table {
+    for (kind, expected) in table {
         let error = DataDirError::unusable(&test_dir.path, "testing", kind.into()).to_string();
-        assert!(error.contains(words), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }

@@ -13,7 +13,7 @@ pub(super) struct Content {
 
 impl Content {
     /// Creates placeholders for entries whose segments were freed.
-    pub(super) fn gone(first: u64, last: u64) -> Content {
+    pub(super) fn placeholders(first: u64, last: u64) -> Content {
         Content { first, entries: (first..=last).map(|_| None).collect() }
     }
 

@@ -14,22 +14,22 @@ use std::io;
 /// in between would find a clean log and vote as if nothing had been lost. `tests::cut` fails if the two steps are
 /// swapped.
 pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: CutRecord) -> Result<(), OpenError> {
-    manifest.now.mark(mark);
-    manifest.now.pending = Some(mark.place);
+    manifest.current.mark(mark);
+    manifest.current.pending = Some(mark.place);
     manifest.write().map_err(io_error("record the log's truncation in the manifest"))?;
     finish(disk, manifest)
 }
 
 /// Carries out the manifest's pending cut, if there is one. This is idempotent.
 pub(super) fn finish(disk: &dyn Disk, manifest: &mut ManifestFile) -> Result<(), OpenError> {
-    let Some(place) = manifest.now.pending else { return Ok(()) };
+    let Some(place) = manifest.current.pending else { return Ok(()) };
     let failed = || io_error("truncate the log");
     let name = segment::name(place.segment);
     let file = match disk.open(&name) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => disk.create(&name).map_err(failed())?,
         opened => opened.map_err(failed())?,
     };
-    let len = u64::from(manifest.now.segment_pages) * PAGE as u64;
+    let len = u64::from(manifest.current.segment_pages) * PAGE as u64;
     file.zero(u64::from(place.page) * PAGE as u64, len).map_err(failed())?;
     file.sync().map_err(failed())?;
     for name in disk.list().map_err(failed())? {
@@ -38,7 +38,7 @@ pub(super) fn finish(disk: &dyn Disk, manifest: &mut ManifestFile) -> Result<(),
         }
     }
     disk.sync_dir().map_err(failed())?;
-    manifest.now.last = place.segment;
-    manifest.now.pending = None;
+    manifest.current.last = place.segment;
+    manifest.current.pending = None;
     manifest.write().map_err(failed())
 }

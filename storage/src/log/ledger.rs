@@ -24,7 +24,7 @@ pub(super) struct Extent {
 }
 
 /// The placeholder segment number for entries whose segment was freed.
-pub(super) const GONE: u64 = 0;
+pub(super) const FREED_SEGMENT: u64 = 0;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct ReplicaLog {
@@ -47,8 +47,8 @@ impl ReplicaLog {
     /// Builds a replica's log from a checkpoint. Its entries are assumed to be in freed segments, until later records
     /// give them a new location.
     pub(super) fn from_checkpoint(start: Start, hard: HardState, last: u64, runs: Vec<Run>) -> ReplicaLog {
-        let gone = Extent { first: start.index.0 + 1, last, segment: GONE };
-        let extents = if last > start.index.0 { vec![gone] } else { Vec::new() };
+        let freed = Extent { first: start.index.0 + 1, last, segment: FREED_SEGMENT };
+        let extents = if last > start.index.0 { vec![freed] } else { Vec::new() };
         ReplicaLog { start, hard, last, runs, extents }
     }
 

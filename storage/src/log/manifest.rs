@@ -165,7 +165,7 @@ impl Manifest {
 #[derive(Debug)]
 pub(super) struct ManifestFile {
     file: Box<dyn File>,
-    pub now: Manifest,
+    pub current: Manifest,
     /// The page to overwrite first, which is the invalid or the older one.
     overwrite_first: u64,
     /// The number of fsyncs of this file, for the counters.
@@ -202,7 +202,7 @@ impl ManifestFile {
         }
         let mut pages = vec![0; 2 * PAGE];
         file.read_at(&mut pages, 0).map_err(failed())?;
-        let (now, overwrite_first) = match (Manifest::decode(&pages[..PAGE]), Manifest::decode(&pages[PAGE..])) {
+        let (current, overwrite_first) = match (Manifest::decode(&pages[..PAGE]), Manifest::decode(&pages[PAGE..])) {
             (ManifestPage::Newer(found), _) | (_, ManifestPage::Newer(found)) => {
                 return Err(OpenError::NewerFormat { found, known: FORMAT });
             }
@@ -214,13 +214,13 @@ impl ManifestFile {
                 return Ok(Err(BadManifest("neither of its two pages is intact".to_owned())));
             }
         };
-        Ok(Ok(ManifestFile { file, now: *now, overwrite_first, syncs: 0 }))
+        Ok(Ok(ManifestFile { file, current: *current, overwrite_first, syncs: 0 }))
     }
 
     /// Durably writes the current content to both pages, one after the other.
     pub(super) fn write(&mut self) -> std::io::Result<()> {
-        self.now.generation += 1;
-        let page = self.now.encode();
+        self.current.generation += 1;
+        let page = self.current.encode();
         for slot in [self.overwrite_first, 1 - self.overwrite_first] {
             self.file.write_at(&page, slot * PAGE as u64)?;
             self.file.sync()?;

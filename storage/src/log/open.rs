@@ -74,12 +74,12 @@ impl Log {
         replayed: Replay,
     ) -> Result<Log, OpenError> {
         let Replay { ledger, segments, next_write_group, end, tail, .. } = replayed;
-        let Some(tail) = tail else { return Err(missing(manifest.now.last).into()) };
+        let Some(tail) = tail else { return Err(missing(manifest.current.last).into()) };
         sync_recovered_data(&*disk, &mut manifest, &tail)?;
         let spares = remove_leftovers(&*disk, options, &manifest)?;
         let (page, sealed) = match end {
             Some(End::Open { page } | End::Torn { page }) => (page, false),
-            Some(End::Closed) | None => (manifest.now.segment_pages, true),
+            Some(End::Closed) | None => (manifest.current.segment_pages, true),
         };
         let idle = tail.last_write_group.is_none_or(|(_, kind, _)| kind != WriteGroupKind::Batch);
         let mut log = Log {
@@ -116,7 +116,7 @@ pub(super) fn read_manifest(disk: &dyn Disk, options: &Options) -> Result<Manife
         let found = DamageKind::Manifest(bad.0);
         OpenError::Damaged(damage(PagePosition { segment: 0, page: 0 }, found))
     })?;
-    let Manifest { cluster, node, .. } = file.now;
+    let Manifest { cluster, node, .. } = file.current;
     if cluster != options.cluster {
         return Err(OpenError::WrongCluster { found: cluster, expected: options.cluster });
     }
@@ -128,14 +128,14 @@ pub(super) fn read_manifest(disk: &dyn Disk, options: &Options) -> Result<Manife
 
 /// Replays the log, and checks for segments that are missing from the manifest.
 pub(super) fn replay_and_check(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay, replay::ReplayError> {
-    let replayed = replay(disk, &manifest.now)?;
+    let replayed = replay(disk, &manifest.current)?;
     for name in list(disk)? {
         // A segment file gets its name before the manifest lists it, and is written only afterwards. Until then it is
         // all zeros.
-        if let Some(number) = segment::number(&name).filter(|&number| number > manifest.now.last)
-            && has_written_pages(disk, &manifest.now, number)?
+        if let Some(number) = segment::number(&name).filter(|&number| number > manifest.current.last)
+            && has_written_pages(disk, &manifest.current, number)?
         {
-            let found = DamageKind::Manifest(format!("it omits the segments after {}", manifest.now.last));
+            let found = DamageKind::Manifest(format!("it omits the segments after {}", manifest.current.last));
             let mut damage = damage(PagePosition { segment: number, page: 0 }, found);
             damage.whole = replayed.ends();
             return Err(replay::ReplayError::Damage { damage, write_group: replayed.next_write_group });
@@ -151,7 +151,7 @@ fn reject_holes(replayed: &Replay, manifest: &ManifestFile) -> Result<(), OpenEr
     }
     let names: Vec<String> = incomplete.iter().take(12).map(ReplicaId::to_string).collect();
     let what = format!("entries of {} are missing from all segments", names.join(", "));
-    let mut damage = damage(PagePosition { segment: manifest.now.first, page: 0 }, DamageKind::Contradiction(what));
+    let mut damage = damage(PagePosition { segment: manifest.current.first, page: 0 }, DamageKind::Contradiction(what));
     damage.whole = replayed.ends().into_iter().filter(|(replica, _)| !incomplete.contains(replica)).collect();
     Err(OpenError::Damaged(damage))
 }
@@ -163,7 +163,7 @@ fn cut_torn(
     replayed: &mut Replay,
 ) -> Result<Option<CutRecord>, OpenError> {
     let Some(End::Torn { page }) = replayed.end else { return Ok(None) };
-    let place = PagePosition { segment: manifest.now.last, page };
+    let place = PagePosition { segment: manifest.current.last, page };
     let mark = CutRecord { why: CutReason::Torn, place, write_group: replayed.next_write_group };
     cut::cut(disk, manifest, mark)?;
     replayed.end = Some(End::Open { page });
@@ -188,7 +188,7 @@ fn remove_leftovers(disk: &dyn Disk, options: &Options, manifest: &ManifestFile)
     let failed = || io_error("remove left-over files");
     let mut spares = SpareSegments::new(options.spares_max);
     for name in list(disk)? {
-        let unnamed = |number| !(manifest.now.first..=manifest.now.last).contains(&number);
+        let unnamed = |number| !(manifest.current.first..=manifest.current.last).contains(&number);
         if segment::is_spare(&name) && spares.used.len() < spares.max {
             spares.used.push_back(name);
         } else if segment::is_spare(&name) || segment::number(&name).is_some_and(unnamed) || name == manifest::DRAFT {

@@ -49,7 +49,7 @@ pub(super) enum PageState {
     /// file.
     Old,
     /// The page is neither [`PageState::New`] nor [`PageState::Old`], so it is damaged. The string gives the reason.
-    Neither(&'static str),
+    Invalid(&'static str),
 }
 
 /// Writes the header and the checksum into a page that already holds its payload.
@@ -78,14 +78,14 @@ pub(super) fn classify(page: &[u8], log: u64, segment: u64, place: u32) -> PageS
         return PageState::Old;
     }
     if crc32fast::hash(&page[4..]) != u32::from_le_bytes(array(page, 0)) {
-        return PageState::Neither("its checksum does not match");
+        return PageState::Invalid("its checksum does not match");
     }
     let kind = match page[4] {
         1 => WriteGroupKind::Batch,
         2 => WriteGroupKind::Checkpoint,
         3 => WriteGroupKind::Idle,
         4 => WriteGroupKind::EndMarker,
-        _ => return PageState::Neither("it is of an unknown kind"),
+        _ => return PageState::Invalid("it is of an unknown kind"),
     };
     let header = Header {
         kind,
@@ -98,19 +98,19 @@ pub(super) fn classify(page: &[u8], log: u64, segment: u64, place: u32) -> PageS
         len: u16::from_le_bytes(array(page, 6)),
     };
     if header.log != log {
-        return PageState::Neither("it belongs to another log");
+        return PageState::Invalid("it belongs to another log");
     }
     if header.place != place {
-        return PageState::Neither("it was written for another position (a misdirected write or read)");
+        return PageState::Invalid("it was written for another position (a misdirected write or read)");
     }
     if header.segment > segment {
-        return PageState::Neither("it belongs to a later segment (a misdirected write or read)");
+        return PageState::Invalid("it belongs to a later segment (a misdirected write or read)");
     }
     if header.segment < segment {
         return PageState::Old;
     }
     if header.part == 0 || header.part > header.parts || header.len as usize > PAYLOAD_MAX {
-        return PageState::Neither("its header contradicts itself");
+        return PageState::Invalid("its header contradicts itself");
     }
     PageState::New(header)
 }
@@ -149,7 +149,7 @@ mod tests {
         assert_eq!(is(HEADER), PageState::New(HEADER));
         assert_eq!(classify(&[0; PAGE], 5, 7, 3), PageState::Old);
         assert_eq!(is(Header { segment: 6, ..HEADER }), PageState::Old, "a page left in a recycled file");
-        for neither in [
+        for invalid in [
             Header { segment: 8, ..HEADER },
             Header { log: 6, ..HEADER },
             Header { place: 4, ..HEADER },
@@ -158,17 +158,17 @@ mod tests {
             Header { part: 3, ..HEADER },
             Header { len: PAYLOAD_MAX as u16 + 1, ..HEADER },
         ] {
-            assert!(matches!(is(neither), PageState::Neither(_)), "{neither:?}");
+            assert!(matches!(is(invalid), PageState::Invalid(_)), "{invalid:?}");
         }
     }
 
     #[test]
     fn any_flipped_bit_invalidates_a_page() {
-        let whole = page(HEADER);
+        let intact = page(HEADER);
         for bit in 0..PAGE * 8 {
-            let mut flipped = whole.clone();
+            let mut flipped = intact.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
-            assert!(matches!(classify(&flipped, 5, 7, 3), PageState::Neither(_)), "bit {bit}");
+            assert!(matches!(classify(&flipped, 5, 7, 3), PageState::Invalid(_)), "bit {bit}");
         }
     }
 }

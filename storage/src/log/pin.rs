@@ -25,8 +25,8 @@ impl Log {
     /// compacted for each new segment. The log's size therefore stays bounded by its live entries, however many of them
     /// the oldest segment holds.
     pub(super) fn compact_oldest_segment(&mut self) -> Result<(), LogError> {
-        let oldest = self.manifest.now.first;
-        if self.manifest.now.last - oldest < self.segments_max {
+        let oldest = self.manifest.current.first;
+        if self.manifest.current.last - oldest < self.segments_max {
             return Ok(());
         }
         let written: u64 = self.segments.values().map(|segment| segment.entries).sum();
@@ -51,22 +51,22 @@ impl Log {
                 bytes += 32 + entry.data.len() + entry.context.len();
                 bytes <= MOVE_BYTES_MAX
             });
-            let (now, later) = rest.split_at(fits.count().max(1));
+            let (chunk, later) = rest.split_at(fits.count().max(1));
             record::begin(&mut self.buffer);
-            record::put_moved(&mut self.buffer, replica, now);
-            if self.tail.page as usize + self.buffer.pages() >= self.manifest.now.segment_pages as usize {
+            record::put_moved(&mut self.buffer, replica, chunk);
+            if self.tail.page as usize + self.buffer.pages() >= self.manifest.current.segment_pages as usize {
                 return Ok(false);
             }
             self.append_write_group(WriteGroupKind::Batch)?;
-            let number = self.manifest.now.last;
+            let number = self.manifest.current.last;
             if let Some(log) = self.ledger.replicas.get_mut(&replica)
-                && let Err(what) = log.moved(now, number)
+                && let Err(what) = log.moved(chunk, number)
             {
                 // These entries were selected from this same ledger.
                 unreachable!("{replica}: {what}");
             }
-            self.count_entries(now.len() as u64);
-            self.counters.entries_moved += now.len() as u64;
+            self.count_entries(chunk.len() as u64);
+            self.counters.entries_moved += chunk.len() as u64;
             rest = later;
         }
         Ok(true)
@@ -78,13 +78,13 @@ impl Log {
             let place = PagePosition { segment: number, page };
             Box::new(Damage { place, found, whole: BTreeMap::new(), behind: BTreeMap::new() })
         };
-        let loaded = match segment::load(&*self.disk, number, self.manifest.now.segment_pages) {
+        let loaded = match segment::load(&*self.disk, number, self.manifest.current.segment_pages) {
             Ok(Some(loaded)) => loaded,
             Ok(None) => return self.damaged(damage(0, DamageKind::Missing)),
             Err(OpenError::Io { doing, source }) => return self.fatal(doing, Err(source)),
             Err(_) => return self.damaged(damage(0, DamageKind::Missing)),
         };
-        let info = SegmentInfo { log: self.manifest.now.log, segment: number, newest: false };
+        let info = SegmentInfo { log: self.manifest.current.log, segment: number, newest: false };
         let mut found: BTreeMap<(ReplicaId, Index), Entry> = BTreeMap::new();
         let ledger = &self.ledger;
         let read = scan(&loaded.bytes, info, self.segments[&number].first_write_group, |write_group| {
@@ -98,13 +98,13 @@ impl Log {
                     Record::Replica(..) => continue,
                 };
                 let Some(log) = ledger.replicas.get(&replica) else { continue };
-                let lives = |index: u64| {
-                    let here =
+                let is_live = |index: u64| {
+                    let contains_index =
                         |extent: &Extent| extent.segment == number && (extent.first..=extent.last).contains(&index);
-                    log.extents().iter().any(here)
+                    log.extents().iter().any(contains_index)
                 };
                 // If an index was written twice in one segment, the later entry is the live one.
-                let live = entries.into_iter().filter(|entry| lives(entry.index.0));
+                let live = entries.into_iter().filter(|entry| is_live(entry.index.0));
                 found.extend(live.map(|entry| ((replica, entry.index), entry)));
             }
             Ok(())

@@ -41,7 +41,7 @@ impl SpareSegments {
 
 impl Log {
     fn segment_len(&self) -> u64 {
-        u64::from(self.manifest.now.segment_pages) * PAGE as u64
+        u64::from(self.manifest.current.segment_pages) * PAGE as u64
     }
 
     /// Zeroes part of the spare file before each append, so that the file is ready to become the next segment by the
@@ -103,7 +103,7 @@ impl Log {
             // zeroed up to the segment length.
             return Ok(SpareSegment { name, file, recycled: true, zeroed: 0 });
         }
-        let name = segment::spare_name(self.manifest.now.last + 1);
+        let name = segment::spare_name(self.manifest.current.last + 1);
         let file = self.disk.create(&name)?;
         Ok(SpareSegment { name, file, recycled: false, zeroed: 0 })
     }

@@ -66,7 +66,7 @@ impl Log {
             return Ok(repaired);
         }
         if let Some(End::Torn { page }) = replayed.end {
-            let place = PagePosition { segment: manifest.now.last, page };
+            let place = PagePosition { segment: manifest.current.last, page };
             cut::cut(
                 &*disk,
                 &mut manifest,

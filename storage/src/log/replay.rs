@@ -71,7 +71,7 @@ pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Rep
     let mut replay = Replay { next_write_group: manifest.first_write_group, ..Replay::default() };
     for number in manifest.first..=manifest.last {
         let mut info = SegmentInfo { log: manifest.log, segment: number, newest: number == manifest.last };
-        let stop = match segment::load(disk, number, manifest.segment_pages)? {
+        let error = match segment::load(disk, number, manifest.segment_pages)? {
             Some(Loaded { file, bytes, short }) => {
                 // A truncated file is accepted only if it still has its end marker.
                 info.newest &= short.is_none();
@@ -86,12 +86,12 @@ pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Rep
                     (Err(ScanError::Damage { page, write_group, .. }), Some(found)) => {
                         ScanError::Damage { page, write_group, found }
                     }
-                    (Err(stop), _) => stop,
+                    (Err(error), _) => error,
                 }
             }
             None => ScanError::Damage { page: 0, write_group: replay.next_write_group, found: DamageKind::Missing },
         };
-        return Err(match stop {
+        return Err(match error {
             ScanError::Newer(version) => OpenError::NewerFormat { found: version.into(), known: FORMAT }.into(),
             ScanError::Damage { page, write_group, found } => {
                 let place = PagePosition { segment: number, page };
@@ -205,7 +205,7 @@ impl Replay {
         }
         if oldest {
             for (replica, log) in &checkpoint_log {
-                self.contents.insert(*replica, Content::gone(log.start.index.0 + 1, log.last().0));
+                self.contents.insert(*replica, Content::placeholders(log.start.index.0 + 1, log.last().0));
             }
             self.ledger.replicas = checkpoint_log;
             return Ok(());

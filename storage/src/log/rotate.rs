@@ -11,7 +11,7 @@ impl Log {
     /// Ensures that `pages` pages and an end marker fit after the tail. This may start a new segment, which overwrites
     /// [`Log::buffer`], so callers must keep their encoded data elsewhere.
     pub(super) fn make_room(&mut self, pages: usize) -> Result<WriteTarget, LogError> {
-        let all = self.manifest.now.segment_pages as usize;
+        let all = self.manifest.current.segment_pages as usize;
         if !self.tail.sealed && self.tail.page as usize + pages < all {
             return Ok(WriteTarget::InSameSegment);
         }
@@ -41,11 +41,11 @@ impl Log {
             self.append_write_group(WriteGroupKind::EndMarker)?;
             self.tail.sealed = true;
         }
-        let number = self.manifest.now.last + 1;
+        let number = self.manifest.current.last + 1;
         let named = self.disk.rename(&spare.name, &segment::name(number)).and_then(|()| self.disk.sync_dir());
         self.fatal("rename a spare file to a new segment", named)?;
         self.counters.syncs += 1;
-        self.manifest.now.last = number;
+        self.manifest.current.last = number;
         let noted = self.manifest.write();
         self.fatal("add a new segment to the manifest", noted)?;
         self.tail = Tail { file: spare.file, page: 0, sealed: false, idle: true };
@@ -57,7 +57,7 @@ impl Log {
     /// Writes the checkpoint that starts every segment. With it, a segment depends on earlier ones only for live
     /// entries.
     pub(super) fn begin_with_checkpoint(&mut self) -> Result<(), LogError> {
-        self.segments.insert(self.manifest.now.last, Segment { first_write_group: self.next_write_group, entries: 0 });
+        self.segments.insert(self.manifest.current.last, Segment { first_write_group: self.next_write_group, entries: 0 });
         self.put_checkpoint();
         self.append_write_group(WriteGroupKind::Checkpoint)
     }
@@ -71,15 +71,15 @@ impl Log {
 
     /// Frees the oldest segments, up to the first one that holds a live entry.
     pub(super) fn free_dead_segments(&mut self) -> Result<(), LogError> {
-        let last = self.manifest.now.last;
+        let last = self.manifest.current.last;
         let keep = self.ledger.oldest_live().unwrap_or(last).min(last);
-        let first = self.manifest.now.first;
+        let first = self.manifest.current.first;
         if keep <= first {
             return Ok(());
         }
         // The manifest must stop listing the segments before their files are removed.
-        self.manifest.now.first = keep;
-        self.manifest.now.first_write_group = self.segments[&keep].first_write_group;
+        self.manifest.current.first = keep;
+        self.manifest.current.first_write_group = self.segments[&keep].first_write_group;
         let noted = self.manifest.write();
         self.fatal("remove freed segments from the manifest", noted)?;
         for number in first..keep {

@@ -69,7 +69,7 @@ pub(super) fn scan(
     let damage = |page, found| Err(ScanError::Damage { page, write_group, found });
     if !info.newest {
         return match classify_page(bytes, info, page.min(pages.saturating_sub(1))) {
-            PageState::Neither(why) => damage(page, DamageKind::Page(why)),
+            PageState::Invalid(why) => damage(page, DamageKind::Page(why)),
             _ => damage(page, DamageKind::NoEndMarker),
         };
     }
@@ -85,7 +85,7 @@ pub(super) fn scan(
     for at in page..pages {
         match classify_page(bytes, info, at) {
             PageState::Old => {}
-            PageState::Neither(why) => return damage(at, DamageKind::Page(why)),
+            PageState::Invalid(why) => return damage(at, DamageKind::Page(why)),
             PageState::New(header) if header.write_group > write_group => return damage(page, DamageKind::Hole),
             PageState::New(header) => {
                 let due = header.write_group == write_group && u32::from(header.part) == at - page + 1;
@@ -167,7 +167,7 @@ mod tests {
     use super::super::page::stamp;
     use super::*;
 
-    const FRAME: SegmentInfo = SegmentInfo { log: 5, segment: 7, newest: true };
+    const INFO: SegmentInfo = SegmentInfo { log: 5, segment: 7, newest: true };
 
     /// The `(write_group, part, parts)` of a correctly placed page, or `None` for a page that was never written.
     type Written = Option<(u64, u16, u16)>;
@@ -193,7 +193,7 @@ mod tests {
     }
 
     fn end(pages: &[Written]) -> Result<End, DamageKind> {
-        match scan(&segment(pages), FRAME, 30, |_| Ok(())) {
+        match scan(&segment(pages), INFO, 30, |_| Ok(())) {
             Ok((end, _)) => Ok(end),
             Err(ScanError::Damage { found, .. }) => Err(found),
             Err(ScanError::Newer(_)) => Err(DamageKind::Missing),
@@ -227,12 +227,12 @@ mod tests {
 
     #[test]
     fn an_older_segment_without_an_end_marker_is_damaged() {
-        let older = SegmentInfo { newest: false, ..FRAME };
+        let older = SegmentInfo { newest: false, ..INFO };
         for pages in [&[A][..], &[A, Some((31, 1, 2))]] {
-            let stop = scan(&segment(pages), older, 30, |_| Ok(())).unwrap_err();
+            let error = scan(&segment(pages), older, 30, |_| Ok(())).unwrap_err();
             assert!(
-                matches!(stop, ScanError::Damage { page: 1, write_group: 31, found: DamageKind::NoEndMarker }),
-                "{stop:?}"
+                matches!(error, ScanError::Damage { page: 1, write_group: 31, found: DamageKind::NoEndMarker }),
+                "{error:?}"
             );
         }
     }

@@ -46,12 +46,12 @@ pub(super) fn load(disk: &dyn Disk, segment: u64, pages: u32) -> Result<Option<L
     let len = file.len().map_err(failed())?;
     let short = (len < expected).then_some(DamageKind::Short { bytes: len, expected });
     let mut bytes = vec![0; expected as usize];
-    let there = len.min(expected) as usize;
-    if let Err(source) = file.read_at(&mut bytes[..there], 0) {
+    let available = len.min(expected) as usize;
+    if let Err(source) = file.read_at(&mut bytes[..available], 0) {
         // An unreadable page is damage to that page and is classified like any other. If no page is readable, the
         // machine is failing and the state of the log is unknown.
         let mut readable = false;
-        for (at, page) in bytes[..there].chunks_mut(PAGE).enumerate() {
+        for (at, page) in bytes[..available].chunks_mut(PAGE).enumerate() {
             match file.read_at(page, at as u64 * PAGE as u64) {
                 Ok(()) => readable = true,
                 Err(_) => page.fill(0xff),

@@ -55,7 +55,7 @@ impl Log {
     /// Makes several batches durable. If together they fit into [`Log::batch_bytes_max`], they are written atomically
     /// with one write and one fsync. Otherwise they are written in order in several steps, and no batch is split.
     pub fn append_all(&mut self, batches: &[LogBatch]) -> Result<(), LogError> {
-        self.alive()?;
+        self.check_alive()?;
         self.prepare_spare()?;
         let max = self.batch_bytes_max();
         let mut rest = batches;
@@ -86,14 +86,14 @@ impl Log {
         if appends().next().is_none() {
             return Ok(());
         }
-        let mut staged = self.ledger.stage(appends(), self.manifest.now.last)?;
+        let mut staged = self.ledger.stage(appends(), self.manifest.current.last)?;
         let mut buffer = std::mem::take(&mut self.buffer);
         record::begin(&mut buffer);
         appends().for_each(|append| record::put_append(&mut buffer, append));
         let room = self.make_room(buffer.pages());
         self.buffer = buffer;
         if room? == WriteTarget::InNewSegment {
-            staged = self.ledger.stage(appends(), self.manifest.now.last)?;
+            staged = self.ledger.stage(appends(), self.manifest.current.last)?;
         }
         self.append_write_group(WriteGroupKind::Batch)?;
         self.ledger.commit(staged);
@@ -111,7 +111,7 @@ impl Log {
     /// Appends an empty write group after the acknowledged ones, so that the loss of the entire last batch can be
     /// detected. Call it when the queue is empty. It does nothing if there is such a marker already.
     pub fn write_idle_marker(&mut self) -> Result<(), LogError> {
-        self.alive()?;
+        self.check_alive()?;
         if self.tail.idle {
             return Ok(());
         }
@@ -128,7 +128,7 @@ impl Log {
     pub fn batch_bytes_max(&self) -> usize {
         // The largest expected checkpoint takes 64 bytes for each replica, plus one page.
         let checkpoint = self.ledger.replicas.len() * 64 / PAYLOAD_MAX + 1;
-        (self.manifest.now.segment_pages as usize).saturating_sub(checkpoint + 1) * PAYLOAD_MAX
+        (self.manifest.current.segment_pages as usize).saturating_sub(checkpoint + 1) * PAYLOAD_MAX
     }
 
     pub fn counters(&self) -> Counters {
@@ -143,7 +143,7 @@ impl Log {
 
     /// Returns the records of the log's last 32 cuts (truncations of a torn or damaged tail), oldest first.
     pub fn marks(&self) -> &[CutRecord] {
-        &self.manifest.now.marks
+        &self.manifest.current.marks
     }
 
     /// Returns the last index of a replica's log, if it has a log.
@@ -153,10 +153,10 @@ impl Log {
 
     /// Returns the numbers of the segments in use.
     pub fn segments(&self) -> std::ops::RangeInclusive<u64> {
-        self.manifest.now.first..=self.manifest.now.last
+        self.manifest.current.first..=self.manifest.current.last
     }
 
-    pub(super) fn alive(&self) -> Result<(), LogError> {
+    pub(super) fn check_alive(&self) -> Result<(), LogError> {
         match self.dead {
             Some(doing) => Err(LogError::Dead { doing }),
             None => Ok(()),
@@ -175,8 +175,8 @@ impl Log {
     pub(super) fn append_write_group(&mut self, kind: WriteGroupKind) -> Result<(), LogError> {
         let address = Address {
             kind,
-            log: self.manifest.now.log,
-            segment: self.manifest.now.last,
+            log: self.manifest.current.log,
+            segment: self.manifest.current.last,
             write_group: self.next_write_group,
             place: self.tail.page,
         };
@@ -194,7 +194,7 @@ impl Log {
     }
 
     pub(super) fn count_entries(&mut self, entries: u64) {
-        if let Some(segment) = self.segments.get_mut(&self.manifest.now.last) {
+        if let Some(segment) = self.segments.get_mut(&self.manifest.current.last) {
             segment.entries += entries;
         }
     }

@@ -24,13 +24,13 @@ impl fmt::Display for StateHash {
 }
 
 pub(super) fn of(rows: &Rows<'_>) -> Result<StateHash, Error> {
-    let mut running = RowHasher::default();
+    let mut hasher = RowHasher::default();
     rows.visit_all(&mut |key, value| {
-        running.row(&key, &value);
+        hasher.row(&key, &value);
         ControlFlow::Continue(())
     })?;
     let state = rows.state();
-    Ok(StateHash { index: state.applied, term: state.applied_term, rows: running.rows, hash: running.hash() })
+    Ok(StateHash { index: state.applied, term: state.applied_term, rows: hasher.rows, hash: hasher.hash() })
 }
 
 /// An incremental, order-dependent hash of rows.

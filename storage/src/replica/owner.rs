@@ -68,9 +68,9 @@ mod tests {
         claim(&engine, own, NodeId(1), true).expect("claimed");
         for new in [false, true] {
             claim(&engine, own, NodeId(1), new).expect("the state's own node was rejected");
-            let wrong = claim(&engine, other, NodeId(1), new).expect_err("refused");
+            let wrong = claim(&engine, other, NodeId(1), new).expect_err("another owner must be rejected");
             assert_eq!(wrong, OwnerError::WrongCluster { found: own, expected: other });
-            let wrong = claim(&engine, own, NodeId(2), new).expect_err("refused");
+            let wrong = claim(&engine, own, NodeId(2), new).expect_err("another owner must be rejected");
             assert_eq!(wrong, OwnerError::WrongNode { found: NodeId(1), expected: NodeId(2) });
         }
         let put = Op::Put { key: Bytes::from_static(KEY), value: Bytes::from_static(&[9]) };

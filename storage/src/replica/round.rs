@@ -23,7 +23,7 @@ pub struct Applied {
 pub struct Round {
     ops: Vec<Op>,
     /// The state of each replica after the round. It is sorted by replica, so that equal rounds give equal batches.
-    ends: BTreeMap<ReplicaId, (ReplicaStore, ReplicaState)>,
+    final_states: BTreeMap<ReplicaId, (ReplicaStore, ReplicaState)>,
 }
 
 impl Round {
@@ -33,7 +33,7 @@ impl Round {
 
     /// Returns whether there is nothing to write yet.
     pub fn is_empty(&self) -> bool {
-        self.ends.is_empty()
+        self.final_states.is_empty()
     }
 
     /// Returns the size of the collected keys and values, so that the caller can limit the size of the batch.
@@ -52,11 +52,11 @@ impl Round {
     /// If the replica has already applied that index, was destroyed, or is in another engine than the round's other
     /// replicas. The applier's ordering is then broken, and its writes cannot be trusted.
     pub fn apply(&mut self, store: &ReplicaStore, applied: Applied, ops: impl IntoIterator<Item = Op>) {
-        if let Some((first, _)) = self.ends.values().next() {
+        if let Some((first, _)) = self.final_states.values().next() {
             assert!(Arc::ptr_eq(first.engine(), store.engine()), "a round's replicas must share one engine");
         }
         assert!(store.is_live(), "cannot apply entries to the destroyed replica {}", store.replica());
-        let (_, state) = self.ends.entry(store.replica()).or_insert_with(|| (store.clone(), store.state()));
+        let (_, state) = self.final_states.entry(store.replica()).or_insert_with(|| (store.clone(), store.state()));
         assert!(applied.index > state.applied, "{} has already applied entry {}", store.replica(), applied.index);
         assert!(applied.term >= state.applied_term, "{}: the term decreases at {}", store.replica(), applied.index);
         state.applied = applied.index;
@@ -79,15 +79,15 @@ impl Round {
     /// After an error, nothing of the round is applied and every replica keeps its previous state. Unless the error is
     /// fatal, the same entries may be applied again.
     pub fn write(self) -> Result<(), state::Error> {
-        let Some((store, _)) = self.ends.values().next() else { return Ok(()) };
+        let Some((store, _)) = self.final_states.values().next() else { return Ok(()) };
         let engine = store.engine().clone();
         let mut batch = Batch { ops: self.ops };
-        batch.ops.extend(self.ends.iter().map(|(replica, (_, state))| Op::Put {
+        batch.ops.extend(self.final_states.iter().map(|(replica, (_, state))| Op::Put {
             key: Bytes::copy_from_slice(&keys::state(*replica)),
             value: layout::live(state),
         }));
         engine.write(batch)?;
-        for (store, state) in self.ends.into_values() {
+        for (store, state) in self.final_states.into_values() {
             store.set_state(state);
         }
         Ok(())

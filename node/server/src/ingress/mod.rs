@@ -142,10 +142,10 @@ impl IngressState {
         mut call: IngressRequest,
     ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
         let observed = self.calls.begin(&resolved.endpoint, &mut call);
-        self.let_in(resolved, call).inspect(move |answer| observed.end(answer.as_ref().err()))
+        self.admit_and_dispatch(resolved, call).inspect(move |answer| observed.end(answer.as_ref().err()))
     }
 
-    fn let_in(
+    fn admit_and_dispatch(
         &self,
         resolved: &Arc<ResolvedEndpoint>,
         call: IngressRequest,
@@ -161,27 +161,27 @@ impl IngressState {
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
         let target = admitted.as_ref().ok().and_then(|_| self.catalogue.audit_target(&endpoint, &body));
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
-        let (resolved, inside, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
+        let (resolved, dispatcher, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
         async move {
-            let named = |error: Error| error.at(&resolved.id);
-            let (user_entry, key, mut permit) = admitted.map_err(named)?;
+            let at_endpoint = |error: Error| error.at(&resolved.id);
+            let (user_entry, key, mut permit) = admitted.map_err(at_endpoint)?;
             let runs_as = user_entry.as_ref().map_or(call.endpoint.kind, |entry| entry.internal.kind);
             let mut share = caller.admit(&call, runs_as).await?;
-            if let Some(detail) = system::audit_detail(&call).map_err(named)? {
-                interceptor::record(&inside, &caller, active, &call, &detail);
+            if let Some(detail) = system::audit_detail(&call).map_err(at_endpoint)? {
+                interceptor::record(&dispatcher, &caller, active, &call, &detail);
             }
             if let Some(target) = target {
-                Box::pin(interceptor::record_first(&inside, &caller, active, &call, target)).await;
+                Box::pin(interceptor::record_first(&dispatcher, &caller, active, &call, target)).await;
             }
-            let inside = match &share {
-                Some(share) if runs_as == Kind::Handler => share.for_handler(inside),
-                _ => inside,
+            let dispatcher = match &share {
+                Some(share) if runs_as == Kind::Handler => share.for_handler(dispatcher),
+                _ => dispatcher,
             };
             let user = (runs_as == Kind::Stream && caller.is_end_user()).then(|| caller.end_user());
-            let pending = interceptor::dispatch(&inside, &meter, &caller, active, user_entry, call, key);
+            let pending = interceptor::dispatch(&dispatcher, &meter, &caller, active, user_entry, call, key);
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
-            Ok(match answer.map_err(named)? {
+            Ok(match answer.map_err(at_endpoint)? {
                 Answer::Reply(bytes) => IngressResponse::Reply(bytes),
                 Answer::Stale(bytes) => IngressResponse::Stale(bytes),
                 Answer::Items(items) => {

@@ -43,16 +43,16 @@ pub fn guest_request_id(request_id: &str) -> RequestId {
 }
 
 /// Makes a call, and returns the JSON of its reply.
-pub async fn call(catalogue: &Catalogue, inside: &dyn Dispatch, request: Request) -> Result<String, Error> {
-    match enter(catalogue, inside, request, false).await? {
+pub async fn call(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Request) -> Result<String, Error> {
+    match enter(catalogue, dispatcher, request, false).await? {
         (resolved, Answer::Reply(reply) | Answer::Stale(reply)) => Ok(json::print(&resolved.shown(&reply)?)),
         (_, Answer::Items(_)) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }
 }
 
 /// Opens a stream, and returns its items as JSON.
-pub async fn stream(catalogue: &Catalogue, inside: &dyn Dispatch, request: Request) -> Result<Pieces, Error> {
-    let (resolved, Answer::Items(items)) = enter(catalogue, inside, request, true).await? else {
+pub async fn stream(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Request) -> Result<Pieces, Error> {
+    let (resolved, Answer::Items(items)) = enter(catalogue, dispatcher, request, true).await? else {
         return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
     };
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, RawItems, u64)| async move {
@@ -68,7 +68,7 @@ pub async fn stream(catalogue: &Catalogue, inside: &dyn Dispatch, request: Reque
 
 async fn enter(
     catalogue: &Catalogue,
-    inside: &dyn Dispatch,
+    dispatcher: &dyn Dispatch,
     request: Request,
     is_stream: bool,
 ) -> Result<(Arc<ResolvedEndpoint>, Answer), Error> {
@@ -86,20 +86,20 @@ async fn enter(
             entry = entry.filter(|entry| entry.audience == Audience::AnyToken);
         }
     }
-    let named = |error: Error| error.at(&found.id);
+    let at_endpoint = |error: Error| error.at(&found.id);
     if scope::is_operators(found.endpoint.service) {
-        return Err(named(reasons::NO_SUCH_ENDPOINT.refuse("tokens, quotas and nodes cannot be managed in a test")));
+        return Err(at_endpoint(reasons::NO_SUCH_ENDPOINT.refuse("tokens, quotas and nodes cannot be managed in a test")));
     }
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = if is_stream { "this endpoint is not a stream" } else { "this endpoint is a stream" };
-        return Err(named(reasons::BAD_BODY.refuse(why)));
+        return Err(at_endpoint(reasons::BAD_BODY.refuse(why)));
     }
-    let (operation, mut value) = (catalogue.operation(found), json::body(json.as_bytes()).map_err(named)?);
+    let (operation, mut value) = (catalogue.operation(found), json::body(json.as_bytes()).map_err(at_endpoint)?);
     operation.restrict_integers(&mut value, ACTIVE);
     operation.unknown_fields(&value, strictness)?;
     let (resolved, body) = operation.select(value, ACTIVE, false)?;
     let endpoint = resolved.endpoint.clone();
-    check_size(&endpoint, body.len()).and_then(|()| endpoint.check(&body)).map_err(named)?;
+    check_size(&endpoint, body.len()).and_then(|()| endpoint.check(&body)).map_err(at_endpoint)?;
     let separate = user.as_ref().and_then(|user| CallId::end_user(user, &body, &request_id));
     let (account, request_id) = (accounts::LOCAL.into(), separate.map_or(request_id, RequestId::from));
     let mut call =
@@ -110,9 +110,9 @@ async fn enter(
     let answer = match entry {
         Some(entry) => {
             let user = user.unwrap_or_else(|| EndUser::default().token("root".into()));
-            end_users::run(inside, entry, user, call).await
+            end_users::run(dispatcher, entry, user, call).await
         }
-        None => inside.call(call).await,
+        None => dispatcher.call(call).await,
     };
-    Ok((resolved, answer.map_err(named)?))
+    Ok((resolved, answer.map_err(at_endpoint)?))
 }

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use wire::Formats;
 
 const DRAFT: &str = "recovered.new";
-const WHOLE: &str = "recovered";
+const COMMITTED: &str = "recovered";
 const ASIDE: &str = "before-recovery";
 /// The directory entries, apart from the identity file, that belong to one node of one cluster. Recovery leaves all
 /// other entries in place.
@@ -31,7 +31,7 @@ pub struct Draft {
 impl Draft {
     /// Creates the draft directory, deleting any earlier draft.
     pub(super) fn begin(folder: &Path) -> Result<Draft, DataDirError> {
-        sweep(folder)?;
+        delete_draft(folder)?;
         let dir = folder.join(DRAFT);
         for engine in [LOG, STATE] {
             atomic::make_dir(&dir.join(engine)).map_err(|error| DataDirError::unusable(&dir, "creating it", error))?;
@@ -54,17 +54,17 @@ impl Draft {
     }
 
     /// Commits the draft. From here on the data directory belongs to the new node.
-    pub(super) fn decide(self, folder: &Path, new: &Identity) -> Result<(), DataDirError> {
+    pub(super) fn commit(self, folder: &Path, new: &Identity) -> Result<(), DataDirError> {
         let failed = |error| DataDirError::unusable(folder, "putting the recovered node on disk", error);
         atomic::write(&self.dir.join(IDENTITY), new.text().as_bytes()).map_err(failed)?;
         sync_all(&self.dir).map_err(failed)?;
-        fs::rename(&self.dir, folder.join(WHOLE)).map_err(failed)?;
+        fs::rename(&self.dir, folder.join(COMMITTED)).map_err(failed)?;
         atomic::sync_dir(folder).map_err(failed)
     }
 }
 
 /// Deletes a draft that was not committed.
-pub(super) fn sweep(folder: &Path) -> Result<(), DataDirError> {
+pub(super) fn delete_draft(folder: &Path) -> Result<(), DataDirError> {
     let draft = folder.join(DRAFT);
     if !exists(&draft)? {
         return Ok(());
@@ -76,7 +76,7 @@ pub(super) fn sweep(folder: &Path) -> Result<(), DataDirError> {
 /// Moves a recovered node into place, resuming if that was interrupted. Returns the path of the old node's data, or
 /// `None` if there was nothing to do.
 pub(super) fn finish(folder: &Path, known: Formats) -> Result<Option<PathBuf>, DataDirError> {
-    let new = folder.join(WHOLE);
+    let new = folder.join(COMMITTED);
     if !exists(&new)? {
         return Ok(None);
     }

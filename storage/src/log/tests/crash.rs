@@ -11,13 +11,13 @@ fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRate
     let mut rng = Rng::new(seed);
     let mut disk = MemoryDisk::new(seed ^ 0xd15c);
     // The log may hold the acknowledged batches, with or without the one in flight.
-    let mut may = vec![Model::default()];
+    let mut possible_states = vec![Model::default()];
     let mut acked = 0;
-    for life in 0..12 {
+    for start in 0..12 {
         if rng.chance(3_000) {
             disk.die_at(disk.calls() + 1 + rng.below(60));
         }
-        disk.set_fault_rates(if life < 10 { fault_rates } else { FaultRates::default() });
+        disk.set_fault_rates(if start < 10 { fault_rates } else { FaultRates::default() });
         let crash_mode = crash_modes[rng.below(crash_modes.len() as u64) as usize];
         let (mut log, recovered) = match open(&disk) {
             Ok(opened) => opened,
@@ -26,15 +26,15 @@ fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRate
                 continue;
             }
             Err(OpenError::Damaged(_)) if crash_modes.contains(&CrashMode::Sectors) => return None,
-            Err(error) => panic!("seed {seed}, start {life}: {error}"),
+            Err(error) => panic!("seed {seed}, start {start}: {error}"),
         };
         let found = Model { replicas: recovered.replicas };
-        assert!(may.contains(&found), "seed {seed}, start {life}: the log does not match the acknowledged batches");
+        assert!(possible_states.contains(&found), "seed {seed}, start {start}: the log does not match the acknowledged batches");
         let mut model = found;
         if rng.chance(8_000) {
             disk.die_at(disk.calls() + 1 + rng.below(150));
         }
-        may = loop {
+        possible_states = loop {
             if rng.chance(100) {
                 break vec![model];
             }
@@ -58,7 +58,7 @@ fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRate
                     assert!(log.is_dead() && matches!(log.append(&add(9, 1, 1, 1, 1)), Err(LogError::Dead { .. })));
                     break vec![model, after];
                 }
-                Err(error) => panic!("seed {seed}, start {life}: {error}"),
+                Err(error) => panic!("seed {seed}, start {start}: {error}"),
             }
         };
         drop(log);
@@ -87,8 +87,8 @@ fn a_disk_whose_writes_and_syncs_fail_loses_nothing_acked() {
 
 #[test]
 fn torn_sectors_are_reported_as_damage_or_are_harmless() {
-    let whole = (2_000..2_300)
+    let intact = (2_000..2_300)
         .filter(|&seed| run_with_crashes(seed, &[CrashMode::Sectors], FaultRates::default()).is_some())
         .count();
-    assert!(whole > 20, "only {whole} seeds ended without a torn page");
+    assert!(intact > 20, "only {intact} seeds ended without a torn page");
 }

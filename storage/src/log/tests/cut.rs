@@ -76,7 +76,7 @@ fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>
     assert!(recovered.marks.iter().any(|mark| mark.why == CutReason::Repaired), "the repair was not recorded");
     let found = Model { replicas: recovered.replicas };
     let emptied = |replica: &wire::ids::ReplicaId| found.replicas[replica].entries.is_empty();
-    let was = aged.history.iter().any(|model| {
+    let is_earlier_state = aged.history.iter().any(|model| {
         model.replicas.keys().eq(found.replicas.keys())
             && model.replicas.iter().all(|(replica, log)| {
                 let found = &found.replicas[replica];
@@ -85,7 +85,7 @@ fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>
                 found == log || (emptied(replica) && (found.start, found.hard_state) == (log.start, hard))
             })
     });
-    assert!(was, "the repaired log matches none of its earlier states");
+    assert!(is_earlier_state, "the repaired log matches none of its earlier states");
     if let Some(repaired) = repaired {
         assert!(repaired.emptied.keys().all(|replica| found.replicas[replica].entries.is_empty()));
         let ends = found
@@ -123,11 +123,11 @@ const CORRUPTIONS: [(&str, Corruption); 8] = [
 
 #[test]
 fn repair_truncates_the_log_at_the_damage_and_reports_the_truncation() {
-    for (what, harm) in CORRUPTIONS {
+    for (what, corrupt) in CORRUPTIONS {
         for seed in 30..36 {
             let aged = aged(seed, 150);
             let disk = aged.disk.copy();
-            harm(&aged, &disk);
+            corrupt(&aged, &disk);
             assert!(open(&disk).unwrap_err().damage().is_some(), "{what}");
             let repaired = repair(&disk).unwrap();
             assert_eq!((repaired.damages.len(), repaired.marks.len()), (1, 1), "{what}");
@@ -140,21 +140,21 @@ fn repair_truncates_the_log_at_the_damage_and_reports_the_truncation() {
 
 #[test]
 fn an_interrupted_repair_never_looks_like_a_clean_log() {
-    for (what, harm) in CORRUPTIONS {
+    for (what, corrupt) in CORRUPTIONS {
         let aged = aged(31, 150);
         let image = aged.disk.copy();
-        harm(&aged, &image);
+        corrupt(&aged, &image);
         crash_at_every_call(
             &image,
             |disk| drop(repair(disk)),
             |disk, stop| {
-                let decided = !ManifestFile::open(disk).unwrap().is_ok_and(|file| file.now.marks.is_empty());
+                let is_recorded = !ManifestFile::open(disk).unwrap().is_ok_and(|file| file.current.marks.is_empty());
                 if let Err(error) = open(disk) {
                     assert!(error.damage().is_some(), "{what}, stopped at call {stop}: {error}");
                     // The next start finishes a recorded truncation, unless it leaves gaps in replicas' logs. Those
                     // need another repair.
                     let emptying = error.to_string().contains("missing from all segments");
-                    assert!(!decided || emptying, "{what}, stopped at call {stop}: {error}");
+                    assert!(!is_recorded || emptying, "{what}, stopped at call {stop}: {error}");
                     repair(disk).unwrap();
                 }
                 check_repaired(&aged, disk, None);

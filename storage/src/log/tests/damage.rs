@@ -324,7 +324,7 @@ fn a_flipped_bit_in_the_manifest_is_harmless() {
         let at = if flip % 2 == 0 { rng.below(2 * 4096 * 8) } else { rng.below(110 * 8) + (flip % 4 / 2) * 4096 * 8 };
         disk.flip_bit("MANIFEST", at);
         assert_eq!(verdict(&disk, aged.model()), Verdict::Clean, "bit {at}");
-        assert_eq!(verdict(&disk, aged.model()), Verdict::Clean, "healed");
+        assert_eq!(verdict(&disk, aged.model()), Verdict::Clean, "a second open must be clean too");
     }
 }
 
@@ -407,8 +407,8 @@ fn a_damage_report_lists_the_entries_before_and_after_it() {
     let error = open(&disk).unwrap_err();
     let damage = error.damage().unwrap();
     assert_eq!(damage.place, PagePosition { segment: 1, page: 4 });
-    let said = error.to_string();
+    let message = error.to_string();
     for part in ["segment 1, page 4", "checksum", "r4 up to @3", "seen after it: r4 up to @6, r5 up to @1"] {
-        assert!(said.contains(part), "{said}");
+        assert!(message.contains(part), "{message}");
     }
 }

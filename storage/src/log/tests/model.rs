@@ -166,8 +166,8 @@ pub fn aged(seed: u64, appends: usize) -> AgedLog {
     let (mut log, _) = open(&disk).unwrap();
     let mut history = vec![Model::default()];
     // Continue until the newest segment has several write groups and space for more.
-    let units = |log: &Log| log.next_write_group - log.segments[log.segments().end()].first_write_group;
-    while history.len() <= appends || log.tail.page > 9 || units(&log) < 4 {
+    let write_groups = |log: &Log| log.next_write_group - log.segments[log.segments().end()].first_write_group;
+    while history.len() <= appends || log.tail.page > 9 || write_groups(&log) < 4 {
         let model = history.last().unwrap();
         let work = model.next_batch(&mut rng);
         let after = model.with(&work);

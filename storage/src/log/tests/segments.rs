@@ -6,7 +6,7 @@ use crate::log::*;
 use wire::ids::ReplicaId;
 
 /// Appends entries one at a time, and purges all but the last ten.
-fn roll(log: &mut Log, replica: u64, from: u64, to: u64) {
+fn append_and_purge(log: &mut Log, replica: u64, from: u64, to: u64) {
     for index in from..=to {
         let purge = (index > 10).then(|| at(index - 10, 1));
         log.append(&batch([ReplicaAppend { entries: entries(index, index, 1, 1000), purge, ..of(replica) }])).unwrap();
@@ -17,7 +17,7 @@ fn roll(log: &mut Log, replica: u64, from: u64, to: u64) {
 fn segments_without_live_entries_are_recycled() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
-    roll(&mut log, 1, 1, 400);
+    append_and_purge(&mut log, 1, 1, 400);
     let counters = log.counters();
     assert!(counters.segments_begun > 20);
     assert!(counters.segments_recycled + 4 > counters.segments_begun, "{counters:?}");
@@ -37,7 +37,7 @@ fn an_idle_groups_entries_move_so_old_segments_are_freed() {
     log.append(&batch([ReplicaAppend { hard_state: Some(hard(9, 4, 0)), ..of(9) }])).unwrap();
     let mut moved = 0;
     for round in 0..10 {
-        roll(&mut log, 1, round * 100 + 1, round * 100 + 100);
+        append_and_purge(&mut log, 1, round * 100 + 1, round * 100 + 100);
         assert!(log.segments().count() <= 5, "{:?}", log.segments());
         moved += log.counters().entries_moved;
         // After a restart the log must know the new location of the moved entries.
@@ -63,7 +63,7 @@ fn an_idle_group_that_fills_a_segment_does_not_keep_others_from_being_freed() {
         idle += 1;
         log.append(&add(8, idle, idle, 1, 1000)).unwrap();
     }
-    roll(&mut log, 1, 1, 600);
+    append_and_purge(&mut log, 1, 1, 600);
     assert!(log.segments().count() <= 8, "{:?}", log.segments());
     assert!(log.counters().entries_moved < 600, "{:?}", log.counters());
     drop(log);
@@ -76,7 +76,7 @@ fn a_destroyed_replica_does_not_keep_segments_from_being_freed() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
     log.append(&add(8, 1, 7, 1, 50)).unwrap();
-    roll(&mut log, 1, 1, 40);
+    append_and_purge(&mut log, 1, 1, 40);
     assert_eq!(*log.segments().start(), 1);
     log.append(&batch([ReplicaAppend { destroy: true, ..of(8) }])).unwrap();
     assert!(*log.segments().start() > 1);
@@ -90,7 +90,7 @@ fn a_destroyed_replica_does_not_keep_segments_from_being_freed() {
 fn a_half_zeroed_spare_is_not_trusted() {
     let disk = MemoryDisk::new(1);
     let (mut log, _) = open(&disk).unwrap();
-    roll(&mut log, 77, 1, 60);
+    append_and_purge(&mut log, 77, 1, 60);
     drop(log);
     let disk = disk.crash(CrashMode::Lost);
     let spares: Vec<String> =
@@ -105,7 +105,7 @@ fn a_half_zeroed_spare_is_not_trusted() {
     }
     let (mut log, _) = open(&disk).unwrap();
     for index in 61..200 {
-        roll(&mut log, 77, index, index);
+        append_and_purge(&mut log, 77, index, index);
         let name = segment(*log.segments().end());
         let newest = disk.bytes(&name);
         let tail = used_pages(&disk, &name) as usize * 4096;

@@ -24,7 +24,7 @@ enum Progress {
     Head,
     Rows {
         header: SnapshotHeader,
-        running: Box<RowHasher>,
+        hasher: Box<RowHasher>,
         last: Option<Bytes>,
     },
     /// The transfer failed or is complete, so no more chunks are accepted.
@@ -59,17 +59,17 @@ impl Staging {
         match (progress, chunk.body) {
             (Progress::Head, Body::Head { conf_state }) => {
                 let header = SnapshotHeader { applied: chunk.header.0, applied_term: chunk.header.1, conf_state };
-                self.progress = Progress::Rows { header, running: Box::default(), last: None };
+                self.progress = Progress::Rows { header, hasher: Box::default(), last: None };
             }
             (Progress::Rows { header, .. }, _) if chunk.header != (header.applied, header.applied_term) => {
                 return Err(self.bad("it belongs to another snapshot"));
             }
-            (Progress::Rows { header, mut running, mut last }, Body::Rows(rows)) => {
-                self.write(rows, &mut running, &mut last)?;
-                self.progress = Progress::Rows { header, running, last };
+            (Progress::Rows { header, mut hasher, mut last }, Body::Rows(rows)) => {
+                self.write(rows, &mut hasher, &mut last)?;
+                self.progress = Progress::Rows { header, hasher, last };
             }
-            (Progress::Rows { header, running, .. }, Body::End { rows, hash }) => {
-                if (rows, hash) != (running.rows, running.hash()) {
+            (Progress::Rows { header, hasher, .. }, Body::End { rows, hash }) => {
+                if (rows, hash) != (hasher.rows, hasher.hash()) {
                     return Err(self.bad("its rows are not those that were sent"));
                 }
                 return Ok(Some(Staged { replica: self.store.replica(), generation: self.generation, header, rows }));
@@ -103,14 +103,14 @@ impl Staging {
         self.store.drop_staged(self.generation)
     }
 
-    fn write(&self, rows: Vec<(Bytes, Bytes)>, running: &mut RowHasher, last: &mut Option<Bytes>) -> Result<(), Error> {
+    fn write(&self, rows: Vec<(Bytes, Bytes)>, hasher: &mut RowHasher, last: &mut Option<Bytes>) -> Result<(), Error> {
         let prefix = keys::rows_prefix(self.store.replica(), self.generation);
         let mut ops = Vec::with_capacity(rows.len());
         for (key, value) in rows {
             if last.as_ref().is_some_and(|last| *last >= key) {
                 return Err(self.bad("its rows are out of order"));
             }
-            running.row(&key, &value);
+            hasher.row(&key, &value);
             ops.push(Op::Put { key: keys::row(&prefix, &key), value });
             *last = Some(key);
         }

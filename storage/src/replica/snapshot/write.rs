@@ -18,9 +18,9 @@ pub fn write(
     if chunks.send(HEAD, &rows.state().conf_state).is_break() {
         return Ok(false);
     }
-    let (mut running, mut body, mut flow) = (RowHasher::default(), BytesMut::new(), ControlFlow::Continue(()));
+    let (mut hasher, mut body, mut flow) = (RowHasher::default(), BytesMut::new(), ControlFlow::Continue(()));
     rows.visit_all(&mut |key, value| {
-        running.row(&key, &value);
+        hasher.row(&key, &value);
         for part in [&key, &value] {
             body.put_u32(u32::try_from(part.len()).expect("a row is smaller than 4 GiB"));
             body.put_slice(part);
@@ -36,8 +36,8 @@ pub fn write(
     }
     if flow.is_continue() {
         let mut end = BytesMut::new();
-        end.put_u64(running.rows);
-        end.put_u128(running.hash());
+        end.put_u64(hasher.rows);
+        end.put_u128(hasher.hash());
         flow = chunks.send(END, &end);
     }
     Ok(flow.is_continue())

@@ -47,10 +47,10 @@ fn an_entry_without_rows_advances_the_applied_index() {
 
 #[test]
 fn p18_rows_position_and_membership_roll_back_together() {
-    let watched = Arc::new(CrashRecorder::default());
-    let engine: Arc<dyn Engine> = watched.clone();
+    let recorder = Arc::new(CrashRecorder::default());
+    let engine: Arc<dyn Engine> = recorder.clone();
     let store = bootstrapped(&engine, R1);
-    watched.images();
+    recorder.images();
     for index in 2..30u64 {
         let conf_state = (index % 3 == 0).then(|| bytes(&format!("conf {index}")));
         let ops = [put(&format!("row {}", index % 4), &index.to_string()), put("last", &index.to_string())];
@@ -59,7 +59,7 @@ fn p18_rows_position_and_membership_roll_back_together() {
             engine.flush().expect("flushed");
         }
     }
-    let images = watched.images();
+    let images = recorder.images();
     assert!(images.len() > 100);
     for image in images {
         let store = reopened(image, R1);
@@ -167,7 +167,7 @@ fn after_a_full_disk_the_same_entries_apply_again() {
     memory.inject(Fault::Full, 0);
     let mut round = Round::new();
     round.apply(&store, at(2, 1), [put("a", "1")]);
-    assert!(!round.write().expect_err("full").is_fatal());
+    assert!(!round.write().expect_err("a write to a full disk must fail").is_fatal());
     assert_eq!((store.state(), line(&store)), (start(), String::new()));
     memory.free();
     apply(&store, at(2, 1), [put("a", "1")]);

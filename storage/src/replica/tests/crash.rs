@@ -4,8 +4,8 @@ use super::*;
 
 #[test]
 fn p16_a_crash_anywhere_leaves_one_whole_generation() {
-    let (_, elsewhere) = memory();
-    let leader = bootstrapped(&elsewhere, R1);
+    let (_, leader_engine) = memory();
+    let leader = bootstrapped(&leader_engine, R1);
     apply(
         &leader,
         Applied { conf_state: Some(bytes("voters 1 2")), ..at(500, 9) },
@@ -14,17 +14,17 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
     let new = leader.hash().expect("read");
     let chunks = chunks_of(&leader, 60);
 
-    let watched = Arc::new(CrashRecorder::default());
-    let engine: Arc<dyn Engine> = watched.clone();
+    let recorder = Arc::new(CrashRecorder::default());
+    let engine: Arc<dyn Engine> = recorder.clone();
     let (follower, neighbour) = (bootstrapped(&engine, R2), bootstrapped(&engine, R1));
     apply(&neighbour, at(2, 1), [put("mine", "1")]);
     engine.flush().expect("flushed");
-    let (neighbours, mut olds) = (neighbour.hash().expect("read"), vec![follower.hash().expect("read")]);
-    watched.images();
+    let (neighbour_hash, mut old_hashes) = (neighbour.hash().expect("read"), vec![follower.hash().expect("read")]);
+    recorder.images();
 
     // One snapshot transfer is abandoned midway, and a second snapshot is installed. Entries are applied to the old
     // generation throughout.
-    let mut lost = follower.stage().expect("staged");
+    let mut interrupted = follower.stage().expect("staged");
     let mut index = 1;
     let mut old = |follower: &ReplicaStore| {
         index += 1;
@@ -32,45 +32,45 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
         follower.hash().expect("read")
     };
     for chunk in &chunks[..5] {
-        lost.feed(chunk.clone()).expect("taken");
-        olds.push(old(&follower));
+        interrupted.feed(chunk.clone()).expect("the chunk must be accepted");
+        old_hashes.push(old(&follower));
     }
     let mut staging = follower.stage().expect("staged");
     let mut staged = None;
     for chunk in &chunks {
-        staged = staging.feed(chunk.clone()).expect("taken");
-        olds.push(old(&follower));
+        staged = staging.feed(chunk.clone()).expect("the chunk must be accepted");
+        old_hashes.push(old(&follower));
     }
-    let before_flip = watched.images();
-    follower.flip(&staged.expect("whole")).expect("flipped");
-    let through_flip = watched.images();
+    let before_flip = recorder.images();
+    follower.flip(&staged.expect("the snapshot must be complete")).expect("installed");
+    let through_flip = recorder.images();
     apply(&follower, at(501, 9), [put("after", "1")]);
     let after = follower.hash().expect("read");
-    let after_flip = watched.images();
+    let after_flip = recorder.images();
 
     let (mut was_old, mut was_new) = (0, 0);
-    let mut check = |image: &Memory, may_be_old: bool, may_be: &[StateHash]| {
+    let mut check = |image: &Memory, may_be_old: bool, new_hashes: &[StateHash]| {
         // Also open the crashed engine twice with another crash in between, so that the first cleanup is lost and must
         // be repeated.
         for image in [image.crash(), { reopened_engine(image.crash(), R2).crash() }] {
             let (engine, follower, neighbour) = reopened_pair(image);
-            assert_eq!(neighbour.hash().expect("read"), neighbours);
+            assert_eq!(neighbour.hash().expect("read"), neighbour_hash);
             assert_eq!(orphaned_keys(&*engine), [""; 0]);
             let (hash, state) = (follower.hash().expect("read"), follower.state());
             if state.generation == Generation(0) {
                 assert!(may_be_old, "the crash lost an installed snapshot");
-                assert!(olds.contains(&hash), "the rows match no state of the old generation");
+                assert!(old_hashes.contains(&hash), "the rows match no state of the old generation");
                 assert_eq!(state.conf_state, bytes("voters 1"));
                 was_old += 1;
             } else {
-                assert!(may_be.contains(&hash), "the rows match no state of the new generation");
+                assert!(new_hashes.contains(&hash), "the rows match no state of the new generation");
                 assert_eq!((state.generation, state.conf_state), (Generation(2), bytes("voters 1 2")));
                 was_new += 1;
             }
             // In every case the replica can install the snapshot again.
             if state.applied < new.index {
                 let staged = install(&follower, &chunks);
-                follower.flip(&staged).expect("flipped");
+                follower.flip(&staged).expect("installed");
                 assert_eq!(follower.hash().expect("read"), new);
                 assert_eq!(orphaned_keys(&*engine), [""; 0]);
             }
@@ -84,13 +84,13 @@ fn p16_a_crash_anywhere_leaves_one_whole_generation() {
 
 fn reopened_engine(image: Memory, replica: ReplicaId) -> Arc<Memory> {
     let engine = Arc::new(image);
-    ReplicaStore::open(engine.clone(), replica).expect("opened").expect("there");
+    ReplicaStore::open(engine.clone(), replica).expect("opened").expect("the replica must exist");
     engine
 }
 
 fn reopened_pair(image: Memory) -> (Arc<dyn Engine>, ReplicaStore, ReplicaStore) {
     let engine: Arc<dyn Engine> = Arc::new(image);
-    let open = |replica| ReplicaStore::open(engine.clone(), replica).expect("opened").expect("there");
+    let open = |replica| ReplicaStore::open(engine.clone(), replica).expect("opened").expect("the replica must exist");
     let (follower, neighbour) = (open(R2), open(R1));
     (engine, follower, neighbour)
 }

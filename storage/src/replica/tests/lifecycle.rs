@@ -28,7 +28,7 @@ fn a_newer_state_row_is_rejected_with_its_version() {
     engine
         .write(Batch { ops: vec![Op::Put { key: Bytes::copy_from_slice(&keys::state(R1)), value: row }] })
         .expect("written");
-    let error = ReplicaStore::open(engine.clone(), R1).expect_err("refused");
+    let error = ReplicaStore::open(engine.clone(), R1).expect_err("a newer layout must be rejected");
     assert_eq!(error, Error::Newer { what: "the state row of replica r258".into(), version: 2, known: 1 });
     assert!(error.is_fatal());
     assert_eq!(replicas(&*engine), Err(error));
@@ -85,20 +85,20 @@ fn a_destroyed_replica_stays_destroyed() {
     apply(&other, at(2, 1), [put("a", "kept")]);
     let (reader, mut staging) = (store.clone(), store.stage().expect("staged"));
     let chunks = chunks_of(&other, CHUNK_BYTES);
-    staging.feed(chunks[0].clone()).expect("taken");
+    staging.feed(chunks[0].clone()).expect("the chunk must be accepted");
     assert_eq!(ReplicaStore::is_destroyed(&*engine, R1), Ok(false));
     store.destroy().expect("destroyed");
 
     assert_eq!(reader.view(|_| Ok(())), Err(Error::Gone(R1)));
-    assert_eq!(staging.feed(chunks[1].clone()).expect_err("over"), Error::Gone(R1));
-    assert_eq!(reader.stage().expect_err("over"), Error::Gone(R1));
+    assert_eq!(staging.feed(chunks[1].clone()).expect_err("the replica was destroyed"), Error::Gone(R1));
+    assert_eq!(reader.stage().expect_err("the replica was destroyed"), Error::Gone(R1));
     for engine in [Arc::new(memory.crash()) as Arc<dyn Engine>, engine] {
         assert!(ReplicaStore::open(engine.clone(), R1).expect("opened").is_none());
         assert_eq!(ReplicaStore::is_destroyed(&*engine, R1), Ok(true));
-        assert_eq!(ReplicaStore::bootstrap(engine.clone(), R1, start()).expect_err("used"), Error::Used(R1));
+        assert_eq!(ReplicaStore::bootstrap(engine.clone(), R1, start()).expect_err("id reused"), Error::Used(R1));
         assert_eq!(replicas(&*engine).expect("read").len(), 1);
         assert_eq!(orphaned_keys(&*engine), [""; 0]);
-        assert_eq!(line(&ReplicaStore::open(engine, R2).expect("opened").expect("there")), "a=kept");
+        assert_eq!(line(&ReplicaStore::open(engine, R2).expect("opened").expect("the replica must exist")), "a=kept");
     }
 }
 

@@ -52,7 +52,7 @@ fn line(store: &ReplicaStore) -> String {
 }
 
 fn reopened(engine: Memory, replica: ReplicaId) -> ReplicaStore {
-    ReplicaStore::open(Arc::new(engine), replica).expect("opened").expect("there")
+    ReplicaStore::open(Arc::new(engine), replica).expect("opened").expect("the replica must exist")
 }
 
 /// Returns every row key that is not in a live generation, to check that nothing is left over.
@@ -84,9 +84,9 @@ fn install(store: &ReplicaStore, chunks: &[Bytes]) -> Staged {
     let mut staged = None;
     for chunk in chunks {
         assert!(staged.is_none(), "a chunk follows the end of the snapshot");
-        staged = staging.feed(chunk.clone()).expect("taken");
+        staged = staging.feed(chunk.clone()).expect("the chunk must be accepted");
     }
-    staged.expect("whole")
+    staged.expect("the snapshot must be complete")
 }
 
 /// A memory engine that records, after every write and flush, each state that a crash could leave.
@@ -97,7 +97,7 @@ struct CrashRecorder {
 }
 
 impl CrashRecorder {
-    fn keep(&self) {
+    fn record(&self) {
         let kept = (0..=self.memory.unflushed()).map(|batches| self.memory.crash_keeping(batches));
         self.images.lock().expect("not poisoned").extend(kept);
     }
@@ -110,7 +110,7 @@ impl CrashRecorder {
 impl Engine for CrashRecorder {
     fn write(&self, batch: Batch) -> Result<(), crate::state::Error> {
         self.memory.write(batch)?;
-        self.keep();
+        self.record();
         Ok(())
     }
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
@@ -118,7 +118,7 @@ impl Engine for CrashRecorder {
     }
     fn flush(&self) -> Result<(), crate::state::Error> {
         self.memory.flush()?;
-        self.keep();
+        self.record();
         Ok(())
     }
     fn stats(&self) -> Stats {

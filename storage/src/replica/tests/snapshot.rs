@@ -22,7 +22,7 @@ fn a_snapshot_is_installed_completely() {
         let staged = install(&follower, &chunks);
         assert_eq!((staged.header(), staged.rows(), staged.replica()), (&header, rows, R2));
         assert_eq!(line(&follower), "old=1 row 00001=old", "staging the snapshot changed the visible rows");
-        follower.flip(&staged).expect("flipped");
+        follower.flip(&staged).expect("installed");
         assert_eq!(follower.hash().expect("read"), leader.hash().expect("read"));
         let expected = ReplicaState { generation: Generation(1), ..leader.state() };
         assert_eq!(
@@ -50,11 +50,11 @@ fn p16_the_replica_applies_and_answers_while_a_snapshot_is_staged() {
     let mut staging = follower.stage().expect("staged");
     let mut staged = None;
     for (n, chunk) in chunks.into_iter().enumerate() {
-        staged = staging.feed(chunk).expect("taken");
+        staged = staging.feed(chunk).expect("the chunk must be accepted");
         apply(&follower, at(3 + n as u64, 1), [put("n", &n.to_string())]);
         assert_eq!(line(&follower), format!("n={n} old=1 row 00001=old"));
     }
-    follower.flip(&staged.expect("whole")).expect("flipped");
+    follower.flip(&staged.expect("the snapshot must be complete")).expect("installed");
     assert_eq!(follower.hash().expect("read"), leader.hash().expect("read"));
     apply(&follower, at(101, 3), [put("after", "1")]);
     apply(&leader, at(101, 3), [put("after", "1")]);
@@ -67,7 +67,7 @@ fn p4_a_reader_keeps_its_generation_while_a_snapshot_is_installed() {
     let staged = install(&follower, &chunks_of(&leader, CHUNK_BYTES));
     follower
         .view(|rows| {
-            follower.flip(&staged).expect("flipped");
+            follower.flip(&staged).expect("installed");
             assert_eq!((rows.state().generation, rows.get(b"old")?), (Generation(0), Some(bytes("1"))));
             assert_eq!(rows.scan(b""..&[0xff], Order::Ascending, 99)?.len(), 2);
             Ok(())
@@ -92,7 +92,7 @@ fn a_snapshot_does_not_include_concurrent_writes() {
     });
     assert!(ended.expect("read"));
     let staged = install(&follower, &chunks);
-    follower.flip(&staged).expect("flipped");
+    follower.flip(&staged).expect("installed");
     assert_eq!(follower.hash().expect("read"), expected);
     assert_ne!(leader.hash().expect("read"), expected);
 }
@@ -119,7 +119,7 @@ fn a_transfer_resumes_from_any_chunk() {
     for have in 0..all.len() {
         let mut staging = follower.stage().expect("staged");
         assert_eq!(staging.next(), Some(0));
-        all[..have].iter().for_each(|chunk| assert!(staging.feed(chunk.clone()).expect("taken").is_none()));
+        all[..have].iter().for_each(|chunk| assert!(staging.feed(chunk.clone()).expect("the chunk must be accepted").is_none()));
         let from = staging.next().expect("the transfer ended early");
         assert_eq!(from as usize, have);
         let mut rest = Vec::new();
@@ -131,7 +131,7 @@ fn a_transfer_resumes_from_any_chunk() {
         });
         assert!(ended.expect("read"));
         assert_eq!(rest, all[have..], "the same state gave different chunks");
-        let staged = rest.into_iter().find_map(|chunk| staging.feed(chunk).expect("taken")).expect("whole");
+        let staged = rest.into_iter().find_map(|chunk| staging.feed(chunk).expect("the chunk must be accepted")).expect("the snapshot must be complete");
         assert_eq!((staging.next(), staged.rows()), (None, 300));
         follower.abandon(staged).expect("abandoned");
     }
@@ -150,7 +150,7 @@ fn the_size_estimate_is_close_to_the_snapshot_size() {
 fn refused(follower: &ReplicaStore, chunks: Vec<Bytes>) -> &'static str {
     let before = (follower.state(), line(follower));
     let mut staging = follower.stage().expect("staged");
-    let last = chunks.last().cloned().expect("chunks");
+    let last = chunks.last().cloned().expect("every test stream has a chunk");
     let why = chunks.into_iter().find_map(|chunk| match staging.feed(chunk) {
         Ok(staged) => {
             assert!(staged.is_none(), "an invalid snapshot was staged");
@@ -222,7 +222,7 @@ fn wrong_content_with_a_valid_checksum_is_rejected() {
         stream[n] = with_valid_checksum(&chunks[n], change);
         refused(&follower, stream)
     };
-    assert_eq!(with(1, &|body| *body.last_mut().expect("bytes") ^= 1), "its rows are not those that were sent");
+    assert_eq!(with(1, &|body| *body.last_mut().expect("a chunk is not empty") ^= 1), "its rows are not those that were sent");
     assert_eq!(with(1, &|body| body.truncate(30)), "it ends too early");
     assert_eq!(with(1, &|body| body[22..26].fill(0xff)), "it ends too early");
     assert_eq!(with(1, &|body| body.extend_from_within(22..)), "its rows are out of order");
@@ -230,7 +230,7 @@ fn wrong_content_with_a_valid_checksum_is_rejected() {
     assert_eq!(with(1, &|body| body[1] = 7), "its kind is unknown");
     assert_eq!(with(2, &|body| body[29] ^= 1), "its rows are not those that were sent");
     let mut staging = follower.stage().expect("staged");
-    let newer = staging.feed(with_valid_checksum(&chunks[0], |body| body[0] = 2)).expect_err("newer");
+    let newer = staging.feed(with_valid_checksum(&chunks[0], |body| body[0] = 2)).expect_err("a newer layout must be rejected");
     assert_eq!(newer, Error::Newer { what: "snapshot chunk 0".into(), version: 2, known: 1 });
 }
 
@@ -239,7 +239,7 @@ fn a_snapshot_that_is_not_ahead_is_not_installed() {
     let (leader, follower) = pair(10);
     let staged = install(&follower, &chunks_of(&leader, CHUNK_BYTES));
     apply(&follower, at(100, 3), [put("already", "there")]);
-    let error = follower.flip(&staged).expect_err("behind");
+    let error = follower.flip(&staged).expect_err("a snapshot that is not ahead must be rejected");
     assert_eq!(error, Error::Behind { snapshot: Index(100), applied: Index(100) });
     assert!(!error.is_fatal());
     follower.abandon(staged).expect("abandoned");
@@ -251,15 +251,15 @@ fn a_snapshot_that_is_not_ahead_is_not_installed() {
 fn installing_a_snapshot_supersedes_one_that_was_staged_earlier() {
     let (leader, follower) = pair(10);
     let chunks = chunks_of(&leader, 1);
-    let mut lost = follower.stage().expect("staged");
-    chunks[..5].iter().for_each(|chunk| assert!(lost.feed(chunk.clone()).expect("taken").is_none()));
+    let mut interrupted = follower.stage().expect("staged");
+    chunks[..5].iter().for_each(|chunk| assert!(interrupted.feed(chunk.clone()).expect("the chunk must be accepted").is_none()));
     let staged = install(&follower, &chunks);
-    follower.flip(&staged).expect("flipped");
-    let over = Error::Superseded { staged: Generation(1), current: Generation(2) };
-    assert_eq!(lost.feed(chunks[5].clone()).expect_err("over"), over);
-    assert_eq!(lost.abandon().expect_err("nothing left to delete"), over);
+    follower.flip(&staged).expect("installed");
+    let superseded = Error::Superseded { staged: Generation(1), current: Generation(2) };
+    assert_eq!(interrupted.feed(chunks[5].clone()).expect_err("a superseded transfer must fail"), superseded);
+    assert_eq!(interrupted.abandon().expect_err("nothing left to delete"), superseded);
     assert_eq!(
-        follower.flip(&staged).expect_err("once"),
+        follower.flip(&staged).expect_err("a snapshot must not be installed twice"),
         Error::Superseded { staged: Generation(2), current: Generation(2) }
     );
     assert_eq!(orphaned_keys(&**follower.engine()), [""; 0]);

@@ -29,7 +29,7 @@ struct Inner {
     /// The rows that survive any crash.
     flushed: Rows,
     /// The rows after each unflushed batch. A crash may leave any of these versions instead.
-    since: VecDeque<Rows>,
+    unflushed_versions: VecDeque<Rows>,
     faults: Vec<(u64, Fault)>,
     full: bool,
     /// The fatal error, if there was one. Every later operation fails with it.
@@ -60,9 +60,9 @@ impl Memory {
     /// Works like [`Memory::crash`], but also keeps the first `batches` unflushed batches.
     pub fn crash_keeping(&self, batches: usize) -> Memory {
         let inner = self.inner();
-        let rows = match batches.min(inner.since.len()) {
+        let rows = match batches.min(inner.unflushed_versions.len()) {
             0 => &inner.flushed,
-            kept => &inner.since[kept - 1],
+            kept => &inner.unflushed_versions[kept - 1],
         };
         Memory { inner: Mutex::new(Inner { flushed: rows.clone(), ..Inner::default() }) }
     }
@@ -76,7 +76,7 @@ impl Memory {
 
     /// Returns the number of batches that a crash may lose.
     pub fn unflushed(&self) -> usize {
-        self.inner().since.len()
+        self.inner().unflushed_versions.len()
     }
 
     /// Injects a fault after `after` more operations of the kind that it affects (writes, flushes or both).
@@ -128,9 +128,9 @@ impl Engine for Memory {
                 Op::DeleteRange { from, to } => rows.delete_range(&from, &to),
             }
         }
-        inner.since.push_back(rows);
-        if inner.since.len() > UNFLUSHED_MAX
-            && let Some(oldest) = inner.since.pop_front()
+        inner.unflushed_versions.push_back(rows);
+        if inner.unflushed_versions.len() > UNFLUSHED_MAX
+            && let Some(oldest) = inner.unflushed_versions.pop_front()
         {
             inner.flushed = oldest;
         }
@@ -145,9 +145,9 @@ impl Engine for Memory {
     fn flush(&self) -> Result<(), Error> {
         let mut inner = self.inner();
         inner.check_faults(Fault::Flush)?;
-        if let Some(rows) = inner.since.pop_back() {
+        if let Some(rows) = inner.unflushed_versions.pop_back() {
             inner.flushed = rows;
-            inner.since.clear();
+            inner.unflushed_versions.clear();
         }
         Ok(())
     }
@@ -166,7 +166,7 @@ impl Engine for Memory {
 
 impl Inner {
     fn current(&self) -> &Rows {
-        self.since.back().unwrap_or(&self.flushed)
+        self.unflushed_versions.back().unwrap_or(&self.flushed)
     }
 
     /// Counts one operation of this kind. Fails after a fatal error, while the disk is full, or if an injected fault is
@@ -214,7 +214,7 @@ impl Inner {
     /// Changes the value under `key` in every state that a crash could leave.
     fn damage(&mut self, key: &[u8], change: &dyn Fn(&bytes::Bytes) -> bytes::Bytes) -> bool {
         let mut found = false;
-        for rows in self.since.iter_mut().chain([&mut self.flushed]) {
+        for rows in self.unflushed_versions.iter_mut().chain([&mut self.flushed]) {
             if let Some(stored) = rows.get(key) {
                 rows.put(bytes::Bytes::copy_from_slice(key), change(&stored));
                 found = true;

@@ -135,7 +135,7 @@ fn a_little_garbage_is_collected_once_its_file_is_old() {
     compact(&rocks);
     assert!(!rocks.is_collection_due(PLENTY) && is_in_a_blob_file(&folder, 3));
     let file = File::options().write(true).open(&blob_paths(&folder)[0]).expect("opened");
-    file.set_modified(SystemTime::now() - 2 * garbage::AGE_MAX).expect("set");
+    file.set_modified(SystemTime::now() - 2 * garbage::AGE_MAX).expect("the file time must be set");
     assert!(rocks.is_collection_due(PLENTY));
     rocks.collect_garbage(PLENTY);
     assert!(!rocks.is_collection_due(PLENTY) && !is_in_a_blob_file(&folder, 3));
@@ -146,7 +146,7 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 
 fn change_time(path: &Path, change: impl Fn(SystemTime) -> SystemTime) {
     let file = File::options().write(true).open(path).expect("opened");
-    file.set_modified(change(file.metadata().and_then(|file| file.modified()).expect("read"))).expect("set");
+    file.set_modified(change(file.metadata().and_then(|file| file.modified()).expect("read"))).expect("the file time must be set");
 }
 
 #[test]
@@ -243,7 +243,7 @@ fn releases_with_and_without_blob_files_read_each_others_files() {
     put(&upgraded, (1..20).step_by(2));
     delete(&upgraded, 19..20);
     upgraded.reclaim(PLENTY);
-    assert!(is_in_a_blob_file(&folder, 0), "compaction moves the values of old tables to blob files");
+    assert!(is_in_a_blob_file(&folder, 0), "compaction must move the values of old tables to blob files");
     drop(upgraded);
 
     let rolled_back = earlier();
@@ -257,13 +257,13 @@ fn releases_with_and_without_blob_files_read_each_others_files() {
 
 #[test]
 fn a_flipped_bit_in_a_blob_file_is_reported_as_damage() {
-    let (whole, mut rng) = (written(), Rng::new(5));
-    let bytes = fs::metadata(&blob_paths(&whole)[0]).expect("read").len();
+    let (intact, mut rng) = (written(), Rng::new(5));
+    let bytes = fs::metadata(&blob_paths(&intact)[0]).expect("read").len();
     // These offsets cover the file's header, the first record's header and key, and the values.
     let offsets: Vec<u64> = (0..72).step_by(4).chain((0..10).map(|_| 72 + rng.below(bytes - 72 - 32))).collect();
     for offset in offsets {
         let folder = temp_dir();
-        copy_files(whole.path(), folder.path()).expect("copied");
+        copy_files(intact.path(), folder.path()).expect("copied");
         let path = &blob_paths(&folder)[0];
         let mut content = fs::read(path).expect("read");
         content[offset as usize] ^= 1;
@@ -310,12 +310,12 @@ fn opening_reports_damage_if_a_blob_file_is_missing_or_truncated() {
         let path = &blob_paths(&folder)[0];
         match is_missing {
             true => fs::remove_file(path).expect("removed"),
-            false => File::options().write(true).open(path).and_then(|file| file.set_len(5000)).expect("cut"),
+            false => File::options().write(true).open(path).and_then(|file| file.set_len(5000)).expect("truncated"),
         }
-        let error = Rocks::open(folder.path(), Presence::MustExist, &Settings::default()).err().expect("refused");
+        let error = Rocks::open(folder.path(), Presence::MustExist, &Settings::default()).err().expect("opening must fail");
         assert!(matches!(&error, OpenError::Engine(error) if error.is_damage()), "{error}");
         assert!(error.to_string().contains(&*path.to_string_lossy()), "{error}");
-        assert_eq!(path.exists(), !is_missing, "a damaged file is not deleted");
+        assert_eq!(path.exists(), !is_missing, "a damaged file must not be deleted");
     }
 }
 

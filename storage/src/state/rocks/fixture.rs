@@ -24,7 +24,7 @@ impl OnDisk {
     }
 
     fn rocks(&self) -> &Rocks {
-        self.rocks.as_ref().expect("open")
+        self.rocks.as_ref().expect("the engine is closed only while it is reopened")
     }
 
     fn put_stored(&self, key: &[u8], stored: &[u8]) {
@@ -34,7 +34,7 @@ impl OnDisk {
 
     fn stored(&self, key: &[u8]) -> Vec<u8> {
         self.rocks().write_pending().expect("written");
-        self.rocks().db.get(key).expect("read").expect("there")
+        self.rocks().db.get(key).expect("read").expect("the row must exist")
     }
 }
 

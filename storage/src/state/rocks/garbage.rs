@@ -148,15 +148,15 @@ impl Rocks {
     }
 
     fn rewrite_oldest(&self, share: f64) {
-        const COLLECTS: &str = "enable_blob_garbage_collection";
+        const ENABLE_GC: &str = "enable_blob_garbage_collection";
         let share = share.to_string();
-        if self.db.set_options(&[(COLLECTS, "true"), ("blob_garbage_collection_age_cutoff", &share)]).is_ok() {
+        if self.db.set_options(&[(ENABLE_GC, "true"), ("blob_garbage_collection_age_cutoff", &share)]).is_ok() {
             let mut options = CompactOptions::default();
             options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
             self.db.compact_range_opt(None::<&[u8]>, None::<&[u8]>, &options);
         }
         // An option takes effect even if RocksDB then fails to record it in its options file.
-        let _ = self.db.set_options(&[(COLLECTS, "false")]);
+        let _ = self.db.set_options(&[(ENABLE_GC, "false")]);
     }
 
     fn blob_files(&self) -> Vec<BlobFile> {

@@ -107,7 +107,7 @@ impl Rocks {
         self.pending.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn alive(&self) -> Result<(), Error> {
+    fn check_alive(&self) -> Result<(), Error> {
         self.dead.get().map_or(Ok(()), |error| Err(error.clone()))
     }
 
@@ -128,7 +128,7 @@ impl Rocks {
 
 impl Engine for Rocks {
     fn write(&self, batch: Batch) -> Result<(), Error> {
-        self.alive()?;
+        self.check_alive()?;
         self.write_batch(batch)
     }
 
@@ -137,7 +137,7 @@ impl Engine for Rocks {
     }
 
     fn flush(&self) -> Result<(), Error> {
-        self.alive()?;
+        self.check_alive()?;
         if let Some((since, error)) = &*self.full.lock().unwrap_or_else(PoisonError::into_inner)
             && since.elapsed() < PAUSE_WHEN_FULL
         {
@@ -153,10 +153,10 @@ impl Engine for Rocks {
     }
 
     fn flush_in_time(&self) -> Result<(), Error> {
-        let asked = Instant::now();
+        let started = Instant::now();
         loop {
             match self.flush() {
-                Err(error) if !error.is_fatal() && asked.elapsed() < SPACE_TIMEOUT => {
+                Err(error) if !error.is_fatal() && started.elapsed() < SPACE_TIMEOUT => {
                     // tidy: sleep because RocksDB polls for free space on a timer and reports no result
                     std::thread::sleep(SPACE_POLL_INTERVAL);
                 }
@@ -211,6 +211,6 @@ impl Engine for Rocks {
 impl Drop for Rocks {
     fn drop(&mut self) {
         // Writes that fail here are lost as in a crash, and the Raft log replays them.
-        let _ = self.alive().and_then(|()| self.write_pending());
+        let _ = self.check_alive().and_then(|()| self.write_pending());
     }
 }

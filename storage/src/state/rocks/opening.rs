@@ -63,7 +63,7 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
     }
     // The options files are numbered. A crash during the very first open leaves none.
     let Some(newest) = names.iter().filter_map(|name| Some((number(name)?, name))).max() else { return Ok(()) };
-    let written = fs::read_to_string(folder.join(newest.1)).map_err(|error| reading(folder, &error))?;
+    let written = fs::read_to_string(folder.join(newest.1)).map_err(|error| read_error(folder, &error))?;
     let Some(theirs) = written.lines().find_map(version) else { return lost(format!("{} names no version", newest.1)) };
     // A patch release never changes what is on disk.
     if (theirs.0, theirs.1) > (VERSION.0, VERSION.1) {
@@ -98,13 +98,13 @@ fn names(folder: &Path) -> Result<Vec<String>, OpenError> {
         Ok(entries) => entries
             .map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned()))
             .collect::<Result<_, _>>()
-            .map_err(|error: std::io::Error| reading(folder, &error)),
+            .map_err(|error: std::io::Error| read_error(folder, &error)),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
-        Err(error) => Err(reading(folder, &error)),
+        Err(error) => Err(read_error(folder, &error)),
     }
 }
 
-fn reading(folder: &Path, error: &std::io::Error) -> OpenError {
+fn read_error(folder: &Path, error: &std::io::Error) -> OpenError {
     OpenError::Engine(Error::Io(format!("reading {}: {error}", folder.display())))
 }
 

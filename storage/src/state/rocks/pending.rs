@@ -57,7 +57,7 @@ impl Pending {
 
     /// Returns a new buffer with this buffer's writes followed by `batch`, which must be in key order and have no
     /// duplicate key.
-    pub fn and<'k>(&self, batch: impl Iterator<Item = (Hashed<'k>, Row)>) -> Pending {
+    pub fn with_batch<'k>(&self, batch: impl Iterator<Item = (Hashed<'k>, Row)>) -> Pending {
         let noted = batch.map(|(key, row)| {
             let (word, bit) = self.bit(key);
             word.fetch_or(bit, Relaxed);
@@ -209,7 +209,7 @@ mod tests {
             while !writer.is_finished() {
                 engine.view(&mut |view| {
                     let [both, even, odd] = [1, 2, 3].map(|at| view.get(&key(at)).unwrap());
-                    assert!(both == even.max(odd) && both >= last, "{both:?} behind {last:?}");
+                    assert!(both == even.max(odd) && both >= last, "torn or stale read: {both:?} after {last:?}");
                     last = both;
                 });
             }

@@ -51,11 +51,11 @@ impl Row {
     }
 
     /// Works like [`Row::stored`], but returns a copy for a reader.
-    pub fn found(&self) -> Option<Bytes> {
+    pub fn copy_stored(&self) -> Option<Bytes> {
         self.stored().map(Bytes::copy_from_slice)
     }
 
-    pub fn is_of(&self, key: Hashed) -> bool {
+    pub fn has_key(&self, key: Hashed) -> bool {
         self.tag == key.tag() && self.key() == key.key
     }
 

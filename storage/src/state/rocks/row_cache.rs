@@ -63,16 +63,16 @@ impl RowCache {
         seen: u64,
         read: impl FnOnce() -> Result<Option<Bytes>, E>,
     ) -> Result<Option<Bytes>, E> {
-        let place = self.slot(key);
-        let mut slot = locked(place);
+        let mutex = self.slot(key);
+        let mut slot = locked(mutex);
         if (self.cleared.load(SeqCst)..=seen).contains(&slot.since)
             && let Some(row) = slot.get(key)
         {
-            return Ok(row.found());
+            return Ok(row.copy_stored());
         }
         drop(slot);
         let found = read()?;
-        let mut slot = locked(place);
+        let mut slot = locked(mutex);
         if slot.since <= seen {
             self.invalidate(&mut slot, seen, key);
             // An empty stored value is corrupt. It is not cached, because it would then look like a missing row.
@@ -107,7 +107,7 @@ impl RowCache {
 
 impl Slot {
     fn find(&self, key: Hashed) -> Option<usize> {
-        self.rows.iter().position(|row| row.as_ref().is_some_and(|row| row.is_of(key)))
+        self.rows.iter().position(|row| row.as_ref().is_some_and(|row| row.has_key(key)))
     }
 
     fn get(&mut self, key: Hashed) -> Option<&Row> {

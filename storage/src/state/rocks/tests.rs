@@ -55,7 +55,7 @@ fn refused(folder: &TempDir, presence: Presence) -> String {
             .filter(|path| !path.ends_with("LOG") && !path.to_string_lossy().contains("LOG.old"))
     };
     let before: Vec<_> = all().collect();
-    let error = Rocks::open(folder.path(), presence, &Settings::default()).err().expect("refused");
+    let error = Rocks::open(folder.path(), presence, &Settings::default()).err().expect("opening must fail");
     assert_eq!(all().collect::<Vec<_>>(), before, "the rejected open changed files");
     error.to_string().replace(&folder.path().display().to_string(), "DIR")
 }
@@ -63,7 +63,7 @@ fn refused(folder: &TempDir, presence: Presence) -> String {
 #[test]
 fn the_version_constant_matches_the_linked_rocksdb() {
     let folder = written();
-    let newest = files(&folder, "OPTIONS-").pop().expect("there");
+    let newest = files(&folder, "OPTIONS-").pop().expect("an options file must exist");
     let text = fs::read_to_string(newest).expect("read");
     assert!(text.contains(&format!("rocksdb_version={}", opening::VERSION)), "{text}");
 }
@@ -74,16 +74,16 @@ fn a_newer_rocksdb_is_rejected_with_its_version() {
     for (version, refusal) in
         [("99.0.0", true), ("11.9.0", true), ("11.8.9", false), ("11.8.1", false), ("10.0.0", false)]
     {
-        let newest = files(&folder, "OPTIONS-").pop().expect("there");
+        let newest = files(&folder, "OPTIONS-").pop().expect("an options file must exist");
         let text = fs::read_to_string(&newest).expect("read");
-        let line = text.lines().find(|line| line.contains("rocksdb_version=")).expect("there");
+        let line = text.lines().find(|line| line.contains("rocksdb_version=")).expect("the file must name a version");
         fs::write(&newest, text.replace(line, &format!("  rocksdb_version={version}"))).expect("written");
         if refusal {
-            let words = refused(&folder, Presence::MustExist);
+            let message = refused(&folder, Presence::MustExist);
             let expected = format!(
                 "DIR was last written by RocksDB {version}, this binary has 11.8.1 and may misread it: start the newer binary again"
             );
-            assert_eq!(words, expected);
+            assert_eq!(message, expected);
         } else {
             drop(open(folder.path(), Presence::MustExist));
         }
@@ -98,7 +98,7 @@ fn another_programs_database_is_refused() {
         ("comparator=leveldb.BytewiseComparator", "comparator=idx"),
     ] {
         let folder = written();
-        let newest = files(&folder, "OPTIONS-").pop().expect("there");
+        let newest = files(&folder, "OPTIONS-").pop().expect("an options file must exist");
         let text = fs::read_to_string(&newest).expect("read");
         assert!(text.contains(ours), "{ours} in {text}");
         fs::write(&newest, text.replace(ours, theirs)).expect("written");
@@ -113,8 +113,8 @@ fn a_lost_database_is_not_recreated() {
     for name in ["CURRENT", "MANIFEST-", ".sst"] {
         for presence in [Presence::MayCreate, Presence::MustExist] {
             let folder = written();
-            fs::remove_file(files(&folder, name).pop().expect("there")).expect("removed");
-            let error = Rocks::open(folder.path(), presence, &Settings::default()).err().expect("refused");
+            fs::remove_file(files(&folder, name).pop().expect("the file must exist")).expect("removed");
+            let error = Rocks::open(folder.path(), presence, &Settings::default()).err().expect("opening must fail");
             match name {
                 "CURRENT" => assert!(matches!(&error, OpenError::Lost { .. }), "{error}"),
                 _ => assert!(matches!(&error, OpenError::Engine(error) if error.is_fatal()), "{error}"),
@@ -135,12 +135,12 @@ fn an_open_database_cannot_be_opened_again() {
 #[test]
 fn a_flipped_bit_in_a_file_never_gives_a_wrong_answer() {
     let expected: Vec<_> = (0..2000).map(row).collect();
-    let (whole, mut rng) = (written(), Rng::new(3));
+    let (intact, mut rng) = (written(), Rng::new(3));
     let (mut at_open, mut at_read, mut harmless) = (0, 0, 0);
     let mut closing = Vec::new();
     for round in 0..60 {
         let folder = temp_dir();
-        copy_files(whole.path(), folder.path()).expect("copied");
+        copy_files(intact.path(), folder.path()).expect("copied");
         let path = if round % 6 == 0 { files(&folder, "MANIFEST-") } else { files(&folder, ".sst") };
         let path = &path[rng.below(path.len() as u64) as usize];
         let mut content = fs::read(path).expect("read");
@@ -237,7 +237,7 @@ fn a_snapshot_installs_over_rocksdb() {
     use wire::ids::{Index, ReplicaId, Term};
     let folder = temp_dir();
     let engine: Arc<dyn Engine> = Arc::new(open(folder.path(), Presence::MayCreate));
-    let make = |id| ReplicaStore::bootstrap(engine.clone(), ReplicaId(id), ReplicaState::default()).expect("made");
+    let make = |id| ReplicaStore::bootstrap(engine.clone(), ReplicaId(id), ReplicaState::default()).expect("created");
     let (leader, follower) = (make(1), make(2));
     let apply = |store: &ReplicaStore, index, rows: std::ops::Range<u64>| {
         let mut round = Round::new();
@@ -247,20 +247,20 @@ fn a_snapshot_installs_over_rocksdb() {
     };
     apply(&leader, 9, 0..20_000);
     apply(&follower, 1, 0..10);
-    let mut staging = follower.stage().expect("begun");
+    let mut staging = follower.stage().expect("staging must start");
     let mut staged = None;
     let ended = leader.snapshot(CHUNK_BYTES, &mut |chunk| {
-        staged = staging.feed(chunk).expect("taken");
+        staged = staging.feed(chunk).expect("the chunk must be accepted");
         ControlFlow::Continue(())
     });
     assert!(ended.expect("read"));
-    follower.flip(&staged.expect("whole")).expect("flipped");
+    follower.flip(&staged.expect("the snapshot must be complete")).expect("installed");
     let hash = leader.hash().expect("read");
     assert_eq!(follower.hash().expect("read"), hash);
     let copy = temp_dir();
     copy_files(folder.path(), copy.path()).expect("copied");
     let engine: Arc<dyn Engine> = Arc::new(open(copy.path(), Presence::MustExist));
-    let follower = ReplicaStore::open(engine, ReplicaId(2)).expect("opened").expect("there");
+    let follower = ReplicaStore::open(engine, ReplicaId(2)).expect("opened").expect("the replica must exist");
     assert_eq!(follower.hash().expect("read"), hash, "the installed snapshot was not durable");
 }
 

@@ -38,7 +38,7 @@ impl View for RocksView<'_> {
         };
         let (Rocks { rows, bulk, .. }, hashed) = (self.rocks, Hashed::of(key));
         rows.get(hashed, self.seen, || match self.pending.get(hashed) {
-            Some(row) => Ok(row.found()),
+            Some(row) => Ok(row.copy_stored()),
             None => Ok(bulk.get(key, read).map_err(classified)?.map(Bytes::from)),
         })
     }
@@ -59,17 +59,17 @@ impl View for RocksView<'_> {
             Order::Descending => underlying.seek_to_last(),
         }
         let mut runs = self.pending.within(range);
-        let mut over = take_next(&mut runs, first);
+        let mut buffered = take_next(&mut runs, first);
         loop {
-            let (key, stored) = match (underlying.item(), over) {
-                (Some((key, stored)), over) if over.is_none_or(|over| key.cmp(over.key()) == first) => {
+            let (key, stored) = match (underlying.item(), buffered) {
+                (Some((key, stored)), buffered) if buffered.is_none_or(|buffered| key.cmp(buffered.key()) == first) => {
                     (key, Some(stored))
                 }
-                (Some(_), Some(over)) => (over.key(), over.stored()),
+                (Some(_), Some(buffered)) => (buffered.key(), buffered.stored()),
                 // An iterator stops in the same way at an error and at the end of the range. Only its status
                 // distinguishes them.
-                (_, over) => match underlying.status().map(|()| over).map_err(classified)? {
-                    Some(over) => (over.key(), over.stored()),
+                (_, buffered) => match underlying.status().map(|()| buffered).map_err(classified)? {
+                    Some(buffered) => (buffered.key(), buffered.stored()),
                     None => return Ok(()),
                 },
             };
@@ -77,8 +77,8 @@ impl View for RocksView<'_> {
             {
                 return Ok(());
             }
-            if over.is_some_and(|over| over.key() == key) {
-                over = take_next(&mut runs, first);
+            if buffered.is_some_and(|buffered| buffered.key() == key) {
+                buffered = take_next(&mut runs, first);
             }
             match order {
                 _ if underlying.key() != Some(key) => {}

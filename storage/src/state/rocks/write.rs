@@ -64,7 +64,7 @@ impl Rocks {
             cached.set(key, value.and(Some(&row)));
             (key, row)
         });
-        self.publish_pending(self.pending().and(rows), cached);
+        self.publish_pending(self.pending().with_batch(rows), cached);
     }
 
     /// Writes directly to RocksDB. The buffer must be empty, or views would show its older rows instead of these.

@@ -17,45 +17,45 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The parsed body of a request.
 #[derive(Debug)]
-pub enum Given {
+pub enum ParsedBody {
     Nothing,
     Json(Value),
     /// A form, in which every value is a string.
     Form(Value),
 }
 
-/// Reads and parses the body of a call to `endpoint`. The buffered bytes are counted against `arriving`.
-pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving: &mut Permit) -> Result<Given, Error> {
+/// Reads and parses the body of a call to `endpoint`. The buffered bytes are counted against `permit`.
+pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, permit: &mut Permit) -> Result<ParsedBody, Error> {
     let media = media(headers);
     let bytes_max = match media {
         Media::Multipart => text_bytes_max(endpoint).max(multipart::BYTES_MAX),
         Media::Json | Media::Form => text_bytes_max(endpoint),
     };
-    let bytes = bytes(headers, body, bytes_max, arriving).await?;
+    let bytes = bytes(headers, body, bytes_max, permit).await?;
     match media {
-        _ if bytes.is_empty() => Ok(Given::Nothing),
+        _ if bytes.is_empty() => Ok(ParsedBody::Nothing),
         Media::Multipart => {
             let parsing = async move { multipart::parse(headers, bytes.into(), &(endpoint.request)()).await };
-            Box::pin(parsing).await.map(Given::Form)
+            Box::pin(parsing).await.map(ParsedBody::Form)
         }
         // `curl -d` always declares the content type of a form, so JSON is recognised by its first character.
         Media::Form => match json::text(&bytes)? {
             text if trim_json_whitespace(text).is_empty() || trim_json_whitespace(text).starts_with('{') => parse(text),
-            text => query::parse(text).map(Given::Form),
+            text => query::parse(text).map(ParsedBody::Form),
         },
         Media::Json => parse(json::text(&bytes)?),
     }
 }
 
 /// Reads the whole body and decompresses it.
-pub async fn bytes(headers: &HeaderMap, body: Body, bytes_max: usize, arriving: &mut Permit) -> Result<Vec<u8>, Error> {
+pub async fn bytes(headers: &HeaderMap, body: Body, bytes_max: usize, permit: &mut Permit) -> Result<Vec<u8>, Error> {
     let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", BODY_TIMEOUT.as_secs()));
-    timeout(BODY_TIMEOUT, collect(headers, body, bytes_max, arriving)).await.map_err(late)?
+    timeout(BODY_TIMEOUT, collect(headers, body, bytes_max, permit)).await.map_err(late)?
 }
 
 /// Parses JSON. A blank text counts as no body.
-pub fn parse(text: &str) -> Result<Given, Error> {
-    if trim_json_whitespace(text).is_empty() { Ok(Given::Nothing) } else { json::parse(text).map(Given::Json) }
+pub fn parse(text: &str) -> Result<ParsedBody, Error> {
+    if trim_json_whitespace(text).is_empty() { Ok(ParsedBody::Nothing) } else { json::parse(text).map(ParsedBody::Json) }
 }
 
 /// Strips leading JSON whitespace, which includes fewer characters than Unicode whitespace.
@@ -67,7 +67,7 @@ async fn collect(
     headers: &HeaderMap,
     mut body: Body,
     bytes_max: usize,
-    arriving: &mut Permit,
+    permit: &mut Permit,
 ) -> Result<Vec<u8>, Error> {
     let mut decoder = Decoder::of(headers, bytes_max)?;
     let declared = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
@@ -85,7 +85,7 @@ async fn collect(
         }
         let before = decoder.len();
         decoder.push(&piece)?;
-        arriving.grow(decoder.len() - before)?;
+        permit.grow(decoder.len() - before)?;
     }
     decoder.finish()
 }
@@ -99,8 +99,8 @@ enum Media {
 
 /// Returns the body's format. A missing or unknown content type means JSON.
 fn media(headers: &HeaderMap) -> Media {
-    let named = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    match named.split(';').next().unwrap_or_default().trim() {
+    let content_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    match content_type.split(';').next().unwrap_or_default().trim() {
         name if name.eq_ignore_ascii_case("application/x-www-form-urlencoded") => Media::Form,
         name if name.eq_ignore_ascii_case("multipart/form-data") => Media::Multipart,
         _ => Media::Json,

@@ -1,6 +1,6 @@
 //! Handles a call over HTTP, from resolving its path to building its response.
 
-use super::body::{self, Given};
+use super::body::{self, ParsedBody};
 use super::connection_guard::ConnectionGuard;
 use super::routes::Peer;
 use super::{handshake, headers, origin, query, reply, stream};
@@ -26,21 +26,21 @@ use wire::{Error, Format, error::reasons};
 /// The HTTP methods with which an endpoint can be called.
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PUT, PATCH, DELETE, OPTIONS");
 
-pub(super) type Named = Result<Path<String>, PathRejection>;
-type Names = Result<Path<(String, String)>, PathRejection>;
-type LongNames = Result<Path<(String, String, String)>, PathRejection>;
+pub(super) type PathParam = Result<Path<String>, PathRejection>;
+type ShortPathParams = Result<Path<(String, String)>, PathRejection>;
+type LongPathParams = Result<Path<(String, String, String)>, PathRejection>;
 
 /// Handles the short form of a path, such as `/v1/wallet/Credit`.
-pub async fn short(State(ingress): State<Arc<IngressState>>, names: Names, request: Request) -> Response {
+pub async fn short(State(ingress): State<Arc<IngressState>>, names: ShortPathParams, request: Request) -> Response {
     let found = match &names {
         Ok(Path((service, endpoint))) => ingress.catalogue.find(service, endpoint).cloned(),
-        Err(wrong) => Err(no_path(wrong)),
+        Err(rejection) => Err(invalid_path(rejection)),
     };
-    to(&ingress, found, request).await
+    answer_or_error(&ingress, found, request).await
 }
 
 /// Handles the long form of a path, such as `/v1/wallet/Wallet/Credit`, which M3O's own OpenAPI files use.
-pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongNames, request: Request) -> Response {
+pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongPathParams, request: Request) -> Response {
     let found = match &names {
         Ok(Path((service, again, endpoint))) if service.eq_ignore_ascii_case(again) => {
             ingress.catalogue.find(service, endpoint).cloned()
@@ -50,19 +50,19 @@ pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongNames, re
             let detail = format!("No such API: the long form repeats the service's name, as in {right}");
             Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1"))
         }
-        Err(wrong) => Err(no_path(wrong)),
+        Err(rejection) => Err(invalid_path(rejection)),
     };
-    to(&ingress, found, request).await
+    answer_or_error(&ingress, found, request).await
 }
 
 /// Like [`answer`], but turns an error into an HTTP response.
-async fn to(ingress: &Arc<IngressState>, found: Result<Arc<ResolvedEndpoint>, Error>, request: Request) -> Response {
+async fn answer_or_error(ingress: &Arc<IngressState>, found: Result<Arc<ResolvedEndpoint>, Error>, request: Request) -> Response {
     answer(ingress, found, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 
 /// Returns the error for a path that is not valid UTF-8.
-pub(super) fn no_path(wrong: &PathRejection) -> Error {
-    reasons::NO_SUCH_ENDPOINT.refuse(format!("No such API: {}", wrong.body_text())).at("v1")
+pub(super) fn invalid_path(rejection: &PathRejection) -> Error {
+    reasons::NO_SUCH_ENDPOINT.refuse(format!("No such API: {}", rejection.body_text())).at("v1")
 }
 
 pub(super) async fn answer(
@@ -70,8 +70,8 @@ pub(super) async fn answer(
     found: Result<Arc<ResolvedEndpoint>, Error>,
     request: Request,
 ) -> Result<Response, Error> {
-    let (parts, sent) = request.into_parts();
-    if handshake::is_asked(&parts) {
+    let (parts, raw_body) = request.into_parts();
+    if handshake::is_requested(&parts) {
         let admitted = Admitted::check(ingress, &parts, found).await;
         return Ok(handshake::accept(ingress.clone(), parts, admitted));
     }
@@ -82,7 +82,7 @@ pub(super) async fn answer(
         return Ok(response);
     }
     let found = found.map(|resolved| ingress.catalogue.operation(&resolved));
-    plain(ingress, found, &parts, sent, parts.extensions.get().copied(), parts.extensions.get()).await
+    plain(ingress, found, &parts, raw_body, parts.extensions.get().copied(), parts.extensions.get()).await
 }
 
 /// Answers a call that has a valid method and is not a WebSocket handshake.
@@ -90,7 +90,7 @@ pub(super) async fn plain(
     ingress: &IngressState,
     found: Result<&Arc<Operation>, Error>,
     parts: &Parts,
-    sent: Body,
+    raw_body: Body,
     peer: Option<Peer>,
     guard: Option<&ConnectionGuard>,
 ) -> Result<Response, Error> {
@@ -98,16 +98,16 @@ pub(super) async fn plain(
     let admitted = Admitted::check_from(ingress, parts, peer, found).await?;
     let mut arriving = ingress.gate.arriving();
     let newest = admitted.operation.newest();
-    let mut given = match parts.method {
-        Method::GET => Given::Nothing,
-        _ => body::read(&parts.headers, sent, &newest.endpoint, &mut arriving)
+    let mut parsed = match parts.method {
+        Method::GET => ParsedBody::Nothing,
+        _ => body::read(&parts.headers, raw_body, &newest.endpoint, &mut arriving)
             .await
             .map_err(|error| error.at(&newest.id))?,
     };
     let (caller, operation) = (admitted.caller.clone(), admitted.operation.clone());
     let refused = |error: &Error| ingress.calls.refused(&caller, &operation.released().endpoint, error);
-    let ignored = admitted.check_fields(&mut given).inspect_err(refused)?;
-    let prepared = admitted.prepare(given, arrived).inspect_err(refused);
+    let ignored = admitted.check_fields(&mut parsed).inspect_err(refused)?;
+    let prepared = admitted.prepare(parsed, arrived).inspect_err(refused);
     drop(arriving);
     let response = match prepared {
         Ok((resolved, request)) => {
@@ -150,10 +150,10 @@ fn respond(
 pub async fn run(
     ingress: &IngressState,
     resolved: &Arc<ResolvedEndpoint>,
-    entering: IngressRequest,
+    ingress_request: IngressRequest,
 ) -> Result<IngressResponse, Error> {
-    let given_up = (entering.deadline + DEADLINE_GRACE).into();
-    timeout_at(given_up, ingress.enter(resolved, entering)).await.unwrap_or_else(|_| Err(too_late(resolved)))
+    let times_out_at = (ingress_request.deadline + DEADLINE_GRACE).into();
+    timeout_at(times_out_at, ingress.enter(resolved, ingress_request)).await.unwrap_or_else(|_| Err(too_late(resolved)))
 }
 
 /// The version of the endpoint that was chosen for a call, and the request for it.
@@ -217,36 +217,36 @@ impl Admitted {
     /// Checks the query and the body together for unknown fields, and returns those that are ignored instead of
     /// refused. It first rounds integers beyond 64 bits where the request does not support them, so call it before
     /// [`Admitted::prepare`].
-    pub fn check_fields(&self, given: &mut Given) -> Result<Vec<String>, Error> {
-        if let Given::Json(body) = given {
+    pub fn check_fields(&self, parsed: &mut ParsedBody) -> Result<Vec<String>, Error> {
+        if let ParsedBody::Json(body) = parsed {
             self.operation.restrict_integers(body, self.active);
         }
         let check = |request: &Value| self.operation.unknown_fields(request, self.strictness);
-        match (&self.query, &*given) {
-            (None, Given::Nothing) => Ok(vec![]),
-            (Some(only), Given::Nothing) | (None, Given::Json(only) | Given::Form(only)) => check(only),
-            (Some(query), Given::Json(body) | Given::Form(body)) => check(&merge(query.clone(), body.clone())),
+        match (&self.query, &*parsed) {
+            (None, ParsedBody::Nothing) => Ok(vec![]),
+            (Some(only), ParsedBody::Nothing) | (None, ParsedBody::Json(only) | ParsedBody::Form(only)) => check(only),
+            (Some(query), ParsedBody::Json(body) | ParsedBody::Form(body)) => check(&merge(query.clone(), body.clone())),
         }
     }
 
     /// Chooses the endpoint's version and encodes the request for it. The call's time runs from `arrived`.
-    pub fn prepare(self, given: Given, arrived: Instant) -> Result<Prepared, Error> {
+    pub fn prepare(self, parsed: ParsedBody, arrived: Instant) -> Result<Prepared, Error> {
         let Admitted { operation, caller, request_id, time, trace, stale_ok, query, active, .. } = self;
         let newest = operation.newest();
-        let request = compose(&newest.request, query, given).map_err(|error| Error::from(error).at(&newest.id))?;
+        let request = compose(&newest.request, query, parsed).map_err(|error| Error::from(error).at(&newest.id))?;
         let (resolved, body) = operation.select(request, active, stale_ok)?;
         Ok((resolved, IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok }))
     }
 }
 
 /// Merges the query and the body into one JSON object. A field of the body overrides the same field of the query.
-fn compose(schema: &Coercer, query: Option<Value>, given: Given) -> Result<Value, CoercionError> {
+fn compose(schema: &Coercer, query: Option<Value>, parsed: ParsedBody) -> Result<Value, CoercionError> {
     let query = query.map(|query| schema.coerce_partial(query, Origin::Text)).transpose()?;
-    let body = match given {
-        Given::Nothing => json!({}),
-        Given::Json(body) if query.is_none() => body,
-        Given::Json(body) => schema.coerce_partial(body, Origin::Json)?,
-        Given::Form(body) => schema.coerce_partial(body, Origin::Text)?,
+    let body = match parsed {
+        ParsedBody::Nothing => json!({}),
+        ParsedBody::Json(body) if query.is_none() => body,
+        ParsedBody::Json(body) => schema.coerce_partial(body, Origin::Json)?,
+        ParsedBody::Form(body) => schema.coerce_partial(body, Origin::Text)?,
     };
     Ok(match query {
         Some(query) => merge(query, body),

@@ -53,11 +53,11 @@ async fn compress_response(coding: Coding, response: Response, permits: Arc<Sema
             &reasons::PANICKED.refuse("the reply was interrupted").with_outcome(wire::Outcome::Ran).at("v1"),
         );
     };
-    let Some(packed) = compress_bytes(coding, plain.clone(), permits).await else {
+    let Some(compressed) = compress_bytes(coding, plain.clone(), permits).await else {
         return Response::from_parts(parts, plain.into());
     };
     parts.headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(coding.name()));
-    parts.headers.insert(header::CONTENT_LENGTH, packed.len().into());
+    parts.headers.insert(header::CONTENT_LENGTH, compressed.len().into());
     // A strong ETag promises identical bytes, so the tag of a compressed body must be weak.
     let etag = text(&parts.headers, header::ETAG);
     if etag.starts_with('"')
@@ -65,7 +65,7 @@ async fn compress_response(coding: Coding, response: Response, permits: Arc<Sema
     {
         parts.headers.insert(header::ETAG, weak);
     }
-    Response::from_parts(parts, packed.into())
+    Response::from_parts(parts, compressed.into())
 }
 
 async fn compress_bytes(coding: Coding, plain: bytes::Bytes, permits: Arc<Semaphore>) -> Option<Vec<u8>> {

@@ -60,7 +60,7 @@ const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
 
 const CLOSE: hyper::header::HeaderValue = hyper::header::HeaderValue::from_static("close");
 
-const FULL: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nRetry-After: 1\r\n\
+const RESPONSE_503: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nRetry-After: 1\r\n\
 Commons-Outcome: not_run\r\nCommons-Source: cluster\r\nConnection: close\r\nContent-Length: 165\r\n\r\n\
 {\"id\":\"v1\",\"code\":503,\"detail\":\"too many connections: try again shortly\",\"status\":\"Service Unavailable\",\
 \"reason\":\"overloaded\",\"outcome\":\"not_run\",\"source\":\"cluster\"}";
@@ -205,12 +205,12 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     let builder = builder(&limits);
     let io = TokioIo::new(TimeoutStream::new(stream, limits.timeout));
     let served = watcher.watch(builder.serve_connection_with_upgrades(io, service).into_owned());
-    let late = sleep_until(tokio::time::Instant::now() + limits.timeout);
+    let first_request_timeout = sleep_until(tokio::time::Instant::now() + limits.timeout);
     tokio::pin!(served);
     let ended = tokio::select! {
         biased;
         ended = &mut served => Some(ended),
-        () = late => None,
+        () = first_request_timeout => None,
     };
     let ended = match ended {
         Some(ended) => ended,
@@ -250,7 +250,7 @@ fn builder(limits: &Limits) -> auto::Builder<TokioExecutor> {
 /// client could lose the response.
 async fn send_overloaded(mut stream: TcpStream) {
     let _ = timeout(Duration::from_secs(1), async {
-        stream.write_all(FULL).await?;
+        stream.write_all(RESPONSE_503).await?;
         stream.shutdown().await?;
         let mut unread = [0; 1 << 10];
         while stream.read(&mut unread).await? > 0 {}

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
 /// A client that reads nothing for this long is disconnected, so that another one can use its slot.
-pub const TAKES_WITHIN: Duration = Duration::from_secs(60);
+pub const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A connection's slot and the shutdown signal. Each request can get a copy.
 #[derive(Clone)]

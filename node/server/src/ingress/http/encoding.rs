@@ -212,7 +212,7 @@ mod tests {
             assert_eq!(
                 unpack(coding, &[&sent[..], b"more"].concat(), 10, 9000).unwrap_err().code,
                 400,
-                "{coding} and more"
+                "{coding} with trailing data"
             );
         }
         assert_eq!(unpack("gzip", b"{\"amount\":5}", 10, 9000).unwrap_err().code, 400);

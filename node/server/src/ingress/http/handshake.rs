@@ -3,7 +3,7 @@
 //! A valid handshake is always accepted. Errors of the call itself, including a bad token, are sent over the socket,
 //! because M3O's JavaScript client does not listen for errors until the socket is open.
 
-use super::body::Given;
+use super::body::ParsedBody;
 use super::call::Admitted;
 use super::connection_guard::ConnectionGuard;
 use super::{headers, origin, reply, socket};
@@ -31,7 +31,7 @@ const BUFFER_BYTES: usize = 4 << 10;
 pub type Socket = WebSocketStream<TokioIo<Upgraded>>;
 
 /// Returns whether the request asks for a WebSocket.
-pub fn is_asked(parts: &Parts) -> bool {
+pub fn is_requested(parts: &Parts) -> bool {
     match parts.version {
         Version::HTTP_2 => parts.extensions.get::<Protocol>().is_some_and(|protocol| protocol.as_str() == "websocket"),
         _ => parts.method == Method::GET && header_contains(&parts.headers, header::UPGRADE, "websocket"),
@@ -52,7 +52,7 @@ fn protocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
 /// Accepts the WebSocket. The call then continues in a task of its own, after the HTTP request has ended.
 pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
     // Only the query is known so far. If its fields are rejected, the error is sent later over the socket.
-    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut Given::Nothing).ok());
+    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut ParsedBody::Nothing).ok());
     let bytes_max = admitted
         .as_ref()
         .map_or(UNAUTHENTICATED_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));

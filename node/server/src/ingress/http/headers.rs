@@ -12,7 +12,7 @@ use wire::{Error, error::reasons};
 pub const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 pub const TIMEOUT: HeaderName = HeaderName::from_static("commons-timeout-ms");
 /// Reports how long the reply for an `Idempotency-Key` is kept, counted from the key's first use (P5).
-const KEPT: HeaderName = HeaderName::from_static("commons-idempotency-kept-seconds");
+const IDEMPOTENCY_KEPT_SECONDS: HeaderName = HeaderName::from_static("commons-idempotency-kept-seconds");
 /// Allows a read from this node's own rows, even if they may be out of date (P22).
 const STALE_OK: HeaderName = HeaderName::from_static("commons-stale-ok");
 /// Marks a reply that may be out of date.
@@ -58,7 +58,7 @@ pub fn set_idempotency_retention(headers: &mut HeaderMap, endpoint: &wire::Endpo
         ("otp", "Generate" | "Send") => return,
         _ => actors::call_id::Origin::Caller.retention().as_secs(),
     };
-    headers.insert(KEPT, seconds.into());
+    headers.insert(IDEMPOTENCY_KEPT_SECONDS, seconds.into());
 }
 
 /// Returns whether the caller accepts a stale read.

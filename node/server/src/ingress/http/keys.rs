@@ -35,21 +35,21 @@ async fn translate(ingress: &Arc<IngressState>, request: Request) -> Result<Resp
         return Ok(response);
     }
     let ignored = response.headers().get(headers::IGNORED_FIELDS).cloned();
-    let ours = axum::body::to_bytes(response.into_body(), TEXT_BYTES_MAX).await.ok();
-    let theirs = ours.and_then(|ours| rename(&ours).ok());
+    let native_json = axum::body::to_bytes(response.into_body(), TEXT_BYTES_MAX).await.ok();
+    let m3o_json = native_json.and_then(|native_json| rename(&native_json).ok());
     let unreadable = || reasons::PANICKED.refuse("the reply cannot be read").with_outcome(Outcome::Ran).at("v1");
-    let mut response = reply::sensitive(reply::json(StatusCode::OK, &theirs.ok_or_else(unreadable)?));
+    let mut response = reply::sensitive(reply::json(StatusCode::OK, &m3o_json.ok_or_else(unreadable)?));
     response.headers_mut().extend(ignored.map(|fields| (headers::IGNORED_FIELDS, fields)));
     Ok(response)
 }
 
-fn generated(ours: &[u8]) -> serde_json::Result<Value> {
-    let CreateTokenResponse { secret, token } = serde_json::from_slice(ours)?;
+fn generated(native_json: &[u8]) -> serde_json::Result<Value> {
+    let CreateTokenResponse { secret, token } = serde_json::from_slice(native_json)?;
     Ok(json!({"api_key": secret, "api_key_id": token.id}))
 }
 
-fn listed(ours: &[u8]) -> serde_json::Result<Value> {
-    let ListTokensResponse { tokens } = serde_json::from_slice(ours)?;
+fn listed(native_json: &[u8]) -> serde_json::Result<Value> {
+    let ListTokensResponse { tokens } = serde_json::from_slice(native_json)?;
     let seconds = |time: wire::Rfc3339| (time.0 / 1_000_000_000).to_string();
     let key = |token: Token| {
         json!({

@@ -1,6 +1,6 @@
 //! Serves `GET /metrics`, which is the endpoint `_.Metrics` as plain text and needs the same scope.
 
-use super::body::Given;
+use super::body::ParsedBody;
 use super::call::{self, Admitted};
 use super::reply;
 use crate::ingress::{IngressResponse, IngressState};
@@ -26,10 +26,10 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, parts: Parts) -> R
 async fn scrape(ingress: &IngressState, parts: &Parts) -> Result<MetricsResponse, Error> {
     let found = ingress.catalogue.find(MetricsRequest::SERVICE, MetricsRequest::ENDPOINT).cloned();
     let admitted = Admitted::check(ingress, parts, found).await?;
-    let (resolved, request) = admitted.prepare(Given::Nothing, Instant::now())?;
+    let (resolved, request) = admitted.prepare(ParsedBody::Nothing, Instant::now())?;
     // Metrics are needed most when the quorum has just been lost, so the token check may use stale data.
-    let entering = IngressRequest { stale_ok: true, ..request };
-    match call::run(ingress, &resolved, entering).await? {
+    let ingress_request = IngressRequest { stale_ok: true, ..request };
+    match call::run(ingress, &resolved, ingress_request).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
         IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }

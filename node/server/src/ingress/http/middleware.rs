@@ -48,7 +48,7 @@ impl Client {
 /// The part of the HTTP listener that turns a request into a response. It does not own the socket.
 pub struct Middleware {
     ingress: Arc<IngressState>,
-    own: Router,
+    node_router: Router,
     public_router: Option<PublicRouter>,
     compressor: Compressor,
 }
@@ -58,7 +58,7 @@ impl Middleware {
     pub fn new(ingress: Arc<IngressState>, public: Option<Routes>) -> Arc<Middleware> {
         let public_router = public.map(|public| PublicRouter::new(public, ingress.clone()));
         Arc::new(Middleware {
-            own: routes::router(ingress.clone()),
+            node_router: routes::router(ingress.clone()),
             ingress,
             public_router,
             compressor: Compressor::new(),
@@ -75,22 +75,22 @@ impl Middleware {
                 return response;
             }
         }
-        let visited = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
+        let public_match = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
         // An app has cookies, so it must decide by itself which origins may read its responses.
         let has_cors = !is_apps_host(&parts);
         let mut response =
-            if let Some(operation) = routes::plain_call(&self.ingress, &parts).filter(|_| visited.is_none()) {
+            if let Some(operation) = routes::plain_call(&self.ingress, &parts).filter(|_| public_match.is_none()) {
                 let (peer, guard) = (Some(client.peer), client.guard.as_ref());
                 let answered = call::plain(&self.ingress, Ok(operation), &parts, body, peer, guard).await;
                 self.finish(answered.unwrap_or_else(|error| reply::error(&error)), || origin::credential(&parts))
             } else {
                 client.extend(&mut parts);
                 let credential = origin::credential(&parts);
-                let response = match visited.unwrap_or(&self.own) {
+                let response = match public_match.unwrap_or(&self.node_router) {
                     _ if info.is_preflight && has_cors => ().into_response(),
                     router => Box::pin(router.clone().oneshot(Request::from_parts(parts, body))).await.into_response(),
                 };
-                if visited.is_none() { self.finish(response, || credential) } else { response }
+                if public_match.is_none() { self.finish(response, || credential) } else { response }
             };
         if has_cors {
             info.add_headers(response.headers_mut());

@@ -34,7 +34,7 @@ pub async fn enter_from(
     if !token.as_deref().is_some_and(is_commons_token) && in_url.is_some_and(is_commons_token) {
         return Err(reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"));
     }
-    let client = peer.map(|peer| behind(ingress, parts, peer));
+    let client = peer.map(|peer| client_behind_proxies(ingress, parts, peer));
     let caller = ingress.access.check(token.as_deref(), is_local).await.inspect_err(|error| {
         if let Some(client) = client.filter(|_| token.is_some() && error.is(&reasons::UNAUTHORIZED)) {
             ingress.access.log_refused(client);
@@ -48,10 +48,10 @@ pub async fn enter_from(
 
 /// Returns the address of the client, which may be behind trusted proxies.
 pub(super) fn client(ingress: &IngressState, parts: &Parts) -> Option<IpAddr> {
-    parts.extensions.get().map(|peer| behind(ingress, parts, *peer))
+    parts.extensions.get().map(|peer| client_behind_proxies(ingress, parts, *peer))
 }
 
-fn behind(ingress: &IngressState, parts: &Parts, Peer(peer): Peer) -> IpAddr {
+fn client_behind_proxies(ingress: &IngressState, parts: &Parts, Peer(peer): Peer) -> IpAddr {
     client_address::of(peer.ip(), &parts.headers, ingress.access.trusted_proxies())
 }
 
@@ -66,7 +66,7 @@ pub fn credential(parts: &Parts) -> Credential {
 
 /// Returns the token of the `Authorization` header or, for a WebSocket, of its subprotocols.
 fn token(parts: &Parts) -> Option<Cow<'_, str>> {
-    let subprotocol = || handshake::key(&parts.headers).filter(|_| handshake::is_asked(parts)).map(Cow::Borrowed);
+    let subprotocol = || handshake::key(&parts.headers).filter(|_| handshake::is_requested(parts)).map(Cow::Borrowed);
     headers::key(&parts.headers).or_else(subprotocol)
 }
 
@@ -79,13 +79,13 @@ fn token_in_url(parts: &Parts) -> Option<&str> {
 
 /// Rejects a request from a foreign page or for a foreign host. It applies to requests without a token in dev mode.
 pub fn refuse_foreign(parts: &Parts, kind: Option<Kind>) -> Result<(), Error> {
-    own_machine_only(parts, kind).map_err(|why| {
+    require_local(parts, kind).map_err(|why| {
         let detail = format!("{why}: in dev mode only pages and programs on this machine may call without a token");
         reasons::FOREIGN_ORIGIN.refuse(detail).at("v1")
     })
 }
 
-fn own_machine_only(parts: &Parts, kind: Option<Kind>) -> Result<(), String> {
+fn require_local(parts: &Parts, kind: Option<Kind>) -> Result<(), String> {
     // A foreign name that resolves to this machine (DNS rebinding) is visible in the requested host.
     let hosts = parts.headers.get_all(header::HOST).iter().map(|host| host.to_str().unwrap_or_default());
     let requested_hosts: Vec<&str> = hosts.chain(parts.uri.authority().map(Authority::as_str)).collect();
@@ -109,7 +109,7 @@ fn own_machine_only(parts: &Parts, kind: Option<Kind>) -> Result<(), String> {
     // An `<img>` on another local page sends no `Origin`, so such a GET must not change anything. A page's WebSocket
     // always sends `Origin`.
     let writes = matches!(kind, Some(Kind::Command | Kind::Handler));
-    let is_get = parts.method == Method::GET && !handshake::is_asked(parts);
+    let is_get = parts.method == Method::GET && !handshake::is_requested(parts);
     if is_get && writes && !sites.iter().all(|site| matches!(*site, "same-origin" | "none")) {
         return Err("a GET from another page may not change anything: use POST".into());
     }

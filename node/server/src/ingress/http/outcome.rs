@@ -11,10 +11,10 @@ use std::sync::Arc;
 use wire::error::reasons;
 
 /// Calls the endpoint `_.Outcome` with the id from the path.
-pub async fn answer(State(ingress): State<Arc<IngressState>>, id: call::Named, mut request: Request) -> Response {
+pub async fn answer(State(ingress): State<Arc<IngressState>>, id: call::PathParam, mut request: Request) -> Response {
     let id = match id {
         Ok(Path(id)) => id,
-        Err(wrong) => return reply::error(&call::no_path(&wrong)),
+        Err(rejection) => return reply::error(&call::invalid_path(&rejection)),
     };
     let given = request.uri().query().unwrap_or_default();
     let others =

@@ -9,7 +9,7 @@ use wire::Error;
 
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 /// The address to use if the request names no valid host.
-pub const HERE: &str = "localhost:8080";
+pub const DEFAULT_HOST: &str = "localhost:8080";
 
 /// Admits every request, except one from a foreign page to a node in dev mode (P21). No token is required, and an
 /// invalid token does not bypass the check.
@@ -31,7 +31,7 @@ pub fn host(parts: &Parts) -> &str {
         let fits = host.len() <= 255 && !host.is_empty();
         fits && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-:[]".contains(&byte))
     };
-    given.filter(plain).unwrap_or(HERE)
+    given.filter(plain).unwrap_or(DEFAULT_HOST)
 }
 
 /// Returns the requested host in lower case, without a port or a final dot.

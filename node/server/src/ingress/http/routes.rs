@@ -71,7 +71,7 @@ async fn no_such_path(State(ingress): State<Arc<IngressState>>, request: Request
     );
     let error = NO_SUCH_PATH.refuse(detail).at("v1");
     let (parts, _) = request.into_parts();
-    match handshake::is_asked(&parts) {
+    match handshake::is_requested(&parts) {
         true => handshake::accept(ingress, parts, Err(error)),
         false => reply::error(&error),
     }

@@ -4,9 +4,9 @@
 //! Apart from a final error, nothing else is sent as text, because M3O's clients pass every text frame to the
 //! application.
 
-use super::body::{self, Given};
+use super::body::{self, ParsedBody};
 use super::call::{self, Admitted};
-use super::connection_guard::{ConnectionGuard, TAKES_WITHIN, stopped};
+use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, stopped};
 use super::reply;
 use crate::hint::Credential;
 use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json};
@@ -74,12 +74,12 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
     guard: &mut Option<ConnectionGuard>,
 ) -> Result<(), End> {
     let mut permit = ingress.gate.enter(Counted::Socket, 0).map_err(|full| full.at("v1"))?;
-    let late = Instant::now() + REQUEST_TIMEOUT;
+    let deadline = Instant::now() + REQUEST_TIMEOUT;
     let text = tokio::select! {
         biased;
         () = stopped(guard) => return Err(End::Stopping),
         text = session.receive_request() => text?,
-        () = sleep_until(late) => {
+        () = sleep_until(deadline) => {
             let seconds = REQUEST_TIMEOUT.as_secs();
             let detail = format!("no request arrived within {seconds} s: send it as the first text frame");
             return Err(TOO_SLOW.refuse(detail).at("v1").into());
@@ -88,15 +88,15 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
     let arrived = std::time::Instant::now();
     let admitted = admitted?;
     let id = admitted.operation.released().id.clone();
-    let named = |error: Error| error.at(&id);
-    permit.grow(text.len()).map_err(named)?;
-    let mut given: Given = body::parse(&text).map_err(named)?;
+    let at_endpoint = |error: Error| error.at(&id);
+    permit.grow(text.len()).map_err(at_endpoint)?;
+    let mut parsed: ParsedBody = body::parse(&text).map_err(at_endpoint)?;
     drop(text);
     // The response headers have been sent and every text frame is an item, so ignored fields cannot be reported.
-    admitted.check_fields(&mut given)?;
-    let (resolved, entering) = admitted.prepare(given, arrived)?;
+    admitted.check_fields(&mut parsed)?;
+    let (resolved, ingress_request) = admitted.prepare(parsed, arrived)?;
     permit.shrink();
-    let mut items = match session.during(call::run(ingress, &resolved, entering)).await?? {
+    let mut items = match session.during(call::run(ingress, &resolved, ingress_request)).await?? {
         IngressResponse::Reply(bytes) | IngressResponse::Stale(bytes) => {
             return session.send_json(&resolved.shown(&bytes)?).await;
         }
@@ -115,7 +115,7 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
         };
         match item {
             Some(Some(item)) => {
-                session.send_json(&resolved.shown(&item.map_err(named)?)?).await?;
+                session.send_json(&resolved.shown(&item.map_err(at_endpoint)?)?).await?;
                 taker.took(1);
             }
             Some(None) => return Ok(()),
@@ -193,7 +193,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
 
     /// Sends a message. Fails if the client does not accept it in time.
     pub async fn send(&mut self, message: Message) -> Result<(), End> {
-        match timeout(TAKES_WITHIN, self.socket.send(message)).await {
+        match timeout(STALL_TIMEOUT, self.socket.send(message)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(End::Lost),
         }

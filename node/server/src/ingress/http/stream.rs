@@ -1,6 +1,6 @@
 //! Sends a stream as a chunked HTTP response, with one JSON object on each line.
 
-use super::connection_guard::{ConnectionGuard, TAKES_WITHIN, stopped};
+use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, stopped};
 use super::reply;
 use crate::ingress::{Items, ResolvedEndpoint, json};
 use axum::body::Body;
@@ -135,7 +135,7 @@ impl Pump {
     }
 
     async fn send(&self, chunk: Chunk) -> Result<(), Gone> {
-        match timeout(TAKES_WITHIN, self.chunks.send(chunk)).await {
+        match timeout(STALL_TIMEOUT, self.chunks.send(chunk)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(Gone),
         }

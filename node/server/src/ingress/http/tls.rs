@@ -41,7 +41,7 @@ struct Loaded {
 /// Chooses a certificate by the name that a client asks for.
 struct Certificates {
     domains: Arc<Domains>,
-    operators: Option<Arc<CertifiedKey>>,
+    operator_certificate: Option<Arc<CertifiedKey>>,
 }
 
 impl std::fmt::Debug for Certificates {
@@ -54,7 +54,7 @@ impl ResolvesServerCert for Certificates {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         match self.domains.certificate(hello.server_name()) {
             Some((certificate, true)) if hello.server_name().is_some() => Some(certificate),
-            other => self.operators.clone().or(other.map(|(certificate, _)| certificate)),
+            other => self.operator_certificate.clone().or(other.map(|(certificate, _)| certificate)),
         }
     }
 }
@@ -87,7 +87,7 @@ impl Tls {
     /// Like [`Tls::load`], and serves the certificates of `domains` in preference to the files.
     pub(crate) fn new(files: Option<Files>, domains: Arc<Domains>) -> Result<Tls, String> {
         let Some(files) = files else {
-            return Ok(Tls(watch::channel(Loaded::new(Certificates { domains, operators: None }, None)).1));
+            return Ok(Tls(watch::channel(Loaded::new(Certificates { domains, operator_certificate: None }, None)).1));
         };
         let contents = files.read();
         let (latest, tls) = watch::channel(files.parse(&contents, &domains)?);
@@ -158,6 +158,6 @@ impl Files {
             .map_err(|_| format!("--tls-key {key_file}: must be a private key in PEM, without a password"))?;
         let certified = CertifiedKey::from_der(chain, key, &ring::default_provider())
             .map_err(|why| format!("--tls-key {key_file} does not match --tls-cert {cert_file}: {why}"))?;
-        Ok(Loaded::new(Certificates { domains: domains.clone(), operators: Some(Arc::new(certified)) }, validity))
+        Ok(Loaded::new(Certificates { domains: domains.clone(), operator_certificate: Some(Arc::new(certified)) }, validity))
     }
 }

@@ -16,11 +16,11 @@ use tokio_rustls::server::TlsStream;
 const NO_PROTOCOL: &[u8] = &[21, 3, 3, 0, 2, 2, 120];
 
 /// The kind of peer on a new connection.
-pub enum Arrived {
+pub enum Incoming {
     /// A client on this machine without TLS, and the bytes that it has sent so far.
     Plain(TcpStream, BytesMut),
     /// A client on another machine that does not use TLS. It is refused with an explanation.
-    Exposed(TcpStream),
+    RemotePlain(TcpStream),
     /// A client that trusts our certificate.
     Client(TlsStream<TcpStream>),
     /// Another node, which has proved that it holds the cluster's secret.
@@ -30,17 +30,17 @@ pub enum Arrived {
 }
 
 /// Determines the kind of peer. The caller must limit the time that this takes.
-pub async fn arrive(mut stream: TcpStream, peer: SocketAddr, trust: &Trust) -> Result<Arrived, String> {
+pub async fn arrive(mut stream: TcpStream, peer: SocketAddr, trust: &Trust) -> Result<Incoming, String> {
     let mut input = BytesMut::with_capacity(4 << 10);
     let tls = loop {
         if let Some(tls) = is_tls(&input) {
             break tls;
         }
         match stream.read_buf(&mut input).await {
-            Ok(0) if input.is_empty() => return Ok(Arrived::Gone),
+            Ok(0) if input.is_empty() => return Ok(Incoming::Gone),
             Ok(0) => return Err("the client disconnected in the middle of its hello".into()),
-            Err(_) if input.is_empty() => return Ok(Arrived::Gone),
-            Err(gone) => return Err(gone.to_string()),
+            Err(_) if input.is_empty() => return Ok(Incoming::Gone),
+            Err(error) => return Err(error.to_string()),
             Ok(_) => {}
         }
     };
@@ -48,8 +48,8 @@ pub async fn arrive(mut stream: TcpStream, peer: SocketAddr, trust: &Trust) -> R
         return secure(stream, input, trust).await;
     }
     match peer.ip().to_canonical().is_loopback() {
-        true => Ok(Arrived::Plain(stream, input)),
-        false => Ok(Arrived::Exposed(stream)),
+        true => Ok(Incoming::Plain(stream, input)),
+        false => Ok(Incoming::RemotePlain(stream)),
     }
 }
 
@@ -63,23 +63,23 @@ fn is_tls(input: &[u8]) -> Option<bool> {
     }
 }
 
-async fn secure(mut stream: TcpStream, input: BytesMut, trust: &Trust) -> Result<Arrived, String> {
+async fn secure(mut stream: TcpStream, input: BytesMut, trust: &Trust) -> Result<Incoming, String> {
     let accepted = client_hello(&mut stream, input).await?;
     let offered = accepted.client_hello().alpn().into_iter().flatten();
-    let speaks =
-        trust.keyring.server_for(offered).filter(|(spoken, _)| *spoken == Protocol::Rpc || trust.nodes.is_some());
-    let Some((spoken, config)) = speaks else {
+    let negotiated =
+        trust.keyring.server_for(offered).filter(|(protocol, _)| *protocol == Protocol::Rpc || trust.nodes.is_some());
+    let Some((protocol, config)) = negotiated else {
         let _ = stream.write_all(NO_PROTOCOL).await;
         return Err("the TLS handshake offers no supported protocol (ALPN commons-rpc/1)".into());
     };
     let handshake = StartHandshake::from_parts(accepted, stream).into_stream(config).await;
-    match (spoken, handshake) {
-        (Protocol::Rpc, Ok(stream)) => Ok(Arrived::Client(stream)),
-        (Protocol::Node, Ok(stream)) => Ok(Arrived::Node(stream)),
+    match (protocol, handshake) {
+        (Protocol::Rpc, Ok(stream)) => Ok(Incoming::Client(stream)),
+        (Protocol::Node, Ok(stream)) => Ok(Incoming::Node(stream)),
         // A node that gives up a connection attempt just closes the connection.
         (_, Err(why)) if matches!(why.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => {
             tracing::debug!(%why, "a peer closed its connection during the TLS handshake");
-            Ok(Arrived::Gone)
+            Ok(Incoming::Gone)
         }
         (Protocol::Rpc, Err(why)) => Err(format!("the TLS handshake with a client failed: {why}")),
         (Protocol::Node, Err(why)) => Err(format!(
@@ -110,7 +110,7 @@ async fn client_hello(stream: &mut TcpStream, mut input: BytesMut) -> Result<Acc
         match stream.read_buf(&mut input).await {
             Ok(0) => return Err("the peer disconnected during the TLS handshake".into()),
             Ok(_) => {}
-            Err(gone) => return Err(gone.to_string()),
+            Err(error) => return Err(error.to_string()),
         }
     }
 }

@@ -99,11 +99,11 @@ impl Connection {
     async fn run(mut self, mut stream: impl Socket, mut stop: Stop) -> Result<(), String> {
         let (mut reader, mut writer) = stream.halves();
         let mut stop_too = stop.clone();
-        let mut left = std::pin::pin!(stop_too.wait_to_leave());
+        let mut leave_signal = std::pin::pin!(stop_too.wait_to_leave());
         let mut stopped = std::pin::pin!(stop.wait());
         let mut timer = std::pin::pin!(sleep_until((self.last_received + self.limits.idle).into()));
         // A client may have sent calls immediately after its hello.
-        self.take_frames()?;
+        self.handle_frames()?;
         loop {
             let may_disconnect = self.stopping.is_some_and(|since| since.elapsed() >= DISCONNECT_GRACE);
             if may_disconnect && self.table.is_empty() && !self.is_writing() {
@@ -128,9 +128,9 @@ impl Connection {
                     self.unflushed = written > 0;
                 }
                 read = reader.read_buf(&mut self.input), if has_capacity => {
-                    let Ok(1..) = read else { return self.left() };
+                    let Ok(1..) = read else { return self.handle_disconnect() };
                     self.last_received = Instant::now();
-                    self.take_frames()?;
+                    self.handle_frames()?;
                 }
                 () = timer.as_mut() => {
                     self.check_timeouts(Instant::now())?;
@@ -144,7 +144,7 @@ impl Connection {
                     };
                     timer.as_mut().reset(next.into());
                 }
-                () = left.as_mut(), if !self.leaving => self.begin_to_leave(),
+                () = leave_signal.as_mut(), if !self.leaving => self.begin_to_leave(),
                 () = stopped.as_mut(), if self.stopping.is_none() => self.begin_to_stop(),
             }
         }
@@ -158,17 +158,17 @@ impl Connection {
         !self.out.is_empty() || self.unflushed
     }
 
-    fn left(&self) -> Result<(), String> {
+    fn handle_disconnect(&self) -> Result<(), String> {
         match self.input.is_empty() {
             true => Ok(()),
             false => Err("the client disconnected in the middle of a frame".into()),
         }
     }
 
-    fn take_frames(&mut self) -> Result<(), String> {
+    fn handle_frames(&mut self) -> Result<(), String> {
         while let Some(frame) = Frame::decode(&mut self.input).map_err(|why| why.to_string())? {
             self.partial_since = None;
-            self.take_frame(frame)?;
+            self.handle_frame(frame)?;
         }
         match self.input.is_empty() {
             true => self.partial_since = None,
@@ -177,7 +177,7 @@ impl Connection {
         Ok(())
     }
 
-    fn take_frame(&mut self, frame: Frame) -> Result<(), String> {
+    fn handle_frame(&mut self, frame: Frame) -> Result<(), String> {
         match frame.kind {
             Kind::Call => self.call(frame),
             Kind::Cancel => {
@@ -188,7 +188,7 @@ impl Connection {
                 let credit: Credit = codec::decode(&frame.payload).map_err(|why| format!("credit: {why}"))?;
                 // Credit for a stream that has ended in the meantime is not an error.
                 if let Some(live) = self.table.get(frame.stream) {
-                    live.flow.more(credit.items);
+                    live.flow.add_credit(credit.items);
                     self.pump(frame.stream);
                 }
                 Ok(())
@@ -210,9 +210,9 @@ impl Connection {
             return Ok(());
         }
         match self.prepare(&frame, call) {
-            Ok((resolved, codec, entering)) => {
-                let (bytes, times_out_at) = (entering.body.len(), entering.deadline + DEADLINE_GRACE);
-                let answer = self.ingress.enter(&resolved, entering);
+            Ok((resolved, codec, ingress_request)) => {
+                let (bytes, times_out_at) = (ingress_request.body.len(), ingress_request.deadline + DEADLINE_GRACE);
+                let answer = self.ingress.enter(&resolved, ingress_request);
                 let stream = frame.stream;
                 let abort = self.start(answer.map(move |answer| (stream, Done::Answered(answer))).boxed());
                 let flow = Flow::default();
@@ -227,12 +227,12 @@ impl Connection {
     /// Validates a call and builds the request that is dispatched.
     fn prepare(&self, frame: &Frame, call: Call) -> Result<(Arc<ResolvedEndpoint>, Codec, IngressRequest), Error> {
         let resolved = self.ingress.catalogue.find_any_version(&call.service, &call.endpoint)?;
-        let named = |error: Error| error.at(&resolved.id);
+        let at_endpoint = |error: Error| error.at(&resolved.id);
         if self.stopping.is_some() {
-            return Err(named(reasons::STOPPING.refuse("the node is stopping: try another node").retry_after_ms(100)));
+            return Err(at_endpoint(reasons::STOPPING.refuse("the node is stopping: try another node").retry_after_ms(100)));
         }
         if let RequestId::Caller(id) = &call.request_id {
-            check_request_id(id).map_err(named)?;
+            check_request_id(id).map_err(at_endpoint)?;
         }
         let operation = || self.ingress.catalogue.operation(resolved);
         let (codec, sent, max) = match &call.body {
@@ -240,26 +240,26 @@ impl Connection {
             Body::Json(text) => (Codec::Json, text.0.len(), text_bytes_max(&operation().newest().endpoint)),
         };
         if sent > max {
-            return Err(named(too_large(max)));
+            return Err(at_endpoint(too_large(max)));
         }
         if self.table.len() >= self.limits.calls {
-            return Err(named(limiter::full(format!("{} calls are in flight on this connection", self.limits.calls))));
+            return Err(at_endpoint(limiter::full(format!("{} calls are in flight on this connection", self.limits.calls))));
         }
         if self.table.bytes() + sent > self.limits.bytes {
             let mib = self.limits.bytes >> 20;
-            return Err(named(limiter::full(format!("{mib} MiB of requests are in flight on this connection"))));
+            return Err(at_endpoint(limiter::full(format!("{mib} MiB of requests are in flight on this connection"))));
         }
         let (resolved, body) = match call.body {
             Body::Binary { schema, bytes } if schema == resolved.schema => (resolved.clone(), bytes.0.into()),
             Body::Binary { .. } => {
-                return Err(named(
+                return Err(at_endpoint(
                     reasons::OTHER_SCHEMA.refuse("this node has another version of the types: send JSON"),
                 ));
             }
             Body::Json(text) => {
                 // As over HTTP, a missing scope is reported before any error in the request's fields.
                 self.ingress.authorize(&self.caller, &resolved.endpoint)?;
-                let (mut request, active) = (json::body(&text.0).map_err(named)?, self.ingress.status.active_format());
+                let (mut request, active) = (json::body(&text.0).map_err(at_endpoint)?, self.ingress.status.active_format());
                 let operation = operation();
                 operation.restrict_integers(&mut request, active);
                 // A reply frame has no place for the names of ignored fields.
@@ -270,16 +270,16 @@ impl Connection {
                 }
             }
         };
-        let asked = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
-        let entering = IngressRequest {
+        let time_limit = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
+        let ingress_request = IngressRequest {
             caller: self.caller.clone(),
             request_id: call.request_id,
-            deadline: Instant::now() + time_for(asked),
+            deadline: Instant::now() + time_for(time_limit),
             trace: frame.trace,
             body,
             stale_ok: call.stale_ok,
         };
-        Ok((resolved, codec, entering))
+        Ok((resolved, codec, ingress_request))
     }
 
     fn start(&mut self, step: futures::future::BoxFuture<'static, (u64, Done)>) -> AbortHandle {
@@ -347,7 +347,7 @@ impl Connection {
     }
 
     fn check_timeouts(&mut self, now: Instant) -> Result<(), String> {
-        for stream in self.table.late(now) {
+        for stream in self.table.timed_out(now) {
             if let Some(live) = self.table.remove(stream) {
                 self.fail(stream, too_late(&live.resolved));
             }

@@ -49,7 +49,7 @@ impl Flow {
     }
 
     /// Adds credit. Every grant after the first one acknowledges items that the reader has taken.
-    pub fn more(&mut self, items: u32) {
+    pub fn add_credit(&mut self, items: u32) {
         self.credit = self.credit.saturating_add(items);
         if !std::mem::replace(&mut self.opened, true) {
             return;

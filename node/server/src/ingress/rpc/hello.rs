@@ -49,7 +49,7 @@ pub async fn receive(
             let Identity { cluster, node } = ingress.identity;
             let welcome = Welcome { cluster, node, version: VERSION.to_string() };
             let payload = codec::encode(&welcome).map_err(|why| why.to_string())?;
-            send(stream, Frame::new(Kind::Welcome, 0, payload)).await.map_err(|gone| gone.to_string())?;
+            send(stream, Frame::new(Kind::Welcome, 0, payload)).await.map_err(|error| error.to_string())?;
             tracing::debug!(%peer, agent = hello.agent, "a client connected");
             Ok(Some(caller))
         }
@@ -88,8 +88,8 @@ async fn first_frame(stream: &mut impl Socket, input: &mut BytesMut) -> Result<O
             Ok(0) if input.is_empty() => return Ok(None),
             Ok(0) => return Err("the client disconnected in the middle of its hello".into()),
             Ok(_) => {}
-            Err(gone) if input.is_empty() && gone.kind() == io::ErrorKind::ConnectionReset => return Ok(None),
-            Err(gone) => return Err(gone.to_string()),
+            Err(error) if input.is_empty() && error.kind() == io::ErrorKind::ConnectionReset => return Ok(None),
+            Err(error) => return Err(error.to_string()),
         }
     }
 }
@@ -109,14 +109,14 @@ async fn send(stream: &mut impl Socket, frame: Frame) -> io::Result<()> {
 }
 
 /// Rejects a connection because too many are open.
-pub async fn turn_away(mut stream: impl Socket) {
+pub async fn reject_overloaded(mut stream: impl Socket) {
     let error = reasons::OVERLOADED.refuse("too many connections: try again shortly").retry_after_ms(500).at("v1");
     assert_eq!(error.outcome, Outcome::NotRun);
     let _ = timeout(Duration::from_secs(1), refuse(&mut stream, &error)).await;
 }
 
 /// Rejects a client because this node belongs to no cluster yet.
-pub async fn turn_away_waiting(mut stream: impl Socket) {
+pub async fn reject_without_cluster(mut stream: impl Socket) {
     let detail = "this node belongs to no cluster yet; its log says which nodes it is waiting for";
     let error = reasons::NO_LEADER.refuse(detail).retry_after_ms(500).at("v1");
     let _ = timeout(Duration::from_secs(1), refuse(&mut stream, &error)).await;

@@ -18,7 +18,7 @@ pub use waiting::serve_waiting;
 use crate::ingress::IngressState;
 use crate::log_throttle::LogThrottle;
 use crate::shutdown::Stop;
-use arrive::{Arrived, arrive};
+use arrive::{Incoming, arrive};
 use bytes::BytesMut;
 use cluster::trust::Keyring;
 use connection::Connection;
@@ -143,7 +143,7 @@ pub async fn serve_with(
                 // are just closed.
                 if let Ok(refusal_slot) = refusals.clone().try_acquire_owned() {
                     connections.spawn(async move {
-                        hello::turn_away(stream).await;
+                        hello::reject_overloaded(stream).await;
                         drop(refusal_slot);
                     });
                 }
@@ -152,7 +152,7 @@ pub async fn serve_with(
         };
         let (ingress_listener, stop) = (ingress_listener.clone(), stop.clone());
         connections.spawn(async move {
-            match ingress_listener.take(stream, peer, slot, stop).await {
+            match ingress_listener.serve_connection(stream, peer, slot, stop).await {
                 Ok(()) => tracing::debug!(%peer, "an RPC connection ended"),
                 Err(why) => tracing::warn!(%peer, %why, "an RPC connection was closed"),
             }
@@ -178,7 +178,7 @@ struct Listener {
 }
 
 impl Listener {
-    async fn take(
+    async fn serve_connection(
         &self,
         stream: TcpStream,
         peer: SocketAddr,
@@ -189,32 +189,32 @@ impl Listener {
         let Some(trust) = &self.trust else {
             return self.client(stream, BytesMut::new(), peer, slot, deadline, stop).await;
         };
-        let arrived = tokio::select! {
+        let incoming = tokio::select! {
             biased;
             () = stop.wait() => return Ok(()),
-            arrived = timeout_at(deadline, arrive(stream, peer, trust)) => arrived.map_err(|_| "the peer sent no hello in time")?,
+            result = timeout_at(deadline, arrive(stream, peer, trust)) => result.map_err(|_| "the peer sent no hello in time")?,
         };
-        let arrived = match arrived {
+        let incoming = match incoming {
             Err(why) if !self.throttle.is_due(peer.ip(), std::time::Instant::now()) => {
                 tracing::debug!(%peer, why, "rejected another connection from this address");
                 return Ok(());
             }
-            arrived => arrived?,
+            incoming => incoming?,
         };
-        match arrived {
-            Arrived::Plain(stream, input) => self.client(stream, input, peer, slot, deadline, stop).await,
-            Arrived::Client(stream) => self.client(stream, BytesMut::new(), peer, slot, deadline, stop).await,
-            Arrived::Exposed(stream) => {
+        match incoming {
+            Incoming::Plain(stream, input) => self.client(stream, input, peer, slot, deadline, stop).await,
+            Incoming::Client(stream) => self.client(stream, BytesMut::new(), peer, slot, deadline, stop).await,
+            Incoming::RemotePlain(stream) => {
                 hello::ask_for_tls(stream).await;
                 Err("a client on another machine connected without TLS".into())
             }
-            Arrived::Node(stream) => {
+            Incoming::Node(stream) => {
                 if let Some(nodes) = &trust.nodes {
                     tokio::spawn(nodes(stream, peer));
                 }
                 Ok(())
             }
-            Arrived::Gone => Ok(()),
+            Incoming::Gone => Ok(()),
         }
     }
 
@@ -232,7 +232,7 @@ impl Listener {
                 Connection::serve(stream, input, peer, self.ingress.clone(), self.limits, deadline, stop).await
             }
             ConnectionSlot::Spare(_permit) => {
-                hello::turn_away(stream).await;
+                hello::reject_overloaded(stream).await;
                 Err(format!("{} clients are connected, which is the limit", self.limits.connections))
             }
         }

@@ -34,14 +34,14 @@ pub fn answer(ingress: &IngressState, caller: &Caller, service: &str, endpoint: 
 fn topology(status: &Value, me: u64, account: &str) -> Value {
     let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
     // Skip group 0, the meta group, which is not a data group.
-    let owners = list("groups").iter().filter(|group| group["id"] != json!(0));
+    let data_groups = list("groups").iter().filter(|group| group["id"] != json!(0));
     let names = ["id", "listen", "state", "services"];
     let nodes =
         list("nodes").iter().map(|node| names.iter().map(|name| (*name, node[name].clone())).collect::<Value>());
     json!({
         "version": status["topology_version"],
-        "groups": owners.clone().count(),
-        "leaders": owners.map(|group| json!({"group": group["id"], "node": group["leader"]})).collect::<Vec<_>>(),
+        "groups": data_groups.clone().count(),
+        "leaders": data_groups.map(|group| json!({"group": group["id"], "node": group["leader"]})).collect::<Vec<_>>(),
         "nodes": nodes.collect::<Vec<_>>(),
         "heard": list("heard"),
         "node": me,
@@ -61,14 +61,14 @@ mod tests {
             "nodes": [{"id": 1, "listen": "a:7070", "state": "alive", "zone": "z", "services": ["cache"]}],
             "heard": ["b:7070"],
         });
-        let told = topology(&status, 1, "local");
+        let actual = topology(&status, 1, "local");
         let want = json!({
             "version": 9, "groups": 2, "node": 1, "account": "local",
             "leaders": [{"group": 1, "node": 2}, {"group": 2, "node": null}],
             "nodes": [{"id": 1, "listen": "a:7070", "state": "alive", "services": ["cache"]}],
             "heard": ["b:7070"],
         });
-        assert_eq!(told, want);
+        assert_eq!(actual, want);
         assert_eq!(topology(&json!({"nodes": []}), 1, "a")["groups"], 0, "a starting node reports no groups");
     }
 }

@@ -70,9 +70,9 @@ impl Table {
     }
 
     /// Returns the calls that have timed out.
-    pub fn late(&self, now: Instant) -> Vec<u64> {
-        let late = self.live.iter().filter(|(_, live)| live.times_out_at.is_some_and(|at| at <= now));
-        late.map(|(&stream, _)| stream).collect()
+    pub fn timed_out(&self, now: Instant) -> Vec<u64> {
+        let timed_out = self.live.iter().filter(|(_, live)| live.times_out_at.is_some_and(|at| at <= now));
+        timed_out.map(|(&stream, _)| stream).collect()
     }
 
     /// Returns the live streams, which do not end by themselves.

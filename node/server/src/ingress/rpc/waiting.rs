@@ -1,8 +1,8 @@
 //! Serves the RPC port of a node that belongs to no cluster yet. Other nodes can ask for its state, and clients are
 //! told to retry later.
 
-use super::arrive::{Arrived, arrive};
-use super::hello::turn_away_waiting;
+use super::arrive::{Incoming, arrive};
+use super::hello::reject_without_cluster;
 use super::{Limits, Trust};
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -32,14 +32,14 @@ pub async fn serve_waiting(listener: &TcpListener, trust: &Trust) -> Infallible 
         connections.spawn(async move {
             let _permit = slot;
             match timeout(limits.hello_within, arrive(stream, peer, &trust)).await {
-                Ok(Ok(Arrived::Node(stream))) => {
+                Ok(Ok(Incoming::Node(stream))) => {
                     if let Some(nodes) = &trust.nodes {
                         nodes(stream, peer).await;
                     }
                 }
-                Ok(Ok(Arrived::Client(stream))) => turn_away_waiting(stream).await,
-                Ok(Ok(Arrived::Plain(stream, _) | Arrived::Exposed(stream))) => turn_away_waiting(stream).await,
-                Ok(Ok(Arrived::Gone)) | Err(_) => {}
+                Ok(Ok(Incoming::Client(stream))) => reject_without_cluster(stream).await,
+                Ok(Ok(Incoming::Plain(stream, _) | Incoming::RemotePlain(stream))) => reject_without_cluster(stream).await,
+                Ok(Ok(Incoming::Gone)) | Err(_) => {}
                 Ok(Err(why)) => tracing::debug!(%peer, why, "rejected a connection"),
             }
         });

@@ -18,11 +18,11 @@ use wire::{Error, error::reasons};
 
 /// Lists every service with enough detail for the console's search.
 pub async fn index(State(ingress): State<Arc<IngressState>>) -> Response {
-    let services: Vec<Value> = ingress.catalogue.described().iter().map(listed).collect();
+    let services: Vec<Value> = ingress.catalogue.described().iter().map(list_entry).collect();
     answer(Ok(json!({"version": VERSION, "keyless": public::is_keyless(&ingress), "services": services})))
 }
 
-fn listed(service: &Described) -> Value {
+fn list_entry(service: &Described) -> Value {
     let brief = |one: &DescribedEndpoint| json!({"name": one.name, "summary": one.summary, "kind": one.kind});
     json!({
         "name": service.name,
@@ -34,11 +34,11 @@ fn listed(service: &Described) -> Value {
 }
 
 /// Describes one service in full.
-pub async fn service(State(ingress): State<Arc<IngressState>>, name: call::Named) -> Response {
-    answer(name.map_err(|wrong| call::no_path(&wrong)).and_then(|Path(name)| in_full(&ingress, &name)))
+pub async fn service(State(ingress): State<Arc<IngressState>>, name: call::PathParam) -> Response {
+    answer(name.map_err(|rejection| call::invalid_path(&rejection)).and_then(|Path(name)| full_description(&ingress, &name)))
 }
 
-fn in_full(ingress: &IngressState, name: &str) -> Result<Value, Error> {
+fn full_description(ingress: &IngressState, name: &str) -> Result<Value, Error> {
     let service = find(ingress, name)?;
     let mut full = json!(service);
     for (at, described) in service.endpoints.iter().enumerate() {
@@ -55,7 +55,7 @@ pub async fn snippets(
     body: Body,
 ) -> Response {
     let written = async {
-        let Path((service, name)) = names.map_err(|wrong| call::no_path(&wrong))?;
+        let Path((service, name)) = names.map_err(|rejection| call::invalid_path(&rejection))?;
         let endpoint = find(&ingress, &service)?.endpoints.iter().find(|endpoint| endpoint.name == name);
         let missing = || reasons::NO_SUCH_ENDPOINT.refuse(format!("{service} has no endpoint {name:?}"));
         Ok(write(&service, endpoint.ok_or_else(missing)?, text::body(&explore::small_body(body).await?)?))

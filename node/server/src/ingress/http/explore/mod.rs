@@ -39,11 +39,11 @@ static REQUEST_FIELDS: LazyLock<Coercer> = LazyLock::new(|| {
     }))
 });
 
-pub async fn answer(State(ingress): State<Arc<IngressState>>, what: call::Named, request: Request) -> Response {
+pub async fn answer(State(ingress): State<Arc<IngressState>>, what: call::PathParam, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let answer = async {
         public::admit(&ingress, &parts)?;
-        let Path(what) = what.map_err(|wrong| call::no_path(&wrong))?;
+        let Path(what) = what.map_err(|rejection| call::invalid_path(&rejection))?;
         let fields = read(&parts, body).await?;
         of(ingress.catalogue.described(), &what, &fields, &public::server(&parts))
     };
@@ -86,18 +86,18 @@ fn of(all: &[Described], what: &str, fields: &Value, server: &str) -> Result<Val
         "index" => {
             let count = |name: &str| fields[name].as_u64().and_then(|n| usize::try_from(n).ok()).filter(|&n| n > 0);
             let page = all.iter().skip(count("offset").unwrap_or(0)).take(count("limit").unwrap_or(usize::MAX));
-            Ok(json!({"apis": page.map(listed).collect::<Vec<_>>()}))
+            Ok(json!({"apis": page.map(list_entry).collect::<Vec<_>>()}))
         }
         "search" => {
             let categories: Vec<String> = fields["categories"].as_array().into_iter().flatten().map(lower).collect();
-            Ok(json!({"apis": search(all, word("search_term"), &categories).map(listed).collect::<Vec<_>>()}))
+            Ok(json!({"apis": search(all, word("search_term"), &categories).map(list_entry).collect::<Vec<_>>()}))
         }
         "api" => api(all, word("name"), server),
         "listcategories" => {
             let categories: BTreeSet<&str> = all.iter().map(|service| service.category.as_str()).collect();
             Ok(json!({"categories": categories.into_iter().filter(|name| !name.is_empty()).collect::<Vec<_>>()}))
         }
-        "pricing" => Ok(json!({"prices": all.iter().map(priced).collect::<Vec<_>>()})),
+        "pricing" => Ok(json!({"prices": all.iter().map(price_entry).collect::<Vec<_>>()})),
         _ => {
             let what =
                 format!("No such API: the catalogue has Index, Search, API, ListCategories and Pricing, not {what:?}");
@@ -130,7 +130,7 @@ fn search<'a>(all: &'a [Described], term: &str, categories: &[String]) -> impl I
 }
 
 /// Returns a service's entry in a list.
-fn listed(service: &Described) -> Value {
+fn list_entry(service: &Described) -> Value {
     let endpoints = service.endpoints.iter().map(|endpoint| json!({"name": service.long_name(&endpoint.name)}));
     json!({
         "name": service.name,
@@ -149,36 +149,36 @@ fn api(all: &[Described], name: &str, server: &str) -> Result<Value, Error> {
     })?;
     let open_api_json = open_api(service, server).to_string();
     Ok(json!({
-        "summary": listed(service),
+        "summary": list_entry(service),
         "api": {
             "id": service.name,
             "name": service.name,
             "description": service.summary,
             "open_api_json": open_api_json,
-            "pricing": free(service),
+            "pricing": zero_prices(service),
             "owner_id": "commons",
             "examples_json": examples(service).to_string(),
             "category": service.category,
             "icon": "",
             "postman_json": postman(service, server).to_string(),
             "display_name": service.display_name,
-            "quotas": free(service),
+            "quotas": zero_prices(service),
         },
     }))
 }
 
-fn priced(service: &Described) -> Value {
+fn price_entry(service: &Described) -> Value {
     json!({
         "name": service.name,
         "id": service.name,
-        "pricing": free(service),
+        "pricing": zero_prices(service),
         "display_name": service.display_name,
         "icon": "",
-        "quotas": free(service),
+        "quotas": zero_prices(service),
     })
 }
 
 /// Returns a price of zero for each endpoint, because all are free. The zeros are strings, like all 64-bit integers.
-fn free(service: &Described) -> Map<String, Value> {
+fn zero_prices(service: &Described) -> Map<String, Value> {
     service.endpoints.iter().map(|endpoint| (service.long_name(&endpoint.name), "0".into())).collect()
 }

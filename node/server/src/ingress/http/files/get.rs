@@ -1,8 +1,8 @@
 //! Downloads a file or a range of it.
 
-use super::range::{self, Wanted};
-use super::{Conditions, FileTarget, PART_WITHIN, empty, tag};
-use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use super::range::{self, RequestedRange};
+use super::{Conditions, FileTarget, PART_TIMEOUT, empty, tag};
+use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::{IngressResponse, IngressState, Items};
 use axum::body::Body;
 use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
@@ -39,29 +39,29 @@ pub(super) async fn version(ingress: &IngressState, target: &FileTarget) -> Resu
 async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> Result<Response, Error> {
     let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
     // Reading one byte gives the file's length and version.
-    let (about, _) = open(ingress, target, (0, 1), 0).await?;
-    let etag = tag(about.version);
+    let (metadata, _) = open(ingress, target, (0, 1), 0).await?;
+    let etag = tag(metadata.version);
     let conditions = Conditions::of(&parts.headers);
-    if !conditions.if_match_holds(about.version) {
+    if !conditions.if_match_holds(metadata.version) {
         return Err(Error { code: 412, ..CHANGED.refuse("the file's ETag has changed").at("file.download") });
     }
-    let size = about.size.unsigned_abs();
-    let mut response = if !conditions.if_none_match_holds(about.version) {
+    let size = metadata.size.unsigned_abs();
+    let mut response = if !conditions.if_none_match_holds(metadata.version) {
         empty(StatusCode::NOT_MODIFIED)
     } else {
         // Ignore the range if the file has changed, because a part of another version is useless to the caller.
-        let asked = header(header::RANGE)
+        let range_header = header(header::RANGE)
             .filter(|_| parts.method == Method::GET && header(header::IF_RANGE).is_none_or(|tag| tag.trim() == etag));
-        match range::parse(asked, size) {
-            Wanted::All => content(ingress, target, parts, &about, (0, size)).await?,
-            Wanted::Part(from, length) => {
-                let mut response = content(ingress, target, parts, &about, (from, length)).await?;
+        match range::parse(range_header, size) {
+            RequestedRange::All => content(ingress, target, parts, &metadata, (0, size)).await?,
+            RequestedRange::Part(from, length) => {
+                let mut response = content(ingress, target, parts, &metadata, (from, length)).await?;
                 *response.status_mut() = StatusCode::PARTIAL_CONTENT;
                 let range = format!("bytes {from}-{}/{size}", from + length - 1);
                 response.headers_mut().insert(header::CONTENT_RANGE, value(&range));
                 response
             }
-            Wanted::Nothing => {
+            RequestedRange::Nothing => {
                 let refused = NO_SUCH_RANGE.refuse(format!("Range: the file has {size} bytes")).at("file.download");
                 let mut response = crate::ingress::http::reply::error(&refused);
                 response.headers_mut().insert(header::CONTENT_RANGE, value(&format!("bytes */{size}")));
@@ -87,13 +87,13 @@ async fn content(
     ingress: &IngressState,
     target: &FileTarget,
     parts: &Parts,
-    about: &DownloadResponse,
+    metadata: &DownloadResponse,
     (from, length): (u64, u64),
 ) -> Result<Response, Error> {
     let mut response = match parts.method == Method::HEAD || length == 0 {
         true => Response::new(Body::empty()),
         false => {
-            let (first, items) = open(ingress, target, (from, length), about.version).await?;
+            let (first, items) = open(ingress, target, (from, length), metadata.version).await?;
             let (out, pieces) = mpsc::channel(1);
             tokio::spawn(forward_pieces(first, items, out));
             Response::new(Body::from_stream(futures::stream::unfold((pieces, length), next)))
@@ -112,7 +112,7 @@ async fn open(
 ) -> Result<(DownloadResponse, Items), Error> {
     let (project, path) = (target.project.clone(), target.path.clone());
     let request = DownloadRequest { project, path, from: from as i64, length: length as i64, if_version };
-    let (resolved, answered) = target.enter(ingress, &request, RequestId::None, Instant::now() + PART_WITHIN).await?;
+    let (resolved, answered) = target.enter(ingress, &request, RequestId::None, Instant::now() + PART_TIMEOUT).await?;
     let IngressResponse::Items(mut items) = answered else {
         return Err(reasons::BAD_BODY.refuse("expected a stream, but got a single reply").at(&resolved.id));
     };
@@ -128,9 +128,9 @@ async fn open(
 /// so the body itself could not time out a reader that has stalled.
 async fn forward_pieces(first: DownloadResponse, mut items: Items, out: mpsc::Sender<io::Result<Bytes>>) {
     let mut piece = Some(Ok(first));
-    while let Some(carried) = piece {
-        let carried = carried.map(|piece: DownloadResponse| piece.content.0.into()).map_err(io::Error::other);
-        if !matches!(tokio::time::timeout(TAKES_WITHIN, out.send(carried)).await, Ok(Ok(()))) {
+    while let Some(chunk) = piece {
+        let chunk = chunk.map(|piece: DownloadResponse| piece.content.0.into()).map_err(io::Error::other);
+        if !matches!(tokio::time::timeout(STALL_TIMEOUT, out.send(chunk)).await, Ok(Ok(()))) {
             return;
         }
         piece = tokio::select! {
@@ -141,10 +141,10 @@ async fn forward_pieces(first: DownloadResponse, mut items: Items, out: mpsc::Se
     }
 }
 
-type Left = (mpsc::Receiver<io::Result<Bytes>>, u64);
+type BodyState = (mpsc::Receiver<io::Result<Bytes>>, u64);
 
 /// Yields the next piece to hyper. An error cuts the body short, which the client notices from its length.
-pub async fn next((mut pieces, left): Left) -> Option<(io::Result<Bytes>, Left)> {
+pub async fn next((mut pieces, left): BodyState) -> Option<(io::Result<Bytes>, BodyState)> {
     match pieces.recv().await {
         Some(piece) => {
             let left = left.saturating_sub(piece.as_ref().map_or(0, |piece| piece.len() as u64));

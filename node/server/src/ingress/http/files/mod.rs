@@ -13,7 +13,7 @@ pub mod range;
 #[cfg(test)]
 mod tests;
 
-use super::call::{self, Named, no_path};
+use super::call::{self, PathParam, invalid_path};
 use super::{headers, origin, reply};
 use crate::accounts::Caller;
 use crate::accounts::api::STORAGE_QUOTA;
@@ -32,8 +32,8 @@ use wire::rpc::RequestId;
 use wire::{Error, Source};
 
 /// The time limit for reading or writing one part of a file, including retries across a change of leader.
-pub const PART_WITHIN: Duration = Duration::from_secs(30);
-pub const AGAIN: Duration = Duration::from_millis(200);
+pub const PART_TIMEOUT: Duration = Duration::from_secs(30);
+pub const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 pub const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 pub const UPLOAD_COMPLETE: HeaderName = HeaderName::from_static("upload-complete");
@@ -48,10 +48,10 @@ struct FileTarget {
 
 /// Handles `/v1/file/…`. A path that names an endpoint of the service is an ordinary call, and any other path is a
 /// file.
-pub async fn answer(State(ingress): State<Arc<IngressState>>, rest: Named, request: Request) -> Response {
+pub async fn answer(State(ingress): State<Arc<IngressState>>, rest: PathParam, request: Request) -> Response {
     let rest = match &rest {
         Ok(Path(rest)) => rest.as_str(),
-        Err(wrong) => return reply::error(&no_path(wrong)),
+        Err(rejection) => return reply::error(&invalid_path(rejection)),
     };
     let endpoint = match rest.split_once('/') {
         None => Some(rest),
@@ -81,7 +81,7 @@ async fn file(ingress: &Arc<IngressState>, project: &str, path: &str, request: R
         (&Method::PUT, upload) => {
             put::put(ingress, target, upload, &parts, body).await.map_err(with_precondition_status)
         }
-        (&Method::HEAD, RequestId::Caller(upload)) => put::how_far(ingress, &target, upload).await,
+        (&Method::HEAD, RequestId::Caller(upload)) => put::upload_progress(ingress, &target, upload).await,
         (&Method::GET | &Method::HEAD, _) => get::get(ingress, &target, &parts).await,
         (&Method::DELETE, id) => delete(ingress, &target, id, &parts).await.map_err(with_precondition_status),
         (method, _) => {
@@ -140,7 +140,7 @@ impl FileTarget {
         request: &R,
         id: RequestId,
     ) -> Result<R::Response, Error> {
-        let deadline = Instant::now() + PART_WITHIN;
+        let deadline = Instant::now() + PART_TIMEOUT;
         loop {
             match self.enter(ingress, request, id.clone(), deadline).await {
                 Ok((_, IngressResponse::Reply(reply) | IngressResponse::Stale(reply))) => {
@@ -149,8 +149,8 @@ impl FileTarget {
                 Ok((resolved, IngressResponse::Items(_))) => {
                     return Err(reasons::BAD_BODY.refuse("expected a single reply, but got a stream").at(&resolved.id));
                 }
-                Err(error) if is_passing(&error) && Instant::now() < deadline => {
-                    tokio::time::sleep_until((Instant::now() + AGAIN).into()).await;
+                Err(error) if is_transient(&error) && Instant::now() < deadline => {
+                    tokio::time::sleep_until((Instant::now() + RETRY_DELAY).into()).await;
                 }
                 Err(error) => return Err(error),
             }
@@ -167,14 +167,14 @@ impl FileTarget {
         let resolved = ingress.catalogue.find_any_version(R::SERVICE, R::ENDPOINT)?.clone();
         let body = wire::endpoint::encode(request)?.into();
         let (caller, trace) = (self.caller.clone(), self.trace);
-        let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
-        let answered = call::run(ingress, &resolved, entering).await?;
+        let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
+        let answered = call::run(ingress, &resolved, ingress_request).await?;
         Ok((resolved, answered))
     }
 }
 
 /// Returns whether an error is a temporary one of the cluster, so that a retry may succeed.
-pub fn is_passing(error: &Error) -> bool {
+pub fn is_transient(error: &Error) -> bool {
     let is_full = error.is(&reasons::DISK_FULL) || error.is(&STORAGE_QUOTA);
     error.source == Source::Cluster && matches!(error.code, 429 | 503) && !is_full
 }

@@ -27,8 +27,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How many compressed bytes are decompressed in one step. The next constant limits the output of a step. Deflate
 /// expands data at most 1,032 times, so memory stays bounded whatever the body holds.
-const PACKED_STEP_BYTES: usize = 1 << 10;
-const UNPACKED_STEP_BYTES_MAX: usize = 4 << 20;
+const COMPRESSED_STEP_BYTES: usize = 1 << 10;
+const DECOMPRESSED_STEP_BYTES_MAX: usize = 4 << 20;
 
 /// An upload in progress.
 struct Upload {
@@ -53,7 +53,7 @@ pub(super) async fn put(
     mut body: Body,
 ) -> Result<Response, Error> {
     let mut is_reading = false;
-    let response = take(ingress, target, upload, parts, &mut body, &mut is_reading).await;
+    let response = receive_file(ingress, target, upload, parts, &mut body, &mut is_reading).await;
     // Drain a rejected body, unless the client is still waiting for `100 Continue`, which reading the body would send.
     if response.is_err() && (is_reading || !parts.headers.contains_key(header::EXPECT)) {
         drain(body);
@@ -66,7 +66,7 @@ pub fn drain(mut body: Body) {
     tokio::spawn(tokio::time::timeout(DRAIN_TIMEOUT, async move { while let Some(Ok(_)) = body.frame().await {} }));
 }
 
-async fn take(
+async fn receive_file(
     ingress: &Arc<IngressState>,
     target: Arc<FileTarget>,
     upload: RequestId,
@@ -90,12 +90,12 @@ async fn take(
     let (ingress, digest) = (ingress.clone(), String::new());
     let mut upload = Upload { ingress, target, name, is_named, at, digest, conditions, is_begun: false };
     let mut pieces = Pieces::of(body, parts, length).map_err(|error| error.at("file.upload"))?;
-    let resolved =
+    let progress =
         if is_named || at > 0 { upload.send(upload.request(), RequestId::None).await? } else { <_>::default() };
-    upload.digest.clone_from(&resolved.digest);
+    upload.digest.clone_from(&progress.digest);
     // Skip the early check for a retry of a finished upload. The retry must return the original reply, even though the
     // upload itself has made the preconditions false.
-    if resolved.version == 0 {
+    if progress.version == 0 {
         upload
             .conditions
             .check_early(&upload.ingress, &upload.target)
@@ -103,17 +103,17 @@ async fn take(
             .map_err(|error| error.at("file.upload"))?;
     }
     *is_reading = true;
-    let kept = match resolved.version {
-        0 => upload.take(&mut pieces).await?,
+    let stored = match progress.version {
+        0 => upload.store_pieces(&mut pieces).await?,
         // This is a retry after a lost response. The same content is not stored again.
-        _ if at == 0 && pieces.digest().await? == resolved.digest => resolved,
+        _ if at == 0 && pieces.digest().await? == progress.digest => progress,
         _ if at == 0 => {
             return Err(reasons::ID_REUSED.refuse("this Idempotency-Key was used for another file").at("file.upload"));
         }
         _ => return Err(WRONG_PLACE.refuse("the upload has ended").at("file.upload")),
     };
-    let shown = upload.ingress.catalogue.find(UploadRequest::SERVICE, UploadRequest::ENDPOINT)?;
-    Ok(reply::json(StatusCode::OK, &shown.shown(&wire::endpoint::encode(&kept)?)?))
+    let resolved = upload.ingress.catalogue.find(UploadRequest::SERVICE, UploadRequest::ENDPOINT)?;
+    Ok(reply::json(StatusCode::OK, &resolved.shown(&wire::endpoint::encode(&stored)?)?))
 }
 
 /// A reader that splits a body into pieces.
@@ -122,8 +122,8 @@ pub struct Pieces<'a> {
     /// Unpacks a body that has a `Content-Encoding`, until the body ends.
     decoder: Option<Decoder>,
     /// What has arrived and is not unpacked yet.
-    packed: Bytes,
-    waiting: BytesMut,
+    compressed: Bytes,
+    buffer: BytesMut,
     arrived: i64,
     /// The value of `Content-Length`.
     length: Option<i64>,
@@ -132,13 +132,13 @@ pub struct Pieces<'a> {
 
 impl Pieces<'_> {
     pub fn of<'a>(body: &'a mut Body, parts: &Parts, length: Option<i64>) -> Result<Pieces<'a>, Error> {
-        let is_packed = parts.headers.contains_key(header::CONTENT_ENCODING);
-        let decoder = is_packed.then(|| Decoder::of(&parts.headers, UNPACKED_STEP_BYTES_MAX)).transpose()?;
+        let is_compressed = parts.headers.contains_key(header::CONTENT_ENCODING);
+        let decoder = is_compressed.then(|| Decoder::of(&parts.headers, DECOMPRESSED_STEP_BYTES_MAX)).transpose()?;
         Ok(Pieces {
             body,
             decoder,
-            packed: Bytes::new(),
-            waiting: BytesMut::new(),
+            compressed: Bytes::new(),
+            buffer: BytesMut::new(),
             arrived: 0,
             length,
             has_ended: false,
@@ -148,16 +148,16 @@ impl Pieces<'_> {
     /// Returns the next piece and whether it is the last. Only the last piece may be short or empty.
     pub async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
         loop {
-            if self.waiting.len() > PIECE_BYTES {
-                return Ok((self.waiting.split_to(PIECE_BYTES).to_vec(), false));
+            if self.buffer.len() > PIECE_BYTES {
+                return Ok((self.buffer.split_to(PIECE_BYTES).to_vec(), false));
             }
             if self.has_ended {
-                return Ok((self.waiting.split().to_vec(), true));
+                return Ok((self.buffer.split().to_vec(), true));
             }
             match &mut self.decoder {
-                Some(decoder) if !self.packed.is_empty() => {
-                    decoder.push(&self.packed.split_to(self.packed.len().min(PACKED_STEP_BYTES)))?;
-                    self.waiting.extend_from_slice(&decoder.take());
+                Some(decoder) if !self.compressed.is_empty() => {
+                    decoder.push(&self.compressed.split_to(self.compressed.len().min(COMPRESSED_STEP_BYTES)))?;
+                    self.buffer.extend_from_slice(&decoder.take());
                 }
                 _ => self.receive().await?,
             }
@@ -177,8 +177,8 @@ impl Pieces<'_> {
         if let Ok(data) = frame.into_data() {
             self.arrived += data.len() as i64;
             match self.decoder {
-                Some(_) => self.packed = data,
-                None => self.waiting.extend_from_slice(&data),
+                Some(_) => self.compressed = data,
+                None => self.buffer.extend_from_slice(&data),
             }
         }
         Ok(())
@@ -190,7 +190,7 @@ impl Pieces<'_> {
             return Err(bad(&format!("the body ended after {} bytes, short of its Content-Length", self.arrived)));
         }
         if let Some(decoder) = self.decoder.take() {
-            self.waiting.extend_from_slice(&decoder.finish()?);
+            self.buffer.extend_from_slice(&decoder.finish()?);
         }
         self.has_ended = true;
         Ok(())
@@ -225,7 +225,7 @@ fn check(parts: &Parts) -> Result<(), Error> {
 }
 
 impl Upload {
-    async fn take(&mut self, pieces: &mut Pieces<'_>) -> Result<UploadResponse, Error> {
+    async fn store_pieces(&mut self, pieces: &mut Pieces<'_>) -> Result<UploadResponse, Error> {
         loop {
             let (content, last) = pieces.next().await.map_err(|error| error.at("file.upload"))?;
             let sent = content.len() as i64;
@@ -240,13 +240,13 @@ impl Upload {
                 false => RequestId::None,
             };
             self.is_begun = true;
-            let kept = self.send(request, id).await?;
+            let stored = self.send(request, id).await?;
             self.is_begun = !last;
             if last {
-                return Ok(kept);
+                return Ok(stored);
             }
             self.at += sent;
-            self.digest = kept.digest;
+            self.digest = stored.digest;
         }
     }
 
@@ -278,7 +278,7 @@ impl Drop for Upload {
 }
 
 /// Reports how much of an upload has arrived and whether it is complete. The status is 404 if nothing has arrived.
-pub(super) async fn how_far(ingress: &IngressState, target: &FileTarget, upload: String) -> Result<Response, Error> {
+pub(super) async fn upload_progress(ingress: &IngressState, target: &FileTarget, upload: String) -> Result<Response, Error> {
     let request =
         UploadRequest { project: target.project.clone(), path: target.path.clone(), upload, ..Default::default() };
     let UploadResponse { received, version, .. } = target.call(ingress, &request, RequestId::None).await?;

@@ -84,9 +84,9 @@ async fn an_uploaded_file_can_be_downloaded_whole_or_by_range() {
     let ingress = files();
     for size in [0, 1, PIECE_BYTES, 2 * PIECE_BYTES, 2 * PIECE_BYTES + 7] {
         let bytes = content(size);
-        let (code, _, told) = send(&ingress, "PUT", "/v1/file/site/img/a.png", &[], bytes.clone()).await;
-        let told: serde_json::Value = serde_json::from_slice(&told).unwrap();
-        assert_eq!((code, &told["received"]), (200, &size.to_string().into()), "{told}");
+        let (code, _, body) = send(&ingress, "PUT", "/v1/file/site/img/a.png", &[], bytes.clone()).await;
+        let body: serde_json::Value = serde_json::from_slice(&body).unwrap();
+        assert_eq!((code, &body["received"]), (200, &size.to_string().into()), "{body}");
         let (code, headers, got) = send(&ingress, "GET", "/v1/file/site/img/a.png", &[], "").await;
         assert!(code == 200 && got == bytes && headers["content-length"] == size.to_string().as_str());
         assert_eq!(
@@ -99,8 +99,8 @@ async fn an_uploaded_file_can_be_downloaded_whole_or_by_range() {
         if size > 9 {
             let range = format!("bytes={}-{}", size - 9, size - 5);
             for (tag, want) in [(etag, 206), ("\"other\"", 200)] {
-                let asked = [("range", range.as_str()), ("if-range", tag)];
-                let (code, headers, got) = send(&ingress, "GET", "/v1/file/site/img/a.png", &asked, "").await;
+                let conditions = [("range", range.as_str()), ("if-range", tag)];
+                let (code, headers, got) = send(&ingress, "GET", "/v1/file/site/img/a.png", &conditions, "").await;
                 assert_eq!(code, want);
                 if code == 206 {
                     assert_eq!(got, bytes[size - 9..size - 4]);
@@ -128,15 +128,15 @@ async fn an_interrupted_upload_can_be_resumed() {
     let wrong = [key, ("upload-offset", "786432")];
     assert_eq!(send(&ingress, "PUT", path, &wrong, "x").await.0, 409);
     let rest = bytes[2 * PIECE_BYTES..].to_vec();
-    let (code, _, told) = send(&ingress, "PUT", path, &[key, ("upload-offset", &at)], rest).await;
-    assert_eq!(code, 200, "{}", String::from_utf8_lossy(&told));
+    let (code, _, body) = send(&ingress, "PUT", path, &[key, ("upload-offset", &at)], rest).await;
+    assert_eq!(code, 200, "{}", String::from_utf8_lossy(&body));
     assert!(send(&ingress, "GET", path, &[], "").await.2 == bytes);
     // After a lost response, `HEAD` reports that the upload is complete, and sending it again does not overwrite newer
     // content.
     assert_eq!(send(&ingress, "HEAD", path, &[key], "").await.1["upload-complete"], "?1");
     send(&ingress, "PUT", path, &[], "newer").await;
     let again = send(&ingress, "PUT", path, &[key], bytes).await.2;
-    assert_eq!(String::from_utf8_lossy(&again), String::from_utf8_lossy(&told));
+    assert_eq!(String::from_utf8_lossy(&again), String::from_utf8_lossy(&body));
     assert_eq!(send(&ingress, "PUT", path, &[key], "other").await.0, 422);
     assert_eq!(send(&ingress, "GET", path, &[], "").await.2, b"newer");
 }

@@ -60,14 +60,14 @@ async fn serve(ingress: &IngressState, request: Request) -> Result<Response, Err
             NO_SUCH_PATH.refuse("MCP is off on this node: start it with --mcp SCOPES, such as --mcp cache,wallet:read")
         );
     }
-    let (parts, sent) = request.into_parts();
+    let (parts, raw_body) = request.into_parts();
     if parts.method != Method::POST {
         let refused = METHOD.refuse("this MCP server has no sessions and no event stream: use POST").at("mcp");
         return Ok(([(header::ALLOW, "POST")], reply::error(&refused)).into_response());
     }
     let caller = origin::enter(ingress, &parts, None).await?;
     let mut arriving = ingress.gate.arriving();
-    let bytes = body::bytes(&parts.headers, sent, TEXT_BYTES_MAX, &mut arriving).await?;
+    let bytes = body::bytes(&parts.headers, raw_body, TEXT_BYTES_MAX, &mut arriving).await?;
     let revision = header(&parts.headers, REVISION_HEADER).map(str::to_string);
     let (id, result) = match json::text(&bytes).and_then(json::parse) {
         Err(error) => (Value::Null, Err(ProtocolError::malformed(PARSE_ERROR, error.detail))),

@@ -2,7 +2,7 @@
 //! the same path as any HTTP call.
 
 use crate::accounts::{Caller, scope};
-use crate::ingress::http::body::Given;
+use crate::ingress::http::body::ParsedBody;
 use crate::ingress::http::call::{Admitted, run};
 use crate::ingress::http::reply;
 use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint, check_request_id};
@@ -81,9 +81,9 @@ async fn enter(
 ) -> Result<Value, Error> {
     let admitted = Admitted::check(ingress, parts, Ok(resolved.clone())).await?;
     let id = arguments.as_object_mut().and_then(|fields| fields.shift_remove(REQUEST_ID)).filter(|id| !id.is_null());
-    let mut given = if arguments.is_null() { Given::Nothing } else { Given::Json(arguments) };
-    *ignored = admitted.check_fields(&mut given)?;
-    let (resolved, mut request) = admitted.prepare(given, Instant::now())?;
+    let mut parsed = if arguments.is_null() { ParsedBody::Nothing } else { ParsedBody::Json(arguments) };
+    *ignored = admitted.check_fields(&mut parsed)?;
+    let (resolved, mut request) = admitted.prepare(parsed, Instant::now())?;
     if let Some(id) = id.as_ref().map(|id| id.as_str().unwrap_or_default()) {
         check_request_id(id)?;
         request.request_id = RequestId::Caller(id.into());

@@ -87,7 +87,7 @@ impl Drop for OpenStream {
 
 pub async fn answer(State(ingress): State<Arc<IngressState>>, request: Request) -> Response {
     let (parts, _) = request.into_parts();
-    if !handshake::is_asked(&parts) {
+    if !handshake::is_requested(&parts) {
         return reply::error(&BAD_HANDSHAKE.refuse("this path takes only WebSockets").at("v1"));
     }
     handshake::upgrade(parts, UNAUTHENTICATED_BYTES_MAX, move |socket, parts| serve(ingress, socket, parts))

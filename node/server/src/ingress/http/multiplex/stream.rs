@@ -1,8 +1,8 @@
 //! Runs one stream of a shared WebSocket: it admits the call, and passes its items on as fast as the client takes them.
 
-use crate::ingress::http::body::Given;
+use crate::ingress::http::body::ParsedBody;
 use crate::ingress::http::call::{self, Admitted};
-use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::http::{headers, origin, reply};
 use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json};
 use axum::http::{HeaderValue, header, request::Parts};
@@ -91,14 +91,14 @@ async fn forward(
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
     let admitted = Admitted::check(ingress, parts, ingress.catalogue.find(service, endpoint).cloned()).await?;
     let released = admitted.operation.released().clone();
-    let named = |error: Error| error.at(&released.id);
-    let no_stream = || named(reasons::BAD_BODY.refuse(format!("open: {path} is not a stream, so call it with POST")));
+    let at_endpoint = |error: Error| error.at(&released.id);
+    let no_stream = || at_endpoint(reasons::BAD_BODY.refuse(format!("open: {path} is not a stream, so call it with POST")));
     if released.endpoint.kind != Kind::Stream {
         return Err(no_stream());
     }
-    let mut given = request.map_or(Given::Nothing, Given::Json);
-    let ignored = admitted.check_fields(&mut given)?;
-    let (resolved, request) = admitted.prepare(given, arrived)?;
+    let mut parsed = request.map_or(ParsedBody::Nothing, ParsedBody::Json);
+    let ignored = admitted.check_fields(&mut parsed)?;
+    let (resolved, request) = admitted.prepare(parsed, arrived)?;
     let IngressResponse::Items(mut items) = call::run(ingress, &resolved, request).await? else {
         return Err(no_stream());
     };
@@ -108,11 +108,11 @@ async fn forward(
     while events.send((id, event)).await.is_ok() {
         // Reserve an item's minimum share of the flow control window before receiving the item. Receiving checks that
         // the token is still valid, and that check should come after most of the wait for a slow client.
-        let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(named)?;
+        let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(at_endpoint)?;
         let Some(item) = items.recv().await else { break };
-        let json = json::print(&resolved.shown(&item.map_err(named)?)?);
+        let json = json::print(&resolved.shown(&item.map_err(at_endpoint)?)?);
         let rest = json.len().min(WINDOW_BYTES).saturating_sub(share.num_permits());
-        share.merge(reserve(&window, rest).await.map_err(named)?);
+        share.merge(reserve(&window, rest).await.map_err(at_endpoint)?);
         event = Event::Item { json, share };
     }
     Ok(())
@@ -120,7 +120,7 @@ async fn forward(
 
 /// Waits until the window has `bytes` free.
 async fn reserve(window: &Arc<Semaphore>, bytes: usize) -> Result<OwnedSemaphorePermit, Error> {
-    let reserved = timeout(TAKES_WITHIN, window.clone().acquire_many_owned(bytes as u32)).await;
-    let too_slow = || TOO_SLOW.refuse(format!("the client acknowledged no item for {} s", TAKES_WITHIN.as_secs()));
+    let reserved = timeout(STALL_TIMEOUT, window.clone().acquire_many_owned(bytes as u32)).await;
+    let too_slow = || TOO_SLOW.refuse(format!("the client acknowledged no item for {} s", STALL_TIMEOUT.as_secs()));
     reserved.ok().and_then(Result::ok).ok_or_else(too_slow)
 }

@@ -1,10 +1,10 @@
 //! Answers `GET` on a public route with a redirect, the content, a range of it, or 304 Not Modified.
 
 use super::{RouteCall, sandboxing, value};
-use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::http::files::empty;
 use crate::ingress::http::files::get::{NO_SUCH_RANGE, next};
-use crate::ingress::http::files::range::{self, Wanted};
+use crate::ingress::http::files::range::{self, RequestedRange};
 use crate::ingress::http::reply;
 use crate::limiter;
 use axum::body::Body;
@@ -24,9 +24,9 @@ const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
 /// The most bytes passed to hyper at a time. hyper holds them for as long as a stalled reader stays connected.
 const CHUNK_BYTES_MAX: usize = 32 << 10;
 
-pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>) -> Result<Response, Error> {
+pub async fn get(mut route_call: RouteCall, parts: &Parts, piece_permits: &Arc<Semaphore>) -> Result<Response, Error> {
     // Do not retry, because the request may have side effects, such as counting a visit or using up a limited link.
-    let served = route_call.ask(RequestId::None).await?;
+    let served = route_call.call_once(RequestId::None).await?;
     if !served.location.is_empty() {
         return redirect(&served.location);
     }
@@ -34,7 +34,7 @@ pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>
     if header_text(parts, header::IF_MATCH).is_some_and(|tags| !has_matching_tag(tags, &etag)) {
         return Err(CHANGED.refuse("If-Match: the content's ETag has changed"));
     }
-    let mut response = described(&route_call, &served, &etag)?;
+    let mut response = response_head(&route_call, &served, &etag)?;
     if header_text(parts, header::IF_NONE_MATCH).is_some_and(|tags| has_matching_tag(&tags.replace("W/", ""), &etag)) {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         response.headers_mut().insert(header::CONTENT_LENGTH, served.size.into());
@@ -42,9 +42,9 @@ pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>
     }
     let uses_range = !route_call.visit.is_head && header_text(parts, header::IF_RANGE).is_none_or(|tag| tag == etag);
     let span = match range::parse(header_text(parts, header::RANGE).filter(|_| uses_range), served.size) {
-        Wanted::All => 0..served.size,
-        Wanted::Nothing => return no_such_range(served.size),
-        Wanted::Part(from, length) => {
+        RequestedRange::All => 0..served.size,
+        RequestedRange::Nothing => return no_such_range(served.size),
+        RequestedRange::Part(from, length) => {
             *response.status_mut() = StatusCode::PARTIAL_CONTENT;
             let range = format!("bytes {from}-{}/{}", from + length - 1, served.size);
             response.headers_mut().insert(header::CONTENT_RANGE, value(&range)?);
@@ -54,7 +54,7 @@ pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>
     response.headers_mut().insert(header::CONTENT_LENGTH, (span.end - span.start).into());
     if !route_call.visit.is_head {
         route_call.visit.etag.clone_from(&served.etag);
-        *response.body_mut() = body(route_call, served, span, held)?;
+        *response.body_mut() = body(route_call, served, span, piece_permits)?;
     }
     Ok(response)
 }
@@ -80,7 +80,7 @@ fn no_such_range(size: u64) -> Result<Response, Error> {
     Ok(response)
 }
 
-fn described(route_call: &RouteCall, served: &Served, etag: &str) -> Result<Response, Error> {
+fn response_head(route_call: &RouteCall, served: &Served, etag: &str) -> Result<Response, Error> {
     let cached = match served.max_age {
         // A cache would keep serving the content after the link has expired.
         _ if route_call.found.routed.route.is_signed() => "private, no-cache".into(),
@@ -99,14 +99,14 @@ fn described(route_call: &RouteCall, served: &Served, etag: &str) -> Result<Resp
     Ok(response)
 }
 
-fn body(route_call: RouteCall, first: Served, span: Range<u64>, held: &Arc<Semaphore>) -> Result<Body, Error> {
+fn body(route_call: RouteCall, first: Served, span: Range<u64>, piece_permits: &Arc<Semaphore>) -> Result<Body, Error> {
     let length = span.end - span.start;
     if leading_bytes(&first, &span).len() as u64 == length {
         return Ok(leading_bytes(&first, &span).to_vec().into());
     }
-    let permit = held.clone().try_acquire_many_owned(first.content.0.len().div_ceil(PIECE_BYTES).max(1) as u32);
+    let permit = piece_permits.clone().try_acquire_many_owned(first.content.0.len().div_ceil(PIECE_BYTES).max(1) as u32);
     let permit = permit.map_err(|_| limiter::full("too many downloads are in progress on this node".into()))?;
-    let (out, carried) = mpsc::channel(1);
+    let (out, pieces) = mpsc::channel(1);
     tokio::spawn(async move {
         // The length was declared, so a client notices a body that ends early.
         if let Err(why) = forward_pieces(route_call, first, span, &out).await {
@@ -114,7 +114,7 @@ fn body(route_call: RouteCall, first: Served, span: Range<u64>, held: &Arc<Semap
         }
         drop(permit);
     });
-    Ok(Body::from_stream(futures::stream::unfold((carried, length), next)))
+    Ok(Body::from_stream(futures::stream::unfold((pieces, length), next)))
 }
 
 async fn forward_pieces(
@@ -126,14 +126,14 @@ async fn forward_pieces(
     while !span.is_empty() {
         if leading_bytes(&piece, &span).is_empty() {
             route_call.visit.at = span.start as i64;
-            piece = route_call.insist(RequestId::None).await.map_err(io::Error::other)?;
+            piece = route_call.call_with_retries(RequestId::None).await.map_err(io::Error::other)?;
         }
         let bytes = Bytes::copy_from_slice(leading_bytes(&piece, &span));
         if piece.etag != route_call.visit.etag || bytes.is_empty() {
             return Err(io::Error::other("the content changed meanwhile"));
         }
         span.start += bytes.len() as u64;
-        out.send_timeout(Ok(bytes), TAKES_WITHIN).await.map_err(io::Error::other)?;
+        out.send_timeout(Ok(bytes), STALL_TIMEOUT).await.map_err(io::Error::other)?;
     }
     Ok(())
 }

@@ -43,7 +43,7 @@ pub struct Routes {
     site: Site,
     /// The public URL's host, if that is a name.
     domain: Option<String>,
-    held: Arc<Semaphore>,
+    piece_permits: Arc<Semaphore>,
     guests: Vec<Arc<guests::GuestRoute>>,
     settings: Arc<Settings>,
     https: Option<Https>,
@@ -60,7 +60,7 @@ enum Origin {
 
 /// A request that matches a public route.
 #[derive(Clone)]
-struct Found {
+struct RouteMatch {
     routed: Routed,
     resolved: Arc<ResolvedEndpoint>,
     origin: Origin,
@@ -71,7 +71,7 @@ struct Found {
 /// A request to a public route whose URL has been verified.
 struct RouteCall {
     ingress: Arc<IngressState>,
-    found: Found,
+    found: RouteMatch,
     account: Arc<str>,
     visit: PublicRequest,
 }
@@ -91,7 +91,7 @@ impl Routes {
             by_name,
             site,
             domain,
-            held: Arc::new(Semaphore::new(PIECES_HELD_MAX)),
+            piece_permits: Arc::new(Semaphore::new(PIECES_HELD_MAX)),
             guests: guests::routes(services),
             settings,
             https: None,
@@ -118,11 +118,11 @@ impl Routes {
         guests::at_host(&self.guests, &app.id, Some(Owned::new(app.account, app.name)), parts)
     }
 
-    fn find(&self, parts: &Parts) -> Option<Found> {
+    fn find(&self, parts: &Parts) -> Option<RouteMatch> {
         let target = parts.uri.path_and_query()?.as_str().strip_prefix('/')?;
         let found = |name: &str, origin, rest: &str| {
             let (routed, resolved) = self.by_name.get(name)?.clone();
-            Some(Found { routed, resolved, origin, rest: rest.into() })
+            Some(RouteMatch { routed, resolved, origin, rest: rest.into() })
         };
         let host = public::lowercase(public::host(parts));
         let label = host.split(':').next()?.split_once('.').filter(|(_, of)| Some(*of) == self.domain.as_deref());
@@ -173,7 +173,7 @@ pub(super) fn is_apps_host(parts: &Parts) -> bool {
 
 async fn answer(
     State((routes, ingress)): State<(Arc<Routes>, Arc<IngressState>)>,
-    Extension(found): Extension<Found>,
+    Extension(found): Extension<RouteMatch>,
     request: Request,
 ) -> Response {
     let (parts, mut body) = request.into_parts();
@@ -193,10 +193,10 @@ async fn answer(
         let mut route_call = RouteCall { ingress, found, account, visit };
         route_call.visit.is_head = parts.method == Method::HEAD;
         match (&parts.method, route.is_upload()) {
-            (&Method::GET | &Method::HEAD, false) => get::get(route_call, &parts, &routes.held).await,
-            _ if is_form => get::get(route_call, &parts, &routes.held).await,
+            (&Method::GET | &Method::HEAD, false) => get::get(route_call, &parts, &routes.piece_permits).await,
+            _ if is_form => get::get(route_call, &parts, &routes.piece_permits).await,
             (&Method::PUT, true) => put::put(route_call, &parts, &mut body).await,
-            (&Method::HEAD, true) => put::how_far(route_call).await,
+            (&Method::HEAD, true) => put::upload_progress(route_call).await,
             (method, _) => Err(METHOD.refuse(format!("{method} is not allowed for this link: use {allowed}"))),
         }
     };
@@ -207,31 +207,31 @@ async fn answer(
     if response.status() == METHOD.code {
         response.headers_mut().insert(header::ALLOW, HeaderValue::from_static(allowed));
     }
-    sandboxing::every_reply(response.headers_mut());
+    sandboxing::add_security_headers(response.headers_mut());
     response
 }
 
 impl RouteCall {
     /// Calls the route's endpoint once, as the account that created the link.
-    async fn ask(&self, request_id: RequestId) -> Result<Served, Error> {
-        let caller = self.ingress.access.visitor(&self.account).await.map_err(for_visitors)?;
+    async fn call_once(&self, request_id: RequestId) -> Result<Served, Error> {
+        let caller = self.ingress.access.visitor(&self.account).await.map_err(redact_for_visitors)?;
         let body = (self.found.routed.request)(&self.visit)?.into();
         // Anonymous visitors cannot ask for tracing.
         let (deadline, trace) = (Instant::now() + DEADLINE_DEFAULT, Trace::default());
-        let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
-        match call::run(&self.ingress, &self.found.resolved, entering).await.map_err(for_visitors)? {
+        let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
+        match call::run(&self.ingress, &self.found.resolved, ingress_request).await.map_err(redact_for_visitors)? {
             IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
             IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a public route's endpoint must not stream")),
         }
     }
 
     /// Retries temporary errors of the cluster, so that a transfer outlasts an election.
-    async fn insist(&self, request_id: RequestId) -> Result<Served, Error> {
-        let deadline = Instant::now() + files::PART_WITHIN;
+    async fn call_with_retries(&self, request_id: RequestId) -> Result<Served, Error> {
+        let deadline = Instant::now() + files::PART_TIMEOUT;
         loop {
-            match self.ask(request_id.clone()).await {
-                Err(error) if files::is_passing(&error) && Instant::now() < deadline => {
-                    tokio::time::sleep_until((Instant::now() + files::AGAIN).into()).await;
+            match self.call_once(request_id.clone()).await {
+                Err(error) if files::is_transient(&error) && Instant::now() < deadline => {
+                    tokio::time::sleep_until((Instant::now() + files::RETRY_DELAY).into()).await;
                 }
                 answer => return answer,
             }
@@ -240,7 +240,7 @@ impl RouteCall {
 }
 
 /// Hides the details of the cluster's errors from anonymous visitors, because they may name the account or nodes.
-fn for_visitors(error: Error) -> Error {
+fn redact_for_visitors(error: Error) -> Error {
     // A visitor must not learn whether the account is suspended or deleted.
     if error.source == Source::Cluster && matches!(error.code, 401 | 403) {
         return NO_SUCH_LINK.refuse("not found");

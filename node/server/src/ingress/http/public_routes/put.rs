@@ -20,7 +20,7 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
     let _permit = route_call.ingress.gate.enter(Counted::Upload, 0)?;
     // Check the upload before reading the body, so that a client that waits for `100 Continue` sends nothing in vain.
     route_call.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
-    route_call.ask(RequestId::None).await?;
+    route_call.call_once(RequestId::None).await?;
     let mut pieces = Pieces::of(body, parts, length)?;
     loop {
         let (content, ends) = pieces.next().await?;
@@ -31,7 +31,7 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
             true => actors::call_id::CallId::generated(rand::random()).into(),
             false => RequestId::None,
         };
-        let served = route_call.insist(id).await?;
+        let served = route_call.call_with_retries(id).await?;
         if ends {
             return progress(&served);
         }
@@ -58,8 +58,8 @@ fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
     }
 }
 
-pub async fn how_far(route_call: RouteCall) -> Result<Response, Error> {
-    progress(&route_call.ask(RequestId::None).await?)
+pub async fn upload_progress(route_call: RouteCall) -> Result<Response, Error> {
+    progress(&route_call.call_once(RequestId::None).await?)
 }
 
 /// Reports the progress of an upload. Only a complete upload has an ETag.

@@ -6,7 +6,7 @@ use super::*;
 async fn a_401_keeps_its_detail_and_explains_the_token_that_was_sent() {
     let ingress = ingress(Fake::echo(), |_| {});
     let unknown = format!("Bearer {}", crate::accounts::secret::mint("acme", &[7; 20]));
-    for (path, authorization, words) in [
+    for (path, authorization, expected) in [
         ("/v1/demo/Credit", "", "No token"),
         ("/status", "", "No token"),
         ("/v1/demo/Credit", "Bearer undefined", "not a Commons token"),
@@ -17,7 +17,7 @@ async fn a_401_keeps_its_detail_and_explains_the_token_that_was_sent() {
     ] {
         let reply = send(&ingress, request("GET", path, &[("authorization", authorization)], "")).await;
         assert_eq!((reply.code, &reply.json()["detail"]), (401, &json!("Unauthorized")));
-        assert!(reply.json()["hint"].as_str().unwrap().contains(words), "{path} {authorization}: {}", reply.text);
+        assert!(reply.json()["hint"].as_str().unwrap().contains(expected), "{path} {authorization}: {}", reply.text);
     }
 }
 

@@ -1,8 +1,8 @@
 //! Tests HTTP/2 with prior knowledge on the HTTP port: calls, streams, WebSockets and misbehaving clients.
 
-use super::web_sockets::{Held, pipe};
+use super::web_sockets::{ServerGuard, pipe};
 use super::*;
-use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::limiter::Counted;
 use bytes::Bytes;
 use h2::client::SendRequest;
@@ -11,14 +11,14 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::time::Instant;
 
-async fn connect(ingress: &Arc<IngressState>) -> (SendRequest<Bytes>, Held) {
-    let (pipe, held) = pipe(ingress, 64 << 10);
+async fn connect(ingress: &Arc<IngressState>) -> (SendRequest<Bytes>, ServerGuard) {
+    let (pipe, guard) = pipe(ingress, 64 << 10);
     let (client, connection) = h2::client::handshake(pipe).await.unwrap();
     tokio::spawn(connection);
-    (client.ready().await.unwrap(), held)
+    (client.ready().await.unwrap(), guard)
 }
 
-fn asking(method: &str, path: &str) -> Request<()> {
+fn authorized_request(method: &str, path: &str) -> Request<()> {
     let request = Request::builder().method(method).uri(format!("http://localhost:8080{path}"));
     request.header("authorization", format!("Bearer {TOKEN}")).body(()).unwrap()
 }
@@ -26,7 +26,7 @@ fn asking(method: &str, path: &str) -> Request<()> {
 /// Makes one request, and returns the status and the whole body.
 async fn exchange(client: &SendRequest<Bytes>, path: &str, body: &'static str) -> (u16, String) {
     let mut client = client.clone().ready().await.unwrap();
-    let (response, mut out) = client.send_request(asking("POST", path), false).unwrap();
+    let (response, mut out) = client.send_request(authorized_request("POST", path), false).unwrap();
     out.send_data(Bytes::from(body), true).unwrap();
     let (parts, mut input) = response.await.unwrap().into_parts();
     let mut text = vec![];
@@ -45,7 +45,7 @@ async fn calls_streams_and_errors_work_over_http2() {
         _ => Reaction::Reply(credited(seen.body["amount"].as_i64().unwrap_or_default())),
     });
     let server = ingress(items, |_| {});
-    let (client, _held) = connect(&server).await;
+    let (client, _guard) = connect(&server).await;
     assert_eq!(
         exchange(&client, "/v1/demo/Credit", r#"{"amount":5}"#).await,
         (200, r#"{"balance":"5","note":"","part":null}"#.into())
@@ -58,9 +58,9 @@ async fn calls_streams_and_errors_work_over_http2() {
 #[tokio::test]
 async fn one_connection_serves_a_thousand_concurrent_calls() {
     let server = ingress(Fake::echo(), |_| {});
-    let (client, _held) = connect(&server).await;
-    let asked = (0..1000).map(|_| exchange(&client, "/v1/demo/Credit", r#"{"amount":7}"#));
-    let answered = futures::future::join_all(asked).await;
+    let (client, _guard) = connect(&server).await;
+    let calls = (0..1000).map(|_| exchange(&client, "/v1/demo/Credit", r#"{"amount":7}"#));
+    let answered = futures::future::join_all(calls).await;
     assert!(answered.iter().all(|(code, text)| *code == 200 && text.contains(r#""balance":"7""#)));
 }
 
@@ -68,11 +68,11 @@ async fn one_connection_serves_a_thousand_concurrent_calls() {
 async fn a_web_socket_can_be_opened_with_an_extended_connect_request() {
     let fake = Fake::new(|_| Reaction::Items(vec![json!({"n": 1})], Some(Ok(()))));
     let server = ingress(fake.clone(), |_| {});
-    let (mut client, _held) = connect(&server).await;
+    let (mut client, _guard) = connect(&server).await;
     while !client.is_extended_connect_protocol_enabled() {
         tokio::task::yield_now().await;
     }
-    let mut request = asking("CONNECT", "/v1/demo/Watch");
+    let mut request = authorized_request("CONNECT", "/v1/demo/Watch");
     request.extensions_mut().insert(Protocol::from_static("websocket"));
     request.headers_mut().insert("sec-websocket-version", "13".parse().unwrap());
     let (response, mut out) = client.send_request(request, false).unwrap();
@@ -81,21 +81,21 @@ async fn a_web_socket_can_be_opened_with_an_extended_connect_request() {
     // A masked text frame `{}`, the mask being zeros.
     out.send_data(Bytes::from_static(b"\x81\x82\0\0\0\0{}"), false).unwrap();
     let mut input = response.into_body();
-    let mut heard = vec![];
+    let mut received = vec![];
     // Expect a ping that signals a live stream, an item, and a close frame with code 1000.
     let want = b"\x89\0\x81\x09{\"n\":\"1\"}\x88\x02\x03\xe8";
-    while heard.len() < want.len() {
-        heard.extend_from_slice(&input.data().await.unwrap().unwrap());
+    while received.len() < want.len() {
+        received.extend_from_slice(&input.data().await.unwrap().unwrap());
     }
-    assert_eq!((&heard[..], fake.seen().len()), (&want[..], 1));
+    assert_eq!((&received[..], fake.seen().len()), (&want[..], 1));
 }
 
 /// Opens an HTTP/2 connection on which the test writes raw frames.
-async fn raw(ingress: &Arc<IngressState>) -> (DuplexStream, Held) {
-    let (mut pipe, held) = pipe(ingress, 1 << 20);
+async fn raw(ingress: &Arc<IngressState>) -> (DuplexStream, ServerGuard) {
+    let (mut pipe, guard) = pipe(ingress, 1 << 20);
     pipe.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
     pipe.write_all(&frame(0x4, 0, 0, b"")).await.unwrap();
-    (pipe, held)
+    (pipe, guard)
 }
 
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
@@ -128,7 +128,7 @@ async fn read_frame(pipe: &mut DuplexStream) -> Option<(u8, u8, Vec<u8>)> {
 async fn an_unread_stream_is_paused_and_then_closed() {
     let many = || (0..100_000).map(|n| json!({ "n": n })).collect();
     let server = ingress(Fake::new(move |_| Reaction::Items(many(), Some(Ok(())))), |_| {});
-    let (mut pipe, _held) = raw(&server).await;
+    let (mut pipe, _guard) = raw(&server).await;
     let key = format!("Bearer {TOKEN}");
     let head =
         [b"\x82\x86\x41\x09localhost\x04\x0e/v1/demo/Watch\x0f\x08", &[key.len() as u8][..], key.as_bytes()].concat();
@@ -152,7 +152,7 @@ async fn an_unread_stream_is_paused_and_then_closed() {
     }
     let cut = cut.expect("the stream was reset before the test saw it stall and close");
     // The test notices that the stream was closed only at the next ping.
-    assert!(cut >= TAKES_WITHIN && cut <= TAKES_WITHIN + Duration::from_secs(20), "{cut:?}");
+    assert!(cut >= STALL_TIMEOUT && cut <= STALL_TIMEOUT + Duration::from_secs(20), "{cut:?}");
     assert!(bytes < 200 << 10, "the node buffered {bytes} bytes for a client that was not reading");
 }
 
@@ -160,9 +160,9 @@ async fn an_unread_stream_is_paused_and_then_closed() {
 async fn write_until_hung_up(pipe: DuplexStream, tries: usize, mut next: impl FnMut(usize) -> Vec<u8>) -> usize {
     let (mut input, mut output) = tokio::io::split(pipe);
     let hung_up = async move {
-        let mut heard = vec![];
-        let _ = input.read_to_end(&mut heard).await;
-        heard
+        let mut received = vec![];
+        let _ = input.read_to_end(&mut received).await;
+        received
     };
     let hung_up = tokio::spawn(hung_up);
     let mut written = 0;
@@ -178,7 +178,7 @@ async fn write_until_hung_up(pipe: DuplexStream, tries: usize, mut next: impl Fn
 #[tokio::test]
 async fn a_client_that_sends_endless_headers_is_disconnected() {
     let server = ingress(Fake::echo(), |_| {});
-    let (mut pipe, _held) = raw(&server).await;
+    let (mut pipe, _guard) = raw(&server).await;
     pipe.write_all(&frame(HEADERS, END_STREAM, 1, GET)).await.unwrap();
     // Each frame holds one literal header of about a kilobyte, `a: xxx…`.
     let more = [b"\x00\x01a\x7f\x81\x07", &[b'x'; 1024][..]].concat();
@@ -189,7 +189,7 @@ async fn a_client_that_sends_endless_headers_is_disconnected() {
 #[tokio::test]
 async fn a_client_that_keeps_opening_and_resetting_streams_is_disconnected() {
     let server = ingress(Fake::echo(), |_| {});
-    let (pipe, _held) = raw(&server).await;
+    let (pipe, _guard) = raw(&server).await;
     let batch = |n: usize| {
         let ids = (0..500_u32).map(|k| 1 + 2 * (500 * n as u32 + k));
         ids.flat_map(|id| [frame(HEADERS, END_HEADERS, id, GET), frame(RST_STREAM, 0, id, &[0, 0, 0, 8])].concat())

@@ -35,7 +35,7 @@ struct Reply {
 
 impl Reply {
     fn json(&self) -> Value {
-        serde_json::from_str(&self.text).unwrap_or_else(|_| panic!("no JSON: {:?}", self.text))
+        serde_json::from_str(&self.text).unwrap_or_else(|_| panic!("the reply is not JSON: {:?}", self.text))
     }
 
     fn header(&self, name: &str) -> &str {
@@ -124,8 +124,8 @@ async fn an_endpoint_accepts_every_supported_request_form() {
 
 #[tokio::test]
 async fn an_error_is_returned_as_json_with_matching_headers() {
-    let poor = Reason::bad_request("insufficient_credit").because("has 1, needs 2");
-    let server = ingress(Fake::new(move |_| Reaction::Fail(poor.clone())), |_| {});
+    let rejection = Reason::bad_request("insufficient_credit").because("has 1, needs 2");
+    let server = ingress(Fake::new(move |_| Reaction::Fail(rejection.clone())), |_| {});
     let reply = send(&server, post("/v1/demo/Credit", "{}")).await;
     assert_eq!(reply.code, 400);
     assert_eq!(
@@ -150,15 +150,15 @@ async fn a_panic_in_dispatch_is_a_500_with_an_unknown_outcome() {
 async fn the_idempotency_key_is_passed_on_and_its_retention_is_reported() {
     let fake = Fake::echo();
     let server = ingress(fake.clone(), |_| {});
-    let mut asked = post("/v1/demo/Credit", "{}");
-    asked.headers_mut().insert("idempotency-key", "tip-1".parse().unwrap());
-    let reply = send(&server, asked).await;
+    let mut req = post("/v1/demo/Credit", "{}");
+    req.headers_mut().insert("idempotency-key", "tip-1".parse().unwrap());
+    let reply = send(&server, req).await;
     assert_eq!((reply.code, reply.header("commons-idempotency-kept-seconds")), (200, "86400"));
     assert_eq!(fake.seen()[0].request_id, RequestId::Caller("tip-1".into()));
     for bad in ["", " ", "two words", &"x".repeat(256), "ä"] {
-        let mut asked = post("/v1/demo/Credit", "{}");
-        asked.headers_mut().insert("idempotency-key", axum::http::HeaderValue::from_bytes(bad.as_bytes()).unwrap());
-        let reply = send(&server, asked).await;
+        let mut req = post("/v1/demo/Credit", "{}");
+        req.headers_mut().insert("idempotency-key", axum::http::HeaderValue::from_bytes(bad.as_bytes()).unwrap());
+        let reply = send(&server, req).await;
         assert_eq!((reply.code, &reply.json()["reason"]), (400, &json!("bad_request_id")), "{bad:?}");
     }
     assert_eq!(fake.seen().len(), 1);
@@ -168,34 +168,34 @@ async fn the_idempotency_key_is_passed_on_and_its_retention_is_reported() {
 async fn a_call_that_times_out_is_a_504() {
     let server = ingress(Fake::new(|_| Reaction::Later(tokio::sync::oneshot::channel().1)), |_| {});
     for (path, outcome) in [("/v1/demo/Credit", "unknown"), ("/v1/demo/Balance", "not_run")] {
-        let mut asked = post(path, "{}");
-        asked.headers_mut().insert("commons-timeout-ms", "250".parse().unwrap());
-        let reply = send(&server, asked).await;
+        let mut req = post(path, "{}");
+        req.headers_mut().insert("commons-timeout-ms", "250".parse().unwrap());
+        let reply = send(&server, req).await;
         assert_eq!((reply.code, reply.header("commons-outcome")), (504, outcome));
     }
     for bad in ["0", "-1", "soon", ""] {
-        let mut asked = post("/v1/demo/Credit", "{}");
-        asked.headers_mut().insert("commons-timeout-ms", bad.parse().unwrap());
-        assert_eq!(send(&server, asked).await.code, 400, "{bad:?}");
+        let mut req = post("/v1/demo/Credit", "{}");
+        req.headers_mut().insert("commons-timeout-ms", bad.parse().unwrap());
+        assert_eq!(send(&server, req).await.code, 400, "{bad:?}");
     }
 }
 
 #[tokio::test]
 async fn p22_a_stale_read_is_marked_in_the_response_headers() {
     let server = ingress(Fake::new(|_| Reaction::Reply(credited(5))), |_| {});
-    for (path, said, marked) in
+    for (path, stale_ok, marked) in
         [("/v1/demo/Balance", "true", true), ("/v1/demo/Balance", "false", false), ("/v1/demo/Credit", "true", false)]
     {
-        let mut asked = post(path, "{}");
-        asked.headers_mut().insert("commons-stale-ok", said.parse().unwrap());
-        let reply = send(&server, asked).await;
+        let mut req = post(path, "{}");
+        req.headers_mut().insert("commons-stale-ok", stale_ok.parse().unwrap());
+        let reply = send(&server, req).await;
         assert_eq!((reply.code, reply.json()["balance"].as_str()), (200, Some("5")));
         assert_eq!(reply.headers.get("commons-stale").map(|v| v.as_bytes()), marked.then_some(&b"true"[..]), "{path}");
     }
     assert!(send(&server, post("/v1/demo/Balance", "{}")).await.headers.get("commons-stale").is_none());
-    let mut asked = post("/v1/demo/Balance", "{}");
-    asked.headers_mut().insert("commons-stale-ok", "perhaps".parse().unwrap());
-    assert_eq!(send(&server, asked).await.code, 400);
+    let mut req = post("/v1/demo/Balance", "{}");
+    req.headers_mut().insert("commons-stale-ok", "perhaps".parse().unwrap());
+    assert_eq!(send(&server, req).await.code, 400);
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! Tests the WebSocket that carries many streams.
 
-use super::web_sockets::{Held, Socket, counting, hear, open};
+use super::web_sockets::{ServerGuard, Socket, counting, read_until_close, open};
 use super::*;
-use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::http::multiplex::STREAMS_MAX;
 use crate::ingress::http::socket::REQUEST_TIMEOUT;
 use crate::limiter::Counted;
@@ -16,13 +16,13 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 
 struct Client {
     socket: Socket,
-    held: Held,
+    guard: ServerGuard,
 }
 
 impl Client {
     async fn connect(ingress: &Arc<IngressState>, headers: &[(&str, &str)]) -> Client {
-        let (socket, _, held) = open(ingress, "/v1/_/streams", headers).await;
-        Client { socket, held }
+        let (socket, _, guard) = open(ingress, "/v1/_/streams", headers).await;
+        Client { socket, guard }
     }
 
     async fn send(&mut self, frame: Value) {
@@ -105,8 +105,8 @@ async fn the_streams_of_a_socket_are_limited() {
     assert_eq!(client.watch(STREAMS_MAX + 1).await["error"]["code"], 429);
     client.send(json!({"id": 1, "close": true})).await;
     assert_eq!(client.watch(STREAMS_MAX + 2).await["live"], true);
-    client.held.stopper.stop();
-    assert_eq!(hear(&mut client.socket).await.1, Some(CloseCode::Away));
+    client.guard.stopper.stop();
+    assert_eq!(read_until_close(&mut client.socket).await.1, Some(CloseCode::Away));
 }
 
 #[tokio::test(start_paused = true)]
@@ -123,7 +123,7 @@ async fn an_unacknowledged_stream_pauses_without_affecting_others_and_then_fails
     client.send(json!({"id": 1, "took": 1})).await;
     assert_eq!(client.next().await["item"]["n"], "1");
     assert_eq!(client.next().await["error"]["reason"], "request_too_slow");
-    assert!(paused.elapsed() >= TAKES_WITHIN);
+    assert!(paused.elapsed() >= STALL_TIMEOUT);
 }
 
 /// A fake service with one stream, whose items the test sends by hand.
@@ -172,7 +172,7 @@ async fn a_frame_that_breaks_the_protocol_closes_the_socket() {
         client.watch(1).await;
         client.send(frame.clone()).await;
         assert_eq!(client.next().await["reason"], reasons::BAD_BODY.word, "{frame}");
-        assert_eq!(hear(&mut client.socket).await.1, Some(CloseCode::Policy), "{frame}");
+        assert_eq!(read_until_close(&mut client.socket).await.1, Some(CloseCode::Policy), "{frame}");
     }
     assert_eq!(send(&ingress, post("/v1/_/streams", "{}")).await.json()["reason"], "bad_handshake");
 }

@@ -11,9 +11,9 @@ fn with(services: &[Service]) -> Arc<IngressState> {
 }
 
 async fn page(ingress: &Arc<IngressState>, host: &str) -> Reply {
-    let mut asked = request("GET", "/", &[("accept", BROWSER)], "");
-    asked.headers_mut().insert("host", host.parse().unwrap());
-    send(ingress, asked).await
+    let mut req = request("GET", "/", &[("accept", BROWSER)], "");
+    req.headers_mut().insert("host", host.parse().unwrap());
+    send(ingress, req).await
 }
 
 async fn explore(what: &str, body: &str) -> Value {
@@ -83,9 +83,9 @@ async fn the_openapi_document_names_the_requested_host() {
     let mut want = sdk::describe::openapi::openapi(&services::all(), crate::VERSION);
     want["servers"] = json!([{"url": "https://localhost:8080"}]);
     assert_eq!(reply.json(), want);
-    let mut asked = request("GET", "/openapi.json", &[], "");
-    asked.headers_mut().insert("host", "a\"b".parse().unwrap());
-    assert_eq!(send(&server, asked).await.json()["servers"][0]["url"], "http://localhost:8080");
+    let mut req = request("GET", "/openapi.json", &[], "");
+    req.headers_mut().insert("host", "a\"b".parse().unwrap());
+    assert_eq!(send(&server, req).await.json()["servers"][0]["url"], "http://localhost:8080");
     let dev = ingress(Fake::echo(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
     let document = send(&dev, request("GET", "/openapi.json", &[], "")).await.json();
     assert_eq!(document["security"], json!([{"bearer": []}, {"basic": []}, {}]), "dev mode needs no token");
@@ -115,8 +115,8 @@ async fn the_catalogue_is_listed_and_searched_as_m3o_does() {
         names(&explore("Search", r#"{"categories":["Storage"]}"#).await),
         ["cache", "db", "file", "lists", "notes", "search", "secret", "space"]
     );
-    let shelves = explore("ListCategories", "").await;
-    assert!(shelves["categories"].as_array().unwrap().contains(&json!("finance")), "{shelves}");
+    let categories = explore("ListCategories", "").await;
+    assert!(categories["categories"].as_array().unwrap().contains(&json!("finance")), "{categories}");
     let prices = explore("Pricing", "{}").await;
     let cache = prices["prices"].as_array().unwrap().iter().find(|price| price["name"] == "cache").unwrap();
     assert_eq!((&cache["pricing"]["Cache.ListKeys"], &cache["quotas"]["Cache.Get"]), (&json!("0"), &json!("0")));
@@ -160,7 +160,7 @@ async fn the_catalogue_returns_service_documents_as_json_encoded_strings() {
     }
     let form = [("content-type", "application/x-www-form-urlencoded")];
     let reply = send(&server, request("POST", "/publicapi/explore/API?name=cache", &form, "name=wallet")).await;
-    assert_eq!(reply.json()["api"]["name"], "wallet", "the body wins");
+    assert_eq!(reply.json()["api"]["name"], "wallet", "the body must override the query");
 }
 
 #[tokio::test]

@@ -27,7 +27,7 @@ async fn run(fake: Arc<Fake>, edit: impl FnOnce(&mut Limits)) -> Running {
 }
 
 /// Sends `text`, and returns everything that arrives until the node closes the connection.
-async fn talk(at: SocketAddr, text: &str) -> String {
+async fn exchange(at: SocketAddr, text: &str) -> String {
     let mut stream = TcpStream::connect(at).await.unwrap();
     stream.write_all(text.as_bytes()).await.unwrap();
     let mut got = Vec::new();
@@ -44,7 +44,7 @@ async fn slow_and_silent_clients_are_disconnected() {
     for begun in
         ["", "P", "PRI * HTT", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "POST /v1/demo/Credit HTTP/1.1\r\nHost: x\r\nX-"]
     {
-        let got = talk(node.at, begun).await;
+        let got = exchange(node.at, begun).await;
         assert!(!got.contains("200 OK"), "{begun:?}: {got}");
     }
 }
@@ -54,17 +54,17 @@ async fn an_idle_connection_is_closed_after_the_idle_timeout() {
     let edit =
         |limits: &mut Limits| (limits.timeout, limits.idle) = (Duration::from_secs(3600), Duration::from_millis(300));
     let node = run(Fake::echo(), edit).await;
-    assert!(talk(node.at, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await.starts_with("HTTP/1.1 200"));
+    assert!(exchange(node.at, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await.starts_with("HTTP/1.1 200"));
 }
 
 #[tokio::test]
 async fn malformed_and_oversized_heads_get_an_error_status() {
     let node = run(Fake::echo(), |_| {}).await;
-    assert!(talk(node.at, "\x00\x01\x02 nonsense\r\n\r\n").await.starts_with("HTTP/1.1 400"));
+    assert!(exchange(node.at, "\x00\x01\x02 nonsense\r\n\r\n").await.starts_with("HTTP/1.1 400"));
     let huge = format!("GET / HTTP/1.1\r\nHost: x\r\nX: {}\r\n\r\n", "x".repeat(64 << 10));
-    assert!(talk(node.at, &huge).await.starts_with("HTTP/1.1 431"));
+    assert!(exchange(node.at, &huge).await.starts_with("HTTP/1.1 431"));
     assert!(
-        talk(node.at, "GET /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
+        exchange(node.at, "GET /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
             .await
             .starts_with("HTTP/1.1 200")
     );
@@ -76,7 +76,7 @@ async fn a_connection_over_the_limit_gets_a_503() {
     let mut held = TcpStream::connect(node.at).await.unwrap();
     held.write_all(b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await.unwrap();
     held.read_u8().await.unwrap();
-    let got = talk(node.at, "").await;
+    let got = exchange(node.at, "").await;
     let (head, body) = got.split_once("\r\n\r\n").unwrap();
     assert!(head.starts_with("HTTP/1.1 503") && head.contains(&format!("Content-Length: {}", body.len())), "{got}");
     assert_eq!(serde_json::from_str::<Value>(body).unwrap()["reason"], "overloaded");
@@ -99,11 +99,11 @@ async fn a_web_socket_keeps_its_connection_slot_and_closes_when_the_node_stops()
     assert!(head.starts_with("HTTP/1.1 101") && head.contains("s3pPLMBiTxaQ9kYGzzhZRbK+xOo="), "{head}");
     // Send a masked `{}`. From here on, hyper no longer handles the connection.
     held.write_all(b"\x81\x82\0\0\0\0{}").await.unwrap();
-    assert!(talk(node.at, "").await.starts_with("HTTP/1.1 503"));
+    assert!(exchange(node.at, "").await.starts_with("HTTP/1.1 503"));
     node.stopper.stop();
-    let mut said = [0; 6];
-    held.read_exact(&mut said).await.unwrap();
-    assert_eq!(said, [0x89, 0, 0x88, 2, 0x03, 0xe9], "expected a ping, then a close frame with code 1001");
+    let mut frames = [0; 6];
+    held.read_exact(&mut frames).await.unwrap();
+    assert_eq!(frames, [0x89, 0, 0x88, 2, 0x03, 0xe9], "expected a ping, then a close frame with code 1001");
     // Reply with the client's close frame.
     held.write_all(b"\x88\x82\0\0\0\0\x03\xe9").await.unwrap();
     drop(held);
@@ -118,8 +118,8 @@ async fn the_bytes_of_a_rejected_body_are_not_parsed_as_a_request() {
          GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n",
         100 << 20
     );
-    let heard = talk(node.at, &text).await;
-    assert!(heard.starts_with("HTTP/1.1 413") && heard.matches("HTTP/1.1").count() == 1, "{heard}");
+    let received = exchange(node.at, &text).await;
+    assert!(received.starts_with("HTTP/1.1 413") && received.matches("HTTP/1.1").count() == 1, "{received}");
 }
 
 #[tokio::test]
@@ -130,26 +130,26 @@ async fn a_live_http_stream_ends_with_an_error_when_the_node_stops() {
     );
     let mut stream = TcpStream::connect(node.at).await.unwrap();
     stream.write_all(text.as_bytes()).await.unwrap();
-    let mut heard = String::new();
-    while !heard.contains(r#"{"n":"1"}"#) {
-        heard.push(stream.read_u8().await.unwrap().into());
+    let mut received = String::new();
+    while !received.contains(r#"{"n":"1"}"#) {
+        received.push(stream.read_u8().await.unwrap().into());
     }
     node.stopper.stop();
-    stream.read_to_string(&mut heard).await.unwrap();
-    assert!(heard.contains(r#""reason":"stopping""#) && heard.ends_with("0\r\n\r\n"), "{heard}");
+    stream.read_to_string(&mut received).await.unwrap();
+    assert!(received.contains(r#""reason":"stopping""#) && received.ends_with("0\r\n\r\n"), "{received}");
     node.task.await.unwrap().unwrap();
 }
 
 #[tokio::test]
 async fn stopping_lets_calls_finish_and_takes_no_new_ones() {
-    let (tell, told) = tokio::sync::oneshot::channel();
-    let told = std::sync::Mutex::new(Some(told));
-    let fake = Fake::new(move |_| Reaction::Later(told.lock().unwrap().take().unwrap()));
+    let (reply_sender, reply_receiver) = tokio::sync::oneshot::channel();
+    let reply_receiver = std::sync::Mutex::new(Some(reply_receiver));
+    let fake = Fake::new(move |_| Reaction::Later(reply_receiver.lock().unwrap().take().unwrap()));
     let node = run(fake.clone(), |_| {}).await;
     let text = format!(
         "POST /v1/demo/Credit HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {TOKEN}\r\nContent-Length: 0\r\n\r\n"
     );
-    let (at, call) = (node.at, tokio::spawn(async move { talk(node.at, &text).await }));
+    let (at, call) = (node.at, tokio::spawn(async move { exchange(node.at, &text).await }));
     while fake.seen().is_empty() {
         tokio::task::yield_now().await;
     }
@@ -157,7 +157,7 @@ async fn stopping_lets_calls_finish_and_takes_no_new_ones() {
     while TcpStream::connect(at).await.is_ok() {
         tokio::task::yield_now().await;
     }
-    tell.send(credited(1)).unwrap();
+    reply_sender.send(credited(1)).unwrap();
     let got = call.await.unwrap();
     assert!(got.starts_with("HTTP/1.1 200") && got.contains(r#"{"balance":"1""#), "{got}");
     node.task.await.unwrap().unwrap();

@@ -24,7 +24,7 @@ fn each<S: Strategy>(cases: u32, given: S, check: impl AsyncFn(S::Value) -> Test
 }
 
 /// Checks that the response is a JSON reply or an error object, and not a server error.
-fn is_an_answer(reply: &Reply) -> TestCaseResult {
+fn check_reply(reply: &Reply) -> TestCaseResult {
     prop_assert!(reply.code < 500, "{}: {}", reply.code, reply.text);
     prop_assert_eq!(reply.header("content-type"), "application/json");
     for line in reply.text.lines() {
@@ -38,7 +38,7 @@ fn is_an_answer(reply: &Reply) -> TestCaseResult {
 
 /// Fragments of valid requests in any order, mixed with noise.
 fn malformed() -> impl Strategy<Value = Vec<u8>> {
-    let resolved = proptest::sample::select(vec![
+    let fragments = proptest::sample::select(vec![
         &b"{"[..],
         b"}",
         b"[",
@@ -74,7 +74,7 @@ fn malformed() -> impl Strategy<Value = Vec<u8>> {
         b"\xff",
         b"\xef\xbb\xbf",
     ]);
-    let piece = prop_oneof![4 => resolved.prop_map(<[u8]>::to_vec), 1 => vec(any::<u8>(), 0..6)];
+    let piece = prop_oneof![4 => fragments.prop_map(<[u8]>::to_vec), 1 => vec(any::<u8>(), 0..6)];
     vec(piece, 0..24).prop_map(|pieces| pieces.concat())
 }
 
@@ -95,7 +95,7 @@ fn any_body_gets_an_answer() {
     each(1_500, (path, media(), malformed()), async |(path, media, body)| {
         let token = format!("Bearer {TOKEN}");
         let headers = [("authorization", token.as_str()), ("content-type", media)];
-        is_an_answer(&send(&server, request("POST", path, &headers, body)).await)
+        check_reply(&send(&server, request("POST", path, &headers, body)).await)
     });
 }
 
@@ -111,7 +111,7 @@ fn any_path_and_query_get_an_answer() {
         let Ok(uri) = path.parse::<axum::http::Uri>() else { return Ok(()) };
         let mut request = request("GET", "/", &[("authorization", &format!("Bearer {TOKEN}"))], "");
         *request.uri_mut() = uri;
-        is_an_answer(&send(&server, request).await)
+        check_reply(&send(&server, request).await)
     });
 }
 
@@ -140,7 +140,7 @@ fn any_headers_get_an_answer() {
                 request.headers_mut().append(name, value);
             }
         }
-        is_an_answer(&send(&server, request).await)
+        check_reply(&send(&server, request).await)
     });
 }
 
@@ -207,7 +207,7 @@ fn any_first_frame_gets_an_answer_and_the_socket_is_then_closed() {
 
 /// Sends `first`, and returns the text frames that arrive before the close frame.
 async fn conversation(server: &Arc<IngressState>, first: Message) -> Result<Vec<String>, String> {
-    let (pipe, _held) = pipe(server, 64 << 10);
+    let (pipe, _guard) = pipe(server, 64 << 10);
     let mut request = "ws://localhost:8080/v1/demo/Credit".into_client_request().unwrap();
     request.headers_mut().insert(header::AUTHORIZATION, format!("Bearer {TOKEN}").parse().unwrap());
     let (mut socket, _) = client_async(request, pipe).await.expect("an upgrade is always accepted");

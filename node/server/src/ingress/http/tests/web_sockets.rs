@@ -22,13 +22,13 @@ use tokio_tungstenite::{WebSocketStream, client_async};
 pub type Socket = WebSocketStream<DuplexStream>;
 
 /// Keeps the node's side of a connection running. Dropping it stops the node.
-pub struct Held {
+pub struct ServerGuard {
     pub stopper: shutdown::Stopper,
     _graceful: GracefulShutdown,
 }
 
 /// The client's end of a connection to the listener.
-pub fn pipe(ingress: &Arc<IngressState>, bytes: usize) -> (DuplexStream, Held) {
+pub fn pipe(ingress: &Arc<IngressState>, bytes: usize) -> (DuplexStream, ServerGuard) {
     let (ours, theirs) = tokio::io::duplex(bytes);
     let (stopper, stop) = shutdown::channel();
     let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
@@ -44,17 +44,17 @@ pub fn pipe(ingress: &Arc<IngressState>, bytes: usize) -> (DuplexStream, Held) {
         guard,
     );
     tokio::spawn(serving);
-    (ours, Held { stopper, _graceful: graceful })
+    (ours, ServerGuard { stopper, _graceful: graceful })
 }
 
-pub async fn open(ingress: &Arc<IngressState>, path: &str, headers: &[(&str, &str)]) -> (Socket, Response, Held) {
-    let (pipe, held) = pipe(ingress, 64 << 10);
+pub async fn open(ingress: &Arc<IngressState>, path: &str, headers: &[(&str, &str)]) -> (Socket, Response, ServerGuard) {
+    let (pipe, guard) = pipe(ingress, 64 << 10);
     let mut request = format!("ws://localhost:8080{path}").into_client_request().unwrap();
     for (name, value) in headers {
         request.headers_mut().append(http_name(name), value.parse().unwrap());
     }
     let (socket, response) = client_async(request, pipe).await.expect("an upgrade is always accepted");
-    (socket, response, held)
+    (socket, response, guard)
 }
 
 fn http_name(name: &str) -> axum::http::HeaderName {
@@ -62,7 +62,7 @@ fn http_name(name: &str) -> axum::http::HeaderName {
 }
 
 /// Returns all text frames before the close frame, and the close code.
-pub async fn hear(socket: &mut Socket) -> (Vec<String>, Option<CloseCode>) {
+pub async fn read_until_close(socket: &mut Socket) -> (Vec<String>, Option<CloseCode>) {
     let mut texts = vec![];
     loop {
         match socket.next().await {
@@ -75,11 +75,11 @@ pub async fn hear(socket: &mut Socket) -> (Vec<String>, Option<CloseCode>) {
 }
 
 /// Makes one authenticated call over a WebSocket.
-async fn talk(ingress: &Arc<IngressState>, path: &str, request: &str) -> (Vec<String>, Option<CloseCode>) {
+async fn exchange(ingress: &Arc<IngressState>, path: &str, request: &str) -> (Vec<String>, Option<CloseCode>) {
     let token = format!("Bearer {TOKEN}");
-    let (mut socket, _, _held) = open(ingress, path, &[("authorization", &token)]).await;
+    let (mut socket, _, _guard) = open(ingress, path, &[("authorization", &token)]).await;
     socket.send(Message::text(request)).await.unwrap();
-    hear(&mut socket).await
+    read_until_close(&mut socket).await
 }
 
 pub fn counting(items: i64) -> Arc<Fake> {
@@ -88,12 +88,12 @@ pub fn counting(items: i64) -> Arc<Fake> {
 
 #[tokio::test]
 async fn each_item_is_a_text_frame_and_the_stream_ends_with_a_close_frame() {
-    let (texts, code) = talk(&ingress(counting(3), |_| {}), "/v1/demo/Watch", r#"{"messages":"3"}"#).await;
+    let (texts, code) = exchange(&ingress(counting(3), |_| {}), "/v1/demo/Watch", r#"{"messages":"3"}"#).await;
     assert_eq!(
         (texts, code),
         (vec![r#"{"n":"1"}"#.into(), r#"{"n":"2"}"#.into(), r#"{"n":"3"}"#.into()], Some(CloseCode::Normal))
     );
-    let (texts, code) = talk(&ingress(counting(0), |_| {}), "/v1/demo/Watch", "").await;
+    let (texts, code) = exchange(&ingress(counting(0), |_| {}), "/v1/demo/Watch", "").await;
     assert_eq!((texts.len(), code), (0, Some(CloseCode::Normal)));
 }
 
@@ -106,7 +106,7 @@ async fn a_non_streaming_endpoint_sends_one_reply() {
         ("/v1/demo/Credit?amount=5", ""),
         ("/v1/demo/Credit?amount=7&id=x", r#"{"amount":5}"#),
     ] {
-        let (texts, code) = talk(&ingress, path, request).await;
+        let (texts, code) = exchange(&ingress, path, request).await;
         assert_eq!(
             (texts, code),
             (vec![r#"{"balance":"5","note":"","part":null}"#.into()], Some(CloseCode::Normal)),
@@ -117,8 +117,8 @@ async fn a_non_streaming_endpoint_sends_one_reply() {
 
 #[tokio::test]
 async fn a_failed_call_sends_one_error_frame_and_closes() {
-    let poor = Reason::bad_request("insufficient_credit").because("has 1, needs 2");
-    let fake = Fake::new(move |_| Reaction::Fail(poor.clone()));
+    let rejection = Reason::bad_request("insufficient_credit").because("has 1, needs 2");
+    let fake = Fake::new(move |_| Reaction::Fail(rejection.clone()));
     let server = ingress(fake.clone(), |_| {});
     let good = format!("Bearer {TOKEN}");
     let rows = [
@@ -134,11 +134,11 @@ async fn a_failed_call_sends_one_error_frame_and_closes() {
         ("/v1/demo/Credit", &good, "{}", 400, "insufficient_credit", "demo.credit"),
     ];
     for (path, key, request, code, reason, id) in rows {
-        let (mut socket, _, _held) = open(&server, path, &[("authorization", key)]).await;
+        let (mut socket, _, _guard) = open(&server, path, &[("authorization", key)]).await;
         let early = tokio::time::timeout(Duration::from_millis(20), socket.next()).await;
         assert!(early.is_err(), "{path}: {early:?} came before the request");
         socket.send(Message::text(request)).await.unwrap();
-        let (texts, closed) = hear(&mut socket).await;
+        let (texts, closed) = read_until_close(&mut socket).await;
         let error: Value = serde_json::from_str(&texts[0]).unwrap();
         assert_eq!((texts.len(), closed), (1, Some(CloseCode::Policy)), "{path} {request}");
         assert_eq!(
@@ -154,17 +154,17 @@ async fn a_failed_call_sends_one_error_frame_and_closes() {
 async fn a_browser_sends_its_token_as_a_subprotocol_which_is_echoed() {
     let ingress = ingress(Fake::echo(), |_| {});
     for (offered, key) in [(TOKEN.to_string(), TOKEN), (format!("bearer, {TOKEN}"), TOKEN)] {
-        let (mut socket, response, _held) =
+        let (mut socket, response, _guard) =
             open(&ingress, "/v1/demo/Credit", &[("sec-websocket-protocol", &offered)]).await;
         assert_eq!(response.headers()["sec-websocket-protocol"], key);
         socket.send(Message::text("{}")).await.unwrap();
-        assert_eq!(hear(&mut socket).await.0, [r#"{"balance":"0","note":"","part":null}"#]);
+        assert_eq!(read_until_close(&mut socket).await.0, [r#"{"balance":"0","note":"","part":null}"#]);
     }
-    let (mut socket, response, _held) =
+    let (mut socket, response, _guard) =
         open(&ingress, "/v1/demo/Credit", &[("sec-websocket-protocol", "something")]).await;
     assert_eq!(response.headers()["sec-websocket-protocol"], "something");
     socket.send(Message::text("{}")).await.unwrap();
-    assert!(hear(&mut socket).await.0[0].contains("Unauthorized"));
+    assert!(read_until_close(&mut socket).await.0[0].contains("Unauthorized"));
     // The subprotocol counts as a token only in a WebSocket handshake.
     let plain = request("POST", "/v1/demo/Credit", &[("sec-websocket-protocol", TOKEN)], "{}");
     assert_eq!(send(&ingress, plain).await.code, 401);
@@ -172,31 +172,31 @@ async fn a_browser_sends_its_token_as_a_subprotocol_which_is_echoed() {
 
 #[tokio::test]
 async fn later_frames_are_ignored_and_the_request_must_be_text() {
-    let (tell, told) = tokio::sync::oneshot::channel();
-    let told = std::sync::Mutex::new(Some(told));
-    let fake = Fake::new(move |_| Reaction::Later(told.lock().unwrap().take().unwrap()));
+    let (reply_sender, reply_receiver) = tokio::sync::oneshot::channel();
+    let reply_receiver = std::sync::Mutex::new(Some(reply_receiver));
+    let fake = Fake::new(move |_| Reaction::Later(reply_receiver.lock().unwrap().take().unwrap()));
     let server = ingress(fake.clone(), |_| {});
     let token = format!("Bearer {TOKEN}");
-    let (mut socket, _, _held) = open(&server, "/v1/demo/Credit", &[("authorization", &token)]).await;
+    let (mut socket, _, _guard) = open(&server, "/v1/demo/Credit", &[("authorization", &token)]).await;
     for text in ["{}", "{\"amount\":7}", "nonsense"] {
         socket.send(Message::text(text)).await.unwrap();
     }
     socket.send(Message::binary(vec![0xff])).await.unwrap();
     socket.send(Message::Ping(vec![1].into())).await.unwrap();
     assert_eq!(socket.next().await.unwrap().unwrap(), Message::Pong(vec![1].into()));
-    tell.send(credited(1)).unwrap();
-    assert_eq!((hear(&mut socket).await.0.len(), fake.seen().len()), (1, 1));
-    let (mut socket, _, _held) = open(&server, "/v1/demo/Credit", &[("authorization", &token)]).await;
+    reply_sender.send(credited(1)).unwrap();
+    assert_eq!((read_until_close(&mut socket).await.0.len(), fake.seen().len()), (1, 1));
+    let (mut socket, _, _guard) = open(&server, "/v1/demo/Credit", &[("authorization", &token)]).await;
     socket.send(Message::binary("{}")).await.unwrap();
-    assert!(hear(&mut socket).await.0[0].contains("must be a text frame"));
+    assert!(read_until_close(&mut socket).await.0[0].contains("must be a text frame"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_client_that_sends_no_request_is_disconnected() {
     let server = ingress(Fake::echo(), |_| {});
     let begun = Instant::now();
-    let (mut socket, _, _held) = open(&server, "/v1/demo/Watch", &[]).await;
-    let (texts, code) = hear(&mut socket).await;
+    let (mut socket, _, _guard) = open(&server, "/v1/demo/Watch", &[]).await;
+    let (texts, code) = read_until_close(&mut socket).await;
     assert!(texts[0].contains("request_too_slow"), "{texts:?}");
     assert_eq!((code, begun.elapsed().as_secs()), (Some(CloseCode::Policy), REQUEST_TIMEOUT.as_secs()));
     assert_eq!(server.gate.inside(Counted::Socket), 0);
@@ -210,7 +210,7 @@ fn endless() -> Arc<Fake> {
 async fn a_client_stays_connected_only_while_it_answers_pings() {
     let server = ingress(endless(), |_| {});
     let token = format!("Bearer {TOKEN}");
-    let (mut socket, _, _held) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
+    let (mut socket, _, _guard) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
     socket.send(Message::text("{}")).await.unwrap();
     let mut pings = vec![];
     let begun = Instant::now();
@@ -239,7 +239,7 @@ async fn a_client_stays_connected_only_while_it_answers_pings() {
 async fn a_stalled_reader_pauses_its_stream_and_is_then_disconnected() {
     let server = ingress(counting(100_000), |_| {});
     let token = format!("Bearer {TOKEN}");
-    let (mut socket, _, _held) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
+    let (mut socket, _, _guard) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
     socket.send(Message::text("{}")).await.unwrap();
     let begun = Instant::now();
     while server.gate.inside(Counted::Stream) == 0 {
@@ -250,25 +250,25 @@ async fn a_stalled_reader_pauses_its_stream_and_is_then_disconnected() {
     }
     let took = begun.elapsed();
     assert!(took >= Duration::from_secs(20) && took <= PONG_TIMEOUT + Duration::from_secs(1), "{took:?}");
-    let (texts, code) = hear(&mut socket).await;
-    assert!(texts.len() < 10_000 && code.is_none(), "{} items were held for it", texts.len());
+    let (texts, code) = read_until_close(&mut socket).await;
+    assert!(texts.len() < 10_000 && code.is_none(), "expected few items and no close frame, got {} items", texts.len());
 }
 
 #[tokio::test]
 async fn a_client_that_disconnects_ends_its_stream() {
     let server = ingress(endless(), |_| {});
     let token = format!("Bearer {TOKEN}");
-    for polite in [true, false] {
-        let (mut socket, _, _held) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
+    for sends_close in [true, false] {
+        let (mut socket, _, _guard) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
         socket.send(Message::text("{}")).await.unwrap();
         while server.gate.inside(Counted::Stream) == 0 {
             tokio::task::yield_now().await;
         }
         assert_eq!((server.gate.inside(Counted::Socket), server.gate.inside(Counted::Call)), (1, 0));
-        if polite {
+        if sends_close {
             let close = CloseFrame { code: CloseCode::Normal, reason: Default::default() };
             socket.close(Some(close)).await.unwrap();
-            assert_eq!(hear(&mut socket).await.1, Some(CloseCode::Normal));
+            assert_eq!(read_until_close(&mut socket).await.1, Some(CloseCode::Normal));
         }
         drop(socket);
         while server.gate.inside(Counted::Stream) + server.gate.inside(Counted::Socket) > 0 {
@@ -281,16 +281,16 @@ async fn a_client_that_disconnects_ends_its_stream() {
 async fn a_stopping_node_closes_sockets_with_the_going_away_code() {
     let server = ingress(endless(), |_| {});
     let token = format!("Bearer {TOKEN}");
-    for asked in [true, false] {
-        let (mut socket, _, held) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
-        if asked {
+    for sends_request in [true, false] {
+        let (mut socket, _, guard) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
+        if sends_request {
             socket.send(Message::text("{}")).await.unwrap();
             while server.gate.inside(Counted::Stream) == 0 {
                 tokio::task::yield_now().await;
             }
         }
-        held.stopper.stop();
-        assert_eq!(hear(&mut socket).await, (vec![], Some(CloseCode::Away)));
+        guard.stopper.stop();
+        assert_eq!(read_until_close(&mut socket).await, (vec![], Some(CloseCode::Away)));
     }
 }
 
@@ -304,11 +304,11 @@ async fn a_socket_over_the_limit_gets_an_error() {
         tokio::task::yield_now().await;
     }
     let (mut socket, _, _two) = open(&server, "/v1/demo/Watch", &[("authorization", &token)]).await;
-    let (texts, _) = hear(&mut socket).await;
+    let (texts, _) = read_until_close(&mut socket).await;
     assert!(texts.len() == 1 && texts[0].contains("overloaded"), "{texts:?}");
     let bounds = Bounds { streams: 0, ..Bounds::default() };
     let (texts, _) =
-        talk(&ingress(endless(), |ingress| ingress.gate = AdmissionLimiter::new(bounds)), "/v1/demo/Watch", "{}").await;
+        exchange(&ingress(endless(), |ingress| ingress.gate = AdmissionLimiter::new(bounds)), "/v1/demo/Watch", "{}").await;
     assert!(texts.len() == 1 && texts[0].contains("overloaded"), "{texts:?}");
 }
 
@@ -323,15 +323,15 @@ async fn an_oversized_or_non_utf8_request_gets_an_error() {
         ("Bearer cmn_wrong", (64 << 10) + 1, "too_large", CloseCode::Size),
     ];
     for (key, length, reason, code) in rows {
-        let (mut socket, _, _held) = open(&server, "/v1/demo/Credit", &[("authorization", key)]).await;
+        let (mut socket, _, _guard) = open(&server, "/v1/demo/Credit", &[("authorization", key)]).await;
         let request = format!(r#"{{"id":"{}"}}"#, "x".repeat(length));
         let (mut out, mut input) = (&mut socket).split();
         let sending = out.send(Message::text(request));
-        let hearing = async {
+        let receiving = async {
             let first = input.next().await.unwrap().unwrap().into_text().unwrap().to_string();
             (first, input.next().await.unwrap().unwrap())
         };
-        let (_, (text, closed)) = tokio::join!(sending, hearing);
+        let (_, (text, closed)) = tokio::join!(sending, receiving);
         assert!(text.contains(reason), "{length}: {text}");
         assert!(matches!(closed, Message::Close(Some(close)) if close.code == code), "{length}");
     }
@@ -349,24 +349,24 @@ async fn in_dev_mode_another_site_cannot_make_calls() {
         &[("origin", "http://evil.example"), ("sec-websocket-protocol", "anything")],
     ];
     for headers in foreign {
-        let (mut socket, _, _held) = open(&server, "/v1/demo/Credit", headers).await;
+        let (mut socket, _, _guard) = open(&server, "/v1/demo/Credit", headers).await;
         socket.send(Message::text("{}")).await.unwrap();
-        let (texts, _) = hear(&mut socket).await;
+        let (texts, _) = read_until_close(&mut socket).await;
         assert!(texts.len() == 1 && texts[0].contains("foreign_origin"), "{headers:?}: {texts:?}");
     }
     assert!(fake.seen().is_empty());
     // A front end on another port of this machine.
     let own = [("origin", "http://localhost:3000"), ("sec-fetch-site", "same-site")];
-    let (mut socket, _, _held) = open(&server, "/v1/demo/Credit", &own).await;
+    let (mut socket, _, _guard) = open(&server, "/v1/demo/Credit", &own).await;
     socket.send(Message::text("{}")).await.unwrap();
-    assert!(hear(&mut socket).await.0[0].contains("balance"));
+    assert!(read_until_close(&mut socket).await.0[0].contains("balance"));
 }
 
 #[tokio::test]
 async fn a_bad_handshake_is_an_ordinary_error() {
     let server = ingress(Fake::echo(), |_| {});
     for (name, value) in [("sec-websocket-version", "12"), ("connection", "close")] {
-        let (pipe, _held) = pipe(&server, 64 << 10);
+        let (pipe, _guard) = pipe(&server, 64 << 10);
         let mut request = "ws://localhost:8080/v1/demo/Credit".into_client_request().unwrap();
         request.headers_mut().insert(http_name(name), value.parse().unwrap());
         // The client sends the invalid header unchecked, so the error must come from the node.

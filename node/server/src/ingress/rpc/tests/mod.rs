@@ -55,9 +55,9 @@ pub fn credit(amount: i64) -> CreditRequest {
 
 #[tokio::test]
 async fn a_typed_call_returns_its_reply_or_its_error() {
-    const POOR: Reason = Reason::bad_request("insufficient_credit");
+    const INSUFFICIENT_CREDIT: Reason = Reason::bad_request("insufficient_credit");
     let fake = Fake::new(|seen| match seen.body["amount"].as_i64() {
-        Some(amount) if amount < 0 => Reaction::Fail(POOR.because("has 0")),
+        Some(amount) if amount < 0 => Reaction::Fail(INSUFFICIENT_CREDIT.because("has 0")),
         Some(amount) => Reaction::Reply(credited(amount)),
         None => Reaction::Panic,
     });
@@ -65,7 +65,7 @@ async fn a_typed_call_returns_its_reply_or_its_error() {
     let client = client(node.at).await;
     assert_eq!(client.call(credit(i64::MAX)).await.unwrap().balance, i64::MAX);
     let error = client.call(credit(-1)).await.unwrap_err();
-    assert!(error.is(&POOR) && error.outcome() == Outcome::Ran, "{error:?}");
+    assert!(error.is(&INSUFFICIENT_CREDIT) && error.outcome() == Outcome::Ran, "{error:?}");
     assert_eq!(error.answer().unwrap().id, "demo.credit");
     let error = client.call(BalanceRequest::default()).await.unwrap_err();
     assert!(error.is(&reasons::PANICKED), "{error:?}");
@@ -94,8 +94,8 @@ async fn request_ids_are_generated_before_the_call_and_reads_have_none() {
 
 #[tokio::test]
 async fn many_calls_share_a_connection_and_replies_arrive_in_any_order() {
-    let (tell, told) = oneshot::channel();
-    let first = std::sync::Mutex::new(Some(told));
+    let (reply_sender, reply_receiver) = oneshot::channel();
+    let first = std::sync::Mutex::new(Some(reply_receiver));
     let fake = Fake::new(move |seen| match seen.body["amount"].as_i64().unwrap() {
         0 => Reaction::Later(first.lock().unwrap().take().unwrap()),
         amount => Reaction::Reply(credited(amount)),
@@ -116,7 +116,7 @@ async fn many_calls_share_a_connection_and_replies_arrive_in_any_order() {
     let got = futures::future::join_all(quick).await;
     assert_eq!(got, (1..=500).collect::<Vec<i64>>());
     assert!(!slow.is_finished());
-    tell.send(credited(7)).unwrap();
+    reply_sender.send(credited(7)).unwrap();
     assert_eq!(slow.await.unwrap().unwrap().balance, 7);
 }
 
@@ -154,10 +154,10 @@ async fn a_call_gives_up_at_its_deadline_and_is_cancelled() {
 
 #[tokio::test]
 async fn an_overloaded_node_rejects_at_once_and_the_client_retries() {
-    let (tell, told) = oneshot::channel();
-    let first = std::sync::Mutex::new(Some(told));
+    let (reply_sender, reply_receiver) = oneshot::channel();
+    let first = std::sync::Mutex::new(Some(reply_receiver));
     let fake = Fake::new(move |_| match first.lock().unwrap().take() {
-        Some(told) => Reaction::Later(told),
+        Some(reply_receiver) => Reaction::Later(reply_receiver),
         None => Reaction::Reply(credited(2)),
     });
     let node = run_with(
@@ -175,19 +175,19 @@ async fn an_overloaded_node_rejects_at_once_and_the_client_retries() {
         tokio::task::yield_now().await;
     }
     // The deadline is too short for a retry. On a machine that stalls, it can be too short for the first attempt too.
-    let hasty = client.with_deadline(Duration::from_millis(80));
+    let short_deadline_client = client.with_deadline(Duration::from_millis(80));
     let mut tries = 0;
-    let impatient = loop {
-        match hasty.call(credit(9)).await.unwrap_err() {
+    let rejection = loop {
+        match short_deadline_client.call(credit(9)).await.unwrap_err() {
             client::Error::TimedOut { .. } if tries < 20 => tries += 1,
             error => break error,
         }
     };
-    assert!(impatient.is(&reasons::OVERLOADED) && impatient.outcome() == Outcome::NotRun, "{impatient:?}");
-    let patient = tokio::spawn(async move { client.call(credit(2)).await });
-    tell.send(credited(1)).unwrap();
+    assert!(rejection.is(&reasons::OVERLOADED) && rejection.outcome() == Outcome::NotRun, "{rejection:?}");
+    let retrying_call = tokio::spawn(async move { client.call(credit(2)).await });
+    reply_sender.send(credited(1)).unwrap();
     assert_eq!(held.await.unwrap().unwrap().balance, 1);
-    assert_eq!(patient.await.unwrap().unwrap().balance, 2);
+    assert_eq!(retrying_call.await.unwrap().unwrap().balance, 2);
 }
 
 #[tokio::test]
@@ -195,19 +195,19 @@ async fn a_failed_connection_reports_its_reason() {
     let node = run(Fake::echo()).await;
     let error = Client::builder().node(node.at.to_string()).token("cmn_wrong").connect().await.err().unwrap();
     assert!(error.is(&reasons::UNAUTHORIZED), "{error:?}");
-    let nobody = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-    let error = Client::builder().node(nobody.to_string()).token(TOKEN).connect().await.err().unwrap();
+    let unused_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    let error = Client::builder().node(unused_address.to_string()).token(TOKEN).connect().await.err().unwrap();
     assert!(matches!(error, client::Error::Unreachable { outcome: Outcome::NotRun, .. }), "{error:?}");
     // The client uses the second address if the first one fails.
     let both =
-        Client::builder().node(nobody.to_string()).node(node.at.to_string()).token(TOKEN).connect().await.unwrap();
+        Client::builder().node(unused_address.to_string()).node(node.at.to_string()).token(TOKEN).connect().await.unwrap();
     assert_eq!(both.call(credit(3)).await.unwrap().balance, 3);
 }
 
 #[tokio::test]
 async fn stopping_finishes_calls_in_flight_and_rejects_new_ones() {
-    let (tell, told) = oneshot::channel();
-    let first = std::sync::Mutex::new(Some(told));
+    let (reply_sender, reply_receiver) = oneshot::channel();
+    let first = std::sync::Mutex::new(Some(reply_receiver));
     let fake = Fake::new(move |_| Reaction::Later(first.lock().unwrap().take().unwrap()));
     let node = run(fake.clone()).await;
     let client = client(node.at).await;
@@ -221,11 +221,11 @@ async fn stopping_finishes_calls_in_flight_and_rejects_new_ones() {
     node.stopper.stop();
     // Until the client learns that the node is stopping, a second call panics in the fake service. After that the
     // client looks for another node and finds none.
-    let impatient = client.with_deadline(Duration::from_millis(50));
-    while impatient.call(credit(2)).await.unwrap_err().outcome() != wire::Outcome::NotRun {
+    let short_deadline_client = client.with_deadline(Duration::from_millis(50));
+    while short_deadline_client.call(credit(2)).await.unwrap_err().outcome() != wire::Outcome::NotRun {
         tokio::task::yield_now().await;
     }
-    tell.send(credited(1)).unwrap();
+    reply_sender.send(credited(1)).unwrap();
     assert_eq!(held.await.unwrap().unwrap().balance, 1);
     node.task.await.unwrap().unwrap();
 }
@@ -235,10 +235,10 @@ async fn p22_a_stale_read_is_marked_in_its_reply() {
     let node = run(Fake::new(|_| Reaction::Reply(credited(7)))).await;
     let client = client(node.at).await;
     for (client, stale) in [(client.clone(), false), (client.stale_ok(), true)] {
-        let told = client.call_detailed(BalanceRequest::default()).await.unwrap();
-        assert_eq!((told.reply.balance, told.stale), (7, stale));
-        let told = client.call_json_detailed("demo", "Balance", &serde_json::json!({})).await.unwrap();
-        assert_eq!((&told.reply["balance"], told.stale), (&serde_json::json!("7"), stale));
+        let response = client.call_detailed(BalanceRequest::default()).await.unwrap();
+        assert_eq!((response.reply.balance, response.stale), (7, stale));
+        let response = client.call_json_detailed("demo", "Balance", &serde_json::json!({})).await.unwrap();
+        assert_eq!((&response.reply["balance"], response.stale), (&serde_json::json!("7"), stale));
         assert!(!client.call_detailed(credit(1)).await.unwrap().stale, "a command's reply is never stale");
     }
 }
@@ -246,9 +246,9 @@ async fn p22_a_stale_read_is_marked_in_its_reply() {
 #[tokio::test]
 async fn an_authenticated_client_gets_the_topology() {
     let node = run(Fake::echo()).await;
-    let told = client(node.at).await.call_json("_", "Topology", &serde_json::json!({})).await.unwrap();
+    let response = client(node.at).await.call_json("_", "Topology", &serde_json::json!({})).await.unwrap();
     let want = serde_json::json!({
         "version": null, "groups": 0, "leaders": [], "nodes": [], "heard": [], "node": 1, "account": "local",
     });
-    assert_eq!(told, want);
+    assert_eq!(response, want);
 }

@@ -23,7 +23,7 @@ impl Proxy {
         tokio::spawn(async move {
             while let Ok((near, _)) = listener.accept().await {
                 let to = *target.borrow();
-                tokio::spawn(carry(near, to, cutting.clone()));
+                tokio::spawn(forward(near, to, cutting.clone()));
             }
         });
         Proxy { at, cut, to }
@@ -34,12 +34,12 @@ impl Proxy {
         self.cut.notify_waiters();
     }
 
-    pub fn lead_to(&self, to: SocketAddr) {
+    pub fn set_target(&self, to: SocketAddr) {
         self.to.send_replace(to);
     }
 }
 
-async fn carry(mut near: TcpStream, to: SocketAddr, cut: Arc<Notify>) {
+async fn forward(mut near: TcpStream, to: SocketAddr, cut: Arc<Notify>) {
     let Ok(mut far) = TcpStream::connect(to).await else { return };
     tokio::select! {
         biased;

@@ -52,15 +52,15 @@ async fn when_no_retry_is_left_the_outcome_is_unknown() {
         async move { client.call(credit(5)).await }
     });
     until_seen(&fake, 1).await;
-    let nobody = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-    proxy.lead_to(nobody);
+    let unused_address = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    proxy.set_target(unused_address);
     proxy.cut();
     let error = call.await.unwrap().unwrap_err();
     assert_eq!(error.outcome(), Outcome::Unknown, "{error:?}");
     // A call that was never sent has the outcome `NotRun`.
     let error = client.call(credit(6)).await.unwrap_err();
     assert_eq!(error.outcome(), Outcome::NotRun, "{error:?}");
-    proxy.lead_to(node.at);
+    proxy.set_target(node.at);
     assert_eq!(client.with_deadline(Duration::from_secs(10)).call(credit(7)).await.unwrap().balance, 5);
 }
 
@@ -152,7 +152,7 @@ async fn a_client_connects_to_only_one_cluster() {
     let proxy = Proxy::new(node.at).await;
     let client = client(proxy.at).await;
     client.call(credit(1)).await.unwrap();
-    proxy.lead_to(other.at);
+    proxy.set_target(other.at);
     proxy.cut();
     let error = client.call(credit(2)).await.unwrap_err();
     assert_eq!(error.answer().map(|error| error.reason.as_ref()), Some("other_cluster"), "{error:?}");

@@ -88,7 +88,7 @@ struct TakenReporter(mpsc::UnboundedSender<u64>);
 impl Dispatch for TakenReporter {
     fn call(&self, call: Call) -> Pending {
         let (mut out, items) = pipe(16);
-        let (told, encode) = (self.0.clone(), call.endpoint.response_from_json);
+        let (reporter, encode) = (self.0.clone(), call.endpoint.response_from_json);
         tokio::spawn(async move {
             out.live();
             for n in 0..3 {
@@ -99,7 +99,7 @@ impl Dispatch for TakenReporter {
                 tokio::task::yield_now().await;
                 if out.taken() != seen {
                     seen = out.taken();
-                    told.send(seen).unwrap();
+                    reporter.send(seen).unwrap();
                 }
             }
             out.closed().await;
@@ -110,8 +110,8 @@ impl Dispatch for TakenReporter {
 
 #[tokio::test]
 async fn an_item_counts_as_consumed_when_the_reader_asks_for_the_next() {
-    let (told, mut taken) = mpsc::unbounded_channel();
-    let node = run_with(Fake::echo(), move |ingress| ingress.dispatch = Arc::new(TakenReporter(told)), |_| {}).await;
+    let (reporter, mut taken) = mpsc::unbounded_channel();
+    let node = run_with(Fake::echo(), move |ingress| ingress.dispatch = Arc::new(TakenReporter(reporter)), |_| {}).await;
     let mut stream = client(node.at).await.stream(watch()).await.unwrap();
     stream.next().await.unwrap().unwrap();
     stream.next().await.unwrap().unwrap();

@@ -179,17 +179,17 @@ async fn only_nodes_of_this_cluster_reach_the_node_handler() {
     assert_eq!(echo_as_node(node.at, same.node_client()).await.unwrap(), b'?');
     echo_as_node(node.at, theirs.node_client()).await.unwrap_err();
     // This peer trusts the cluster's certificate, but presents one of another cluster.
-    let mut stranger = ClientConfig::clone(&same.node_client());
-    stranger.client_auth_cert_resolver = theirs.node_client().client_auth_cert_resolver.clone();
-    echo_as_node(node.at, Arc::new(stranger)).await.unwrap_err();
+    let mut foreign_config = ClientConfig::clone(&same.node_client());
+    foreign_config.client_auth_cert_resolver = theirs.node_client().client_auth_cert_resolver.clone();
+    echo_as_node(node.at, Arc::new(foreign_config)).await.unwrap_err();
     for protocols in [vec![b"h2".to_vec()], Vec::new()] {
         let mut config = ClientConfig::clone(&same.node_client());
         config.alpn_protocols = protocols;
         let refused = echo_as_node(node.at, Arc::new(config)).await.unwrap_err().to_string();
         assert!(refused.contains("NoApplicationProtocol"), "{refused}");
     }
-    let deaf = run_for(Fake::echo(), Trust { keyring: ours, nodes: None }, |_| {}).await;
-    let refused = echo_as_node(deaf.at, same.node_client()).await.unwrap_err().to_string();
+    let clients_only = run_for(Fake::echo(), Trust { keyring: ours, nodes: None }, |_| {}).await;
+    let refused = echo_as_node(clients_only.at, same.node_client()).await.unwrap_err().to_string();
     assert!(refused.contains("NoApplicationProtocol"), "{refused}");
 }
 
@@ -233,15 +233,15 @@ async fn a_plain_connection_from_another_machine_is_asked_to_use_tls() {
     };
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let at = listener.local_addr().unwrap();
-    let elsewhere: SocketAddr = "192.0.2.7:4000".parse().unwrap();
-    let taking = async {
+    let remote_peer: SocketAddr = "192.0.2.7:4000".parse().unwrap();
+    let serving = async {
         let slot = Arc::new(tokio::sync::Semaphore::new(1)).try_acquire_owned().unwrap();
-        ingress_listener.take(listener.accept().await.unwrap().0, elsewhere, ConnectionSlot::Client(slot), stop).await
+        ingress_listener.serve_connection(listener.accept().await.unwrap().0, remote_peer, ConnectionSlot::Client(slot), stop).await
     };
-    let (taken, connected) = tokio::join!(taking, Client::builder().node(at.to_string()).token(TOKEN).connect());
+    let (served, connected) = tokio::join!(serving, Client::builder().node(at.to_string()).token(TOKEN).connect());
     let error = connected.err().unwrap();
     assert_eq!((error.answer().unwrap().code, error.outcome()), (403, Outcome::NotRun), "{error:?}");
-    assert!(error.to_string().contains("commons secret ca") && taken.is_err(), "{error} {taken:?}");
+    assert!(error.to_string().contains("commons secret ca") && served.is_err(), "{error} {served:?}");
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ mod relay;
 mod response;
 mod upload;
 
-use super::{Origin, for_visitors, sandboxing};
+use super::{Origin, redact_for_visitors, sandboxing};
 use crate::accounts::secret;
 use crate::ingress::http::{call, files, headers, origin::client, public, reply};
 use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
@@ -117,7 +117,7 @@ pub(super) async fn answer(
     let service = target.route.serve.endpoint.service;
     let mut response = served.unwrap_or_else(|error| reply::error(&Error { id: service.into(), ..error }));
     match target.origin {
-        Origin::Node => sandboxing::every_reply(response.headers_mut()),
+        Origin::Node => sandboxing::add_security_headers(response.headers_mut()),
         Origin::Route => {
             response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
             // This keeps two apps from joining their origins through `document.domain`.
@@ -127,7 +127,7 @@ pub(super) async fn answer(
     response
 }
 
-async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent: Body) -> Result<Response, Error> {
+async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, raw_body: Body) -> Result<Response, Error> {
     let Target { route, id, rest, origin, owned } = target;
     let resolving = async {
         if let Some(owned) = owned {
@@ -136,17 +136,17 @@ async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent
         if id.is_empty() || id.len() > ID_BYTES_MAX {
             return Err(NO_SUCH_LINK.refuse("not found"));
         }
-        ask::<Owned>(ingress, ANYBODY, &route.resolve, &Resolve::default().id(id.clone())).await
+        call_as_visitor::<Owned>(ingress, ANYBODY, &route.resolve, &Resolve::default().id(id.clone())).await
     };
     let owned = match resolving.await {
         Ok(owned) => owned,
         Err(error) => {
-            files::put::drain(sent);
+            files::put::drain(raw_body);
             return Err(error);
         }
     };
     let can_stream = ingress.status.active_format() >= Format::V5;
-    let (body, unread) = upload::start(ingress, &parts.headers, sent, can_stream).await?;
+    let (body, unread) = upload::start(ingress, &parts.headers, raw_body, can_stream).await?;
     let mut headers = passed_headers(parts, *origin);
     headers.extend(client(ingress, parts).map(|address| Header::new(ADDRESS_HEADER, address.to_string())));
     let length = unread.as_ref().and_then(|unread| unread.length);
@@ -162,7 +162,7 @@ async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent
     let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
     let (mut served, streamed): (HttpResponse, _) = match can_stream {
         true => relay::visit(ingress, route, &owned.account, serve, unread, parts).await?,
-        false => (ask(ingress, &owned.account, &route.serve, &serve).await?, None),
+        false => (call_as_visitor(ingress, &owned.account, &route.serve, &serve).await?, None),
     };
     let stored = served.stored.take().zip(route.content.clone());
     let mut response = response::of(served, *origin)?;
@@ -185,7 +185,7 @@ fn stored_body(ingress: Arc<IngressState>, account: String, read: Arc<ResolvedEn
             if span.bytes == 0 {
                 return Ok::<_, Error>(None);
             }
-            let piece = ask::<Piece>(&ingress, &account, &read, &span).await?.content.0;
+            let piece = call_as_visitor::<Piece>(&ingress, &account, &read, &span).await?.content.0;
             let (at, bytes) = (span.at + piece.len() as u64, span.bytes.saturating_sub(piece.len() as u64));
             Ok(Some((piece, span.at(at).bytes(bytes))))
         }
@@ -193,7 +193,7 @@ fn stored_body(ingress: Arc<IngressState>, account: String, read: Arc<ResolvedEn
 }
 
 /// Calls an endpoint as a visitor of `account`.
-async fn ask<T: DeserializeOwned>(
+async fn call_as_visitor<T: DeserializeOwned>(
     ingress: &IngressState,
     account: &str,
     resolved: &Arc<ResolvedEndpoint>,
@@ -211,11 +211,11 @@ async fn enter(
     resolved: &Arc<ResolvedEndpoint>,
     request: &impl Serialize,
 ) -> Result<IngressResponse, Error> {
-    let caller = ingress.access.visitor(account).await.map_err(for_visitors)?;
+    let caller = ingress.access.visitor(account).await.map_err(redact_for_visitors)?;
     let (body, deadline) = (wire::endpoint::encode(request)?.into(), Instant::now() + TIME);
     let request_id = RequestId::None;
-    let entering = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    call::run(ingress, resolved, entering).await.map_err(for_visitors)
+    let ingress_request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
+    call::run(ingress, resolved, ingress_request).await.map_err(redact_for_visitors)
 }
 
 fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {

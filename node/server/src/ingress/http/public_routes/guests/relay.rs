@@ -5,8 +5,8 @@
 //! by then, at most about a mebibyte, is kept a little longer for a slow visitor.
 
 use super::upload::Unread;
-use super::{GuestRoute, TIME, enter, for_visitors};
-use crate::ingress::http::connection_guard::{ConnectionGuard, TAKES_WITHIN};
+use super::{GuestRoute, TIME, enter, redact_for_visitors};
+use crate::ingress::http::connection_guard::{ConnectionGuard, STALL_TIMEOUT};
 use crate::ingress::{IngressResponse, IngressState, Items, too_late};
 use actors::call::{Call, Dispatch};
 use axum::body::Body;
@@ -36,15 +36,15 @@ pub(super) async fn visit(
     let IngressResponse::Items(items) = enter(ingress, account, &route.visit, &visit).await? else {
         return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
     };
-    let (inside, endpoint) = (ingress.dispatch.clone(), route.signal.endpoint.clone());
-    let signals = Signals { inside, endpoint, account: account.into(), id };
-    let (wanted, wants) = mpsc::channel(1);
+    let (dispatcher, endpoint) = (ingress.dispatch.clone(), route.signal.endpoint.clone());
+    let signals = Signals { dispatcher, endpoint, account: account.into(), id };
+    let (request_piece, piece_requests) = mpsc::channel(1);
     if let Some(unread) = unread {
-        tokio::spawn(timeout(TIME, signals.clone().feed(unread, wants)));
+        tokio::spawn(timeout(TIME, signals.clone().feed(unread, piece_requests)));
     }
-    let mut relay = Relay { items, wanted, signals, _guard: parts.extensions.get().cloned() };
+    let mut relay = Relay { items, request_piece, signals, _guard: parts.extensions.get().cloned() };
     let first = timeout_at(deadline.into(), relay.next()).await.unwrap_or_else(|_| Err(too_late(&route.visit)));
-    let Some(Part { response: Some(response), is_last, goes_on, .. }) = first.map_err(for_visitors)? else {
+    let Some(Part { response: Some(response), is_last, goes_on, .. }) = first.map_err(redact_for_visitors)? else {
         return Err(reasons::PANICKED.refuse("the response is missing").with_outcome(Outcome::Unknown));
     };
     if is_last {
@@ -55,7 +55,7 @@ pub(super) async fn visit(
     }
     // hyper stops polling a body while it cannot send, so a separate task must time out a visitor who has stalled.
     let (pieces, received) = mpsc::channel(1);
-    tokio::spawn(timeout(TIME + TAKES_WITHIN, relay.pump(pieces)));
+    tokio::spawn(timeout(TIME + STALL_TIMEOUT, relay.pump(pieces)));
     Ok((response, Some(body(received))))
 }
 
@@ -77,7 +77,7 @@ fn body(received: mpsc::Receiver<Option<Vec<u8>>>) -> Body {
 struct Relay {
     items: Items,
     /// Asks [`Signals::feed`] to send the guest the next piece of the request body.
-    wanted: mpsc::Sender<()>,
+    request_piece: mpsc::Sender<()>,
     signals: Signals,
     /// Makes a stopping node wait for the guest to finish, as it waits for any request in flight.
     _guard: Option<ConnectionGuard>,
@@ -92,7 +92,7 @@ impl Relay {
                 return Ok(Some(part));
             }
             // The guest asks for one piece at a time, and for none after the last.
-            let _ = self.wanted.try_send(());
+            let _ = self.request_piece.try_send(());
         }
         Ok(None)
     }
@@ -128,7 +128,7 @@ impl Relay {
 /// request has already been admitted, so the signals count against no quota.
 #[derive(Clone)]
 struct Signals {
-    inside: Arc<dyn Dispatch>,
+    dispatcher: Arc<dyn Dispatch>,
     endpoint: Endpoint,
     account: Arc<str>,
     id: String,
@@ -145,13 +145,13 @@ impl Signals {
             body: wire::endpoint::encode(&signal.id(self.id.clone()))?.into(),
             stale_ok: false,
         };
-        self.inside.call(call).await.map(drop)
+        self.dispatcher.call(call).await.map(drop)
     }
 
     /// Sends the next piece of the request body each time the guest asks for one.
-    async fn feed(self, mut unread: Unread, mut wants: mpsc::Receiver<()>) -> Result<(), Error> {
+    async fn feed(self, mut unread: Unread, mut piece_requests: mpsc::Receiver<()>) -> Result<(), Error> {
         let mut number = 0;
-        while wants.recv().await.is_some() {
+        while piece_requests.recv().await.is_some() {
             let signal = match unread.next_piece().await {
                 Ok((piece, is_last)) => Signal::default().number(number).piece(wire::Bytes(piece)).is_last(is_last),
                 Err(error) => Signal::default().error(error.detail),

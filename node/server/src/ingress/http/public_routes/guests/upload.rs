@@ -16,9 +16,9 @@ use tokio::time::{Instant, timeout_at};
 use wire::{Error, error::reasons};
 
 /// How long to wait for the end of a body of unknown length. After that, the guest starts with what has arrived.
-const WHOLE_WITHIN: Duration = Duration::from_millis(250);
+const WHOLE_BODY_WAIT: Duration = Duration::from_millis(250);
 /// How long to wait for more data after a piece's first bytes, before the piece is passed on.
-const PIECE_WITHIN: Duration = Duration::from_millis(1);
+const PIECE_WAIT: Duration = Duration::from_millis(1);
 const PIECE_BYTES_MAX: usize = 256 << 10;
 
 /// The part of a body that has not been passed to the guest yet. Whatever the guest never asks for is read and
@@ -54,7 +54,7 @@ pub(super) async fn start(
         _ => {
             // With an `Idempotency-Key`, the request id is derived from the start of the body too. The start must
             // therefore not depend on timing, or on whether the length is declared.
-            let until = Instant::now() + if has_key { super::TIME } else { WHOLE_WITHIN };
+            let until = Instant::now() + if has_key { super::TIME } else { WHOLE_BODY_WAIT };
             match timeout_at(until, unread.fill(&mut start, BODY_BYTES_MAX, |bytes| arriving.grow(bytes))).await {
                 Ok(filled) => filled?,
                 Err(_) if has_key => return Err(TOO_SLOW.refuse("the body did not arrive in time")),
@@ -70,7 +70,7 @@ impl Unread {
     pub async fn next_piece(&mut self) -> Result<(Vec<u8>, bool), Error> {
         let mut piece = vec![];
         self.receive().await?;
-        let filled = timeout_at(Instant::now() + PIECE_WITHIN, self.fill(&mut piece, PIECE_BYTES_MAX, |_| Ok(())));
+        let filled = timeout_at(Instant::now() + PIECE_WAIT, self.fill(&mut piece, PIECE_BYTES_MAX, |_| Ok(())));
         filled.await.unwrap_or(Ok(()))?;
         Ok((piece, self.has_ended))
     }
