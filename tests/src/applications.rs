@@ -1,8 +1,8 @@
 //! Runs `commons test` on the examples, and on the applications with a planted bug in `tests/applications`.
 
 use crate::binary;
-use crate::cli::Ran;
-use crate::place::{self, Place};
+use crate::cli::CommandOutput;
+use crate::place::{self, TempDir};
 use anyhow::{Result, ensure};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ pub fn path(relative: &str) -> PathBuf {
 
 /// Runs `commons test` in a project's folder. The command itself aborts a run that hangs, so no time limit is needed
 /// here.
-pub fn run(project: &Path, args: &[&str]) -> Result<Ran> {
+pub fn run(project: &Path, args: &[&str]) -> Result<CommandOutput> {
     let mut command = Command::new(binary::commons()?);
     command.arg("test").args(args).current_dir(project).stdin(Stdio::null());
     command.env("COMMONS_WASM_CACHE", binary::wasm_cache()?).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
@@ -24,10 +24,10 @@ pub fn run(project: &Path, args: &[&str]) -> Result<Ran> {
 
 /// Returns the result of each test that ran, and checks that the exit code agrees with them.
 pub fn results(project: &Path, args: &[&str]) -> Result<Vec<Value>> {
-    let ran = run(project, &[args, &["-o", "json"]].concat())?;
-    let results: Vec<Value> = serde_json::Deserializer::from_str(&ran.out).into_iter().collect::<Result<_, _>>()?;
+    let output = run(project, &[args, &["-o", "json"]].concat())?;
+    let results: Vec<Value> = serde_json::Deserializer::from_str(&output.out).into_iter().collect::<Result<_, _>>()?;
     let has_failed = results.iter().any(|result| !result["failure"].is_null());
-    ensure!(!results.is_empty() && ran.code == Some(has_failed.into()), "{}: {ran:#?}", project.display());
+    ensure!(!results.is_empty() && output.code == Some(has_failed.into()), "{}: {output:#?}", project.display());
     Ok(results)
 }
 
@@ -51,8 +51,8 @@ pub fn check_examples_pass(seeds: u32) -> Result<()> {
 }
 
 /// Returns a copy of a test application with its bug fixed: the files in its `corrected` folder replace the originals.
-pub fn corrected(name: &str) -> Result<Place> {
-    let (original, copy) = (path("tests/applications").join(name), Place::new()?);
+pub fn corrected(name: &str) -> Result<TempDir> {
+    let (original, copy) = (path("tests/applications").join(name), TempDir::new()?);
     place::copy(&original, copy.path())?;
     place::copy(&original.join("corrected"), copy.path())?;
     Ok(copy)

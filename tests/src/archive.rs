@@ -2,9 +2,9 @@
 //!
 //! In the end all nodes are killed. The newest restore point, and one from after each kill, are restored and audited.
 
-use crate::backups::{Acknowledged, SOON, TELLERS, THREE, audit, open_wallets, operate, transfer};
+use crate::backups::{Acknowledged, TIMEOUT, TELLERS, THREE, audit, open_wallets, run_cli, transfer};
 use crate::cluster::Cluster;
-use crate::place::Place;
+use crate::place::TempDir;
 use crate::{Setup, Verb, cli, wait};
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -32,7 +32,7 @@ fn ranges(store: &str) -> Result<Vec<Value>> {
 /// Waits until the archive has a restore point later than the current time, and returns that current time.
 async fn archived(store: &str) -> Result<i64> {
     let now_ns = now_ns();
-    wait::until("a later restore point", SOON, || async {
+    wait::until("a later restore point", TIMEOUT, || async {
         // Each listing starts a process, so poll less often than usual.
         wait::pass(Duration::from_millis(300)).await;
         let end_ns = ranges(store)?.last().map(|range| time(&range["to"])).transpose()?;
@@ -43,13 +43,13 @@ async fn archived(store: &str) -> Result<i64> {
 
 /// Kills and restarts a node `kills` times, starting with the node that archives the log.
 pub async fn under_kills(kills: usize) -> Result<()> {
-    let (seed, place, mut cluster) = (crate::seed(), Place::new()?, Cluster::start(THREE, None).await?);
-    cluster.settled(SOON).await?;
-    let (nodes, acknowledged) = (cluster.https(0), Acknowledged::default());
+    let (seed, temp_dir, mut cluster) = (crate::seed(), TempDir::new()?, Cluster::start(THREE, None).await?);
+    cluster.settled(TIMEOUT).await?;
+    let (nodes, acknowledged) = (cluster.http_clients(0), Acknowledged::default());
     open_wallets(&nodes).await?;
-    let [store, secret] = [place.path().into(), cluster.nodes[0].path("secret")].map(|path| path.display().to_string());
+    let [store, secret] = [temp_dir.path().into(), cluster.nodes[0].path("secret")].map(|path| path.display().to_string());
     for (key, value) in [("backup.archive_every", "1s"), ("backup.to", store.as_str())] {
-        let set = operate(&cluster.nodes[0], &["config", "set", key, value])?;
+        let set = run_cli(&cluster.nodes[0], &["config", "set", key, value])?;
         ensure!(set.code == Some(0), "{set:?}");
     }
     let (mut tasks, (_stop, stopped)) = (JoinSet::new(), watch::channel(false));
@@ -66,8 +66,8 @@ pub async fn under_kills(kills: usize) -> Result<()> {
             wait::pass(Duration::from_millis(5)).await;
         }
     });
-    let has_archived = || cluster.nodes.iter().position(|node| node.said().contains("made a backup"));
-    let archiver = wait::until("the first backup", SOON, || std::future::ready(Ok(has_archived()))).await?;
+    let has_archived = || cluster.nodes.iter().position(|node| node.stderr().contains("made a backup"));
+    let archiver = wait::until("the first backup", TIMEOUT, || std::future::ready(Ok(has_archived()))).await?;
     let mut times = Vec::new();
     for kill in 0..kills {
         archived(&store).await?;
@@ -95,15 +95,15 @@ pub async fn under_kills(kills: usize) -> Result<()> {
         let point_ns = time(&restored["point"])?;
         ensure!(at_ns.map_or(point_ns > last_ns, |at_ns| point_ns <= at_ns), "{restored} for {at:?}");
         let before = samples.iter().rfind(|(.., ns)| *ns < point_ns).context("no sample precedes the restore point")?.1;
-        let held = audit(&setup.start().await?, before).await.with_context(|| format!("seed {seed}: {restored}"))?;
+        let counts = audit(&setup.start().await?, before).await.with_context(|| format!("seed {seed}: {restored}"))?;
         // A restore point's time is rounded down to a millisecond. Each client may have had one transfer in flight.
         if let Some((_, after, _)) = samples.iter().find(|(ns, ..)| *ns > point_ns + 1_000_000) {
             ensure!(
-                held.iter().zip(after).all(|(held, after)| *held <= after + 1),
-                "restored {held:?} transfers, but only {after:?} had been acknowledged just after the restore point"
+                counts.iter().zip(after).all(|(count, after)| *count <= after + 1),
+                "restored {counts:?} transfers, but only {after:?} had been acknowledged just after the restore point"
             );
         }
-        println!("{}: {held:?} transfers, {before:?} had been acknowledged", restored["point"]);
+        println!("{}: {counts:?} transfers, {before:?} had been acknowledged", restored["point"]);
     }
     Ok(())
 }

@@ -3,11 +3,11 @@
 //! Each backup that reports success is restored and started. Its total balance must be correct, and it must hold every
 //! transfer that had been acknowledged when the backup began.
 
-use crate::cli::{self, Ran};
+use crate::cli::{self, CommandOutput};
 use crate::cluster::{Cluster, Size};
 use crate::faults::{Cut, Network};
 use crate::http::Http;
-use crate::place::Place;
+use crate::place::TempDir;
 use crate::{Node, Setup, Verb, wait};
 use anyhow::{Context, Result, ensure};
 use rand::rngs::StdRng;
@@ -21,17 +21,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::sync::watch;
 
-pub(crate) const SOON: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const THREE: Size = Size { nodes: 3, groups: 4 };
 const WALLETS: usize = 12;
-const EACH: i64 = 1_000_000;
+const INITIAL_BALANCE: i64 = 1_000_000;
 pub(crate) const TELLERS: usize = 4;
 
 /// For each teller (a client that makes transfers), the number of its transfers that have been acknowledged.
 pub(crate) type Acknowledged = Arc<[AtomicUsize; TELLERS]>;
 
 /// Runs the command line against a node.
-pub fn operate(node: &Node, args: &[&str]) -> Result<Ran> {
+pub fn run_cli(node: &Node, args: &[&str]) -> Result<CommandOutput> {
     let (address, token) = (node.listen().to_string(), node.token().unwrap_or_default());
     cli::commons([&["--node", &address, "--token", &token], args].concat())
 }
@@ -46,14 +46,14 @@ pub async fn restore(from: &Path, secret: &Path, setup: Setup) -> Result<Node> {
 
 /// Makes backups until `wanted` have succeeded. Nodes are cut off only where network namespaces are available.
 pub async fn under_faults(wanted: usize) -> Result<()> {
-    let (seed, place) = (crate::seed(), Place::new()?);
+    let (seed, temp_dir) = (crate::seed(), TempDir::new()?);
     println!("seed {seed}");
     let network = Network::missing().is_none().then(|| Network::make(THREE.nodes)).transpose()?;
     let mut cluster = Cluster::start(THREE, network).await?;
-    cluster.settled(SOON).await?;
-    let (nodes, mut random) = (cluster.https(0), StdRng::seed_from_u64(seed));
+    cluster.settled(TIMEOUT).await?;
+    let (nodes, mut random) = (cluster.http_clients(0), StdRng::seed_from_u64(seed));
     open_wallets(&nodes).await?;
-    let (store, ca, secret) = (place.path().join("backups"), place.path().join("ca"), cluster.nodes[0].path("secret"));
+    let (store, ca, secret) = (temp_dir.path().join("backups"), temp_dir.path().join("ca"), cluster.nodes[0].path("secret"));
     std::fs::write(&ca, cli::commons(["secret", "ca", "--data", &cluster.nodes[0].data().to_string_lossy()])?.out)?;
     let acknowledged = Acknowledged::default();
     let counts = || acknowledged.each_ref().map(|count| count.load(Ordering::SeqCst));
@@ -62,11 +62,11 @@ pub async fn under_faults(wanted: usize) -> Result<()> {
         let (stop, stopped) = watch::channel(false);
         let teller =
             |n| tokio::spawn(transfer(nodes.clone(), n, random.random(), acknowledged.clone(), stopped.clone()));
-        let (at_first, tellers): (_, Vec<_>) = (counts(), (0..TELLERS).map(teller).collect());
-        wait::until("transfers", SOON, || async { Ok((counts() != at_first).then_some(())) }).await?;
+        let (initial_counts, tellers): (_, Vec<_>) = (counts(), (0..TELLERS).map(teller).collect());
+        wait::until("transfers", TIMEOUT, || async { Ok((counts() != initial_counts).then_some(())) }).await?;
 
-        let (asked, victim) = (&cluster.nodes[random.random_range(0..3)], random.random_range(0..3));
-        let (address, token) = (asked.listen().to_string(), asked.token().context("no token")?);
+        let (coordinator, victim) = (&cluster.nodes[random.random_range(0..3)], random.random_range(0..3));
+        let (address, token) = (coordinator.listen().to_string(), coordinator.token().context("no token")?);
         let [store_arg, ca_arg] = [&store, &ca].map(|path| path.display().to_string());
         let before = counts();
         let backup = tokio::task::spawn_blocking(move || {
@@ -84,25 +84,25 @@ pub async fn under_faults(wanted: usize) -> Result<()> {
         // Keep the fault active for longer than an election takes, unless the backup ends first.
         let until = tokio::time::Instant::now() + Duration::from_secs(3);
         let is_over = || backup.is_finished() || tokio::time::Instant::now() > until;
-        wait::until("the backup to end", SOON, || async { Ok(is_over().then_some(())) }).await?;
+        wait::until("the backup to end", TIMEOUT, || async { Ok(is_over().then_some(())) }).await?;
         match network {
             Some(network) => network.heal()?,
             None => cluster.nodes[victim].restart().await?,
         }
-        let made = backup.await??;
+        let output = backup.await??;
         stop.send_replace(true);
         for teller in tellers {
             teller.await??;
         }
-        cluster.settled(SOON).await?;
-        if made.code == Some(0) {
+        cluster.settled(TIMEOUT).await?;
+        if output.code == Some(0) {
             let node = restore(&store, &secret, Setup::new(Verb::Start)?).await?;
-            audit(&node, before).await.with_context(|| format!("seed {seed}: {}", made.out))?;
+            audit(&node, before).await.with_context(|| format!("seed {seed}: {}", output.out))?;
             succeeded += 1;
         } else {
-            println!("failed: {}", made.err.trim());
+            println!("failed: {}", output.err.trim());
             failed += 1;
-            ensure!(failed <= 2 + wanted / 2, "seed {seed}: too many backups fail: {made:?}");
+            ensure!(failed <= 2 + wanted / 2, "seed {seed}: too many backups fail: {output:?}");
         }
     }
     println!("{succeeded} backups restored, {failed} failed, under {} transfers", counts().iter().sum::<usize>());
@@ -113,7 +113,7 @@ pub(crate) async fn open_wallets(nodes: &[Http]) -> Result<()> {
     for wallet in 0..WALLETS {
         let id = format!("w{wallet}");
         call(nodes, "/v1/wallet/Create", &json!({"id": id}), &format!("create-{id}")).await?;
-        call(nodes, "/v1/wallet/Credit", &json!({"id": id, "amount": EACH, "reference": "start"}), &id).await?;
+        call(nodes, "/v1/wallet/Credit", &json!({"id": id, "amount": INITIAL_BALANCE, "reference": "start"}), &id).await?;
     }
     Ok(())
 }
@@ -121,9 +121,9 @@ pub(crate) async fn open_wallets(nodes: &[Http]) -> Result<()> {
 /// Tries the nodes in turn with the same request id, until the call succeeds.
 async fn call(nodes: &[Http], path: &str, body: &Value, id: &str) -> Result<()> {
     let turn = AtomicUsize::new(id.bytes().map(usize::from).sum());
-    wait::until(path, SOON, || async {
+    wait::until(path, TIMEOUT, || async {
         let node = &nodes[turn.fetch_add(1, Ordering::Relaxed) % nodes.len()];
-        let Ok(reply) = node.call_once(path, body, id).await else { return Ok(None) };
+        let Ok(reply) = node.call_with_id(path, body, id).await else { return Ok(None) };
         ensure!(reply.code == 200 || reply.code >= 500 || reply.text().contains("in_flight"), "{}", reply.text());
         Ok((reply.code == 200).then_some(()))
     })
@@ -171,17 +171,17 @@ pub(crate) async fn audit(node: &Node, acknowledged: [usize; TELLERS]) -> Result
         let sums = reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice())))?;
         Ok(sums.at_rest().then_some((sums, wallets)))
     };
-    let (sums, wallets) = wait::until("the transfers in flight to finish", SOON, read).await?;
-    ensure!(sums.balances == i128::from(EACH) * WALLETS as i128, "the money does not add up: {sums:?}");
+    let (sums, wallets) = wait::until("the transfers in flight to finish", TIMEOUT, read).await?;
+    ensure!(sums.balances == i128::from(INITIAL_BALANCE) * WALLETS as i128, "the money does not add up: {sums:?}");
     let references: BTreeSet<_> =
         wallets.iter().flat_map(|(_, entries)| entries).map(|entry| &entry.reference).collect();
     let count = |teller| references.iter().filter(|reference| reference.starts_with(&format!("{teller}-"))).count();
-    let held: [usize; TELLERS] = std::array::from_fn(count);
+    let counts: [usize; TELLERS] = std::array::from_fn(count);
     for (teller, acknowledged) in acknowledged.into_iter().enumerate() {
         // A backup is a point-in-time snapshot, so it must hold a prefix of each teller's transfers.
         let missing =
-            (0..held[teller].max(acknowledged)).find(|number| !references.contains(&format!("{teller}-{number}")));
+            (0..counts[teller].max(acknowledged)).find(|number| !references.contains(&format!("{teller}-{number}")));
         ensure!(missing.is_none(), "teller {teller} lacks transfer {missing:?}; {acknowledged} had been acknowledged");
     }
-    node.check_no_panic().map(|()| held)
+    node.check_no_panic().map(|()| counts)
 }

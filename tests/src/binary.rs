@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 /// Returns the path of the `commons` binary: `COMMONS_BIN`, which `cargo xtask test` and `chaos` set, or else the
 /// binary in this test's target directory.
 pub fn commons() -> Result<PathBuf> {
-    let told = std::env::var_os("COMMONS_BIN").filter(|path| !path.is_empty()).map(PathBuf::from);
-    let path = match told {
+    let from_env = std::env::var_os("COMMONS_BIN").filter(|path| !path.is_empty()).map(PathBuf::from);
+    let path = match from_env {
         Some(path) => path,
-        None => beside_this("commons")?,
+        None => in_target_dir("commons")?,
     };
     if !path.is_file() {
         bail!(
@@ -22,7 +22,7 @@ pub fn commons() -> Result<PathBuf> {
 
 /// Returns the path of one of the client's examples, which `cargo test --workspace` also builds.
 pub fn example(name: &str) -> Result<PathBuf> {
-    let path = beside_this("examples")?.join(name);
+    let path = in_target_dir("examples")?.join(name);
     if !path.is_file() {
         bail!("there is no {}: `cargo build -p client --examples` builds it", path.display());
     }
@@ -31,7 +31,7 @@ pub fn example(name: &str) -> Result<PathBuf> {
 
 /// Returns the path of another binary of the workspace.
 pub fn program(name: &str) -> Result<PathBuf> {
-    let path = beside_this(name)?;
+    let path = in_target_dir(name)?;
     if !path.is_file() {
         bail!("there is no {}: `cargo build --workspace --bins` builds it", path.display());
     }
@@ -40,12 +40,12 @@ pub fn program(name: &str) -> Result<PathBuf> {
 
 /// Returns the directory of compiled code that all test nodes share, so that QuickJS is compiled once.
 pub fn wasm_cache() -> Result<PathBuf> {
-    beside_this("wasm-cache")
+    in_target_dir("wasm-cache")
 }
 
 /// Returns the path of a file in the profile's target directory. Tests run from its `deps` subdirectory, and binaries
 /// from the directory itself.
-fn beside_this(name: &str) -> Result<PathBuf> {
+fn in_target_dir(name: &str) -> Result<PathBuf> {
     let own = std::env::current_exe()?;
     let folder = own.parent().context("the path of the test binary has no parent directory")?;
     let folder = if folder.ends_with("deps") { folder.parent().unwrap_or(Path::new("/")) } else { folder };

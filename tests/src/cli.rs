@@ -9,46 +9,46 @@ use std::process::{Command, Output, Stdio};
 
 /// What a command printed, and its exit code.
 #[derive(Debug)]
-pub struct Ran {
+pub struct CommandOutput {
     pub code: Option<i32>,
     pub out: String,
     pub err: String,
 }
 
-impl Ran {
+impl CommandOutput {
     pub fn json(&self) -> Result<Value> {
         serde_json::from_str(&self.out).with_context(|| format!("no JSON on stdout: {self:?}"))
     }
 }
 
-impl From<Output> for Ran {
-    fn from(output: Output) -> Ran {
+impl From<Output> for CommandOutput {
+    fn from(output: Output) -> CommandOutput {
         let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        Ran { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
+        CommandOutput { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
     }
 }
 
 /// Runs `commons` with these arguments, and without the inherited environment variables that would affect it.
-pub fn commons<'a>(args: impl IntoIterator<Item = &'a str>) -> Result<Ran> {
+pub fn commons<'a>(args: impl IntoIterator<Item = &'a str>) -> Result<CommandOutput> {
     Ok(command()?.args(args).stdin(Stdio::null()).output()?.into())
 }
 
 /// Like [`commons`], with these additional environment variables.
-pub fn commons_in<'a>(env: Vec<(&str, OsString)>, args: impl IntoIterator<Item = &'a str>) -> Result<Ran> {
+pub fn commons_in<'a>(env: Vec<(&str, OsString)>, args: impl IntoIterator<Item = &'a str>) -> Result<CommandOutput> {
     Ok(command()?.envs(env).args(args).stdin(Stdio::null()).output()?.into())
 }
 
 /// Like [`commons`], with the given input on stdin.
-pub fn commons_reading<'a>(args: impl IntoIterator<Item = &'a str>, input: &str) -> Result<Ran> {
+pub fn commons_reading<'a>(args: impl IntoIterator<Item = &'a str>, input: &str) -> Result<CommandOutput> {
     let mut command = command()?;
     let mut child = command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
     // A command that needs no input may have exited already.
-    let _ = child.stdin.take().context("piped")?.write_all(input.as_bytes());
+    let _ = child.stdin.take().context("the command has no stdin pipe")?.write_all(input.as_bytes());
     Ok(child.wait_with_output()?.into())
 }
 
 /// Runs `commons call …` against this node.
-pub fn call<'a>(node: &Node, args: impl IntoIterator<Item = &'a str>) -> Result<Ran> {
+pub fn call<'a>(node: &Node, args: impl IntoIterator<Item = &'a str>) -> Result<CommandOutput> {
     let mut command = command()?;
     command.arg("--node").arg(node.listen().to_string());
     if let Some(token) = node.token() {
@@ -60,12 +60,12 @@ pub fn call<'a>(node: &Node, args: impl IntoIterator<Item = &'a str>) -> Result<
 /// Returns a `commons` command that is killed when the test ends, or after a minute. A command that hangs exits with
 /// code 124.
 fn command() -> Result<Command> {
-    let leash = ["setpriv", "--pdeathsig", "KILL"];
-    let words = [&leash[..], &["timeout", "--foreground", "60"], &leash].concat();
+    let kill_with_parent = ["setpriv", "--pdeathsig", "KILL"];
+    let argv = [&kill_with_parent[..], &["timeout", "--foreground", "60"], &kill_with_parent].concat();
     let mut command = match binary::on_path("setpriv") {
         true => {
-            let mut command = Command::new(words[0]);
-            command.args(&words[1..]).arg(binary::commons()?);
+            let mut command = Command::new(argv[0]);
+            command.args(&argv[1..]).arg(binary::commons()?);
             command
         }
         false => Command::new(binary::commons()?),

@@ -57,7 +57,7 @@ impl Http {
     }
 
     /// Like [`Http::call`], with an `Idempotency-Key` header.
-    pub async fn call_once(&self, path: &str, body: &Value, key: &str) -> Result<Reply, Lost> {
+    pub async fn call_with_id(&self, path: &str, body: &Value, key: &str) -> Result<Reply, Lost> {
         self.send("POST", path, &[("Idempotency-Key", key)], body.to_string().as_bytes()).await
     }
 
@@ -81,7 +81,7 @@ impl Http {
             bail!("answered {}: {}", reply.code, reply.text());
         }
         ensure!(reply.header("transfer-encoding") == Some("chunked"), "the response is not a stream: {}", reply.head);
-        Ok(Lines { input, heard: vec![] })
+        Ok(Lines { input, buffer: vec![] })
     }
 
     fn request(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
@@ -115,22 +115,22 @@ impl Http {
 #[derive(Debug)]
 pub struct Lines {
     input: BufReader<TcpStream>,
-    heard: Vec<u8>,
+    buffer: Vec<u8>,
 }
 
 impl Lines {
     /// Returns the next item, or `None` at the end of the stream. Empty lines are keep-alives and are skipped.
     pub async fn next(&mut self) -> Result<Option<Value>> {
         loop {
-            while let Some(end) = self.heard.iter().position(|byte| *byte == b'\n') {
-                let line: Vec<u8> = self.heard.drain(..=end).collect();
+            while let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
+                let line: Vec<u8> = self.buffer.drain(..=end).collect();
                 if !line.trim_ascii().is_empty() {
                     return Ok(Some(serde_json::from_slice(&line)?));
                 }
             }
-            let more = timeout(ANSWER_WITHIN, chunk(&mut self.input, &mut self.heard));
+            let more = timeout(ANSWER_WITHIN, chunk(&mut self.input, &mut self.buffer));
             if more.await.with_context(|| format!("no item within {ANSWER_WITHIN:?}"))?? == 0 {
-                ensure!(self.heard.is_empty(), "truncated last line: {:?}", String::from_utf8_lossy(&self.heard));
+                ensure!(self.buffer.is_empty(), "truncated last line: {:?}", String::from_utf8_lossy(&self.buffer));
                 return Ok(None);
             }
         }

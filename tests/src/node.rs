@@ -16,13 +16,13 @@ use std::time::Duration;
 const READY_WITHIN: Duration = Duration::from_secs(60);
 /// The time limit from SIGTERM to exit: 5 s to transfer leaderships, 5 s for calls at the node's listeners, 3 s for
 /// calls from other nodes, and time to close.
-const GONE_WITHIN: Duration = Duration::from_secs(20);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// How a node's process exited, and what it wrote to stderr.
 #[derive(Debug)]
 pub struct Exit {
     pub status: ExitStatus,
-    pub said: String,
+    pub stderr: String,
 }
 
 impl Exit {
@@ -37,21 +37,21 @@ pub struct Node {
     pub setup: Setup,
     child: Option<Child>,
     /// The number of times that the node has been started. Each run writes its output to its own file.
-    lives: usize,
+    runs: usize,
 }
 
 impl Node {
     pub(crate) fn of(setup: Setup) -> Node {
-        Node { setup, child: None, lives: 0 }
+        Node { setup, child: None, runs: 0 }
     }
 
     /// Starts a new process for the node, without waiting until it is ready.
     pub fn spawn(&mut self) -> Result<()> {
         ensure!(self.child.is_none(), "the node is already running");
-        self.lives += 1;
+        self.runs += 1;
         let file = |path: PathBuf| OpenOptions::new().create(true).append(true).open(path);
         let mut command = self.setup.command()?;
-        command.stdin(Stdio::null()).stdout(file(self.out_file())?).stderr(file(self.said_in())?);
+        command.stdin(Stdio::null()).stdout(file(self.stdout_file())?).stderr(file(self.stderr_file())?);
         self.child = Some(command.spawn().with_context(|| format!("cannot start {command:?}"))?);
         Ok(())
     }
@@ -67,10 +67,10 @@ impl Node {
             }
             if let Some(status) = self.running().try_wait()? {
                 self.child = None;
-                bail!("the node exited ({status}) before it was ready; its log:\n{}", self.said());
+                bail!("the node exited ({status}) before it was ready; its log:\n{}", self.stderr());
             }
             if left.is_zero() {
-                bail!("the node was not ready within {READY_WITHIN:?}; its log:\n{}", self.said());
+                bail!("the node was not ready within {READY_WITHIN:?}; its log:\n{}", self.stderr());
             }
             wait::pass(Duration::from_millis(10)).await;
         }
@@ -89,7 +89,7 @@ impl Node {
     }
 
     fn running(&mut self) -> &mut Child {
-        self.child.as_mut().expect("the node is not running")
+        self.child.as_mut().expect("the caller must have started the node")
     }
 
     pub fn is_running(&mut self) -> bool {
@@ -97,13 +97,13 @@ impl Node {
     }
 
     pub fn pid(&self) -> u32 {
-        self.child.as_ref().expect("the node is not running").id()
+        self.child.as_ref().expect("the caller must have started the node").id()
     }
 
-    /// Returns a memory figure from `/proc/PID/status`, in bytes. `line` is the name of the field.
-    pub fn memory(&self, line: &str) -> Result<u64> {
+    /// Returns a memory figure from `/proc/PID/status`, in bytes. `field` is the name of the field.
+    pub fn memory(&self, field: &str) -> Result<u64> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
-        let found = status.lines().find_map(|said| said.strip_prefix(line)).context("no such field in /proc")?;
+        let found = status.lines().find_map(|line| line.strip_prefix(field)).context("no such field in /proc")?;
         let kib: u64 = found.trim_matches([':', ' ', '\t']).trim_end_matches(" kB").trim().parse()?;
         Ok(kib << 10)
     }
@@ -120,7 +120,7 @@ impl Node {
     /// Sends SIGTERM, waits for the process to exit, and returns how it exited.
     pub async fn stop(&mut self) -> Result<Exit> {
         self.signal("TERM")?;
-        self.ended(GONE_WITHIN).await
+        self.ended(EXIT_TIMEOUT).await
     }
 
     pub fn signal(&mut self, name: &str) -> Result<()> {
@@ -134,44 +134,44 @@ impl Node {
             let status = child.try_wait();
             async { Ok(status?) }
         });
-        let status = status.await.with_context(|| format!("the node's log:\n{}", self.said()))?;
+        let status = status.await.with_context(|| format!("the node's log:\n{}", self.stderr()))?;
         self.child = None;
-        Ok(Exit { status, said: self.said() })
+        Ok(Exit { status, stderr: self.stderr() })
     }
 
     /// Returns what the latest run of the node has written to stderr.
-    pub fn said(&self) -> String {
-        String::from_utf8_lossy(&std::fs::read(self.said_in()).unwrap_or_default()).into_owned()
+    pub fn stderr(&self) -> String {
+        String::from_utf8_lossy(&std::fs::read(self.stderr_file()).unwrap_or_default()).into_owned()
     }
 
     /// Fails if any run of the node has logged a panic. A panic is a bug even if it was caught.
     pub fn check_no_panic(&self) -> Result<()> {
-        for life in 1..=self.lives {
-            let said = std::fs::read(self.said_file(life)).unwrap_or_default();
-            let said = String::from_utf8_lossy(&said);
-            if let Some(at) = said.find("panicked") {
-                let from = said[..at].rfind('\n').map_or(0, |end| end + 1);
-                bail!("the node panicked in run {life}: {}", said[from..].chars().take(600).collect::<String>());
+        for run in 1..=self.runs {
+            let stderr = std::fs::read(self.stderr_file_of_run(run)).unwrap_or_default();
+            let stderr = String::from_utf8_lossy(&stderr);
+            if let Some(at) = stderr.find("panicked") {
+                let from = stderr[..at].rfind('\n').map_or(0, |end| end + 1);
+                bail!("the node panicked in run {run}: {}", stderr[from..].chars().take(600).collect::<String>());
             }
         }
         Ok(())
     }
 
     /// Returns what the latest run of the node has written to stdout.
-    pub fn printed(&self) -> String {
-        String::from_utf8_lossy(&std::fs::read(self.out_file()).unwrap_or_default()).into_owned()
+    pub fn stdout(&self) -> String {
+        String::from_utf8_lossy(&std::fs::read(self.stdout_file()).unwrap_or_default()).into_owned()
     }
 
-    fn out_file(&self) -> PathBuf {
-        self.setup.place.path().join(format!("out-{}", self.lives))
+    fn stdout_file(&self) -> PathBuf {
+        self.setup.temp_dir.path().join(format!("out-{}", self.runs))
     }
 
-    fn said_in(&self) -> PathBuf {
-        self.said_file(self.lives)
+    fn stderr_file(&self) -> PathBuf {
+        self.stderr_file_of_run(self.runs)
     }
 
-    fn said_file(&self, life: usize) -> PathBuf {
-        self.setup.place.path().join(format!("said-{life}"))
+    fn stderr_file_of_run(&self, run: usize) -> PathBuf {
+        self.setup.temp_dir.path().join(format!("said-{run}"))
     }
 
     pub fn http(&self) -> SocketAddr {
@@ -244,9 +244,9 @@ impl Drop for Node {
             }
         }
         if std::thread::panicking() {
-            let said = self.said();
-            let tail = said.char_indices().rev().nth(4_000).map_or(0, |(at, _)| at);
-            eprintln!("--- the end of the node's log:\n{}---", &said[tail..]);
+            let stderr = self.stderr();
+            let tail = stderr.char_indices().rev().nth(4_000).map_or(0, |(at, _)| at);
+            eprintln!("--- the end of the node's log:\n{}---", &stderr[tail..]);
         }
     }
 }

@@ -25,8 +25,8 @@ impl Program {
         let lock = std::fs::read(folder.join("package-lock.json")).context("package-lock.json")?;
         let installed = cache.join(format!("npm-{:016x}", hash(&lock)));
         // Without this lock, tests in one process would install into the same directory at the same time.
-        static TURN: Mutex<()> = Mutex::new(());
-        let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+        static INSTALL_LOCK: Mutex<()> = Mutex::new(());
+        let _guard = INSTALL_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
         if !installed.is_dir() {
             install(folder, &installed)?;
         }
@@ -49,9 +49,9 @@ impl Program {
         for name in ["NODE_OPTIONS", "M3O_API_TOKEN", "MICRO_KEY"] {
             command.env_remove(name);
         }
-        let ran = command.stdin(Stdio::null()).output()?;
-        let (out, err) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
-        ensure!(ran.status.success(), "{} ended with {}:\n{err}\n{out}", self.script.display(), ran.status);
+        let output = command.stdin(Stdio::null()).output()?;
+        let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        ensure!(output.status.success(), "{} ended with {}:\n{err}\n{out}", self.script.display(), output.status);
         Ok(out.into_owned())
     }
 }
@@ -65,20 +65,20 @@ fn hash(lock: &[u8]) -> u64 {
 /// Installs into a temporary directory and then renames it, because tests run in parallel and one may be killed
 /// halfway.
 fn install(folder: &Path, to: &Path) -> Result<()> {
-    let own = to.with_extension(std::process::id().to_string());
-    std::fs::create_dir_all(&own).with_context(|| format!("cannot create {}", own.display()))?;
+    let staging = to.with_extension(std::process::id().to_string());
+    std::fs::create_dir_all(&staging).with_context(|| format!("cannot create {}", staging.display()))?;
     for name in ["package.json", "package-lock.json"] {
-        std::fs::copy(folder.join(name), own.join(name)).context(name)?;
+        std::fs::copy(folder.join(name), staging.join(name)).context(name)?;
     }
     let mut command = Command::new("timeout");
     command.args(["180", "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline"]);
-    let ran = command.current_dir(&own).stdin(Stdio::null()).output().context("cannot run npm ci")?;
-    if !ran.status.success() {
-        let _ = std::fs::remove_dir_all(&own);
-        bail!("npm ci ended with {}: {}", ran.status, String::from_utf8_lossy(&ran.stderr).trim_end());
+    let output = command.current_dir(&staging).stdin(Stdio::null()).output().context("cannot run npm ci")?;
+    if !output.status.success() {
+        let _ = std::fs::remove_dir_all(&staging);
+        bail!("npm ci ended with {}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim_end());
     }
-    if std::fs::rename(&own, to).is_err() {
-        std::fs::remove_dir_all(&own)?;
+    if std::fs::rename(&staging, to).is_err() {
+        std::fs::remove_dir_all(&staging)?;
         ensure!(to.is_dir(), "cannot move the packages to {}", to.display());
     }
     Ok(())

@@ -10,17 +10,17 @@ const PREFIX: &str = "commons-tests-";
 
 /// A temporary directory that belongs to one test.
 #[derive(Debug)]
-pub struct Place(PathBuf);
+pub struct TempDir(PathBuf);
 
-impl Place {
-    pub fn new() -> Result<Place> {
+impl TempDir {
+    pub fn new() -> Result<TempDir> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         static SWEPT: Once = Once::new();
         SWEPT.call_once(sweep);
         let name = format!("{PREFIX}{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
         let path = std::env::temp_dir().join(name);
         fs::create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
-        Ok(Place(path))
+        Ok(TempDir(path))
     }
 
     pub fn path(&self) -> &Path {
@@ -28,7 +28,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for TempDir {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }

@@ -1,6 +1,6 @@
 //! Builds the Python client's wheel, installs it into a fresh virtual environment, and runs programs there.
 
-use crate::place::Place;
+use crate::place::TempDir;
 use anyhow::{Context, Result, ensure};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 /// A virtual environment that contains nothing but the client.
 #[derive(Debug)]
 pub struct Environment {
-    dir: Place,
+    dir: TempDir,
     root: PathBuf,
 }
 
@@ -16,7 +16,7 @@ impl Environment {
     /// Builds the wheel from the checked-in OpenAPI documents, as `cargo xtask clients` does, and installs it.
     pub fn new() -> Result<Environment> {
         let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").context("run with cargo")?).join("..");
-        let dir = Place::new()?;
+        let dir = TempDir::new()?;
         let python3 = || {
             let mut command = Command::new("python3");
             command.current_dir(&root).env_remove("PYTHONPATH").env("PIP_DISABLE_PIP_VERSION_CHECK", "1");
@@ -43,8 +43,8 @@ impl Environment {
 /// Runs a command to its end, and returns what it printed. An error contains all of its output.
 pub fn output(command: &mut Command) -> Result<String> {
     let program = command.get_program().to_owned();
-    let ran = command.output().with_context(|| format!("cannot run {}", program.display()))?;
-    let [printed, errors] = [ran.stdout, ran.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-    ensure!(ran.status.success(), "{} ended with {}:\n{printed}{errors}", program.display(), ran.status);
+    let output = command.output().with_context(|| format!("cannot run {}", program.display()))?;
+    let [printed, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    ensure!(output.status.success(), "{} ended with {}:\n{printed}{errors}", program.display(), output.status);
     Ok(printed)
 }

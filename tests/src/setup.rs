@@ -1,6 +1,6 @@
 //! The options with which a test starts a node.
 
-use crate::place::Place;
+use crate::place::TempDir;
 use crate::port::Port;
 use crate::{Node, TOKEN, binary};
 use anyhow::Result;
@@ -23,8 +23,8 @@ pub enum Verb {
 #[derive(Debug)]
 pub struct Setup {
     pub(crate) verb: Verb,
-    pub(crate) place: Place,
-    /// The node's data directory. It is inside `place` unless [`Setup::data`] set another one.
+    pub(crate) temp_dir: TempDir,
+    /// The node's data directory. It is inside `temp_dir` unless [`Setup::data`] set another one.
     pub(crate) data: PathBuf,
     /// The path of the data directory as the node sees it, if that differs because the node has its own mount
     /// namespace.
@@ -34,25 +34,25 @@ pub struct Setup {
     http: Port,
     listen: Port,
     ip: IpAddr,
-    before: Vec<OsString>,
+    wrapper: Vec<OsString>,
     args: Vec<OsString>,
     env: Vec<(String, OsString)>,
 }
 
 impl Setup {
     pub fn new(verb: Verb) -> Result<Setup> {
-        let place = Place::new()?;
-        let data = place.path().join("data");
+        let temp_dir = TempDir::new()?;
+        let data = temp_dir.path().join("data");
         Ok(Setup {
             verb,
-            place,
+            temp_dir,
             data,
             seen_as: None,
             program: None,
             http: Port::take()?,
             listen: Port::take()?,
             ip: Ipv4Addr::LOCALHOST.into(),
-            before: vec![],
+            wrapper: vec![],
             args: vec![],
             env: vec![],
         }
@@ -121,19 +121,19 @@ impl Setup {
     }
 
     /// Runs the node through a wrapper command. The wrapper must `exec` the node, so that the pid stays the same.
-    pub fn under<W: Into<OsString>>(mut self, words: impl IntoIterator<Item = W>) -> Setup {
-        self.add_under(words);
+    pub fn under<W: Into<OsString>>(mut self, wrapper: impl IntoIterator<Item = W>) -> Setup {
+        self.add_under(wrapper);
         self
     }
 
     /// Like [`Setup::under`], for the next start of an existing node.
-    pub fn add_under<W: Into<OsString>>(&mut self, words: impl IntoIterator<Item = W>) {
-        self.before.extend(words.into_iter().map(Into::into));
+    pub fn add_under<W: Into<OsString>>(&mut self, wrapper: impl IntoIterator<Item = W>) {
+        self.wrapper.extend(wrapper.into_iter().map(Into::into));
     }
 
     /// Undoes [`Setup::under`], [`Setup::env`] and [`Setup::arg`], so that the next start has no injected faults.
-    pub fn plain(&mut self) {
-        self.before.clear();
+    pub fn clear_overrides(&mut self) {
+        self.wrapper.clear();
         self.env.clear();
         self.args.clear();
     }
@@ -147,7 +147,7 @@ impl Setup {
     }
 
     pub fn folder(&self) -> &std::path::Path {
-        self.place.path()
+        self.temp_dir.path()
     }
 
     fn address(&self, port: &Port) -> SocketAddr {
@@ -169,21 +169,21 @@ impl Setup {
     }
 
     pub(crate) fn command(&self) -> Result<Command> {
-        let mut words: Vec<OsString> = vec![];
+        let mut argv: Vec<OsString> = vec![];
         // The kernel kills the node when the thread that started it ends for any reason. Tests start their nodes from
         // the test's own thread, and `chaos` starts them from its main thread.
         if cfg!(target_os = "linux") && binary::on_path("setpriv") {
-            words.extend(["setpriv", "--pdeathsig", "KILL"].map(Into::into));
+            argv.extend(["setpriv", "--pdeathsig", "KILL"].map(Into::into));
         }
-        words.extend(self.before.iter().cloned());
-        words.push(self.program.clone().map_or_else(binary::commons, Ok)?.into());
-        words.push(if self.verb == Verb::Start { "start" } else { "dev" }.into());
-        words.extend(["--data".into(), self.seen_as.as_ref().unwrap_or(&self.data).clone().into()]);
-        words.extend(["--http".into(), self.http().to_string().into()]);
-        words.extend(["--listen".into(), self.listen().to_string().into()]);
-        words.extend(self.args.iter().cloned());
-        let mut command = Command::new(&words[0]);
-        command.args(&words[1..]);
+        argv.extend(self.wrapper.iter().cloned());
+        argv.push(self.program.clone().map_or_else(binary::commons, Ok)?.into());
+        argv.push(if self.verb == Verb::Start { "start" } else { "dev" }.into());
+        argv.extend(["--data".into(), self.seen_as.as_ref().unwrap_or(&self.data).clone().into()]);
+        argv.extend(["--http".into(), self.http().to_string().into()]);
+        argv.extend(["--listen".into(), self.listen().to_string().into()]);
+        argv.extend(self.args.iter().cloned());
+        let mut command = Command::new(&argv[0]);
+        command.args(&argv[1..]);
         // The developer's own environment variables must not affect a test.
         for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "RUST_LOG"] {
             command.env_remove(name);

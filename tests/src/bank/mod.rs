@@ -27,7 +27,7 @@ use worker::{Account, Audit, Fund, Receipt, Statement, Transfer};
 pub const ACCOUNTS: usize = 6;
 pub const FUNDS: i64 = 200;
 const TELLERS: usize = 6;
-const SOON: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Where the accounts' code runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ pub async fn under_faults(runtime: Runtime, rounds: usize) -> Result<()> {
     println!("seed {seed}");
     let mut random = StdRng::seed_from_u64(seed);
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 3 }, None).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     // The workers get only the address of the node that is killed next. The event watcher also connects to that node
     // first.
     let (mut workers, mut victim) = (Vec::new(), random.random_range(0..3));
@@ -91,7 +91,7 @@ pub async fn under_faults(runtime: Runtime, rounds: usize) -> Result<()> {
         deploy(&cluster.nodes[victim], runtime, &mut workers, round + 1, version).await?;
         tellers.shared.code.store(round + 1, SeqCst);
         tellers.progress().await?;
-        cluster.settled(SOON).await?;
+        cluster.settled(TIMEOUT).await?;
     }
     let entries = tellers.stop().await?;
     check_statements(&clients[0], &entries).await?;
@@ -118,14 +118,14 @@ async fn deploy(node: &Node, runtime: Runtime, workers: &mut Vec<Child>, code: u
     let mut old = std::mem::replace(workers, new);
     old.iter_mut().for_each(|worker| drop(worker.stdin.take()));
     for mut worker in old {
-        ensure!(tokio::time::timeout(SOON, worker.wait()).await??.success(), "a worker has failed");
+        ensure!(tokio::time::timeout(TIMEOUT, worker.wait()).await??.success(), "a worker has failed");
     }
     Ok(())
 }
 
 pub async fn deploy_script(node: &Http, code: usize, version: u32) -> Result<()> {
     let source = format!("const CODE = {code}, VERSION = {version};\n{}", include_str!("account.js"));
-    wait::until("the deployment to succeed", SOON, || async {
+    wait::until("the deployment to succeed", TIMEOUT, || async {
         let reply = node.call_compiled("/v1/actor/Deploy", json!({"source": source})).await?;
         // A node that has just restarted may not be able to deploy yet.
         if reply.code >= 503 {
@@ -152,7 +152,7 @@ fn name(account: usize) -> String {
 pub async fn open_accounts(client: &Client) -> Result<()> {
     for key in (0..ACCOUNTS).map(name) {
         let account = client.with_request_id(format!("fund-{key}")).actor::<Account>(key);
-        wait::until("the account to be funded", SOON, || async {
+        wait::until("the account to be funded", TIMEOUT, || async {
             match account.call(Fund(FUNDS)).await {
                 // The class is unknown until the first worker has started.
                 Err(error) if reason(&error) == "class_not_found" || is_temporary(&error) => Ok(None),
@@ -184,7 +184,7 @@ impl Tellers {
         tokio::select! {
             biased;
             Some(ended) = self.tasks.join_next() => ended?.and(Err(anyhow::anyhow!("a transfer client has stopped"))),
-            done = wait::until("transfers", SOON, || async { Ok((count() >= wanted).then_some(())) }) => done,
+            done = wait::until("transfers", TIMEOUT, || async { Ok((count() >= wanted).then_some(())) }) => done,
         }
     }
 
@@ -204,7 +204,7 @@ async fn make_transfers(client: Client, teller: usize, seed: u64, shared: Arc<Sh
         let to = name((from + random.random_range(1..ACCOUNTS)) % ACCOUNTS);
         let transfer = Transfer { to, amount: random.random_range(1..FUNDS), fail: random.random_ratio(1, 10) };
         let (id, from, code) = (format!("{teller}-{number}"), name(from), shared.code.load(SeqCst));
-        let answer = ask(&client, &id, &from, &transfer).await?;
+        let answer = send_transfer(&client, &id, &from, &transfer).await?;
         let is_right = match &answer {
             Ok(receipt) => !transfer.fail && receipt.balance >= 0 && receipt.code >= code,
             Err((reason, _)) => reason == if transfer.fail { "actor_failed" } else { "insufficient" },
@@ -217,9 +217,9 @@ async fn make_transfers(client: Client, teller: usize, seed: u64, shared: Arc<Sh
 }
 
 /// Repeats a transfer until the account has answered it.
-async fn ask(client: &Client, id: &str, from: &str, transfer: &Transfer) -> Result<Answer> {
+async fn send_transfer(client: &Client, id: &str, from: &str, transfer: &Transfer) -> Result<Answer> {
     let account = client.with_request_id(id).actor::<Account>(from);
-    wait::until(id, SOON, || async {
+    wait::until(id, TIMEOUT, || async {
         match account.call(transfer.clone()).await {
             Ok(receipt) => Ok(Some(Ok(receipt))),
             Err(error) if is_temporary(&error) => Ok(None),
@@ -251,7 +251,7 @@ pub async fn statements(client: &Client) -> Result<Vec<Statement>> {
         Ok((all.iter().map(|one| one.balance).sum::<i64>() == FUNDS * ACCOUNTS as i64).then_some(all))
     };
     let all =
-        wait::until("the right total", SOON, audit).await.with_context(|| format!("{:?}", last.lock().unwrap()))?;
+        wait::until("the right total", TIMEOUT, audit).await.with_context(|| format!("{:?}", last.lock().unwrap()))?;
     ensure!(all.iter().all(|one| one.disorder == 0), "deposits arrived out of order: {all:?}");
     Ok(all)
 }
@@ -280,7 +280,7 @@ pub async fn check_statements(client: &Client, entries: &[Entry]) -> Result<Vec<
 /// Checks that each transfer gets its first answer again.
 pub async fn check_retries(client: &Client, entries: &[Entry]) -> Result<()> {
     let retry = async |entry: &Entry| {
-        let again = ask(client, &entry.id, &entry.from, &entry.transfer).await?;
+        let again = send_transfer(client, &entry.id, &entry.from, &entry.transfer).await?;
         ensure!(again == entry.answer, "the retry of {entry:?} was answered with {again:?}");
         Ok(())
     };
@@ -292,7 +292,7 @@ pub async fn check_retries(client: &Client, entries: &[Entry]) -> Result<()> {
 async fn check_events(mut updates: Updates, transfers: u64) -> Result<()> {
     let (mut last, mut has_gap) = (0, false);
     while last < transfers {
-        match tokio::time::timeout(SOON, updates.next()).await.context("an event is missing")?? {
+        match tokio::time::timeout(TIMEOUT, updates.next()).await.context("an event is missing")?? {
             Update::Event { data, .. } => {
                 let number = data.as_u64().context("the event's data is not a number")?;
                 ensure!(number == last + 1 || has_gap && number > last, "event {number} unexpectedly follows {last}");

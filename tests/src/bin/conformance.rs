@@ -3,7 +3,7 @@
 
 use anyhow::Result;
 use std::process::ExitCode;
-use tests::conformance::{Found, check, examples};
+use tests::conformance::{Comparison, check, examples};
 use tests::{Setup, Verb};
 
 #[tokio::main]
@@ -25,16 +25,16 @@ async fn run() -> Result<usize> {
     let node = Setup::new(Verb::Start)?.arg("--outbound").arg("private").arg("--mail=outbox").start().await?;
     let mut wrong = 0;
     for example in examples()? {
-        let said = match check(&node.caller(), &example).await {
-            Ok(Found::Same) => "same value".into(),
-            Ok(Found::SameShape) => "same shape".into(),
-            Ok(Found::Refused) => "refused".into(),
+        let verdict = match check(&node.caller(), &example).await {
+            Ok(Comparison::Same) => "same value".into(),
+            Ok(Comparison::SameShape) => "same shape".into(),
+            Ok(Comparison::Refused) => "refused".into(),
             Err(why) => {
                 wrong += 1;
                 format!("WRONG {why:#}")
             }
         };
-        println!("{:<24} {said:<14} {}", example.id(), example.title);
+        println!("{:<24} {verdict:<14} {}", example.id(), example.title);
     }
     Ok(wrong)
 }

@@ -9,20 +9,20 @@ use wire::Kind;
 
 /// The default arguments. A fixed seed and few examples give the same requests on every run, in a few minutes. Pass
 /// `--seed` and `--max-examples` to search further.
-const USUAL: [&str; 5] = ["--seed", "1", "--max-examples", "5", "--no-color"];
+const DEFAULT_ARGS: [&str; 5] = ["--seed", "1", "--max-examples", "5", "--no-color"];
 
 /// The streams that end by themselves.
-const ENDING: [&str; 2] = ["file/Download", "helloworld/Stream"];
+const FINITE_STREAMS: [&str; 2] = ["file/Download", "helloworld/Stream"];
 
 /// Returns a pattern that matches the paths of all other streams. They never end, so a client that reads the whole
 /// response would hang. They have their own tests.
-fn endless() -> String {
+fn endless_streams_pattern() -> String {
     let mut paths: Vec<String> = Vec::new();
     for service in services::all() {
         let streams = service.endpoints().filter(|it| it.kind == Kind::Stream);
         paths.extend(streams.map(|it| format!("{}/{}", it.service, it.name)));
     }
-    paths.retain(|path| !ENDING.contains(&path.as_str()));
+    paths.retain(|path| !FINITE_STREAMS.contains(&path.as_str()));
     format!("^/v1/({})$", paths.join("|"))
 }
 
@@ -49,8 +49,8 @@ async fn run() -> Result<()> {
     // Run Schemathesis in its installation directory, so that the files it creates go there.
     command.current_dir(installed).env("PYTHONPATH", paths).env("PYTHONDONTWRITEBYTECODE", "1");
     command.arg(installed.join("bin/schemathesis")).arg("--config-file").arg(folder.join("schemathesis.toml"));
-    command.arg("run").arg(format!("http://{}/openapi.json", node.http())).args(USUAL);
-    command.arg("--exclude-path-regex").arg(endless());
+    command.arg("run").arg(format!("http://{}/openapi.json", node.http())).args(DEFAULT_ARGS);
+    command.arg("--exclude-path-regex").arg(endless_streams_pattern());
     command.args(std::env::args().skip(1));
     let ended = tokio::task::spawn_blocking(move || command.status()).await?.context("python3")?;
     node.check_no_panic()?;

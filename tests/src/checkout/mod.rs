@@ -5,7 +5,7 @@
 
 mod carrier;
 
-use crate::backups::SOON;
+use crate::backups::TIMEOUT;
 use crate::cluster::{Cluster, Size};
 use crate::wait;
 use anyhow::{Context, Result, ensure};
@@ -60,12 +60,12 @@ pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
     let waiting = shop.client.workflow("checkout", "waiting");
     shop.order("waiting", None).await?;
     let is_waiting = || async { Ok(waiting.status().await?.steps.iter().any(|s| s.status == "waiting").then_some(())) };
-    wait::until("a step that waits for the approval", SOON, is_waiting).await?;
+    wait::until("a step that waits for the approval", TIMEOUT, is_waiting).await?;
     for (gate, status) in GATES {
         shop.carrier.hold(gate, gate);
         shop.order(gate, Some(status != "refunded")).await?;
     }
-    shop.until_held(GATES.len(), SOON).await?;
+    shop.until_held(GATES.len(), TIMEOUT).await?;
 
     let mut killed = vec![];
     for node in 0..3 {
@@ -78,7 +78,7 @@ pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
     shop.until_held(0, Duration::from_secs(5)).await?;
     if victims == Victims::All {
         shop.cluster.nodes.iter_mut().try_for_each(|node| node.spawn())?;
-        shop.cluster.settled(SOON).await?;
+        shop.cluster.settled(TIMEOUT).await?;
     }
 
     waiting.signal("approval", true).await?;
@@ -90,7 +90,7 @@ pub async fn killed_at_every_step(victims: Victims) -> Result<()> {
     }
     ensure!(shop.carrier.seen("before-ship", PARCELS) == 0);
     let refunded = GATES.iter().filter(|(_, status)| *status == "refunded").count();
-    shop.check_takings(1 + GATES.len() - refunded).await
+    shop.check_revenue(1 + GATES.len() - refunded).await
 }
 
 /// In each round, starts orders and kills a node at a random moment. The kill can therefore also interrupt the work
@@ -106,7 +106,7 @@ pub async fn killed_at_random(rounds: usize) -> Result<()> {
         let (victim, requests) = (random.random_range(0..3), shop.carrier.total() + random.random_range(1..5 * ORDERS));
         let placing = orders.iter().map(|(id, is_approved)| shop.order(id, Some(*is_approved)));
         let kill = async {
-            wait::until("progress", SOON, || async { Ok((shop.carrier.total() >= requests).then_some(())) }).await?;
+            wait::until("progress", TIMEOUT, || async { Ok((shop.carrier.total() >= requests).then_some(())) }).await?;
             crate::signal(shop.cluster.nodes[victim].pid(), "KILL")
         };
         tokio::try_join!(futures::future::try_join_all(placing), kill)?;
@@ -117,10 +117,10 @@ pub async fn killed_at_random(rounds: usize) -> Result<()> {
             ensure!((status != "refunded") == *is_approved, "seed {seed}: {id} ended as {status}");
             (paid, unknown) = (paid + usize::from(*is_approved), unknown + usize::from(status == "ask_carrier"));
         }
-        shop.cluster.settled(SOON).await?;
+        shop.cluster.settled(TIMEOUT).await?;
     }
     println!("{} orders under {rounds} kills, of which {unknown} have an unknown shipment", rounds * ORDERS);
-    shop.check_takings(paid).await
+    shop.check_revenue(paid).await
 }
 
 impl Shop {
@@ -128,7 +128,7 @@ impl Shop {
     async fn open(groups: u16) -> Result<Shop> {
         let size = Size { nodes: 3, groups };
         let cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--outbound=private"))).await?;
-        cluster.settled(SOON).await?;
+        cluster.settled(TIMEOUT).await?;
         let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").context("run this test with cargo")?);
         let (example, carrier) = (root.join("../examples/checkout"), Carrier::start().await?);
         let read = std::fs::read_to_string;
@@ -136,7 +136,7 @@ impl Shop {
 
         let scopes = ["wallet:Transfer", "db:Create"];
         let deploy = json!({ "source": source, "scopes": scopes, "env_vars": { "CARRIER": carrier.url } });
-        for node in cluster.https(0) {
+        for node in cluster.http_clients(0) {
             node.call_compiled("/v1/workflow/Deploy", deploy.clone()).await?.done()?;
         }
         let client = cluster.client(0).await?;
@@ -165,7 +165,7 @@ impl Shop {
     /// Waits for an order, checks its effects, and returns its status.
     async fn audit(&self, id: &str) -> Result<String> {
         let run = self.client.workflow("checkout", id);
-        let Ok(Ok(result)) = tokio::time::timeout(SOON, run.result::<Value>()).await else {
+        let Ok(Ok(result)) = tokio::time::timeout(TIMEOUT, run.result::<Value>()).await else {
             anyhow::bail!("{id} has not completed: {:#?}", run.status().await);
         };
         let status = result["status"].as_str().context("the result has no status")?;
@@ -188,7 +188,7 @@ impl Shop {
         Ok(status.into())
     }
 
-    async fn check_takings(&self, paid: usize) -> Result<()> {
+    async fn check_revenue(&self, paid: usize) -> Result<()> {
         let balance = self.client.call(BalanceRequest { id: "shop".into() }).await?.balance;
         ensure!(balance == TOTAL * paid as i64, "the shop's balance of {balance} is wrong for {paid} paid orders");
         self.cluster.check_no_panic()

@@ -10,46 +10,46 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
 /// The interval between write attempts. An attempt does not wait for the previous one.
-const EVERY: Duration = Duration::from_millis(50);
+const WRITE_INTERVAL: Duration = Duration::from_millis(50);
 /// The time limit for a successful write. A group whose majority is alive elects a leader much sooner.
-const BACK_WITHIN: Duration = Duration::from_secs(30);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Writes repeatedly to one key in each of the given groups, until a write to that group succeeds.
 pub struct Probe {
-    asking: JoinSet<Result<Duration>>,
+    tasks: JoinSet<Result<Duration>>,
 }
 
 impl Probe {
-    /// `listeners` belong to nodes that the fault did not affect, and `of` is the number of groups.
-    pub fn start(hit: &[u64], of: u16, listeners: &[Http], since: Instant) -> Probe {
-        let mut asking = JoinSet::new();
+    /// `listeners` belong to nodes that the fault did not affect, and `groups` is the number of groups.
+    pub fn start(hit: &[u64], groups: u16, listeners: &[Http], since: Instant) -> Probe {
+        let mut tasks = JoinSet::new();
         // The meta group has no keys.
         for group in hit.iter().copied().filter(|group| *group > 0) {
-            asking.spawn(first_answer(group, key_of(group, of), listeners.to_vec(), since));
+            tasks.spawn(time_to_first_write(group, key_of(group, groups), listeners.to_vec(), since));
         }
-        Probe { asking }
+        Probe { tasks }
     }
 
     /// Waits until every probed group has acknowledged a write, and returns the gaps.
     pub async fn gaps(mut self) -> Result<Vec<Duration>> {
         let mut gaps = vec![];
-        while let Some(gap) = self.asking.join_next().await {
+        while let Some(gap) = self.tasks.join_next().await {
             gaps.push(gap??);
         }
         Ok(gaps)
     }
 }
 
-async fn first_answer(group: u64, key: String, listeners: Vec<Http>, since: Instant) -> Result<Duration> {
+async fn time_to_first_write(group: u64, key: String, listeners: Vec<Http>, since: Instant) -> Result<Duration> {
     let mut tries = JoinSet::new();
     for turn in 0.. {
-        if since.elapsed() > BACK_WITHIN {
-            bail!("no write to group {group} was answered for {BACK_WITHIN:?}, though a majority of nodes is up");
+        if since.elapsed() > RECOVERY_TIMEOUT {
+            bail!("no write to group {group} was answered for {RECOVERY_TIMEOUT:?}, though a majority of nodes is up");
         }
         let (listener, body) =
             (listeners[turn % listeners.len()].clone(), json!({"key": key, "value": turn.to_string()}));
         tries.spawn(async move { listener.call("/v1/cache/Set", &body).await.is_ok_and(|reply| reply.code == 200) });
-        let pause = wait::pass(EVERY);
+        let pause = wait::pass(WRITE_INTERVAL);
         tokio::pin!(pause);
         loop {
             tokio::select! {
@@ -81,7 +81,7 @@ impl Gaps {
         self.0.entry(kind.into()).or_default().extend(gaps);
     }
 
-    fn at(sorted: &[Duration], percent: usize) -> Duration {
+    fn percentile(sorted: &[Duration], percent: usize) -> Duration {
         sorted[(sorted.len() * percent).div_ceil(100).clamp(1, sorted.len()) - 1]
     }
 }
@@ -91,7 +91,7 @@ impl fmt::Display for Gaps {
         for (kind, gaps) in self.0.iter().filter(|(_, gaps)| !gaps.is_empty()) {
             let mut sorted = gaps.clone();
             sorted.sort_unstable();
-            let ms = |percent| Gaps::at(&sorted, percent).as_millis();
+            let ms = |percent| Gaps::percentile(&sorted, percent).as_millis();
             let (n, p50, p99, most) = (sorted.len(), ms(50), ms(99), ms(100));
             writeln!(f, "gaps after {kind:<22} {n:>5} groups: p50 {p50} ms, p99 {p99} ms, longest {most} ms")?;
         }
@@ -108,9 +108,9 @@ mod tests {
         let mut gaps = Gaps::default();
         gaps.add("a kill", (1..=200).rev().map(Duration::from_millis).collect());
         gaps.add("nothing", vec![]);
-        let said = gaps.to_string();
-        assert!(said.starts_with("gaps after a kill"), "{said}");
-        assert!(said.ends_with("200 groups: p50 100 ms, p99 198 ms, longest 200 ms\n"), "{said}");
+        let summary = gaps.to_string();
+        assert!(summary.starts_with("gaps after a kill"), "{summary}");
+        assert!(summary.ends_with("200 groups: p50 100 ms, p99 198 ms, longest 200 ms\n"), "{summary}");
     }
 
     #[test]

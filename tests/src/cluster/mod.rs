@@ -6,7 +6,7 @@ mod operator;
 
 pub use gaps::{Gaps, Probe};
 pub use leaders::Leaders;
-pub use operator::Asked;
+pub use operator::OperatorReply;
 
 use crate::faults::Network;
 use crate::http::Http;
@@ -24,7 +24,7 @@ use tokio::time::{Instant, timeout};
 /// The time within which a healthy node answers a status request.
 const STATUS_WITHIN: Duration = Duration::from_secs(2);
 /// The interval between polls of the cluster.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The initial number of nodes, and the number of groups.
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +62,7 @@ impl Cluster {
         let token = format!("cmn_{:032x}", rand::random::<u128>());
         let mut cluster = Cluster { nodes: vec![], left: BTreeSet::new(), size, network, token, ca: None };
         for number in 0..size.nodes {
-            let setup = change(number, cluster.next()?)?;
+            let setup = change(number, cluster.next_setup()?)?;
             cluster.nodes.push(setup.start().await.with_context(|| format!("node {}", number + 1))?);
             if number == 0 {
                 // Copy the secret out of the first node's data directory, because that node may be removed before
@@ -76,14 +76,14 @@ impl Cluster {
 
     /// Returns the setup of the next node, with an empty data directory. The first node creates the cluster, and the
     /// others join it.
-    fn next(&mut self) -> Result<Setup> {
+    fn next_setup(&mut self) -> Result<Setup> {
         let number = self.nodes.len();
         let mut setup = Setup::new(Verb::Start)?.token(&self.token)?.arg("--groups").arg(self.size.groups.to_string());
         setup = setup.env("COMMONS_USAGE_SECS", "10");
         // Raise the rate limit for replica moves, because the chaos test moves all of its data again in every round.
         setup = setup.env("COMMONS_MOVE_RATE", "64MiB");
         if let Some(network) = &mut self.network {
-            network.reach(number)?;
+            network.add_namespaces_up_to(number)?;
             setup = setup.on(network.ip(number)).under(network.enter(number));
         }
         for member in self.members() {
@@ -101,7 +101,7 @@ impl Cluster {
 
     /// Starts one more node, which joins the cluster. It does not wait for the node to be ready.
     pub fn join(&mut self) -> Result<usize> {
-        let node = self.next()?.spawn()?;
+        let node = self.next_setup()?.spawn()?;
         self.nodes.push(node);
         Ok(self.nodes.len() - 1)
     }
@@ -130,11 +130,11 @@ impl Cluster {
     }
 
     /// Returns the HTTP clients of all members, starting with the one at position `first`.
-    pub fn https(&self, first: usize) -> Vec<Http> {
-        self.from(first).map(|number| self.http(number)).collect()
+    pub fn http_clients(&self, first: usize) -> Vec<Http> {
+        self.members_from(first).map(|number| self.http(number)).collect()
     }
 
-    fn from(&self, first: usize) -> impl Iterator<Item = usize> + use<> {
+    fn members_from(&self, first: usize) -> impl Iterator<Item = usize> + use<> {
         let members = self.members();
         (0..members.len()).map(move |n| members[(first + n) % members.len()])
     }
@@ -142,7 +142,7 @@ impl Cluster {
     /// Returns a Rust client that knows all members and tries the one at position `first` first.
     pub async fn client(&self, first: usize) -> Result<Client> {
         let mut builder = Client::builder().token(&self.token).deadline(Duration::from_secs(30));
-        for number in self.from(first) {
+        for number in self.members_from(first) {
             builder = builder.node(self.nodes[number].listen().to_string());
         }
         if let Some(ca) = &self.ca {
@@ -153,9 +153,9 @@ impl Cluster {
 
     /// Returns the node connections for one load client, starting with those to member number `first`.
     pub async fn listeners(&self, first: usize) -> Result<Listeners> {
-        let mut https = self.https(first);
-        let http = https.remove(0);
-        Ok(Listeners { client: self.client(first).await?, http, others: https, era: 0 })
+        let mut http_clients = self.http_clients(first);
+        let http = http_clients.remove(0);
+        Ok(Listeners { client: self.client(first).await?, http, others: http_clients, era: 0 })
     }
 
     /// Returns the cluster's status as one node reports it.
@@ -170,15 +170,15 @@ impl Cluster {
     pub async fn settled(&self, within: Duration) -> Result<()> {
         let deadline = Instant::now() + within;
         loop {
-            match self.look().await {
+            match self.check_settled().await {
                 Ok(()) => return Ok(()),
                 Err(why) if Instant::now() > deadline => bail!("the cluster did not settle within {within:?}: {why:#}"),
-                Err(_) => wait::pass(LOOK).await,
+                Err(_) => wait::pass(POLL_INTERVAL).await,
             }
         }
     }
 
-    async fn look(&self) -> Result<()> {
+    async fn check_settled(&self) -> Result<()> {
         for number in self.members() {
             let node = format!("node {}", number + 1);
             let ready =
@@ -190,13 +190,13 @@ impl Cluster {
             let holds = |group: &&Value| group["nodes"].as_array().is_none_or(|on| on.contains(&status["node"]));
             for group in status["groups"].as_array().context("the status lists no groups")?.iter().filter(holds) {
                 let of = || format!("{node} (topology {}), group {}", status["topology_version"], group["id"]);
-                self.whole(group).with_context(of)?;
+                self.check_group(group).with_context(of)?;
             }
         }
         Ok(())
     }
 
-    fn whole(&self, group: &Value) -> Result<()> {
+    fn check_group(&self, group: &Value) -> Result<()> {
         let count = |name: &str| group[name].as_array().map(Vec::len);
         ensure!(!group["leader"].is_null(), "no leader");
         ensure!(count("nodes") == Some(self.replicas()), "wrong number of nodes: {}", group["nodes"]);
@@ -219,7 +219,7 @@ impl Cluster {
 
     /// Copies the directories of all nodes, with their log output and last status, to a place where the next run does
     /// not remove them.
-    pub async fn keep(&mut self, name: &str) -> Result<PathBuf> {
+    pub async fn save_files(&mut self, name: &str) -> Result<PathBuf> {
         let path = std::env::temp_dir().join(name);
         for number in self.members() {
             let status = self.status(number).await.map_or_else(|why| format!("{why:#}"), |status| status.to_string());

@@ -32,7 +32,7 @@ pub struct Example {
 
 /// How a reply compares with the documented one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum Comparison {
     /// The reply has the documented value.
     Same,
     /// The reply has the documented shape, and its value is random or depends on the time.
@@ -135,8 +135,8 @@ fn parse(service: &str, example: &Value) -> Result<Example> {
 }
 
 /// Runs an example, against the service's recorded provider if it has one. `http` needs the scope `admin`.
-pub async fn check(http: &Http, example: &Example) -> Result<Found> {
-    let service = services::all().into_iter().find(|service| service.name() == example.service).context("service")?;
+pub async fn check(http: &Http, example: &Example) -> Result<Comparison> {
+    let service = services::all().into_iter().find(|service| service.name() == example.service).context("unknown service")?;
     let Some(provider) = RecordedProvider::start(&service).await? else { return compare(http, example, false).await };
     provider.configure(http).await?;
     let found = compare(http, example, true).await;
@@ -145,14 +145,14 @@ pub async fn check(http: &Http, example: &Example) -> Result<Found> {
 
 /// Creates the data that the example assumes, makes the call and compares the reply. A provider's data changes, so a
 /// reply from a provider only has to have the documented shape.
-async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<Found> {
+async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<Comparison> {
     let id = example.id();
     let request = prepare::before(http, &id, example.request.clone()).await.context("preparing the example's data")?;
     // The original service also listed this endpoint but rejected every call to it, although its example shows an empty
     // reply.
     if id == "nft.Create" {
         ensure!(http.call(&example.path, &request).await?.code == 501, "expected 501, not implemented");
-        return Ok(Found::Refused);
+        return Ok(Comparison::Refused);
     }
     let items = if example.stream {
         stream_items(http, example, &request).await?
@@ -163,12 +163,12 @@ async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<F
         shape::same(&item, &example.response, &example.free)?;
         let same = shape::has_value(&item, &example.response);
         match VARIES.iter().find(|(varies, _)| *varies == id) {
-            None if has_provider && !same => return Ok(Found::SameShape),
+            None if has_provider && !same => return Ok(Comparison::SameShape),
             None => ensure!(same, "the reply is {item}, but the example has {}", example.response),
-            Some(_) => return Ok(Found::SameShape),
+            Some(_) => return Ok(Comparison::SameShape),
         }
     }
-    Ok(Found::Same)
+    Ok(Comparison::Same)
 }
 
 async fn answer(http: &Http, example: &Example, request: &Value) -> Result<Value> {
@@ -178,13 +178,13 @@ async fn answer(http: &Http, example: &Example, request: &Value) -> Result<Value
 /// Returns the items of a stream: as many as the request asked for, or the first one of an endless stream.
 async fn stream_items(http: &Http, example: &Example, request: &Value) -> Result<Vec<Value>> {
     let mut lines = http.follow(&example.path, request).await?;
-    prepare::once_live(http, &example.id(), request).await.context("triggering the stream's events")?;
-    let asked = request["messages"].as_u64();
+    prepare::trigger_events(http, &example.id(), request).await.context("triggering the stream's events")?;
+    let requested = request["messages"].as_u64();
     let mut items = Vec::new();
-    for n in 0..asked.unwrap_or(1) {
+    for n in 0..requested.unwrap_or(1) {
         items.push(lines.next().await?.with_context(|| format!("the stream ended after {n} items"))?);
     }
-    if asked.is_some() {
+    if requested.is_some() {
         ensure!(lines.next().await?.is_none(), "the stream has more items than were requested");
     }
     Ok(items)

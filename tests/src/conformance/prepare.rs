@@ -63,8 +63,8 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             http.call("/v1/qr/Generate", &json!({"text": "Helloworld"})).await?.done()?;
         }
         "otp.Validate" => {
-            let made = http.call("/v1/otp/Generate", &json!({"id": request["id"]})).await?.done()?;
-            request["code"] = made["code"].clone();
+            let created = http.call("/v1/otp/Generate", &json!({"id": request["id"]})).await?.done()?;
+            request["code"] = created["code"].clone();
         }
         "db.Read" | "db.Update" | "db.Truncate" => {
             let record = json!({"id": "1", "name": "Jane", "age": 43, "isActive": true});
@@ -88,8 +88,8 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
         "chat.Delete" | "chat.Invite" | "chat.Join" | "chat.Send" => {
             let members = if id == "chat.Send" { json!([request["user_id"]]) } else { json!([]) };
             let body = json!({"name": "general", "description": "The general group", "user_ids": members});
-            let made = http.call("/v1/chat/Create", &body).await?.done()?;
-            request["group_id"] = made["group"]["id"].clone();
+            let created = http.call("/v1/chat/Create", &body).await?.done()?;
+            request["group_id"] = created["group"]["id"].clone();
         }
         _ => {}
     }
@@ -97,7 +97,7 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
 }
 
 /// Triggers the events that a live stream should receive.
-pub async fn once_live(http: &Http, id: &str, request: &Value) -> Result<()> {
+pub async fn trigger_events(http: &Http, id: &str, request: &Value) -> Result<()> {
     match id {
         "event.Consume" => publish(http, "event", &request["topic"]).await,
         "notes.Events" => http.call("/v1/notes/Delete", request).await?.done().map(drop),
@@ -124,8 +124,8 @@ async fn publish(http: &Http, service: &str, topic: &Value) -> Result<()> {
 /// Creates a wallet with this id, unless it exists.
 async fn wallet(http: &Http, id: &Value) -> Result<()> {
     let id = id.as_str().context("the wallet's id is not a string")?;
-    let made = http.call("/v1/wallet/Create", &json!({"id": id, "name": "of an example"})).await?;
-    ensure!(matches!(made.code, 200 | 409), "wallet {id}: {} {}", made.code, made.text());
+    let created = http.call("/v1/wallet/Create", &json!({"id": id, "name": "of an example"})).await?;
+    ensure!(matches!(created.code, 200 | 409), "wallet {id}: {} {}", created.code, created.text());
     Ok(())
 }
 

@@ -27,7 +27,7 @@ impl Call {
 
 /// Which of the matching calls fail, counted from when the fault is armed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Which {
+pub enum FailingCalls {
     /// Only the nth call fails. Later calls succeed, as they do once the kernel has cleared a write error.
     Only(u32),
     From(u32),
@@ -42,11 +42,11 @@ pub struct Failing {
 impl Failing {
     /// Configures a node so that, once the fault is armed, `call` fails with `errno` on files below `under`, a path
     /// within the data directory.
-    pub fn on(setup: Setup, under: &str, call: Call, which: Which, errno: i32) -> Result<(Setup, Failing)> {
+    pub fn on(setup: Setup, under: &str, call: Call, which: FailingCalls, errno: i32) -> Result<(Setup, Failing)> {
         let arm = setup.folder().join("armed");
         let (nth, all) = match which {
-            Which::Only(nth) => (nth, false),
-            Which::From(nth) => (nth, true),
+            FailingCalls::Only(nth) => (nth, false),
+            FailingCalls::From(nth) => (nth, true),
         };
         let mut setup = preloaded(setup, under)?
             .env("FAIL_CALL", call.name())

@@ -5,7 +5,7 @@
 
 use super::failing::library;
 use crate::Setup;
-use crate::place::Place;
+use crate::place::TempDir;
 use anyhow::{Result, ensure};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -19,7 +19,7 @@ const COUNT_AT: u64 = 255 * ENTRY_BYTES;
 /// A shifted clock that any number of nodes can share.
 #[derive(Debug)]
 pub struct FastForward {
-    place: Place,
+    temp_dir: TempDir,
     library: PathBuf,
     file: File,
     jumps: u8,
@@ -28,16 +28,16 @@ pub struct FastForward {
 
 impl FastForward {
     pub fn new() -> Result<FastForward> {
-        let place = Place::new()?;
-        let library = library(place.path(), "fast_forward", include_str!("fast_forward.c"))?;
-        let file = File::create(place.path().join("jumps"))?;
+        let temp_dir = TempDir::new()?;
+        let library = library(temp_dir.path(), "fast_forward", include_str!("fast_forward.c"))?;
+        let file = File::create(temp_dir.path().join("jumps"))?;
         file.set_len(COUNT_AT + 8)?;
-        Ok(FastForward { place, library, file, jumps: 0, ahead_secs: 0 })
+        Ok(FastForward { temp_dir, library, file, jumps: 0, ahead_secs: 0 })
     }
 
     /// Makes a node use this clock.
     pub fn install(&self, setup: Setup) -> Setup {
-        setup.env("LD_PRELOAD", &self.library).env("FAST_FORWARD_FILE", self.place.path().join("jumps"))
+        setup.env("LD_PRELOAD", &self.library).env("FAST_FORWARD_FILE", self.temp_dir.path().join("jumps"))
     }
 
     /// Moves the clock forward by whole seconds.

@@ -10,7 +10,7 @@ mod space;
 
 pub use bits::{crc32, cut, flip, flip_in_largest_table, last_written_page, segments};
 pub use clock::Clock;
-pub use failing::{Call, Failing, Which};
+pub use failing::{Call, Failing, FailingCalls};
 pub use fast_forward::FastForward;
 pub use network::{Cut, Network};
 pub use space::Namespace;

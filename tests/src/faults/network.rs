@@ -17,7 +17,7 @@ const PREFIX: &str = "cmt";
 pub struct Network {
     nodes: usize,
     /// The third octet of the IP addresses.
-    third: u8,
+    third_octet: u8,
     name: String,
 }
 
@@ -50,31 +50,31 @@ impl Network {
     pub fn make(nodes: usize) -> Result<Network> {
         sweep();
         let pid = std::process::id();
-        let mut network = Network { nodes: 0, third: (pid % 250) as u8 + 1, name: format!("{PREFIX}{pid}") };
+        let mut network = Network { nodes: 0, third_octet: (pid % 250) as u8 + 1, name: format!("{PREFIX}{pid}") };
         // From here on, dropping `network` cleans up, even if the setup fails halfway.
         let bridge = network.bridge();
         ip(&["link", "add", &bridge, "type", "bridge"])?;
         ip(&["addr", "add", &format!("{}/24", network.at(254)), "dev", &bridge])?;
         ip(&["link", "set", &bridge, "up"])?;
         if let Some(last) = nodes.checked_sub(1) {
-            network.reach(last)?;
+            network.add_namespaces_up_to(last)?;
         }
         Ok(network)
     }
 
     /// Adds namespaces until the one with this number exists.
-    pub fn reach(&mut self, number: usize) -> Result<()> {
+    pub fn add_namespaces_up_to(&mut self, number: usize) -> Result<()> {
         while self.nodes <= number {
             let number = self.nodes;
             self.nodes += 1;
-            let (space, here, there) = (self.space(number), self.end(number), "net0");
-            ip(&["netns", "add", &space])?;
-            ip(&["link", "add", &here, "type", "veth", "peer", "name", there, "netns", &space])?;
-            ip(&["link", "set", &here, "master", &self.bridge(), "up"])?;
+            let (namespace, host_end, node_end) = (self.namespace(number), self.veth(number), "net0");
+            ip(&["netns", "add", &namespace])?;
+            ip(&["link", "add", &host_end, "type", "veth", "peer", "name", node_end, "netns", &namespace])?;
+            ip(&["link", "set", &host_end, "master", &self.bridge(), "up"])?;
             let address = format!("{}/24", self.ip(number));
-            ip(&["-n", &space, "addr", "add", &address, "dev", there])?;
-            ip(&["-n", &space, "link", "set", there, "up"])?;
-            ip(&["-n", &space, "link", "set", "lo", "up"])?;
+            ip(&["-n", &namespace, "addr", "add", &address, "dev", node_end])?;
+            ip(&["-n", &namespace, "link", "set", node_end, "up"])?;
+            ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
         }
         Ok(())
     }
@@ -84,12 +84,12 @@ impl Network {
     }
 
     fn at(&self, last: u8) -> Ipv4Addr {
-        Ipv4Addr::new(10, 213, self.third, last)
+        Ipv4Addr::new(10, 213, self.third_octet, last)
     }
 
     /// Returns the command prefix that runs a program in a node's namespace, for [`crate::Setup::under`].
     pub fn enter(&self, number: usize) -> Vec<OsString> {
-        vec!["nsenter".into(), format!("--net=/run/netns/{}", self.space(number)).into(), "--".into()]
+        vec!["nsenter".into(), format!("--net=/run/netns/{}", self.namespace(number)).into(), "--".into()]
     }
 
     /// Cuts a node off from the other nodes.
@@ -117,15 +117,15 @@ impl Network {
 
     fn nft(&self, number: usize, rules: &str) -> Result<()> {
         let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.space(number), "nft", "-f", "-"]);
+        command.args(["netns", "exec", &self.namespace(number), "nft", "-f", "-"]);
         let mut nft = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().context("cannot run nft")?;
-        nft.stdin.take().context("piped")?.write_all(rules.as_bytes())?;
+        nft.stdin.take().context("nft has no stdin pipe")?.write_all(rules.as_bytes())?;
         let output = nft.wait_with_output()?;
         ensure!(output.status.success(), "nft: {}\n{rules}", String::from_utf8_lossy(&output.stderr));
         Ok(())
     }
 
-    fn space(&self, number: usize) -> String {
+    fn namespace(&self, number: usize) -> String {
         format!("{}-{number}", self.name)
     }
 
@@ -133,7 +133,7 @@ impl Network {
         format!("{}b", self.name)
     }
 
-    fn end(&self, number: usize) -> String {
+    fn veth(&self, number: usize) -> String {
         format!("{}v{number}", self.name)
     }
 }
@@ -141,15 +141,15 @@ impl Network {
 impl Drop for Network {
     fn drop(&mut self) {
         // A veth pair is removed with its namespace, once the last process in the namespace has exited.
-        (0..self.nodes).for_each(|number| drop(ip(&["netns", "del", &self.space(number)])));
+        (0..self.nodes).for_each(|number| drop(ip(&["netns", "del", &self.namespace(number)])));
         let _ = ip(&["link", "del", &self.bridge()]);
     }
 }
 
-fn ip(words: &[&str]) -> Result<String> {
-    let output = Command::new("ip").args(words).stdin(Stdio::null()).output().context("cannot run ip (iproute2)")?;
+fn ip(args: &[&str]) -> Result<String> {
+    let output = Command::new("ip").args(args).stdin(Stdio::null()).output().context("cannot run ip (iproute2)")?;
     if !output.status.success() {
-        bail!("ip {}: {}", words.join(" "), String::from_utf8_lossy(&output.stderr).trim());
+        bail!("ip {}: {}", args.join(" "), String::from_utf8_lossy(&output.stderr).trim());
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
@@ -183,13 +183,13 @@ mod tests {
     /// Nothing listens on the port, so a reachable node refuses the connection at once, and an attempt to reach a
     /// partitioned one times out.
     fn reaches(network: &Network, from: usize, to: usize) -> bool {
-        let knock = format!("exec 3<>/dev/tcp/{}/9", network.ip(to));
+        let connect = format!("exec 3<>/dev/tcp/{}/9", network.ip(to));
         let mut command = Command::new("ip");
-        command.args(["netns", "exec", &network.space(from), "timeout", "0.4", "bash", "-c", &knock]);
+        command.args(["netns", "exec", &network.namespace(from), "timeout", "0.4", "bash", "-c", &connect]);
         command.stderr(Stdio::null()).status().unwrap().code() != Some(124)
     }
 
-    fn we_reach(network: &Network, to: usize) -> bool {
+    fn test_reaches(network: &Network, to: usize) -> bool {
         let tried = std::net::TcpStream::connect_timeout(&(network.ip(to), 9).into(), Duration::from_millis(400));
         tried.is_err_and(|why| why.kind() == std::io::ErrorKind::ConnectionRefused)
     }
@@ -198,18 +198,18 @@ mod tests {
     fn a_partition_separates_a_node_from_the_others_but_not_from_the_test() {
         assert_eq!(Network::missing(), None, "this machine cannot create the test network");
         let network = Network::make(3).unwrap();
-        assert!(reaches(&network, 0, 1) && reaches(&network, 1, 0) && we_reach(&network, 0));
+        assert!(reaches(&network, 0, 1) && reaches(&network, 1, 0) && test_reaches(&network, 0));
         for cut in [Cut::Full, Cut::In, Cut::Out] {
             network.cut(0, cut).unwrap();
             assert!(!reaches(&network, 0, 1) && !reaches(&network, 2, 0), "{cut:?}");
-            assert!(reaches(&network, 1, 2) && we_reach(&network, 0), "{cut:?}");
+            assert!(reaches(&network, 1, 2) && test_reaches(&network, 0), "{cut:?}");
         }
         network.cut(0, Cut::Lossy).unwrap();
         network.heal().unwrap();
         assert!(reaches(&network, 0, 1) && reaches(&network, 2, 0));
-        let (space, bridge) = (network.space(0), network.bridge());
+        let (namespace, bridge) = (network.namespace(0), network.bridge());
         drop(network);
-        assert!(!ip(&["netns", "list"]).unwrap().contains(&space));
+        assert!(!ip(&["netns", "list"]).unwrap().contains(&namespace));
         assert!(ip(&["link", "show", &bridge]).is_err(), "the bridge was not removed");
     }
 }

@@ -31,7 +31,7 @@ impl Namespace {
         command.args(["-m", "sh", "-c", &script, "sh"]).arg(at).stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut holder = command.spawn().context("cannot run unshare (package util-linux)")?;
         let mut line = String::new();
-        BufReader::new(holder.stdout.take().context("piped")?).read_line(&mut line)?;
+        BufReader::new(holder.stdout.take().context("unshare has no stdout pipe")?).read_line(&mut line)?;
         ensure!(line == "held\n", "the mount failed: this test needs root and mount namespaces");
         Ok(Namespace { holder })
     }

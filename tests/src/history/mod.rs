@@ -25,7 +25,7 @@ pub type Value = Option<i64>;
 
 /// An operation on a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asked {
+pub enum Operation {
     Get,
     Set(i64),
     /// Adds to the value and returns the sum. A missing key counts as 0.
@@ -47,7 +47,7 @@ pub enum Answer {
 pub struct Event {
     pub client: usize,
     pub key: String,
-    pub asked: Asked,
+    pub operation: Operation,
     pub called_ns: u64,
     /// When the reply arrived. It is meaningless if the outcome is unknown.
     pub returned_ns: u64,
@@ -57,17 +57,17 @@ pub struct Event {
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let ms = |ns: u64| ns as f64 / 1e6;
-        let Event { client, asked, called_ns, returned_ns, answer, .. } = self;
+        let Event { client, operation, called_ns, returned_ns, answer, .. } = self;
         match answer {
             Answer::Done(value) => {
                 write!(
                     f,
-                    "{:>10.3} to {:>10.3} ms  k{client}  {asked:?} -> {value:?}",
+                    "{:>10.3} to {:>10.3} ms  k{client}  {operation:?} -> {value:?}",
                     ms(*called_ns),
                     ms(*returned_ns)
                 )
             }
-            Answer::Unknown => write!(f, "{:>10.3} to          ? ms  k{client}  {asked:?} -> unknown", ms(*called_ns)),
+            Answer::Unknown => write!(f, "{:>10.3} to          ? ms  k{client}  {operation:?} -> unknown", ms(*called_ns)),
         }
     }
 }
@@ -123,7 +123,7 @@ fn check_within(events: &[Event], steps: u64) -> Result<Checked> {
         events.sort_by_key(|event| event.called_ns);
         match search::verdict(&events, steps) {
             search::Verdict::Linearizable => {}
-            search::Verdict::GivenUp => checked.unproven.push(key.into()),
+            search::Verdict::BudgetExceeded => checked.unproven.push(key.into()),
             search::Verdict::Violation => {
                 let lines: Vec<String> = events.iter().map(|event| format!("  {event}")).collect();
                 bail!("{key} is not linearizable: no order explains these operations:\n{}", lines.join("\n"));

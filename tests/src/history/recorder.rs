@@ -1,6 +1,6 @@
 //! Records the operations of all clients against one clock.
 
-use super::{Answer, Asked, Event};
+use super::{Answer, Operation, Event};
 use anyhow::Result;
 use std::future::Future;
 use std::time::Instant;
@@ -29,12 +29,12 @@ impl Recorder {
         &self,
         client: usize,
         key: &str,
-        asked: Asked,
+        operation: Operation,
         call: impl Future<Output = Result<Option<Answer>>>,
     ) -> Result<Option<Event>> {
         let called_ns = self.now_ns();
         let answer = call.await?;
         let returned_ns = self.now_ns();
-        Ok(answer.map(|answer| Event { client, key: key.into(), asked, called_ns, returned_ns, answer }))
+        Ok(answer.map(|answer| Event { client, key: key.into(), operation, called_ns, returned_ns, answer }))
     }
 }

@@ -1,6 +1,6 @@
 //! Runs the linearizability checker within a budget.
 
-use super::{Answer, Asked, Event, Value};
+use super::{Answer, Operation, Event, Value};
 use std::cell::Cell;
 use todc_utils::linearizability::history::Action;
 use todc_utils::{History, Specification, WGLChecker};
@@ -9,7 +9,7 @@ pub enum Verdict {
     Linearizable,
     Violation,
     /// The budget ran out, so the result is unknown.
-    GivenUp,
+    BudgetExceeded,
 }
 
 thread_local! {
@@ -24,10 +24,10 @@ pub fn verdict(events: &[&Event], steps: u64) -> Verdict {
     // overlapping it.
     let mut moments = vec![];
     for (n, event) in events.iter().enumerate() {
-        let step = Step { asked: event.asked, answer: event.answer };
-        match (event.asked, event.answer) {
+        let step = Step { operation: event.operation, answer: event.answer };
+        match (event.operation, event.answer) {
             // A read without a reply constrains nothing.
-            (Asked::Get, Answer::Unknown) => continue,
+            (Operation::Get, Answer::Unknown) => continue,
             (_, Answer::Unknown) => moments.push((u64::MAX, 1, n, Action::Response(step))),
             (_, Answer::Done(_)) => moments.push((event.returned_ns, 1, n, Action::Response(step))),
         }
@@ -43,7 +43,7 @@ pub fn verdict(events: &[&Event], steps: u64) -> Verdict {
     STEPS_LEFT.set(steps);
     match (WGLChecker::<Key>::is_linearizable(History::from_actions(actions)), STEPS_LEFT.get()) {
         (true, _) => Verdict::Linearizable,
-        (false, 0) => Verdict::GivenUp,
+        (false, 0) => Verdict::BudgetExceeded,
         (false, _) => Verdict::Violation,
     }
 }
@@ -51,7 +51,7 @@ pub fn verdict(events: &[&Event], steps: u64) -> Verdict {
 /// An operation and its answer.
 #[derive(Clone, Copy, Debug)]
 struct Step {
-    asked: Asked,
+    operation: Operation,
     answer: Answer,
 }
 
@@ -67,19 +67,19 @@ impl Specification for Key {
     }
 
     /// Returns whether the operation's reply is possible in this state, and the state afterwards.
-    fn apply(step: &Step, held: &Value) -> (bool, Value) {
+    fn apply(step: &Step, state: &Value) -> (bool, Value) {
         let left = STEPS_LEFT.get().saturating_sub(1);
         STEPS_LEFT.set(left);
         if left == 0 {
             // Reject every further step, so that the search ends at once.
-            return (false, *held);
+            return (false, *state);
         }
-        let (after, returned) = match step.asked {
-            Asked::Get => (*held, *held),
-            Asked::Set(value) => (Some(value), None),
-            Asked::Delete => (None, None),
-            Asked::Add(by) => {
-                let sum = Some(held.unwrap_or(0).wrapping_add(by));
+        let (after, returned) = match step.operation {
+            Operation::Get => (*state, *state),
+            Operation::Set(value) => (Some(value), None),
+            Operation::Delete => (None, None),
+            Operation::Add(by) => {
+                let sum = Some(state.unwrap_or(0).wrapping_add(by));
                 (sum, sum)
             }
         };

@@ -1,15 +1,15 @@
 use super::*;
 
 /// Builds events from rows of client, call time, reply time (0 for no reply), operation and returned value.
-fn events(lines: &[(usize, u64, u64, Asked, Value)]) -> Vec<Event> {
-    let event = |&(client, called_ns, returned_ns, asked, returned): &(usize, u64, u64, Asked, Value)| {
+fn events(lines: &[(usize, u64, u64, Operation, Value)]) -> Vec<Event> {
+    let event = |&(client, called_ns, returned_ns, operation, returned): &(usize, u64, u64, Operation, Value)| {
         let answer = if returned_ns == 0 { Answer::Unknown } else { Answer::Done(returned) };
-        Event { client, key: "a".into(), asked, called_ns, returned_ns, answer }
+        Event { client, key: "a".into(), operation, called_ns, returned_ns, answer }
     };
     lines.iter().map(event).collect()
 }
 
-fn is_linearizable(lines: &[(usize, u64, u64, Asked, Value)]) -> bool {
+fn is_linearizable(lines: &[(usize, u64, u64, Operation, Value)]) -> bool {
     match check(&events(lines)) {
         Ok(checked) => {
             assert_eq!(checked.unproven, Vec::<String>::new());
@@ -22,7 +22,7 @@ fn is_linearizable(lines: &[(usize, u64, u64, Asked, Value)]) -> bool {
     }
 }
 
-use Asked::{Add, Delete, Get, Set};
+use Operation::{Add, Delete, Get, Set};
 
 #[test]
 fn sequential_operations_must_match_the_specification() {
@@ -120,9 +120,9 @@ fn a_search_over_its_budget_is_reported_as_unproven() {
 /// decided well within the budget.
 #[test]
 fn a_long_valid_history_is_proved_linearizable() {
-    let (mut held, mut lines): (Value, Vec<_>) = (None, vec![]);
+    let (mut state, mut lines): (Value, Vec<_>) = (None, vec![]);
     for n in 0..100_u64 {
-        let (asked, at) = (
+        let (operation, at) = (
             if n % 3 == 0 {
                 Get
             } else if n % 3 == 1 {
@@ -132,22 +132,22 @@ fn a_long_valid_history_is_proved_linearizable() {
             },
             n * 10,
         );
-        let returned = match asked {
-            Get => held,
+        let returned = match operation {
+            Get => state,
             Set(value) => {
-                held = Some(value);
+                state = Some(value);
                 None
             }
             Add(by) => {
-                held = Some(held.unwrap_or(0) + by);
-                held
+                state = Some(state.unwrap_or(0) + by);
+                state
             }
             Delete => None,
         };
         // Each operation overlaps the four before and after it. A few writes lose their replies, but later operations
         // see them.
         let lost = n % 17 == 1;
-        lines.push((n as usize % 6, at.saturating_sub(40) + 1, if lost { 0 } else { at + 41 }, asked, returned));
+        lines.push((n as usize % 6, at.saturating_sub(40) + 1, if lost { 0 } else { at + 41 }, operation, returned));
     }
     let checked = check_within(&events(&lines), 100_000).unwrap();
     assert_eq!((checked.unproven.len(), checked.unknown), (0, 6), "{checked}");

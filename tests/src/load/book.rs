@@ -1,6 +1,6 @@
 //! Records the replies that clients received, and compares them with the node's data.
 
-use super::{Fate, Op};
+use super::{OpResult, Op};
 use anyhow::{Result, bail, ensure};
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug)]
 pub struct Record {
     pub op: Op,
-    pub fate: Fate,
+    pub result: OpResult,
 }
 
 /// A transaction as the node lists it.
@@ -23,34 +23,34 @@ pub struct Entry {
 /// operation must be listed once, with the balance that it returned. An unanswered one must be complete or absent, and
 /// nothing else may be listed.
 pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Result<()> {
-    let mut held = 0_i64;
-    let mut at: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
+    let mut running_balance = 0_i64;
+    let mut by_reference: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
     for entry in listed {
-        held += entry.amount;
-        ensure!(held >= 0, "overdrawn to {held} by {}", entry.reference);
-        if at.insert(&entry.reference, (entry.amount, held)).is_some() {
+        running_balance += entry.amount;
+        ensure!(running_balance >= 0, "overdrawn to {running_balance} by {}", entry.reference);
+        if by_reference.insert(&entry.reference, (entry.amount, running_balance)).is_some() {
             bail!("{} is listed twice", entry.reference);
         }
     }
-    ensure!(held == balance, "its transactions add up to {held}, its balance is {balance}");
-    for Record { op, fate } in records {
+    ensure!(running_balance == balance, "its transactions add up to {running_balance}, its balance is {balance}");
+    for Record { op, result } in records {
         let label = op.label.as_str();
-        match (fate, at.remove(label)) {
-            (Fate::Done(told), None) => bail!("{label} was acknowledged (balance {told}), but its transaction is gone"),
-            (Fate::Done(told), Some((amount, after))) => {
+        match (result, by_reference.remove(label)) {
+            (OpResult::Done(returned), None) => bail!("{label} was acknowledged (balance {returned}), but its transaction is gone"),
+            (OpResult::Done(returned), Some((amount, after))) => {
                 ensure!(amount == op.signed(), "{label} asked for {}, but {amount} is listed", op.signed());
-                ensure!(after == *told, "{label} returned balance {told}, but the transactions give {after}");
+                ensure!(after == *returned, "{label} returned balance {returned}, but the transactions give {after}");
             }
-            (Fate::Unknown, Some((amount, _))) => {
+            (OpResult::Unknown, Some((amount, _))) => {
                 ensure!(amount == op.signed(), "{label} (no reply) asked for {}, but {amount} is listed", op.signed());
             }
-            (Fate::Unknown, None) => {}
-            (fate @ (Fate::Refused(_) | Fate::NotRun), Some(_)) => bail!("{label} got {fate:?}, but is listed"),
-            (Fate::Refused(_) | Fate::NotRun, None) => {}
+            (OpResult::Unknown, None) => {}
+            (result @ (OpResult::Refused(_) | OpResult::NotRun), Some(_)) => bail!("{label} got {result:?}, but is listed"),
+            (OpResult::Refused(_) | OpResult::NotRun, None) => {}
         }
     }
-    match at.into_keys().next() {
-        Some(nobodys) => bail!("{nobodys} is listed, but no client requested it"),
+    match by_reference.into_keys().next() {
+        Some(unrequested) => bail!("{unrequested} is listed, but no client requested it"),
         None => Ok(()),
     }
 }
@@ -68,30 +68,30 @@ pub fn check_prefix(before: &[Entry], now: &[Entry]) -> Result<()> {
 /// once.
 pub fn check_counter(records: &[&Record], value: i64) -> Result<()> {
     let mut done: Vec<(i64, i64, &str)> = vec![];
-    let mut maybe: Vec<i64> = vec![];
-    for Record { op, fate } in records {
-        match fate {
-            Fate::Done(told) => done.push((*told, op.signed(), &op.label)),
-            Fate::Unknown => maybe.push(op.signed()),
-            Fate::NotRun => {}
-            Fate::Refused(reason) => bail!("{} was refused ({reason}), but increments must never be refused", op.label),
+    let mut unanswered: Vec<i64> = vec![];
+    for Record { op, result } in records {
+        match result {
+            OpResult::Done(returned) => done.push((*returned, op.signed(), &op.label)),
+            OpResult::Unknown => unanswered.push(op.signed()),
+            OpResult::NotRun => {}
+            OpResult::Refused(reason) => bail!("{} was refused ({reason}), but increments must never be refused", op.label),
         }
     }
     done.sort_unstable();
-    let mut held = 0;
-    for (told, by, label) in done {
-        let before = told - by;
-        ensure!(before >= held, "{label} returned {told} for +{by}, but {held} had been reached before");
-        take(&mut maybe, before - held, label)?;
-        held = told;
+    let mut reached = 0;
+    for (returned, by, label) in done {
+        let before = returned - by;
+        ensure!(before >= reached, "{label} returned {returned} for +{by}, but {reached} had been reached before");
+        explain_gap(&mut unanswered, before - reached, label)?;
+        reached = returned;
     }
-    ensure!(value >= held, "the counter is {value}, but an increment returned {held}");
-    take(&mut maybe, value - held, "the final read")
+    ensure!(value >= reached, "the counter is {value}, but an increment returned {reached}");
+    explain_gap(&mut unanswered, value - reached, "the final read")
 }
 
 /// Removes the unanswered increments that add up to `gap`. Small sets are tried first, because they are more likely and
 /// quicker to find.
-fn take(maybe: &mut Vec<i64>, gap: i64, before: &str) -> Result<()> {
+fn explain_gap(unanswered: &mut Vec<i64>, gap: i64, before: &str) -> Result<()> {
     fn find(steps: &[i64], gap: i64, count: usize, chosen: &mut Vec<usize>, from: usize) -> bool {
         if count == 0 {
             return gap == 0;
@@ -106,26 +106,26 @@ fn take(maybe: &mut Vec<i64>, gap: i64, before: &str) -> Result<()> {
         false
     }
     let mut chosen = vec![];
-    if !(0..=maybe.len()).any(|count| find(maybe, gap, count, &mut chosen, 0)) {
+    if !(0..=unanswered.len()).any(|count| find(unanswered, gap, count, &mut chosen, 0)) {
         bail!("the counter moved by {gap} before {before}, which no set of unanswered increments explains");
     }
     for at in chosen.into_iter().rev() {
-        maybe.remove(at);
+        unanswered.remove(at);
     }
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Way, What};
+    use super::super::{CallMode, Action};
     use super::*;
 
-    fn record(label: &str, signed: i64, fate: Fate) -> Record {
-        let what = match signed {
-            1.. => What::Credit { wallet: 0, amount: signed },
-            _ => What::Debit { wallet: 0, amount: -signed },
+    fn record(label: &str, signed: i64, result: OpResult) -> Record {
+        let action = match signed {
+            1.. => Action::Credit { wallet: 0, amount: signed },
+            _ => Action::Debit { wallet: 0, amount: -signed },
         };
-        Record { op: Op { what, way: Way::HttpBare, label: label.into() }, fate }
+        Record { op: Op { action, mode: CallMode::HttpBare, label: label.into() }, result }
     }
 
     fn entry(reference: &str, amount: i64) -> Entry {
@@ -139,38 +139,38 @@ mod tests {
 
     #[test]
     fn a_consistent_wallet_passes() {
-        let refused = Fate::Refused("insufficient_credit".into());
+        let refused = OpResult::Refused("insufficient_credit".into());
         let records = [
-            record("a", 10, Fate::Done(10)),
-            record("b", -4, Fate::Done(6)),
+            record("a", 10, OpResult::Done(10)),
+            record("b", -4, OpResult::Done(6)),
             record("c", -9, refused),
-            record("d", 5, Fate::Unknown),
-            record("e", 7, Fate::Unknown),
-            record("f", 1, Fate::NotRun),
+            record("d", 5, OpResult::Unknown),
+            record("e", 7, OpResult::Unknown),
+            record("f", 1, OpResult::NotRun),
         ];
         assert_eq!(wallet(&records, &[entry("a", 10), entry("b", -4), entry("e", 7)], 13), "");
     }
 
     #[test]
     fn every_inconsistency_of_a_wallet_is_reported() {
-        let a = || record("a", 10, Fate::Done(10));
+        let a = || record("a", 10, OpResult::Done(10));
         let rows: [(Record, &[Entry], i64, &str); 10] = [
             (a(), &[], 0, "a was acknowledged (balance 10), but its transaction is gone"),
             (a(), &[entry("a", 10), entry("a", 10)], 20, "a is listed twice"),
             (a(), &[entry("a", 9)], 9, "a asked for 10, but 9 is listed"),
             (a(), &[entry("a", 10)], 11, "its transactions add up to 10, its balance is 11"),
             (
-                record("a", 10, Fate::Done(12)),
+                record("a", 10, OpResult::Done(12)),
                 &[entry("a", 10)],
                 10,
                 "a returned balance 12, but the transactions give 10",
             ),
             (a(), &[entry("a", 10), entry("x", 1)], 11, "x is listed, but no client requested it"),
-            (record("a", 10, Fate::NotRun), &[entry("a", 10)], 10, "a got NotRun, but is listed"),
-            (record("a", -5, Fate::Unknown), &[entry("a", -5)], -5, "overdrawn to -5 by a"),
-            (record("a", 5, Fate::Unknown), &[entry("a", 4)], 4, "a (no reply) asked for 5, but 4 is listed"),
+            (record("a", 10, OpResult::NotRun), &[entry("a", 10)], 10, "a got NotRun, but is listed"),
+            (record("a", -5, OpResult::Unknown), &[entry("a", -5)], -5, "overdrawn to -5 by a"),
+            (record("a", 5, OpResult::Unknown), &[entry("a", 4)], 4, "a (no reply) asked for 5, but 4 is listed"),
             (
-                record("a", 10, Fate::Refused("no".into())),
+                record("a", 10, OpResult::Refused("no".into())),
                 &[entry("a", 10)],
                 10,
                 r#"a got Refused("no"), but is listed"#,
@@ -183,17 +183,17 @@ mod tests {
 
     #[test]
     fn gaps_in_a_counter_must_be_sums_of_unanswered_increments() {
-        let increments = |fates: &[(i64, Fate)], value| {
-            let records: Vec<Record> = fates.iter().map(|(by, fate)| record("i", *by, fate.clone())).collect();
+        let increments = |results: &[(i64, OpResult)], value| {
+            let records: Vec<Record> = results.iter().map(|(by, result)| record("i", *by, result.clone())).collect();
             check_counter(&records.iter().collect::<Vec<_>>(), value)
                 .err()
                 .map(|error| error.to_string())
                 .unwrap_or_default()
         };
-        let (done, unknown) = (Fate::Done, Fate::Unknown);
+        let (done, unknown) = (OpResult::Done, OpResult::Unknown);
         assert_eq!(increments(&[(3, done(3)), (4, done(12)), (5, unknown.clone()), (7, unknown.clone())], 19), "");
         assert_eq!(increments(&[(3, done(3)), (5, unknown.clone())], 3), "");
-        assert!(increments(&[(3, done(3)), (5, unknown.clone())], 13).contains("moved by 10"), "counted twice");
+        assert!(increments(&[(3, done(3)), (5, unknown.clone())], 13).contains("moved by 10"), "an unanswered increment must not count twice");
         assert!(increments(&[(3, done(3))], 0).contains("the counter is 0, but an increment returned 3"));
         assert!(increments(&[(3, done(3)), (3, done(3))], 3).contains("but 3 had been reached before"));
         assert!(increments(&[(3, done(3)), (4, done(8))], 8).contains("moved by 1"));

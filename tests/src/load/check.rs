@@ -2,14 +2,14 @@
 
 use super::book::{check_counter, check_prefix, check_wallet};
 use super::ways::{counter_key, number, over_http, wallet_id};
-use super::{COUNTERS, Entry, Fate, Listeners, Op, Record, WALLETS, Way, What};
+use super::{COUNTERS, Entry, OpResult, Listeners, Op, Record, WALLETS, CallMode, Action};
 use anyhow::{Context, Result, ensure};
 use client::Client;
 use serde_json::json;
 use services::{cache, wallet};
 
 /// The final value of a wallet or counter that the load no longer uses. It must never change again.
-pub struct Kept {
+pub struct FinalValue {
     pub id: String,
     pub value: i64,
     /// The number of transactions, if this is a wallet.
@@ -18,8 +18,8 @@ pub struct Kept {
 
 /// Checks the wallets and counters of the current era (a run of rounds that share them) against all operations on them,
 /// and returns their values.
-pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<Entry>; WALLETS]) -> Result<Vec<Kept>> {
-    let mut kept = vec![];
+pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<Entry>; WALLETS]) -> Result<Vec<FinalValue>> {
+    let mut final_values = vec![];
     for (number, before) in before.iter_mut().enumerate() {
         let id = wallet_id(listeners.era, number);
         let (listed, balance) = (transactions(&listeners.client, &id).await?, balance(&listeners.client, &id).await?);
@@ -27,7 +27,7 @@ pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<En
         check_wallet(&own, &listed, balance)
             .and_then(|()| check_prefix(before, &listed))
             .with_context(|| format!("wallet {id}"))?;
-        kept.push(Kept { id, value: balance, entries: Some(listed.len()) });
+        final_values.push(FinalValue { id, value: balance, entries: Some(listed.len()) });
         *before = listed;
     }
     for number in 0..COUNTERS {
@@ -35,14 +35,14 @@ pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<En
         let value = counter(&listeners.client, &key).await?;
         let own: Vec<&Record> = records.iter().filter(|record| record.op.is_of_counter(number)).collect();
         check_counter(&own, value).with_context(|| format!("counter {key}"))?;
-        kept.push(Kept { id: key, value, entries: None });
+        final_values.push(FinalValue { id: key, value, entries: None });
     }
-    Ok(kept)
+    Ok(final_values)
 }
 
 /// Checks that a wallet or counter that the load no longer uses is unchanged.
-pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
-    let Kept { id, value, entries } = kept;
+pub async fn unchanged(client: &Client, final_value: &FinalValue) -> Result<()> {
+    let FinalValue { id, value, entries } = final_value;
     match entries {
         None => {
             let now = counter(client, id).await?;
@@ -63,12 +63,12 @@ pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
 
 /// Checks that a repeated request id gets the same reply, even after a restart, and that another payload under it is
 /// rejected.
-pub async fn asked_again(listeners: &Listeners, record: &Record) -> Result<()> {
-    let Record { op, fate } = record;
+pub async fn idempotent_retry(listeners: &Listeners, record: &Record) -> Result<()> {
+    let Record { op, result } = record;
     let again = listeners.perform(op).await?;
-    ensure!(again == *fate, "{} got {fate:?}, but {again:?} when it was asked again under its id", op.label);
-    if op.way == Way::HttpKey {
-        let other = Op { what: other(&op.what), ..op.clone() };
+    ensure!(again == *result, "{} got {result:?}, but {again:?} when it was asked again under its id", op.label);
+    if op.mode == CallMode::HttpKey {
+        let other = Op { action: other(&op.action), ..op.clone() };
         let refused = listeners.reply(&other, 0).await?;
         ensure!(
             refused.code == 422,
@@ -77,17 +77,17 @@ pub async fn asked_again(listeners: &Listeners, record: &Record) -> Result<()> {
             refused.code,
             refused.text()
         );
-        ensure!(matches!(over_http(Ok(refused))?, Fate::NotRun), "{}: expected the outcome not_run", op.label);
+        ensure!(matches!(over_http(Ok(refused))?, OpResult::NotRun), "{}: expected the outcome not_run", op.label);
     }
     Ok(())
 }
 
 /// Returns the same operation with another amount.
-fn other(what: &What) -> What {
-    match *what {
-        What::Credit { wallet, amount } => What::Credit { wallet, amount: amount + 1 },
-        What::Debit { wallet, amount } => What::Debit { wallet, amount: amount + 1 },
-        What::Increment { counter, by } => What::Increment { counter, by: by + 1 },
+fn other(action: &Action) -> Action {
+    match *action {
+        Action::Credit { wallet, amount } => Action::Credit { wallet, amount: amount + 1 },
+        Action::Debit { wallet, amount } => Action::Debit { wallet, amount: amount + 1 },
+        Action::Increment { counter, by } => Action::Increment { counter, by: by + 1 },
     }
 }
 
@@ -95,9 +95,9 @@ fn other(what: &What) -> What {
 pub async fn create(listeners: &Listeners) -> Result<()> {
     for number in 0..WALLETS {
         let id = wallet_id(listeners.era, number);
-        let made =
-            listeners.http.call_once("/v1/wallet/Create", &json!({"id": id}), &format!("make-{id}")).await?.done()?;
-        ensure!(self::number(&made["account"]["balance"]) == Some(0), "a new wallet must be empty: {made}");
+        let created =
+            listeners.http.call_with_id("/v1/wallet/Create", &json!({"id": id}), &format!("make-{id}")).await?.done()?;
+        ensure!(self::number(&created["account"]["balance"]) == Some(0), "a new wallet must be empty: {created}");
     }
     Ok(())
 }

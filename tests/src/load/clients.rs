@@ -1,6 +1,6 @@
 //! Runs concurrent clients.
 
-use super::{Fate, Listeners, Op, Record};
+use super::{OpResult, Listeners, Op, Record};
 use crate::wait;
 use anyhow::{Context, Result};
 use rand::rngs::StdRng;
@@ -20,7 +20,7 @@ pub enum Until {
     /// The client has completed this many operations.
     Done(usize),
     /// The flag has been set.
-    Told(Arc<AtomicBool>),
+    Stopped(Arc<AtomicBool>),
 }
 
 impl Until {
@@ -28,7 +28,7 @@ impl Until {
     pub fn is_over(&self, done: usize) -> bool {
         match self {
             Until::Done(each) => done >= *each,
-            Until::Told(stop) => stop.load(Ordering::Relaxed),
+            Until::Stopped(stop) => stop.load(Ordering::Relaxed),
         }
     }
 }
@@ -40,7 +40,7 @@ pub fn start(name: &str, listeners: &[Listeners], random: &mut StdRng, until: &U
 }
 
 /// Works like [`start`], and then waits until ten operations per client have completed.
-pub async fn under_way(
+pub async fn start_and_warm_up(
     name: &str,
     listeners: &[Listeners],
     random: &mut StdRng,
@@ -91,12 +91,12 @@ async fn client(
     let mut records = vec![];
     while !until.is_over(records.len()) {
         let op = Op::random(&mut random, format!("{name}-{}", records.len()));
-        let fate = listeners.perform(&op).await?;
-        if fate == Fate::NotRun {
+        let result = listeners.perform(&op).await?;
+        if result == OpResult::NotRun {
             // The node is down. Pause, so that a client that does not retry its calls does not run in a busy loop.
             wait::pass(Duration::from_millis(2)).await;
         }
-        records.push(Record { op, fate });
+        records.push(Record { op, result });
         ended.fetch_add(1, Ordering::Relaxed);
     }
     Ok(records)

@@ -2,7 +2,7 @@
 //! check.
 
 use super::{Listeners, clients::Until};
-use crate::history::{Answer, Asked, Event, Recorder};
+use crate::history::{Answer, Operation, Event, Recorder};
 use crate::http::{Http, Lost, Reply};
 use crate::wait;
 use anyhow::{Context, Result, bail};
@@ -60,22 +60,22 @@ impl Keys {
             let lane = random.random_range(0..LANES);
             let generation = self.begun[lane].fetch_add(1, Ordering::Relaxed) / OPERATIONS_PER_KEY;
             let key = format!("{}-{lane}-{generation}", self.name);
-            let asked = match random.random_range(0..20) {
-                0..8 => Asked::Get,
-                8..12 => Asked::Set(self.next.fetch_add(1, Ordering::Relaxed) << 20),
-                12..19 => Asked::Add(random.random_range(1..1 << 16)),
-                _ => Asked::Delete,
+            let operation = match random.random_range(0..20) {
+                0..8 => Operation::Get,
+                8..12 => Operation::Set(self.next.fetch_add(1, Ordering::Relaxed) << 20),
+                12..19 => Operation::Add(random.random_range(1..1 << 16)),
+                _ => Operation::Delete,
             };
             let (over_rpc, listener) = (random.random(), listeners.any(&mut random));
             let call = async {
                 if over_rpc {
-                    over_rust(&listeners.client, &key, asked).await
+                    over_rust(&listeners.client, &key, operation).await
                 } else {
-                    over_http(listener, &key, asked).await
+                    over_http(listener, &key, operation).await
                 }
             };
-            let event = self.recorder.record(number, &key, asked, call).await;
-            let event = event.with_context(|| format!("{asked:?} of {key}"))?;
+            let event = self.recorder.record(number, &key, operation, call).await;
+            let event = event.with_context(|| format!("{operation:?} of {key}"))?;
             match event {
                 Some(event) => events.push(event),
                 // The call did not run, because the node is down or partitioned.
@@ -92,30 +92,30 @@ pub async fn read_all(listeners: &[Listeners], recorder: &Recorder, events: &[Ev
     let (mut reads, readers) = (vec![], 1_000);
     for (n, key) in keys.into_iter().enumerate() {
         let listener = &listeners[n % listeners.len()];
-        let read = over_http(&listener.http, key, Asked::Get);
-        reads.extend(recorder.record(readers, key, Asked::Get, read).await?);
-        let read = over_rust(&listener.client, key, Asked::Get);
-        reads.extend(recorder.record(readers + 1, key, Asked::Get, read).await?);
+        let read = over_http(&listener.http, key, Operation::Get);
+        reads.extend(recorder.record(readers, key, Operation::Get, read).await?);
+        let read = over_rust(&listener.client, key, Operation::Get);
+        reads.extend(recorder.record(readers + 1, key, Operation::Get, read).await?);
     }
     Ok(reads)
 }
 
 /// Returns `None` if the call did not run and never will.
-async fn over_rust(client: &Client, key: &str, asked: Asked) -> Result<Option<Answer>> {
+async fn over_rust(client: &Client, key: &str, operation: Operation) -> Result<Option<Answer>> {
     let (client, key) = (client.with_deadline(REPLY_TIMEOUT), key.to_string());
-    let done = match asked {
-        Asked::Get => client.call(cache::GetRequest { key }).await.map(|reply| Some(reply.value)),
-        Asked::Set(value) => {
+    let done = match operation {
+        Operation::Get => client.call(cache::GetRequest { key }).await.map(|reply| Some(reply.value)),
+        Operation::Set(value) => {
             let request = cache::SetRequest { key, value: value.to_string(), ..Default::default() };
             client.call(request).await.map(|_| None)
         }
-        Asked::Add(value) => {
+        Operation::Add(value) => {
             client.call(cache::IncrementRequest { key, value }).await.map(|reply| Some(reply.value.to_string()))
         }
-        Asked::Delete => client.call(cache::DeleteRequest { key }).await.map(|_| None),
+        Operation::Delete => client.call(cache::DeleteRequest { key }).await.map(|_| None),
     };
     match done {
-        Ok(told) => Ok(Some(Answer::Done(told.map(held).transpose()?.flatten()))),
+        Ok(returned) => Ok(Some(Answer::Done(returned.map(parse_value).transpose()?.flatten()))),
         Err(error) => match error.outcome() {
             Outcome::NotRun => Ok(None),
             Outcome::Unknown => Ok(Some(Answer::Unknown)),
@@ -124,28 +124,28 @@ async fn over_rust(client: &Client, key: &str, asked: Asked) -> Result<Option<An
     }
 }
 
-async fn over_http(listener: &Http, key: &str, asked: Asked) -> Result<Option<Answer>> {
-    let (path, body) = match asked {
-        Asked::Get => ("/v1/cache/Get", json!({"key": key})),
-        Asked::Set(value) => ("/v1/cache/Set", json!({"key": key, "value": value.to_string()})),
-        Asked::Add(value) => ("/v1/cache/Increment", json!({"key": key, "value": value.to_string()})),
-        Asked::Delete => ("/v1/cache/Delete", json!({"key": key})),
+async fn over_http(listener: &Http, key: &str, operation: Operation) -> Result<Option<Answer>> {
+    let (path, body) = match operation {
+        Operation::Get => ("/v1/cache/Get", json!({"key": key})),
+        Operation::Set(value) => ("/v1/cache/Set", json!({"key": key, "value": value.to_string()})),
+        Operation::Add(value) => ("/v1/cache/Increment", json!({"key": key, "value": value.to_string()})),
+        Operation::Delete => ("/v1/cache/Delete", json!({"key": key})),
     };
     match timeout(REPLY_TIMEOUT, listener.call(path, &body)).await {
         Err(_) | Ok(Err(Lost::Unknown(_))) => Ok(Some(Answer::Unknown)),
         Ok(Err(Lost::NotSent(_))) => Ok(None),
-        Ok(Ok(reply)) => told(asked, &reply),
+        Ok(Ok(reply)) => parse_reply(operation, &reply),
     }
 }
 
-fn told(asked: Asked, reply: &Reply) -> Result<Option<Answer>> {
+fn parse_reply(operation: Operation, reply: &Reply) -> Result<Option<Answer>> {
     let body: Value = reply.json()?;
-    match (reply.code, asked, body["outcome"].as_str()) {
-        (200, Asked::Get | Asked::Add(_), _) => {
+    match (reply.code, operation, body["outcome"].as_str()) {
+        (200, Operation::Get | Operation::Add(_), _) => {
             let value = body["value"].as_str().with_context(|| format!("no value in {body}"))?;
-            Ok(Some(Answer::Done(held(value.to_string())?)))
+            Ok(Some(Answer::Done(parse_value(value.to_string())?)))
         }
-        (200, Asked::Set(_) | Asked::Delete, _) => Ok(Some(Answer::Done(None))),
+        (200, Operation::Set(_) | Operation::Delete, _) => Ok(Some(Answer::Done(None))),
         (_, _, Some("not_run")) => Ok(None),
         (_, _, Some("unknown")) => Ok(Some(Answer::Unknown)),
         (code, ..) => bail!("answered {code}: {body}"),
@@ -153,6 +153,6 @@ fn told(asked: Asked, reply: &Reply) -> Result<Option<Answer>> {
 }
 
 /// Parses a value. The empty string means that the key does not exist.
-fn held(value: String) -> Result<Option<i64>> {
-    if value.is_empty() { Ok(None) } else { Ok(Some(value.parse().with_context(|| format!("held {value:?}"))?)) }
+fn parse_value(value: String) -> Result<Option<i64>> {
+    if value.is_empty() { Ok(None) } else { Ok(Some(value.parse().with_context(|| format!("{value:?} is not a number"))?)) }
 }

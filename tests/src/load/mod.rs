@@ -1,8 +1,8 @@
 //! Generates load, records every reply, and compares those replies with a node's data. `chaos` and the tests of failing
 //! disks use this module.
 //!
-//! An [`Op`] is an operation, a [`Way`] is a method of sending it, and a [`Fate`] is its result. [`check::era`] reads
-//! all wallets and counters and compares them with all results.
+//! An [`Op`] is an operation, a [`CallMode`] is a method of sending it, and an [`OpResult`] is its result.
+//! [`check::era`] reads all wallets and counters and compares them with all results.
 
 pub mod check;
 pub mod steady;
@@ -14,7 +14,7 @@ mod op;
 mod ways;
 
 pub use book::{Entry, Record};
-pub use clients::{Until, collect, start, under_way};
+pub use clients::{Until, collect, start, start_and_warm_up};
 pub use keys::{Keys, read_all};
-pub use op::{COUNTERS, Fate, Op, WALLETS, Way, What};
+pub use op::{COUNTERS, OpResult, Op, WALLETS, CallMode, Action};
 pub use ways::Listeners;

@@ -5,7 +5,7 @@ use rand::rngs::StdRng;
 
 /// The action of an operation. Wallets and counters are numbered within the era (a run of rounds that share them).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum Action {
     Credit { wallet: usize, amount: i64 },
     Debit { wallet: usize, amount: i64 },
     Increment { counter: usize, by: i64 },
@@ -13,7 +13,7 @@ pub enum What {
 
 /// The listener through which a call is made, and its kind of request id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum CallMode {
     /// The Rust client in normal use, where it retries automatically within its session.
     Session,
     /// The Rust client with an explicit request id, which the test reuses for its own retries.
@@ -30,15 +30,15 @@ pub enum Way {
 /// One operation.
 #[derive(Clone, Debug)]
 pub struct Op {
-    pub what: What,
-    pub way: Way,
+    pub action: Action,
+    pub mode: CallMode,
     /// A unique label. It is the transaction's reference, and also the request id if there is one.
     pub label: String,
 }
 
 /// The final outcome of an operation, as its caller knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum OpResult {
     /// The operation completed and returned this balance or value.
     Done(i64),
     /// The service rejected the operation with this reason.
@@ -55,42 +55,42 @@ pub const COUNTERS: usize = 2;
 impl Op {
     pub fn random(random: &mut StdRng, label: String) -> Op {
         let wallet = random.random_range(0..WALLETS);
-        let what = match random.random_range(0..10) {
-            0..4 => What::Credit { wallet, amount: random.random_range(1..100) },
+        let action = match random.random_range(0..10) {
+            0..4 => Action::Credit { wallet, amount: random.random_range(1..100) },
             // Debits are larger than credits on average, so that many are rejected.
-            4..8 => What::Debit { wallet, amount: random.random_range(1..150) },
+            4..8 => Action::Debit { wallet, amount: random.random_range(1..150) },
             // The increments are so large that two sets of them almost never have the same sum.
-            _ => What::Increment { counter: random.random_range(0..COUNTERS), by: random.random_range(1..1 << 40) },
+            _ => Action::Increment { counter: random.random_range(0..COUNTERS), by: random.random_range(1..1 << 40) },
         };
-        let way = match random.random_range(0..8) {
-            0..3 => Way::Session,
-            3 => Way::RustId,
-            4 => Way::HttpKey,
-            5 => Way::HttpOutcome,
-            _ => Way::HttpBare,
+        let mode = match random.random_range(0..8) {
+            0..3 => CallMode::Session,
+            3 => CallMode::RustId,
+            4 => CallMode::HttpKey,
+            5 => CallMode::HttpOutcome,
+            _ => CallMode::HttpBare,
         };
-        Op { what, way, label }
+        Op { action, mode, label }
     }
 
     /// Returns whether the caller may retry until it gets a reply.
     pub fn has_id(&self) -> bool {
-        matches!(self.way, Way::RustId | Way::HttpKey)
+        matches!(self.mode, CallMode::RustId | CallMode::HttpKey)
     }
 
     /// Returns the signed change of the balance or the counter.
     pub fn signed(&self) -> i64 {
-        match self.what {
-            What::Credit { amount, .. } => amount,
-            What::Debit { amount, .. } => -amount,
-            What::Increment { by, .. } => by,
+        match self.action {
+            Action::Credit { amount, .. } => amount,
+            Action::Debit { amount, .. } => -amount,
+            Action::Increment { by, .. } => by,
         }
     }
 
     pub fn is_of_wallet(&self, number: usize) -> bool {
-        matches!(self.what, What::Credit { wallet, .. } | What::Debit { wallet, .. } if wallet == number)
+        matches!(self.action, Action::Credit { wallet, .. } | Action::Debit { wallet, .. } if wallet == number)
     }
 
     pub fn is_of_counter(&self, number: usize) -> bool {
-        matches!(self.what, What::Increment { counter, .. } if counter == number)
+        matches!(self.action, Action::Increment { counter, .. } if counter == number)
     }
 }

@@ -14,19 +14,19 @@ use tokio::task::JoinSet;
 
 /// The HTTP listeners of running nodes. Each is read-locked during a call, and write-locked while its node is down.
 #[derive(Clone, Default)]
-pub struct Up(Arc<Lock<Vec<Listener>>>);
+pub struct LiveNodes(Arc<Lock<Vec<Listener>>>);
 
 type Listener = (Http, Arc<RwLock<()>>);
 
-impl Up {
+impl LiveNodes {
     pub fn add(&self, listener: Http) {
         self.0.write().unwrap_or_else(PoisonError::into_inner).push((listener, Arc::default()));
     }
 
     /// Waits for the calls to this listener to end, and blocks new ones while the guard is held.
     pub async fn take_down(&self, number: usize) -> OwnedRwLockWriteGuard<()> {
-        let (_, held) = self.0.read().unwrap_or_else(PoisonError::into_inner)[number].clone();
-        held.write_owned().await
+        let (_, lock) = self.0.read().unwrap_or_else(PoisonError::into_inner)[number].clone();
+        lock.write_owned().await
     }
 
     /// Waits for the calls to this listener to end, and removes it.
@@ -41,30 +41,30 @@ impl Up {
     }
 }
 
-pub struct Steady {
+pub struct SteadyLoad {
     stop: Arc<AtomicBool>,
-    clients: JoinSet<Result<Worked>>,
+    clients: JoinSet<Result<ClientStats>>,
     begun: usize,
 }
 
 /// A client's own counter as of its last reply, and the latency of each call.
-pub struct Worked {
+pub struct ClientStats {
     pub key: String,
     pub count: i64,
-    pub took: Vec<Duration>,
+    pub latencies: Vec<Duration>,
 }
 
-impl Steady {
+impl SteadyLoad {
     /// Starts a worker for each Rust client in `rust`, and as many HTTP workers. If `ids` is set, every write has a
     /// request id. Otherwise most writes have none.
-    pub fn start(rust: Vec<Client>, up: &Up, ids: bool) -> Steady {
+    pub fn start(rust: Vec<Client>, live_nodes: &LiveNodes, ids: bool) -> SteadyLoad {
         let (stop, mut clients) = (Arc::<AtomicBool>::default(), JoinSet::new());
         for (number, client) in rust.into_iter().enumerate() {
             clients.spawn(over_rust(client, number, ids, stop.clone()));
-            clients.spawn(over_http(up.clone(), number, ids, stop.clone()));
+            clients.spawn(over_http(live_nodes.clone(), number, ids, stop.clone()));
         }
         let begun = clients.len();
-        Steady { stop, clients, begun }
+        SteadyLoad { stop, clients, begun }
     }
 
     /// Returns whether a client has ended because one of its calls failed.
@@ -73,24 +73,24 @@ impl Steady {
     }
 
     /// Stops the clients and prints the latencies. Fails if any call of any client failed.
-    pub async fn end(mut self) -> Result<Vec<Worked>> {
+    pub async fn end(mut self) -> Result<Vec<ClientStats>> {
         self.stop.store(true, Ordering::Relaxed);
-        let mut worked = vec![];
+        let mut stats = vec![];
         while let Some(one) = self.clients.join_next().await {
-            worked.push(one??);
+            stats.push(one??);
         }
-        let mut took: Vec<Duration> = worked.iter().flat_map(|worked| worked.took.clone()).collect();
-        took.sort_unstable();
-        let at = |share: f64| took[((took.len() - 1) as f64 * share) as usize];
-        let calls = took.len();
+        let mut latencies: Vec<Duration> = stats.iter().flat_map(|stats| stats.latencies.clone()).collect();
+        latencies.sort_unstable();
+        let at = |share: f64| latencies[((latencies.len() - 1) as f64 * share) as usize];
+        let calls = latencies.len();
         println!("{calls} calls: p50 {:?}, p99 {:?}, p99.9 {:?}, longest {:?}", at(0.5), at(0.99), at(0.999), at(1.0));
-        Ok(worked)
+        Ok(stats)
     }
 }
 
 /// Checks that every counter has the value that its client last saw.
-pub async fn check(worked: &[Worked], listener: &Http) -> Result<()> {
-    for Worked { key, count, .. } in worked {
+pub async fn check(stats: &[ClientStats], listener: &Http) -> Result<()> {
+    for ClientStats { key, count, .. } in stats {
         ensure!(*count > 0, "the client of {key} completed no increment");
         let reply = listener.call("/v1/cache/Get", &json!({"key": key})).await?.done()?;
         ensure!(reply["value"] == json!(count.to_string()), "{key} should be {count}, but the reply is {reply}");
@@ -99,51 +99,51 @@ pub async fn check(worked: &[Worked], listener: &Http) -> Result<()> {
 }
 
 /// Increments, reads and lists keys with the Rust client.
-async fn over_rust(client: Client, number: usize, ids: bool, stop: Arc<AtomicBool>) -> Result<Worked> {
-    let mut worked = Worked { key: format!("rust-{number}"), count: 0, took: vec![] };
+async fn over_rust(client: Client, number: usize, ids: bool, stop: Arc<AtomicBool>) -> Result<ClientStats> {
+    let mut stats = ClientStats { key: format!("rust-{number}"), count: 0, latencies: vec![] };
     for turn in 0.. {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let (key, began) = (worked.key.clone(), Instant::now());
+        let (key, began) = (stats.key.clone(), Instant::now());
         let under_id = client.with_request_id(format!("{key}-{turn}"));
         let what = format!("call {turn} of {key}");
         let seen = match turn % 8 {
             0..3 if !ids => client.call(cache::IncrementRequest { key, value: 1 }).await.map(|reply| reply.value),
             0..5 => under_id.call(cache::IncrementRequest { key, value: 1 }).await.map(|reply| reply.value),
             5..7 => client.call(cache::GetRequest { key }).await.map(|reply| reply.value.parse().unwrap_or_default()),
-            _ => client.call(cache::ListKeysRequest::default()).await.map(|_| worked.count),
+            _ => client.call(cache::ListKeysRequest::default()).await.map(|_| stats.count),
         };
-        worked.took.push(began.elapsed());
+        stats.latencies.push(began.elapsed());
         let seen = seen.with_context(|| format!("{what}, after {:?}", began.elapsed()))?;
-        worked.count += i64::from(turn % 8 < 5);
-        ensure!(seen == worked.count, "{what} returned {seen}, expected {}", worked.count);
+        stats.count += i64::from(turn % 8 < 5);
+        ensure!(seen == stats.count, "{what} returned {seen}, expected {}", stats.count);
     }
-    Ok(worked)
+    Ok(stats)
 }
 
 /// Increments and reads over HTTP, at nodes that are up. There are no retries, so any status but 200 is a failure.
-async fn over_http(up: Up, number: usize, ids: bool, stop: Arc<AtomicBool>) -> Result<Worked> {
-    let mut worked = Worked { key: format!("http-{number}"), count: 0, took: vec![] };
+async fn over_http(live_nodes: LiveNodes, number: usize, ids: bool, stop: Arc<AtomicBool>) -> Result<ClientStats> {
+    let mut stats = ClientStats { key: format!("http-{number}"), count: 0, latencies: vec![] };
     for turn in 0.. {
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        let Some((node, listener, _held)) = up.any(turn) else { bail!("no node is up") };
+        let Some((node, listener, _held)) = live_nodes.any(turn) else { bail!("no node is up") };
         let (path, body) = match turn % 4 {
-            0..3 => ("/v1/cache/Increment", json!({"key": worked.key, "value": 1})),
-            _ => ("/v1/cache/Get", json!({"key": worked.key})),
+            0..3 => ("/v1/cache/Increment", json!({"key": stats.key, "value": 1})),
+            _ => ("/v1/cache/Get", json!({"key": stats.key})),
         };
         let began = Instant::now();
         let reply = match ids {
-            true => listener.call_once(path, &body, &format!("{}-{turn}", worked.key)).await,
+            true => listener.call_with_id(path, &body, &format!("{}-{turn}", stats.key)).await,
             false => listener.call(path, &body).await,
         };
-        worked.took.push(began.elapsed());
-        let what = || format!("call {turn} of {} by node {}, after {:?}", worked.key, node + 1, began.elapsed());
+        stats.latencies.push(began.elapsed());
+        let what = || format!("call {turn} of {} by node {}, after {:?}", stats.key, node + 1, began.elapsed());
         let reply = reply.with_context(what)?.done().with_context(what)?;
-        worked.count += i64::from(turn % 4 < 3);
-        ensure!(reply["value"] == json!(worked.count.to_string()), "{} got {reply}, not {}", what(), worked.count);
+        stats.count += i64::from(turn % 4 < 3);
+        ensure!(reply["value"] == json!(stats.count.to_string()), "{} got {reply}, not {}", what(), stats.count);
     }
-    Ok(worked)
+    Ok(stats)
 }

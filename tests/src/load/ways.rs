@@ -1,6 +1,6 @@
 //! Sends an operation over HTTP or RPC, either once or with retries until it is answered.
 
-use super::{Fate, Op, Way, What};
+use super::{OpResult, Op, CallMode, Action};
 use crate::http::{Http, Lost, Reply};
 use crate::{Node, wait};
 use anyhow::{Context, Result, bail};
@@ -42,19 +42,19 @@ impl Listeners {
         Ok(Listeners { client: node.client().await?, http: node.caller(), others: vec![], era: 0 })
     }
 
-    /// Sends the operation in its [`Way`]. An operation with a request id is retried under that id until it gets a
+    /// Sends the operation in its [`CallMode`]. An operation with a request id is retried under that id until it gets a
     /// reply.
-    pub async fn perform(&self, op: &Op) -> Result<Fate> {
+    pub async fn perform(&self, op: &Op) -> Result<OpResult> {
         let began = Instant::now();
         for turn in 0.. {
-            let fate = self.once(op, turn).await?;
-            if matches!(fate, Fate::Done(_) | Fate::Refused(_)) || !op.has_id() {
-                return Ok(fate);
+            let result = self.send_once(op, turn).await?;
+            if matches!(result, OpResult::Done(_) | OpResult::Refused(_)) || !op.has_id() {
+                return Ok(result);
             }
             if began.elapsed() > ANSWER_WITHIN {
-                let why = self.why(op, turn).await;
+                let retry = self.describe_retry(op, turn).await;
                 bail!(
-                    "{op:?} had no answer within {ANSWER_WITHIN:?} and {turn} tries (last: {fate:?}); a retry got {why}"
+                    "{op:?} timed out after {ANSWER_WITHIN:?} and {turn} tries (last: {result:?}); a retry got {retry}"
                 );
             }
             wait::pass(PAUSE).await;
@@ -63,9 +63,9 @@ impl Listeners {
     }
 
     /// Sends the operation once more, and returns the full result for an error message.
-    async fn why(&self, op: &Op, turn: usize) -> String {
-        match op.way {
-            Way::Session | Way::RustId => {
+    async fn describe_retry(&self, op: &Op, turn: usize) -> String {
+        match op.mode {
+            CallMode::Session | CallMode::RustId => {
                 let client = self.client.with_request_id(&op.label).with_deadline(Duration::from_secs(5));
                 format!("{:?}", self.call_with(op, &client).await)
             }
@@ -76,29 +76,29 @@ impl Listeners {
         }
     }
 
-    async fn once(&self, op: &Op, turn: usize) -> Result<Fate> {
-        match op.way {
-            Way::Session => Ok(self.rust(op, &self.client.with_deadline(Duration::from_secs(30))).await),
-            Way::RustId => {
+    async fn send_once(&self, op: &Op, turn: usize) -> Result<OpResult> {
+        match op.mode {
+            CallMode::Session => Ok(self.over_rpc(op, &self.client.with_deadline(Duration::from_secs(30))).await),
+            CallMode::RustId => {
                 let client = self.client.with_request_id(&op.label).with_deadline(Duration::from_secs(5));
-                Ok(self.rust(op, &client).await)
+                Ok(self.over_rpc(op, &client).await)
             }
-            Way::HttpKey | Way::HttpBare => over_http(self.reply(op, turn).await),
-            Way::HttpOutcome => match over_http(self.reply(op, turn).await)? {
-                Fate::Unknown => self.outcome(op).await,
-                fate => Ok(fate),
+            CallMode::HttpKey | CallMode::HttpBare => over_http(self.reply(op, turn).await),
+            CallMode::HttpOutcome => match over_http(self.reply(op, turn).await)? {
+                OpResult::Unknown => self.outcome(op).await,
+                result => Ok(result),
             },
         }
     }
 
     /// Looks up the operation's final outcome, and fences its request id, so that an operation that has not run never
     /// will.
-    async fn outcome(&self, op: &Op) -> Result<Fate> {
+    async fn outcome(&self, op: &Op) -> Result<OpResult> {
         let began = Instant::now();
         let path = format!("/v1/_/outcome/{}?fence=1", op.label);
         for turn in 0.. {
             match self.listener(turn).get(&path).await {
-                Ok(reply) if reply.code == 200 => return fate_of_outcome(&reply.json()?),
+                Ok(reply) if reply.code == 200 => return parse_outcome(&reply.json()?),
                 _ if began.elapsed() > ANSWER_WITHIN => bail!("{}: the outcome lookup timed out", op.label),
                 _ => wait::pass(PAUSE).await,
             }
@@ -121,45 +121,45 @@ impl Listeners {
 
     async fn call_with(&self, op: &Op, client: &Client) -> Result<i64, client::Error> {
         let (reference, visible, idempotency_key) = (op.label.clone(), true, String::new());
-        match op.what {
-            What::Credit { wallet, amount } => {
+        match op.action {
+            Action::Credit { wallet, amount } => {
                 let id = wallet_id(self.era, wallet);
                 let request =
                     wallet::CreditRequest { id, amount, reference, visible, idempotency_key, ..Default::default() };
                 client.call(request).await.map(|reply| reply.balance)
             }
-            What::Debit { wallet, amount } => {
+            Action::Debit { wallet, amount } => {
                 let id = wallet_id(self.era, wallet);
                 let request =
                     wallet::DebitRequest { id, amount, reference, visible, idempotency_key, ..Default::default() };
                 client.call(request).await.map(|reply| reply.balance)
             }
-            What::Increment { counter, by } => {
+            Action::Increment { counter, by } => {
                 let request = cache::IncrementRequest { key: counter_key(self.era, counter), value: by };
                 client.call(request).await.map(|reply| reply.value)
             }
         }
     }
 
-    async fn rust(&self, op: &Op, client: &Client) -> Fate {
+    async fn over_rpc(&self, op: &Op, client: &Client) -> OpResult {
         match self.call_with(op, client).await {
-            Ok(value) => Fate::Done(value),
+            Ok(value) => OpResult::Done(value),
             Err(error) => match (error.answer(), error.outcome()) {
                 (Some(answer), Outcome::Ran) if answer.source == Source::Service => {
-                    Fate::Refused(answer.reason.to_string())
+                    OpResult::Refused(answer.reason.to_string())
                 }
-                (_, Outcome::NotRun) => Fate::NotRun,
-                _ => Fate::Unknown,
+                (_, Outcome::NotRun) => OpResult::NotRun,
+                _ => OpResult::Unknown,
             },
         }
     }
 
-    /// Sends one request over HTTP. The operation's label is the request id, unless its [`Way`] uses no id.
+    /// Sends one request over HTTP. The operation's label is the request id, unless its [`CallMode`] uses no id.
     pub async fn reply(&self, op: &Op, turn: usize) -> Result<Reply, Lost> {
         let ((path, body), listener) = (op.request(self.era), self.listener(turn));
-        match op.way {
-            Way::HttpBare => listener.call(path, &body).await,
-            _ => listener.call_once(path, &body, &op.label).await,
+        match op.mode {
+            CallMode::HttpBare => listener.call(path, &body).await,
+            _ => listener.call_with_id(path, &body, &op.label).await,
         }
     }
 }
@@ -168,57 +168,57 @@ impl Op {
     /// Returns the path and the body of the operation as an HTTP request.
     pub fn request(&self, era: u64) -> (&'static str, Value) {
         let (reference, visible) = (&self.label, true);
-        match self.what {
-            What::Credit { wallet, amount } => {
+        match self.action {
+            Action::Credit { wallet, amount } => {
                 let id = wallet_id(era, wallet);
                 ("/v1/wallet/Credit", json!({"id": id, "amount": amount, "reference": reference, "visible": visible}))
             }
-            What::Debit { wallet, amount } => {
+            Action::Debit { wallet, amount } => {
                 let id = wallet_id(era, wallet);
                 ("/v1/wallet/Debit", json!({"id": id, "amount": amount, "reference": reference, "visible": visible}))
             }
-            What::Increment { counter, by } => {
+            Action::Increment { counter, by } => {
                 ("/v1/cache/Increment", json!({"key": counter_key(era, counter), "value": by}))
             }
         }
     }
 }
 
-/// Converts the result of an outcome lookup with a fence into a [`Fate`].
-fn fate_of_outcome(outcome: &Value) -> Result<Fate> {
+/// Converts the result of an outcome lookup with a fence into an [`OpResult`].
+fn parse_outcome(outcome: &Value) -> Result<OpResult> {
     let calls = outcome["calls"].as_array().map(Vec::as_slice).unwrap_or_default();
     match (outcome["state"].as_str(), outcome["definite"].as_bool(), calls) {
-        (Some("not_seen"), Some(true), []) => Ok(Fate::NotRun),
+        (Some("not_seen"), Some(true), []) => Ok(OpResult::NotRun),
         (Some("done"), Some(true), [call]) if call["error"].is_null() => {
             let value = number(&call["reply"]["balance"]).or_else(|| number(&call["reply"]["value"]));
-            value.map(Fate::Done).with_context(|| format!("no balance or value in {outcome}"))
+            value.map(OpResult::Done).with_context(|| format!("no balance or value in {outcome}"))
         }
         (Some("done"), Some(true), [call]) => {
             let reason = call["error"]["reason"].as_str().with_context(|| format!("no reason in {outcome}"))?;
-            Ok(Fate::Refused(reason.into()))
+            Ok(OpResult::Refused(reason.into()))
         }
         _ => bail!("unexpected result of an outcome lookup: {outcome}"),
     }
 }
 
-pub fn over_http(reply: Result<Reply, Lost>) -> Result<Fate> {
+pub fn over_http(reply: Result<Reply, Lost>) -> Result<OpResult> {
     let reply = match reply {
         Ok(reply) => reply,
-        Err(Lost::NotSent(_)) => return Ok(Fate::NotRun),
-        Err(Lost::Unknown(_)) => return Ok(Fate::Unknown),
+        Err(Lost::NotSent(_)) => return Ok(OpResult::NotRun),
+        Err(Lost::Unknown(_)) => return Ok(OpResult::Unknown),
     };
     // A truncated reply counts as lost, but a complete one that is not JSON is a bug.
     let body = reply.json()?;
     if reply.code == 200 {
         return match number(&body["balance"]).or_else(|| number(&body["value"])) {
-            Some(value) => Ok(Fate::Done(value)),
+            Some(value) => Ok(OpResult::Done(value)),
             None => bail!("a reply without balance or value: {body}"),
         };
     }
     match (body["source"].as_str(), body["outcome"].as_str(), body["reason"].as_str()) {
-        (Some("service"), Some("ran"), Some(reason)) => Ok(Fate::Refused(reason.into())),
-        (_, Some("not_run"), _) => Ok(Fate::NotRun),
-        (Some("cluster"), Some("unknown"), _) => Ok(Fate::Unknown),
+        (Some("service"), Some("ran"), Some(reason)) => Ok(OpResult::Refused(reason.into())),
+        (_, Some("not_run"), _) => Ok(OpResult::NotRun),
+        (Some("cluster"), Some("unknown"), _) => Ok(OpResult::Unknown),
         _ => bail!("an error with an unexpected source or outcome: {body}"),
     }
 }

@@ -8,7 +8,7 @@ use tests::cluster::{Cluster, Size};
 use tests::http::Http;
 use tests::wait::pass;
 
-const HOLDS_WITHIN: Duration = Duration::from_secs(1);
+const TAKES_EFFECT_WITHIN: Duration = Duration::from_secs(1);
 /// This call needs no quorum, so only the ingress can refuse it.
 const HELLO: &str = "/v1/helloworld/Call";
 
@@ -17,7 +17,7 @@ async fn start() -> Result<(Cluster, Vec<Http>)> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
     cluster.settled(Duration::from_secs(60)).await?;
     let token = cluster.http(0).new_account("acme").await?.token;
-    let callers = cluster.https(0).iter().map(|listener| Http::new(listener.at, token.clone())).collect();
+    let callers = cluster.http_clients(0).iter().map(|listener| Http::new(listener.at, token.clone())).collect();
     Ok((cluster, callers))
 }
 
@@ -34,9 +34,9 @@ async fn a_new_token_works_at_once_and_a_revoked_one_fails_everywhere_within_a_s
     client.call_json("helloworld", "Call", &none).await?;
     let mut stream = callers[2].follow("/v1/mq/Subscribe", &json!({"topic": "t"})).await?;
 
-    let me = callers[0].registry("Whoami", json!({})).await?;
-    root.registry("RevokeToken", json!({"account": "acme", "id": me["token"]})).await?;
-    pass(HOLDS_WITHIN).await;
+    let me = callers[0].call_account("Whoami", json!({})).await?;
+    root.call_account("RevokeToken", json!({"account": "acme", "id": me["token"]})).await?;
+    pass(TAKES_EFFECT_WITHIN).await;
     for caller in &callers {
         assert_eq!(caller.call(HELLO, &none).await?.code, 401);
     }
@@ -52,7 +52,7 @@ async fn a_new_token_works_at_once_and_a_revoked_one_fails_everywhere_within_a_s
     acme.call(HELLO, &none).await?.done()?;
     cluster.nodes[1].kill()?;
     cluster.nodes[2].kill()?;
-    pass(HOLDS_WITHIN).await;
+    pass(TAKES_EFFECT_WITHIN).await;
     assert_eq!(acme.call(HELLO, &none).await?.code, 503);
     acme.send("GET", "/v1/wallet/Balance", &[("Commons-Stale-Ok", "true")], b"").await?.done()?;
     root.get("/status").await?.done()?;
@@ -63,14 +63,14 @@ async fn a_new_token_works_at_once_and_a_revoked_one_fails_everywhere_within_a_s
 async fn a_rate_limit_applies_to_the_whole_cluster() -> Result<()> {
     const RATE: u32 = 5;
     let (cluster, callers) = start().await?;
-    cluster.http(0).registry("Update", json!({"account": "acme", "quotas": [{"calls_per_second": RATE}]})).await?;
+    cluster.http(0).call_account("Update", json!({"account": "acme", "quotas": [{"calls_per_second": RATE}]})).await?;
     let (began, mut done) = (Instant::now(), 0);
     for caller in callers.iter().cycle().take(150) {
         let reply = caller.call(HELLO, &json!({})).await?;
         assert!(matches!(reply.code, 200 | 429), "{}", reply.text());
         done += u32::from(reply.code == 200);
     }
-    let most = f64::from(RATE) * (1.0 + began.elapsed().as_secs_f64());
-    assert!(done >= RATE && f64::from(done) <= most, "{done} calls were admitted, expected {RATE} to {most}");
+    let calls_max = f64::from(RATE) * (1.0 + began.elapsed().as_secs_f64());
+    assert!(done >= RATE && f64::from(done) <= calls_max, "{done} calls were admitted, expected {RATE} to {calls_max}");
     cluster.check_no_panic()
 }

@@ -6,14 +6,14 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use tests::backups::{operate, restore};
+use tests::backups::{run_cli, restore};
 use tests::bank::{self, Runtime, Tellers};
 use tests::cluster::{Cluster, Size};
-use tests::place::Place;
+use tests::place::TempDir;
 use tests::python::{Environment, output};
 use tests::{Node, Setup, Verb, binary, wait};
 
-const SOON: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const ALARM: &str = r#"export class Alarm {
   state = { rung: 0 };
   set() { this.after(3600, "ring", null, { name: "bell" }); }
@@ -22,9 +22,9 @@ const ALARM: &str = r#"export class Alarm {
 
 /// Runs the command line against a node, and returns what it printed.
 fn run(node: &Node, args: &[&str]) -> Result<String> {
-    let ran = operate(node, args)?;
-    ensure!(ran.code == Some(0), "{args:?}: {ran:?}");
-    Ok(ran.out.trim().into())
+    let output = run_cli(node, args)?;
+    ensure!(output.code == Some(0), "{args:?}: {output:?}");
+    Ok(output.out.trim().into())
 }
 
 #[tokio::test]
@@ -39,8 +39,8 @@ async fn a_bank_on_rust_workers_keeps_its_total_and_replies_consistent_under_fau
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn actors_keep_working_after_a_restore_and_after_an_import() -> Result<()> {
-    let (node, place) = (Setup::new(Verb::Start)?.arg("--groups=3").start().await?, Place::new()?);
-    let [store, export] = ["backups", "export"].map(|name| place.path().join(name).display().to_string());
+    let (node, temp_dir) = (Setup::new(Verb::Start)?.arg("--groups=3").start().await?, TempDir::new()?);
+    let [store, export] = ["backups", "export"].map(|name| temp_dir.path().join(name).display().to_string());
     let client = node.client().await?;
     bank::deploy_script(&node.caller(), 0, 1).await?;
     bank::open_accounts(&client).await?;
@@ -71,7 +71,7 @@ async fn actors_keep_working_after_a_restore_and_after_an_import() -> Result<()>
     run(&node, &["account", "create", "copy"])?;
     run(&node, &["import", "--account", "copy", &export])?;
     let token = run(&node, &["token", "create", "--account", "copy", "--scope", "actor"])?;
-    let copy = client::Client::builder().node(node.listen().to_string()).token(token).deadline(SOON).connect().await?;
+    let copy = client::Client::builder().node(node.listen().to_string()).token(token).deadline(TIMEOUT).connect().await?;
     bank::check_statements(&copy, &entries).await?;
     assert_eq!(copy.call_json("actor", "Inspect", &alarm).await?, inspected);
     // The imported actors send their deposits to each other, and not to the actors of the original account.
@@ -96,11 +96,11 @@ async fn the_command_line_functions_javascript_and_python_use_an_actor() -> Resu
         assert_eq!(run(&node, &["actor", "call", "Counter", "k", "add", "5", "--request-id", "five"])?, "5");
     }
     assert_eq!(node.caller().invoke("take", json!({})).await?, json!({"count": 4}));
-    let refused = operate(&node, &["actor", "call", "Counter", "k", "add", "-6"])?;
+    let refused = run_cli(&node, &["actor", "call", "Counter", "k", "add", "-6"])?;
     assert!(refused.code == Some(1) && refused.err.contains("below zero"), "{refused:?}");
     run(&node, &["actor", "send", "Counter", "k", "add", "-6"])?;
     let letters = || run(&node, &["actor", "dead-letters", "Counter", "k"]);
-    wait::until("a dead letter", SOON, || async { Ok(letters()?.contains("too_low").then_some(())) }).await?;
+    wait::until("a dead letter", TIMEOUT, || async { Ok(letters()?.contains("too_low").then_some(())) }).await?;
     assert!(run(&node, &["actor", "list", "--dead-letters"])?.contains("Counter"));
     run(&node, &["actor", "call", "Counter", "k", "add", "3"])?;
     assert_eq!(run(&node, &["actor", "dead-letters", "Counter", "k", "--replay"])?, "replayed 1, and 0 remain");
@@ -114,8 +114,8 @@ async fn the_command_line_functions_javascript_and_python_use_an_actor() -> Resu
     let (mut javascript, mut python) = (Command::new("node"), environment.program("actors.py"));
     javascript.arg(clients.join("actors.mjs")).args([&url, &token]);
     python.env("COMMONS_URLS", url).env("COMMONS_TOKEN", token);
-    for ran in [javascript, python].map(|mut program| tokio::task::spawn_blocking(move || output(&mut program))) {
-        ran.await??;
+    for task in [javascript, python].map(|mut program| tokio::task::spawn_blocking(move || output(&mut program))) {
+        task.await??;
     }
     node.check_no_panic()
 }
@@ -123,7 +123,7 @@ async fn the_command_line_functions_javascript_and_python_use_an_actor() -> Resu
 #[tokio::test]
 async fn two_browsers_bid_in_an_auction_and_the_winner_pays_while_a_node_is_killed() -> Result<()> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 3 }, None).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let (nodes, victim) = (&cluster.nodes, &cluster.nodes[1]);
     cluster.http(0).call_compiled("/v1/actor/Deploy", json!({"source": ALARM})).await?.done()?;
     let mut args = vec![binary::commons()?.display().to_string(), nodes[0].listen().to_string()];

@@ -4,13 +4,13 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
-use tests::backups::{operate, restore};
+use tests::backups::{run_cli, restore};
 use tests::http::Http;
-use tests::place::{self, Place};
+use tests::place::{self, TempDir};
 use tests::{Node, Setup, Verb, cli, wait};
 use tokio::net::TcpListener;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn setup() -> Result<Setup> {
     Ok(Setup::new(Verb::Start)?.arg("--groups").arg("2").arg("--outbound").arg("private"))
@@ -22,9 +22,9 @@ fn text(path: &Path) -> String {
 
 /// Runs a command that must succeed, and returns its output.
 fn run(node: &Node, args: &[&str]) -> Result<String> {
-    let ran = operate(node, args)?;
-    ensure!(ran.code == Some(0), "{args:?}: {ran:?}");
-    Ok(ran.out + &ran.err)
+    let output = run_cli(node, args)?;
+    ensure!(output.code == Some(0), "{args:?}: {output:?}");
+    Ok(output.out + &output.err)
 }
 
 async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
@@ -55,13 +55,13 @@ async fn restore_points_stay_consistent_during_wallet_transfers_and_kills() -> R
 
 #[tokio::test]
 async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is_resumed() -> Result<()> {
-    let (place, mut original) = (Place::new()?, setup()?.start().await?);
-    let (store, receiver) = (place.path().join("backups"), TcpListener::bind("127.0.0.1:0").await?);
+    let (temp_dir, mut original) = (TempDir::new()?, setup()?.start().await?);
+    let (store, receiver) = (temp_dir.path().join("backups"), TcpListener::bind("127.0.0.1:0").await?);
     let url = format!("http://{}/", receiver.local_addr()?);
     run(&original, &["account", "create", "shop"])?;
-    let token = operate(&original, &["token", "create", "--account", "shop", "--scope", "*"])?.out.trim().to_string();
+    let token = run_cli(&original, &["token", "create", "--account", "shop", "--scope", "*"])?.out.trim().to_string();
     let shop = Http::new(original.http(), Some(token.clone()));
-    shop.call_once("/v1/wallet/Credit", &json!({"amount": 70, "reference": "gift"}), "gift-1").await?.done()?;
+    shop.call_with_id("/v1/wallet/Credit", &json!({"amount": 70, "reference": "gift"}), "gift-1").await?.done()?;
     call(&shop, "secret/Set", json!({"key": "api", "value": "hunter2"})).await?;
     let user = json!({"username": "ann", "email": "ann@example.com", "password": "correct horse battery"});
     call(&shop, "user/Create", user).await?;
@@ -81,7 +81,7 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     ensure!(restored.token() == original.token(), "the operator's token has changed");
     // The idempotency record was restored too, so this retry credits nothing.
     let shop = Http::new(restored.http(), Some(token.clone()));
-    shop.call_once("/v1/wallet/Credit", &json!({"amount": 70, "reference": "gift"}), "gift-1").await?.done()?;
+    shop.call_with_id("/v1/wallet/Credit", &json!({"amount": 70, "reference": "gift"}), "gift-1").await?.done()?;
     check_contents(&restored, &token).await?;
     let joining = setup()?.arg("--join").arg(restored.listen().to_string()).arg("--secret-file").arg(old_secret);
     let joined = joining.start().await?;
@@ -89,7 +89,7 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     ensure!(run(&joined, &["doctor"])?.contains("commons resume"));
 
     // Neither the cron job nor the scheduled backup runs, although both are due.
-    let (shop, scheduled) = (Http::new(joined.http(), Some(token)), place.path().join("scheduled"));
+    let (shop, scheduled) = (Http::new(joined.http(), Some(token)), temp_dir.path().join("scheduled"));
     call(&shop, "cron/Trigger", json!({"id": "j"})).await?;
     run(&joined, &["config", "set", "backup.every", "1s"])?;
     run(&joined, &["config", "set", "backup.to", &text(&scheduled)])?;
@@ -104,10 +104,10 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
     ensure!(!jobs.to_string().contains("paused"), "the job was attempted: {jobs}");
 
     ensure!(run(&joined, &["resume"])?.contains("resumed") && run(&joined, &["resume"])?.contains("not paused"));
-    tokio::time::timeout(SOON, receiver.accept()).await??;
+    tokio::time::timeout(TIMEOUT, receiver.accept()).await??;
     // The restored setting, which keeps two backups, still applies.
     let seen = std::sync::Mutex::new(std::collections::BTreeSet::new());
-    wait::until("the third scheduled backup", SOON, || async {
+    wait::until("the third scheduled backup", TIMEOUT, || async {
         let files = std::fs::read_dir(scheduled.join("manifests")).into_iter().flatten().flatten();
         let names: Vec<_> = files.map(|file| file.path()).filter(|path| path.extension().is_none()).collect();
         let mut seen = seen.lock().expect("not poisoned");
@@ -122,23 +122,23 @@ async fn a_restored_cluster_has_all_data_and_makes_no_outbound_calls_until_it_is
 
 #[tokio::test]
 async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_one_needs_a_cluster_id() -> Result<()> {
-    let (place, mut production) = (Place::new()?, setup()?.start().await?);
-    let [mount, first, second] = ["mount", "mount/first", "second"].map(|name| place.path().join(name));
-    let mistyped = operate(&production, &["backup", "create", "--to", "s3:/bucket"])?;
+    let (temp_dir, mut production) = (TempDir::new()?, setup()?.start().await?);
+    let [mount, first, second] = ["mount", "mount/first", "second"].map(|name| temp_dir.path().join(name));
+    let mistyped = run_cli(&production, &["backup", "create", "--to", "s3:/bucket"])?;
     ensure!(mistyped.code == Some(2) && mistyped.err.contains("s3://BUCKET/PREFIX"), "{mistyped:?}");
 
-    let logs = |text: &'static str, times: usize| {
+    let wait_for_log = |text: &'static str, times: usize| {
         let node = &production;
-        wait::until(text, SOON, move || async move { Ok((node.said().matches(text).count() >= times).then_some(())) })
+        wait::until(text, TIMEOUT, move || async move { Ok((node.stderr().matches(text).count() >= times).then_some(())) })
     };
     run(&production, &["config", "set", "backup.to", &text(&first)])?;
-    logs("this node has no directory", 1).await?;
+    wait_for_log("this node has no directory", 1).await?;
     ensure!(!mount.exists(), "the schedule created the mount point");
     std::fs::create_dir(&mount)?;
-    logs("made a backup", 1).await?;
+    wait_for_log("made a backup", 1).await?;
     // A new location gets a backup at once, although the next one is not due for a day.
     run(&production, &["config", "set", "backup.to", &text(&second)])?;
-    logs("made a backup", 2).await?;
+    wait_for_log("made a backup", 2).await?;
     ensure!(first.join("manifests").is_dir() && second.join("manifests").is_dir());
 
     // A copy inherits the schedule, and so backs up into the same place once it is resumed.
@@ -146,9 +146,9 @@ async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_
     production.kill()?;
     let copy = restore(&second, &secret, setup()?).await?;
     run(&copy, &["resume"])?;
-    wait::until("the copy's backup", SOON, || async { Ok(copy.said().contains("made a backup").then_some(())) })
+    wait::until("the copy's backup", TIMEOUT, || async { Ok(copy.stderr().contains("made a backup").then_some(())) })
         .await?;
-    let [from, data, secret] = [&second, &place.path().join("data"), &secret].map(|path| text(path));
+    let [from, data, secret] = [&second, &temp_dir.path().join("data"), &secret].map(|path| text(path));
     let args = ["restore", "--from", &from, "--data", &data, "--secret-file", &secret, "--output", "json"];
     let (refused, id) = (cli::commons(args)?, id.as_str().context("no cluster id")?);
     ensure!(refused.code == Some(1) && refused.err.contains(id) && !Path::new(&data).exists(), "{refused:?}");
@@ -159,11 +159,11 @@ async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_
 
 #[tokio::test]
 async fn the_log_is_archived_only_in_format_5_and_while_the_setting_is_on() -> Result<()> {
-    let (place, mut node) = (Place::new()?, setup()?.env("COMMONS_FORMATS", "2-4").start().await?);
-    let [store, other] = ["backups", "other"].map(|name| place.path().join(name));
-    ensure!(operate(&node, &["config", "set", "backup.archive_every", "2m"])?.err.contains("at most 1m"));
+    let (temp_dir, mut node) = (TempDir::new()?, setup()?.env("COMMONS_FORMATS", "2-4").start().await?);
+    let [store, other] = ["backups", "other"].map(|name| temp_dir.path().join(name));
+    ensure!(run_cli(&node, &["config", "set", "backup.archive_every", "2m"])?.err.contains("at most 1m"));
     run(&node, &["config", "set", "backup.to", &text(&store)])?;
-    wait::until("backup", SOON, || async { Ok(node.said().contains("made a backup").then_some(())) }).await?;
+    wait::until("backup", TIMEOUT, || async { Ok(node.stderr().contains("made a backup").then_some(())) }).await?;
     let manifest = std::fs::read_dir(store.join("manifests"))?.next().context("no manifest was written")??.path();
     ensure!(!store.join("log").exists() && !std::fs::read_to_string(manifest)?.contains("\"log\""));
 
@@ -172,7 +172,7 @@ async fn the_log_is_archived_only_in_format_5_and_while_the_setting_is_on() -> R
     node.setup.set_env("COMMONS_FORMATS", "2-5");
     node.restart().await?;
     let has_base = || Ok(run(&node, &["backup", "list", "--from", &text(&store)])?.contains("-gap").then_some(()));
-    wait::until("the backup that the archive starts from", SOON, || async {
+    wait::until("the backup that the archive starts from", TIMEOUT, || async {
         wait::pass(Duration::from_millis(300)).await;
         has_base()
     })
@@ -182,7 +182,7 @@ async fn the_log_is_archived_only_in_format_5_and_while_the_setting_is_on() -> R
     run(&node, &["config", "set", "backup.archive_every", "0"])?;
     run(&node, &["config", "set", "backup.to", &text(&other)])?;
     let has_manifest = || other.join("manifests").is_dir().then_some(());
-    wait::until("a backup in the new location", SOON, || std::future::ready(Ok(has_manifest()))).await?;
+    wait::until("a backup in the new location", TIMEOUT, || std::future::ready(Ok(has_manifest()))).await?;
     ensure!(!other.join("log").exists() && node.metric("restore_point_age_seconds").await? == 0.0);
     node.check_no_panic()
 }
@@ -199,16 +199,16 @@ async fn a_backup_of_the_first_version_still_restores() -> Result<()> {
 
 #[test]
 fn a_restore_that_cannot_succeed_names_the_cause_and_writes_nothing() -> Result<()> {
-    let place = Place::new()?;
-    let [store, data, other] = ["backups", "data", "other"].map(|name| place.path().join(name));
+    let temp_dir = TempDir::new()?;
+    let [store, data, other] = ["backups", "data", "other"].map(|name| temp_dir.path().join(name));
     place::copy(&recorded(), &store)?;
     let name = std::fs::read_dir(store.join("manifests"))?.next().context("no manifest was written")??.file_name();
     let name = name.to_string_lossy();
     let refused = |secret: &Path, data: &Path, expected: &str| {
         let existed = data.exists();
-        let ran =
+        let output =
             cli::commons(["restore", "--from", &text(&store), "--data", &text(data), "--secret-file", &text(secret)])?;
-        ensure!(ran.code == Some(1) && ran.err.contains(expected) && data.exists() == existed, "{ran:?}");
+        ensure!(output.code == Some(1) && output.err.contains(expected) && data.exists() == existed, "{output:?}");
         Ok(())
     };
     let secret = store.join("secret");

@@ -7,11 +7,11 @@ use tests::cluster::{Cluster, Size};
 use tests::faults::Clock;
 use tests::{Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The documented time within which a wrong clock is reported.
-const NAMED_WITHIN: Duration = Duration::from_secs(5);
+const REPORTED_WITHIN: Duration = Duration::from_secs(5);
 
-async fn with_a_third_clock() -> Result<(Cluster, Clock)> {
+async fn cluster_with_adjustable_clock() -> Result<(Cluster, Clock)> {
     let mut cluster = Cluster::start(Size { nodes: 2, groups: 4 }, None).await?;
     let setup = Setup::new(Verb::Start)?
         .token(&cluster.nodes[0].token().context("the first node has no token")?)?
@@ -20,26 +20,26 @@ async fn with_a_third_clock() -> Result<(Cluster, Clock)> {
     let setup = setup.arg("--secret-file").arg(cluster.nodes[0].path("secret"));
     let (setup, clock) = Clock::on(setup, 0)?;
     cluster.nodes.push(setup.start().await?);
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     Ok((cluster, clock))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_a_wrong_clock_is_reported_and_leads_no_group_until_it_is_corrected() -> Result<()> {
-    let (mut cluster, clock) = with_a_third_clock().await?;
+    let (mut cluster, clock) = cluster_with_adjustable_clock().await?;
     clock.set(10_000)?;
     let third = cluster.http(2);
-    let named = wait::until("/readyz to report the wrong clock", NAMED_WITHIN, || async {
+    let reported = wait::until("/readyz to report the wrong clock", REPORTED_WITHIN, || async {
         let reply = third.get("/readyz").await?;
         // While leaderships move, the node may briefly report a leaderless group instead of its clock.
         Ok((reply.code == 503 && reply.text().contains("clock")).then(|| reply.text().to_string()))
     });
-    let named = named.await?;
+    let reported = reported.await?;
     ensure!(
-        named.contains("clock is 10.0 s ahead of its peers' median") || named.contains("clock is 9.9 s"),
-        "{named}"
+        reported.contains("clock is 10.0 s ahead of its peers' median") || reported.contains("clock is 9.9 s"),
+        "{reported}"
     );
-    wait::until("the node to lead no group", SOON, || async { Ok(cluster.led_by(2).await?.is_empty().then_some(())) })
+    wait::until("the node to lead no group", TIMEOUT, || async { Ok(cluster.led_by(2).await?.is_empty().then_some(())) })
         .await?;
     // Calls through this node still work, because the leaders on the other nodes use their own clocks.
     for key in 0..10 {
@@ -47,25 +47,25 @@ async fn a_node_with_a_wrong_clock_is_reported_and_leads_no_group_until_it_is_co
         third.call("/v1/cache/Increment", &body).await?.done()?;
     }
     // The other nodes measure the skew independently, once a second.
-    let seen = wait::until("the other nodes to report the skew", NAMED_WITHIN, || async {
+    let seen = wait::until("the other nodes to report the skew", REPORTED_WITHIN, || async {
         let status = cluster.status(0).await?;
-        let nodes = status["nodes"].as_array().context("nodes")?.iter();
+        let nodes = status["nodes"].as_array().context("no list of nodes")?.iter();
         let off = nodes.filter(|node| node["clock_offset_ms"].as_i64().is_some_and(|ms| (9_000..11_000).contains(&ms)));
         Ok((off.count() == 1).then_some(()))
     });
     seen.await?;
-    ensure!(cluster.nodes[2].said().contains("peers' median: set it"), "the node did not log its wrong clock");
+    ensure!(cluster.nodes[2].stderr().contains("peers' median: set it"), "the node did not log its wrong clock");
     clock.set(0)?;
-    wait::until("readiness", SOON, || async { Ok((third.get("/readyz").await?.code == 200).then_some(())) }).await?;
+    wait::until("readiness", TIMEOUT, || async { Ok((third.get("/readyz").await?.code == 200).then_some(())) }).await?;
     // A node that starts with a wrong clock does not become ready either.
     cluster.nodes[2].kill()?;
     clock.set(-10_000)?;
     cluster.nodes[2].spawn()?;
-    let named = wait::until("/readyz to report the wrong clock after a restart", SOON, || async {
+    let reported = wait::until("/readyz to report the wrong clock after a restart", TIMEOUT, || async {
         let reply = third.get("/readyz").await;
         Ok(reply.ok().filter(|reply| reply.text().contains("behind its peers' median")))
     });
-    named.await?;
+    reported.await?;
     cluster.check_no_panic()
 }
 
@@ -73,7 +73,7 @@ async fn a_node_with_a_wrong_clock_is_reported_and_leads_no_group_until_it_is_co
 /// calls ran twice.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn starting_a_node_two_days_ahead_does_not_expire_keys_with_a_one_hour_ttl() -> Result<()> {
-    let (mut cluster, clock) = with_a_third_clock().await?;
+    let (mut cluster, clock) = cluster_with_adjustable_clock().await?;
     for key in 0..20 {
         cluster
             .http(0)
@@ -85,11 +85,11 @@ async fn starting_a_node_two_days_ahead_does_not_expire_keys_with_a_one_hour_ttl
     clock.set(2 * 86_400_000)?;
     cluster.nodes[2].spawn()?;
     let third = cluster.http(2);
-    let named =
+    let reported =
         || async { Ok(third.get("/readyz").await.ok().filter(|reply| reply.text().contains("ahead of its peers"))) };
-    wait::until("/readyz to report the wrong clock", SOON, named).await?;
+    wait::until("/readyz to report the wrong clock", TIMEOUT, reported).await?;
     clock.set(0)?;
-    wait::until("readiness", SOON, || async { Ok((third.get("/readyz").await?.code == 200).then_some(())) }).await?;
+    wait::until("readiness", TIMEOUT, || async { Ok((third.get("/readyz").await?.code == 200).then_some(())) }).await?;
     for key in 0..20 {
         let reply = third.call("/v1/cache/Get", &json!({"key": format!("k{key}")})).await?.done()?;
         ensure!(reply["value"] == "v", "{reply}");

@@ -12,13 +12,13 @@ use tests::wait;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 8 };
 const JOBS: usize = 6;
 /// The number of kills during the test. Set CRON_KILLS=20 for a longer manual run.
 const KILLS: usize = 3;
 /// The interval of `@every 10s`, in seconds.
-const BEAT_S: i64 = 10;
+const INTERVAL_SECS: i64 = 10;
 
 /// The attempt numbers of the calls that the test's server received, by job and due time.
 type Calls = Arc<Mutex<BTreeMap<(String, String), Vec<u32>>>>;
@@ -57,11 +57,11 @@ async fn answer(mut stream: TcpStream, calls: Calls) {
 }
 
 /// Tries a call on one node after another until it is answered.
-async fn ask(cluster: &Cluster, path: &str, body: &Value, id: &str) -> Result<Value> {
+async fn call_any_node(cluster: &Cluster, path: &str, body: &Value, id: &str) -> Result<Value> {
     let turn = std::sync::atomic::AtomicUsize::new(0);
-    wait::until(path, SOON, || async {
+    wait::until(path, TIMEOUT, || async {
         let http = cluster.http(turn.fetch_add(1, std::sync::atomic::Ordering::Relaxed) % 3);
-        let Ok(reply) = http.call_once(path, body, id).await else { return Ok(None) };
+        let Ok(reply) = http.call_with_id(path, body, id).await else { return Ok(None) };
         Ok(if reply.code == 200 { Some(reply.json()?) } else { None })
     })
     .await
@@ -79,29 +79,29 @@ async fn each_scheduled_run_makes_its_call_while_nodes_are_killed() -> Result<()
     let (at, calls) = listen().await?;
     let started = Cluster::start_with(THREE, None, |_, setup| Ok(setup.arg("--outbound").arg("private")));
     let mut cluster = started.await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     for number in 0..JOBS {
         let body = json!({"id": format!("j{number}"), "name": "n", "interval": "@every 10s", "callback": format!("http://{at}/")});
-        ask(&cluster, "/v1/cron/Schedule", &body, &format!("s{number}")).await?;
+        call_any_node(&cluster, "/v1/cron/Schedule", &body, &format!("s{number}")).await?;
     }
-    let kills = std::env::var("CRON_KILLS").ok().and_then(|said| said.parse().ok()).unwrap_or(KILLS);
+    let kills = std::env::var("CRON_KILLS").ok().and_then(|value| value.parse().ok()).unwrap_or(KILLS);
     for n in 0..kills {
         cluster.nodes[n % 3].kill()?;
         // Keep the node down while runs become due and other nodes take over the runs that it had begun.
         let before = calls.lock().expect("not poisoned").len();
-        wait::until("calls while a node is down", SOON, || async {
+        wait::until("calls while a node is down", TIMEOUT, || async {
             Ok((calls.lock().expect("not poisoned").len() >= before + JOBS).then_some(()))
         })
         .await?;
         cluster.nodes[n % 3].restart().await?;
-        cluster.settled(SOON).await?;
+        cluster.settled(TIMEOUT).await?;
     }
     for number in 0..JOBS {
         let id = format!("j{number}");
-        ask(&cluster, "/v1/cron/Pause", &json!({"id": id}), &format!("p{number}")).await?;
-        let runs = wait::until("the end of all runs", SOON, || async {
-            let told = ask(&cluster, "/v1/cron/Runs", &json!({"id": id}), "look").await?;
-            let runs = told["runs"].as_array().cloned().unwrap_or_default();
+        call_any_node(&cluster, "/v1/cron/Pause", &json!({"id": id}), &format!("p{number}")).await?;
+        let runs = wait::until("the end of all runs", TIMEOUT, || async {
+            let reply = call_any_node(&cluster, "/v1/cron/Runs", &json!({"id": id}), "look").await?;
+            let runs = reply["runs"].as_array().cloned().unwrap_or_default();
             Ok(runs.iter().all(|run| run["status"] != "running").then_some(runs))
         })
         .await?;
@@ -113,11 +113,11 @@ async fn each_scheduled_run_makes_its_call_while_nodes_are_killed() -> Result<()
 /// Checks a job's runs, which are listed newest first. Each run must be `missed + 1` intervals after the previous one,
 /// and its status must match the received calls.
 fn check(id: &str, runs: &[Value], calls: &BTreeMap<(String, String), Vec<u32>>) -> Result<()> {
-    ensure!(runs.len() >= 3, "{id}: {runs:?}");
+    ensure!(runs.len() >= 3, "{id}: expected at least three runs: {runs:?}");
     for pair in runs.windows(2) {
         let missed: i64 = pair[0]["missed"].as_str().unwrap_or_default().parse()?;
         let apart = seconds(&pair[0]["fire"])? - seconds(&pair[1]["fire"])?;
-        ensure!(apart == BEAT_S * (missed + 1), "{id}: runs are {apart} s apart, with {missed} missed: {pair:?}");
+        ensure!(apart == INTERVAL_SECS * (missed + 1), "{id}: runs are {apart} s apart, with {missed} missed: {pair:?}");
     }
     for run in runs {
         let key = (id.to_string(), run["fire"].as_str().unwrap_or_default().to_string());
@@ -125,7 +125,7 @@ fn check(id: &str, runs: &[Value], calls: &BTreeMap<(String, String), Vec<u32>>)
         match run["status"].as_str() {
             Some("done") => ensure!(called >= 1, "{id}: the run is done but made no call: {run}"),
             Some("skipped") => ensure!(called == 0, "{id}: the run was skipped but made a call: {run}"),
-            _ => ensure!(false, "{id}: {run}"),
+            _ => ensure!(false, "{id}: the run must be done or skipped: {run}"),
         }
     }
     Ok(())

@@ -7,30 +7,30 @@ use tests::cluster::{Cluster, Size};
 use tests::faults::{flip, last_written_page, segments};
 use tests::{Node, Setup, Verb, place, wait};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 4 };
 const KEYS: usize = 40;
 
-async fn three() -> Result<Cluster> {
+async fn start_three_nodes() -> Result<Cluster> {
     let cluster = Cluster::start(THREE, None).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     Ok(cluster)
 }
 
 /// Increments each key through node `number`. The calls have request ids, so they can be retried if the node that
 /// handles one dies.
-async fn count(cluster: &Cluster, number: usize) -> Result<()> {
+async fn increment_keys(cluster: &Cluster, number: usize) -> Result<()> {
     for key in 0..KEYS {
         let body = json!({"key": format!("k{key}"), "value": 1});
         let id = format!("{:032x}", rand::random::<u128>());
-        let reply = cluster.http(number).call_once("/v1/cache/Increment", &body, &id).await?;
+        let reply = cluster.http(number).call_with_id("/v1/cache/Increment", &body, &id).await?;
         reply.done().with_context(|| format!("key {key}"))?;
     }
     Ok(())
 }
 
 /// Reads every key through node `number`, and checks that it has the expected count.
-async fn counted(cluster: &Cluster, number: usize, times: usize) -> Result<()> {
+async fn check_counts(cluster: &Cluster, number: usize, times: usize) -> Result<()> {
     for key in 0..KEYS {
         let reply = cluster.http(number).call("/v1/cache/Get", &json!({"key": format!("k{key}")})).await?.done()?;
         ensure!(
@@ -42,26 +42,26 @@ async fn counted(cluster: &Cluster, number: usize, times: usize) -> Result<()> {
     Ok(())
 }
 
-fn says(node: &Node, words: &[&str]) -> Result<()> {
-    let said = node.said();
-    words.iter().try_for_each(|word| {
-        ensure!(said.contains(word), "the node's log lacks {word:?}:\n{said}");
+fn check_log_contains(node: &Node, expected: &[&str]) -> Result<()> {
+    let stderr = node.stderr();
+    expected.iter().try_for_each(|word| {
+        ensure!(stderr.contains(word), "the node's log lacks {word:?}:\n{stderr}");
         Ok(())
     })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_other_nodes_keep_serving_when_any_one_node_is_killed() -> Result<()> {
-    let mut cluster = three().await?;
+    let mut cluster = start_three_nodes().await?;
     let status = cluster.status(1).await?;
     ensure!(status["tolerates_failures"] == 1, "{status}");
-    count(&cluster, 0).await?;
+    increment_keys(&cluster, 0).await?;
     for victim in 0..3 {
         cluster.nodes[victim].kill()?;
         let others: Vec<usize> = (0..3).filter(|other| *other != victim).collect();
-        count(&cluster, others[0]).await?;
-        counted(&cluster, others[1], victim + 2).await?;
-        let dead = wait::until("the dead node in the status", SOON, || async {
+        increment_keys(&cluster, others[0]).await?;
+        check_counts(&cluster, others[1], victim + 2).await?;
+        let dead = wait::until("the dead node in the status", TIMEOUT, || async {
             let status = cluster.status(others[0]).await?;
             Ok(nodes(&status, "dead").eq(&1).then_some(status))
         });
@@ -71,8 +71,8 @@ async fn the_other_nodes_keep_serving_when_any_one_node_is_killed() -> Result<()
             "{status}"
         );
         cluster.nodes[victim].restart().await?;
-        cluster.settled(SOON).await?;
-        counted(&cluster, victim, victim + 2).await?;
+        cluster.settled(TIMEOUT).await?;
+        check_counts(&cluster, victim, victim + 2).await?;
     }
     // Kill all nodes at once, as in a power failure.
     cluster.nodes.iter_mut().try_for_each(Node::kill)?;
@@ -80,8 +80,8 @@ async fn the_other_nodes_keep_serving_when_any_one_node_is_killed() -> Result<()
     for node in &mut cluster.nodes {
         node.ready().await?;
     }
-    cluster.settled(SOON).await?;
-    counted(&cluster, 2, 4).await?;
+    cluster.settled(TIMEOUT).await?;
+    check_counts(&cluster, 2, 4).await?;
     cluster.check_no_panic()
 }
 
@@ -91,12 +91,12 @@ fn nodes(status: &Value, state: &str) -> usize {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn without_a_quorum_writes_fail_and_stale_reads_are_available_on_request() -> Result<()> {
-    let mut cluster = three().await?;
-    count(&cluster, 0).await?;
+    let mut cluster = start_three_nodes().await?;
+    increment_keys(&cluster, 0).await?;
     cluster.nodes[1].kill()?;
     cluster.nodes[2].kill()?;
     let http = cluster.http(0);
-    let refused = wait::until("a write to be rejected", SOON, || async {
+    let refused = wait::until("a write to be rejected", TIMEOUT, || async {
         // A write may be proposed before the node notices the lost quorum. Its outcome is `unknown`, and it takes
         // effect once the quorum is back.
         let reply = http.call("/v1/cache/Increment", &json!({"key": "probe", "value": 1})).await?;
@@ -109,45 +109,45 @@ async fn without_a_quorum_writes_fail_and_stale_reads_are_available_on_request()
     ensure!(read.code == 503, "expected 503 for a read without a quorum: {}", read.text());
     ensure!(http.get("/readyz").await?.code == 503, "a node without a quorum must not be ready");
     cluster.nodes[1].restart().await?;
-    counted(&cluster, 0, 1).await?;
+    check_counts(&cluster, 0, 1).await?;
     cluster.check_no_panic()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flipped_bit_is_reported_and_the_replicas_are_replaced() -> Result<()> {
-    let mut cluster = three().await?;
-    count(&cluster, 0).await?;
+    let mut cluster = start_three_nodes().await?;
+    increment_keys(&cluster, 0).await?;
     cluster.nodes[1].kill()?;
     let data = cluster.nodes[1].data();
     let segment = segments(&data)?.pop().context("the log has no segment")?;
     flip(&segment, (last_written_page(&segment)? / 2 * 4096 + 100) * 8)?;
     cluster.nodes[1].restart().await?;
-    says(&cluster.nodes[1], &["the log is damaged at segment", "set aside"])?;
-    cluster.settled(SOON).await?;
-    counted(&cluster, 1, 1).await?;
+    check_log_contains(&cluster.nodes[1], &["the log is damaged at segment", "set aside"])?;
+    cluster.settled(TIMEOUT).await?;
+    check_counts(&cluster, 1, 1).await?;
     // The repaired node is a full member again, so the cluster survives the loss of another node.
     cluster.nodes[0].kill()?;
-    count(&cluster, 1).await?;
-    counted(&cluster, 2, 2).await?;
+    increment_keys(&cluster, 1).await?;
+    check_counts(&cluster, 2, 2).await?;
     cluster.check_no_panic()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn foreign_and_duplicate_nodes_are_rejected_with_a_reason() -> Result<()> {
-    let mut cluster = three().await?;
+    let mut cluster = start_three_nodes().await?;
     // A node with another cluster's secret.
     let other = Setup::new(Verb::Start)?.start().await?;
-    let joins = |secret: &Node| -> Result<Setup> {
+    let joining_node = |secret: &Node| -> Result<Setup> {
         let setup = Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string());
         Ok(setup.arg("--secret-file").arg(secret.path("secret")))
     };
-    let mut stranger = joins(&other)?.spawn()?;
-    let exit = stranger.ended(SOON).await?;
-    ensure!(exit.code() == Some(1) && exit.said.contains("wrong secret"), "{}: {}", exit.status, exit.said);
+    let mut foreign_node = joining_node(&other)?.spawn()?;
+    let exit = foreign_node.ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1) && exit.stderr.contains("wrong secret"), "{}: {}", exit.status, exit.stderr);
     // A node without a secret.
-    let mut without = Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string()).spawn()?;
-    let exit = without.ended(SOON).await?;
-    ensure!(exit.code() == Some(1) && exit.said.contains("there is no secret in"), "{}: {}", exit.status, exit.said);
+    let mut without_secret = Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string()).spawn()?;
+    let exit = without_secret.ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1) && exit.stderr.contains("there is no secret in"), "{}: {}", exit.status, exit.stderr);
     // A copy of a data directory, started while the original node is running.
     let copy = Setup::new(Verb::Start)?;
     let data = copy.folder().join("copied");
@@ -155,23 +155,23 @@ async fn foreign_and_duplicate_nodes_are_rejected_with_a_reason() -> Result<()> 
     place::copy(&cluster.nodes[2].data(), &data)?;
     cluster.nodes[2].restart().await?;
     let mut copy = copy.data(&data).spawn()?;
-    let exit = copy.ended(SOON).await?;
-    ensure!(exit.code() == Some(1) && exit.said.contains("is a copy"), "{}: {}", exit.status, exit.said);
+    let exit = copy.ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1) && exit.stderr.contains("is a copy"), "{}: {}", exit.status, exit.stderr);
     // Two processes on one data directory.
     let mut second = Setup::new(Verb::Start)?.data(cluster.nodes[2].data()).spawn()?;
-    let exit = second.ended(SOON).await?;
-    ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.said);
+    let exit = second.ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.stderr);
     // A node whose data directory has lost its cluster metadata must not create a new cluster.
     cluster.nodes[1].kill()?;
     let (meta, aside) = (cluster.nodes[1].path("meta"), cluster.nodes[1].path("meta.aside"));
     std::fs::rename(&meta, &aside)?;
     cluster.nodes[1].spawn()?;
-    let exit = cluster.nodes[1].ended(SOON).await?;
-    ensure!(exit.code() == Some(1) && exit.said.contains("meta is missing"), "{}: {}", exit.status, exit.said);
+    let exit = cluster.nodes[1].ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1) && exit.stderr.contains("meta is missing"), "{}: {}", exit.status, exit.stderr);
     std::fs::rename(&aside, &meta)?;
     cluster.nodes[1].restart().await?;
-    cluster.settled(SOON).await?;
-    count(&cluster, 2).await?;
+    cluster.settled(TIMEOUT).await?;
+    increment_keys(&cluster, 2).await?;
     cluster.check_no_panic()
 }
 

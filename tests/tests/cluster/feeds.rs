@@ -11,19 +11,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use tests::cluster::{Asked, Cluster, Size};
+use tests::cluster::{OperatorReply, Cluster, Size};
 use tests::wait;
 use tokio::task::JoinSet;
 use wire::{JsonObject, Rfc3339};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 8 };
 /// The number of ordering keys. Events with the same key are processed in order.
 const KEYS: u64 = 5;
 
-/// Returns the number in the environment variable `name`, or else `usual`. A manual run can use it to enlarge a test.
-fn by_hand(name: &str, usual: usize) -> usize {
-    std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
+/// Returns the number in the environment variable `name`, or else `default`. A manual run can use it to enlarge a test.
+fn size_from_env(name: &str, default: usize) -> usize {
+    std::env::var(name).ok().and_then(|value| value.parse().ok()).unwrap_or(default)
 }
 
 fn message(n: u64) -> JsonObject {
@@ -35,9 +35,9 @@ fn number(event: &JsonObject) -> Result<u64> {
 }
 
 /// Publishes 0, 1, 2 … until it is told to stop, and returns the number of events.
-async fn publish(client: Client, topic: &str, ends: Arc<AtomicBool>) -> Result<u64> {
+async fn publish(client: Client, topic: &str, stop: Arc<AtomicBool>) -> Result<u64> {
     let mut n = 0;
-    while !ends.load(Ordering::Relaxed) {
+    while !stop.load(Ordering::Relaxed) {
         let key = format!("k{}", n % KEYS);
         client.call(PublishRequest { topic: topic.into(), message: message(n), key }).await?;
         n += 1;
@@ -47,9 +47,9 @@ async fn publish(client: Client, topic: &str, ends: Arc<AtomicBool>) -> Result<u
 
 /// The events that the consumers of a group have received, in the order of their arrival.
 #[derive(Clone, Default)]
-struct Got(Arc<Mutex<Vec<u64>>>);
+struct Received(Arc<Mutex<Vec<u64>>>);
 
-impl Got {
+impl Received {
     fn push(&self, n: u64) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push(n);
     }
@@ -60,77 +60,77 @@ impl Got {
 
     /// Checks that no event was delivered before all earlier events with the same key had been delivered.
     fn check_order(&self) -> Result<usize> {
-        let got = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let received = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut next = BTreeMap::new();
-        for n in got.iter() {
+        for n in received.iter() {
             let next = next.entry(n % KEYS).or_insert(n % KEYS);
             ensure!(n <= next, "{n} came before {next}, which has the same key");
             if n == next {
                 *next += KEYS;
             }
         }
-        Ok(got.len())
+        Ok(received.len())
     }
 }
 
 /// Runs one consumer of the group, which reconnects whenever its stream breaks.
-async fn consume(client: Client, got: Got) -> Result<()> {
+async fn consume(client: Client, received: Received) -> Result<()> {
     let request = ConsumeRequest { topic: "work".into(), group: "g".into(), offset: Rfc3339(1), ..Default::default() };
     loop {
         let Ok(mut items) = client.stream(request.clone()).await else { continue };
         while let Some(Ok(event)) = items.next().await {
-            got.push(number(&event.message)?);
+            received.push(number(&event.message)?);
         }
     }
 }
 
 /// Waits until the group has received this many events. On a timeout, the error describes the group's state.
-async fn gets(cluster: &Cluster, got: &Got, events: usize, when: &str) -> Result<()> {
-    let there = || async { Ok((got.distinct().len() >= events).then_some(())) };
-    let Err(late) = wait::until("more events", SOON, there).await else { return Ok(()) };
-    let mut said = format!("{when}: {} of {events} events", got.distinct().len());
+async fn wait_for_events(cluster: &Cluster, received: &Received, events: usize, when: &str) -> Result<()> {
+    let has_enough = || async { Ok((received.distinct().len() >= events).then_some(())) };
+    let Err(timeout) = wait::until("more events", TIMEOUT, has_enough).await else { return Ok(()) };
+    let mut details = format!("{when}: {} of {events} events", received.distinct().len());
     for number in cluster.members() {
         for (endpoint, body) in [("Groups", json!({"topic": "work"})), ("Topics", json!({}))] {
-            let told = cluster.http(number).call(&format!("/v1/event/{endpoint}"), &body).await;
-            said +=
-                &format!("\nnode {}: {}", number + 1, told.map_or_else(|lost| lost.to_string(), |told| told.text()));
+            let reply = cluster.http(number).call(&format!("/v1/event/{endpoint}"), &body).await;
+            details +=
+                &format!("\nnode {}: {}", number + 1, reply.map_or_else(|lost| lost.to_string(), |reply| reply.text()));
         }
     }
-    Err(late.context(said))
+    Err(timeout.context(details))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_consumer_group_gets_every_event_in_order_while_nodes_are_killed_and_replaced() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
-    cluster.settled(SOON).await?;
-    let (got, ends, mut consumers) = (Got::default(), Arc::new(AtomicBool::new(false)), JoinSet::new());
+    cluster.settled(TIMEOUT).await?;
+    let (received, stop, mut consumers) = (Received::default(), Arc::new(AtomicBool::new(false)), JoinSet::new());
     for number in 0..6 {
-        consumers.spawn(consume(cluster.client(number % 3).await?, got.clone()));
+        consumers.spawn(consume(cluster.client(number % 3).await?, received.clone()));
     }
-    let publisher = tokio::spawn(publish(cluster.client(1).await?, "work", ends.clone()));
-    for round in 0..by_hand("GROUP_ROUNDS", 1) {
+    let publisher = tokio::spawn(publish(cluster.client(1).await?, "work", stop.clone()));
+    for round in 0..size_from_env("GROUP_ROUNDS", 1) {
         for number in cluster.members() {
-            gets(&cluster, &got, got.distinct().len() + 50, &format!("before killing node {}", number + 1)).await?;
+            wait_for_events(&cluster, &received, received.distinct().len() + 50, &format!("before killing node {}", number + 1)).await?;
             cluster.nodes[number].kill()?;
-            gets(&cluster, &got, got.distinct().len() + 50, &format!("after killing node {}", number + 1)).await?;
+            wait_for_events(&cluster, &received, received.distinct().len() + 50, &format!("after killing node {}", number + 1)).await?;
             cluster.nodes[number].restart().await?;
-            cluster.settled(SOON).await?;
+            cluster.settled(TIMEOUT).await?;
         }
         // A new node joins, and an old one leaves and hands over all its replicas.
         let new = cluster.join()?;
         cluster.nodes[new].ready().await?;
         let leaver = cluster.members()[0];
-        let Asked::Done(node) = cluster.shown(leaver).await? else { anyhow::bail!("no node answered") };
-        cluster.ask("Remove", &json!({"node": node["node"]})).await?;
-        cluster.nodes[leaver].ended(SOON).await?;
+        let OperatorReply::Done(node) = cluster.describe_node(leaver).await? else { anyhow::bail!("no node answered") };
+        cluster.operator_call("Remove", &json!({"node": node["node"]})).await?;
+        cluster.nodes[leaver].ended(TIMEOUT).await?;
         cluster.leave(leaver)?;
-        cluster.at_rest(SOON).await?;
-        println!("round {round}: {} events", got.distinct().len());
+        cluster.wait_until_idle(TIMEOUT).await?;
+        println!("round {round}: {} events", received.distinct().len());
     }
-    ends.store(true, Ordering::Relaxed);
+    stop.store(true, Ordering::Relaxed);
     let published = publisher.await??;
-    gets(&cluster, &got, published as usize, "after the last event was published").await?;
-    println!("{published} events were published, and there were {} deliveries", got.check_order()?);
+    wait_for_events(&cluster, &received, published as usize, "after the last event was published").await?;
+    println!("{published} events were published, and there were {} deliveries", received.check_order()?);
     consumers.shutdown().await;
     cluster.check_no_panic()
 }
@@ -142,14 +142,14 @@ async fn next(items: &mut Items<ConsumeResponse>) -> Option<ConsumeResponse> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_repeatedly_resumed_event_stream_has_no_gaps_or_duplicates() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
-    cluster.settled(SOON).await?;
-    let ends = Arc::new(AtomicBool::new(false));
-    let publisher = tokio::spawn(publish(cluster.client(0).await?, "feed", ends.clone()));
+    cluster.settled(TIMEOUT).await?;
+    let stop = Arc::new(AtomicBool::new(false));
+    let publisher = tokio::spawn(publish(cluster.client(0).await?, "feed", stop.clone()));
     let mut clients = vec![];
     for number in 0..3 {
         clients.push(cluster.client(number).await?);
     }
-    let (seed, resumes) = (tests::seed(), by_hand("RESUMES", 300));
+    let (seed, resumes) = (tests::seed(), size_from_env("RESUMES", 300));
     println!("seed {seed}");
     let random = &mut SmallRng::seed_from_u64(seed);
     let (mut seen, mut after, began) = (0, String::new(), Instant::now());
@@ -170,7 +170,7 @@ async fn a_repeatedly_resumed_event_stream_has_no_gaps_or_duplicates() -> Result
             (seen, after) = (n + 1, event.id);
         }
     }
-    ends.store(true, Ordering::Relaxed);
+    stop.store(true, Ordering::Relaxed);
     let published = publisher.await??;
     println!("{seen} of {published} events, resumed {resumes} times within {:?}", began.elapsed());
     cluster.check_no_panic()
@@ -180,8 +180,8 @@ async fn a_repeatedly_resumed_event_stream_has_no_gaps_or_duplicates() -> Result
 async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Result<()> {
     const MESSAGES: u64 = 20;
     let cluster = Cluster::start(THREE, None).await?;
-    cluster.settled(SOON).await?;
-    let subscribers = by_hand("SUBSCRIBERS", 150);
+    cluster.settled(TIMEOUT).await?;
+    let subscribers = size_from_env("SUBSCRIBERS", 150);
     let mut clients = vec![];
     for number in 0..3 {
         clients.push(cluster.client(number).await?);
@@ -191,20 +191,20 @@ async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Resul
     let mut listening = JoinSet::new();
     for n in 0..subscribers {
         let client = &clients[n % 3];
-        let mut heard = client.stream(mq::SubscribeRequest { topic: "all".into() }).await?;
+        let mut stream = client.stream(mq::SubscribeRequest { topic: "all".into() }).await?;
         listening.spawn(async move {
             for n in 0..MESSAGES {
-                let said = heard.next().await.context("the stream ended early")??;
-                ensure!(number(&said.message)? == n, "expected message {n}, but got {said:?}");
+                let item = stream.next().await.context("the stream ended early")??;
+                ensure!(number(&item.message)? == n, "expected message {n}, but got {item:?}");
             }
             Ok(())
         });
         let join = chat::JoinRequest { group_id: group.clone(), user_id: user(n), ..Default::default() };
-        let mut heard = client.stream(join).await?;
+        let mut stream = client.stream(join).await?;
         listening.spawn(async move {
             for n in 0..MESSAGES {
-                let said = heard.next().await.context("the stream ended early")??.message;
-                ensure!(said.text == n.to_string(), "expected message {n}, but got {said:?}");
+                let item = stream.next().await.context("the stream ended early")??.message;
+                ensure!(item.text == n.to_string(), "expected message {n}, but got {item:?}");
             }
             Ok(())
         });
@@ -216,8 +216,8 @@ async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Resul
         let (group_id, user_id, text) = (group.clone(), "speaker".to_string(), n.to_string());
         clients[0].call(chat::SendRequest { group_id, user_id, text, ..Default::default() }).await?;
     }
-    while let Some(heard) = tokio::time::timeout(SOON, listening.join_next()).await.context("a message is missing")? {
-        heard??;
+    while let Some(result) = tokio::time::timeout(TIMEOUT, listening.join_next()).await.context("a message is missing")? {
+        result??;
     }
     println!("{subscribers} subscribers per service received {MESSAGES} messages within {:?}", began.elapsed());
     cluster.check_no_panic()

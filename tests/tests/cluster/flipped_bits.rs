@@ -12,13 +12,13 @@ use tests::cluster::{Cluster, Size};
 use tests::faults::flip;
 use tests::{place, wait};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const VICTIM: usize = 2;
 const ROWS: usize = 300;
 
-async fn three() -> Result<Cluster> {
+async fn start_three_nodes() -> Result<Cluster> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     fill(&cluster).await?;
     Ok(cluster)
 }
@@ -35,17 +35,17 @@ async fn fill(cluster: &Cluster) -> Result<()> {
 }
 
 /// Checks every row by reading it through node `number`.
-async fn all_there(cluster: &Cluster, number: usize) -> Result<()> {
+async fn check_all_rows(cluster: &Cluster, number: usize) -> Result<()> {
     for n in 0..ROWS {
-        let held = cluster.http(number).call("/v1/cache/Get", &json!({"key": format!("k{n}")})).await?.done()?;
-        let whole = held["value"].as_str().is_some_and(|value| value.starts_with(&format!("{n} ")));
-        ensure!(whole, "node {}: k{n} is {held}", number + 1);
+        let reply = cluster.http(number).call("/v1/cache/Get", &json!({"key": format!("k{n}")})).await?.done()?;
+        let is_intact = reply["value"].as_str().is_some_and(|value| value.starts_with(&format!("{n} ")));
+        ensure!(is_intact, "node {}: k{n} is {reply}", number + 1);
     }
     Ok(())
 }
 
 /// Returns the largest file of each kind in a node's data directory, as relative paths.
-fn kinds(data: &Path) -> Result<Vec<PathBuf>> {
+fn largest_file_of_each_kind(data: &Path) -> Result<Vec<PathBuf>> {
     let mut all = vec![];
     for folder in ["", "log", "state"] {
         for entry in fs::read_dir(data.join(folder))? {
@@ -79,10 +79,10 @@ fn is_set_aside(data: &Path) -> Result<bool> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<()> {
-    let mut cluster = three().await?;
+    let mut cluster = start_three_nodes().await?;
     cluster.nodes[VICTIM].stop().await?;
     let data = cluster.nodes[VICTIM].data();
-    let files = kinds(&data)?;
+    let files = largest_file_of_each_kind(&data)?;
     for needed in ["identity", "secret", "meta", "state/CURRENT"] {
         ensure!(files.contains(&needed.into()), "no {needed} among {files:?}");
     }
@@ -92,7 +92,7 @@ async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<(
         // Stop the node cleanly, so that all its data is in files and nothing is replayed.
         cluster.nodes[VICTIM].stop().await?;
         // Find the file's current name, because a state engine that was replaced has created new files.
-        let now = kinds(&data)?.into_iter();
+        let now = largest_file_of_each_kind(&data)?.into_iter();
         let same = |path: &PathBuf| path.parent() == file.parent() && path.extension() == file.extension();
         let begins = |path: &PathBuf| path.to_string_lossy()[..4] == name[..4];
         let exact = data.join(&file).exists().then(|| file.clone());
@@ -102,33 +102,33 @@ async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<(
         flip(&path, bit)?;
         let node = &mut cluster.nodes[VICTIM];
         node.spawn()?;
-        let came = node.ready().await;
-        let how = if came.is_ok() {
+        let started = node.ready().await;
+        let how = if started.is_ok() {
             if is_set_aside(&data)? { "replaced" } else { "taken" }
         } else {
-            let said = came.map_or_else(|why| format!("{why:#}"), |()| String::new());
-            ensure!(said.contains("before it was ready"), "{name}: the node is neither ready nor stopped: {said}");
+            let error = started.map_or_else(|why| format!("{why:#}"), |()| String::new());
+            ensure!(error.contains("before it was ready"), "{name}: the node is neither ready nor stopped: {error}");
             let file = path.file_name().map(|file| file.to_string_lossy().into_owned()).unwrap_or_default();
-            ensure!(said.contains(&file), "{name}: the error does not name the damaged file: {said}");
+            ensure!(error.contains(&file), "{name}: the error does not name the damaged file: {error}");
             flip(&path, bit)?;
             node.restart().await.with_context(|| format!("{name}: restart after the bit was restored"))?;
             "refused"
         };
         println!("{name}, bit {bit}: {how}");
-        cluster.settled(SOON).await.with_context(|| name.clone())?;
-        all_there(&cluster, 0).await.with_context(|| name.clone())?;
+        cluster.settled(TIMEOUT).await.with_context(|| name.clone())?;
+        check_all_rows(&cluster, 0).await.with_context(|| name.clone())?;
         // A node that starts successfully may still have the damage. Either a read finds it now, or it is in data that
         // is never read.
-        let met = |cluster: &Cluster| cluster.nodes[VICTIM].said().contains("a read found damaged data");
-        all_there(&cluster, VICTIM).await.or_else(|why| if met(&cluster) { Ok(()) } else { Err(why) })?;
-        if met(&cluster) {
-            cluster.nodes[VICTIM].ended(SOON).await?;
+        let found_damage = |cluster: &Cluster| cluster.nodes[VICTIM].stderr().contains("a read found damaged data");
+        check_all_rows(&cluster, VICTIM).await.or_else(|why| if found_damage(&cluster) { Ok(()) } else { Err(why) })?;
+        if found_damage(&cluster) {
+            cluster.nodes[VICTIM].ended(TIMEOUT).await?;
             cluster.nodes[VICTIM].restart().await.with_context(|| name.clone())?;
             ensure!(is_set_aside(&data)?, "{name}: the node exited, but its replicas were not replaced");
             println!("{name}: a read found the damage, and the replicas were replaced");
-            cluster.settled(SOON).await.with_context(|| name.clone())?;
+            cluster.settled(TIMEOUT).await.with_context(|| name.clone())?;
         }
-        all_there(&cluster, VICTIM).await.with_context(|| name.clone())?;
+        check_all_rows(&cluster, VICTIM).await.with_context(|| name.clone())?;
         for entry in fs::read_dir(&data)? {
             let entry = entry?;
             if entry.file_name().to_string_lossy().contains(".damaged-") {
@@ -141,21 +141,21 @@ async fn a_flipped_bit_in_any_file_of_a_stopped_node_loses_no_data() -> Result<(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_running_node_detects_a_flipped_bit_when_it_reads_rows() -> Result<()> {
-    a_running_node_reads_a_damaged("sst").await
+    check_read_detects_damage("sst").await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_running_node_detects_a_flipped_bit_when_it_reads_large_values() -> Result<()> {
-    a_running_node_reads_a_damaged("blob").await
+    check_read_detects_damage("blob").await
 }
 
-async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
-    let mut cluster = three().await?;
+async fn check_read_detects_damage(extension: &str) -> Result<()> {
+    let mut cluster = start_three_nodes().await?;
     cluster.nodes[VICTIM].stop().await?;
     cluster.nodes[VICTIM].restart().await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let data = cluster.nodes[VICTIM].data();
-    let largest = kinds(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
+    let largest = largest_file_of_each_kind(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
     let rows = data.join(largest.context("no file holds the rows")?);
     // Avoid the middle of the file. It lies between the data of two of the four groups, where a block may be cached or
     // hold no value.
@@ -163,25 +163,25 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
         flip(&rows, fs::metadata(&rows)?.len() * eighths / 8 * 8 + 1)?;
     }
     // Every read is answered, including the one that finds the damage. That read makes the node exit.
-    let met = wait::until("a read to find the damage", SOON, || async {
-        let said = cluster.nodes[VICTIM].said();
-        if !said.contains("a read found damaged data") {
-            all_there(&cluster, VICTIM).await.or_else(|why| {
-                let said = cluster.nodes[VICTIM].said();
-                if said.contains("a read found damaged data") { Ok(()) } else { Err(why) }
+    let found_damage = wait::until("a read to find the damage", TIMEOUT, || async {
+        let stderr = cluster.nodes[VICTIM].stderr();
+        if !stderr.contains("a read found damaged data") {
+            check_all_rows(&cluster, VICTIM).await.or_else(|why| {
+                let stderr = cluster.nodes[VICTIM].stderr();
+                if stderr.contains("a read found damaged data") { Ok(()) } else { Err(why) }
             })?;
             return Ok(None);
         }
         Ok(Some(()))
     });
-    met.await?;
-    let exit = cluster.nodes[VICTIM].ended(SOON).await?;
-    ensure!(exit.code() == Some(1), "{}", exit.said);
-    all_there(&cluster, 0).await?;
+    found_damage.await?;
+    let exit = cluster.nodes[VICTIM].ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1), "{}", exit.stderr);
+    check_all_rows(&cluster, 0).await?;
     cluster.nodes[VICTIM].restart().await?;
-    ensure!(is_set_aside(&data)?, "the node's replicas were not replaced: {}", cluster.nodes[VICTIM].said());
-    cluster.settled(SOON).await?;
-    all_there(&cluster, VICTIM).await?;
+    ensure!(is_set_aside(&data)?, "the node's replicas were not replaced: {}", cluster.nodes[VICTIM].stderr());
+    cluster.settled(TIMEOUT).await?;
+    check_all_rows(&cluster, VICTIM).await?;
     cluster.check_no_panic()
 }
 
@@ -195,17 +195,17 @@ async fn a_damaged_node_with_the_only_replica_keeps_its_files() -> Result<()> {
     let current = node.data().join("state/CURRENT");
     flip(&current, 9)?;
     node.spawn()?;
-    let exit = node.ended(SOON).await?;
-    ensure!(exit.code() != Some(0) && !is_set_aside(&node.data())?, "{}", exit.said);
+    let exit = node.ended(TIMEOUT).await?;
+    ensure!(exit.code() != Some(0) && !is_set_aside(&node.data())?, "{}", exit.stderr);
     flip(&current, 9)?;
     node.restart().await?;
-    all_there(&cluster, 0).await?;
+    check_all_rows(&cluster, 0).await?;
     cluster.check_no_panic()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_old_copy_of_a_data_directory_is_detected_and_replaced() -> Result<()> {
-    let mut cluster = three().await?;
+    let mut cluster = start_three_nodes().await?;
     let data = cluster.nodes[VICTIM].data();
     let old = data.with_extension("old");
     // Copy the directory while the node is running, as a VM snapshot would, so that the node's start counter does not
@@ -213,7 +213,7 @@ async fn an_old_copy_of_a_data_directory_is_detected_and_replaced() -> Result<()
     cluster.nodes[VICTIM].signal("STOP")?;
     place::copy(&data, &old)?;
     cluster.nodes[VICTIM].signal("CONT")?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     for n in 0..40 {
         cluster.http(0).call("/v1/cache/Set", &json!({"key": format!("later{n}"), "value": "v"})).await?.done()?;
         // The other two nodes form a quorum, so a write can succeed without the victim. An old copy is detected only if
@@ -224,12 +224,12 @@ async fn an_old_copy_of_a_data_directory_is_detected_and_replaced() -> Result<()
     fs::remove_dir_all(&data)?;
     fs::rename(&old, &data)?;
     cluster.nodes[VICTIM].spawn()?;
-    let exit = cluster.nodes[VICTIM].ended(SOON).await?;
-    ensure!(exit.code() == Some(1) && exit.said.contains("an old copy"), "{}", exit.said);
+    let exit = cluster.nodes[VICTIM].ended(TIMEOUT).await?;
+    ensure!(exit.code() == Some(1) && exit.stderr.contains("an old copy"), "{}", exit.stderr);
     cluster.nodes[VICTIM].restart().await?;
-    ensure!(is_set_aside(&data)?, "the node's replicas were not replaced: {}", cluster.nodes[VICTIM].said());
-    cluster.settled(SOON).await?;
-    all_there(&cluster, VICTIM).await?;
+    ensure!(is_set_aside(&data)?, "the node's replicas were not replaced: {}", cluster.nodes[VICTIM].stderr());
+    cluster.settled(TIMEOUT).await?;
+    check_all_rows(&cluster, VICTIM).await?;
     let later = cluster.http(VICTIM).call("/v1/cache/Get", &json!({"key": "later0"})).await?.done()?;
     ensure!(later["value"] == "v", "{later}");
     cluster.check_no_panic()

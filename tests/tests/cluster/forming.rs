@@ -7,7 +7,7 @@ use tests::cli::commons;
 use tests::{Node, Setup, Verb, wait};
 use tokio::time::Instant;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The setups of N nodes that have not been started yet, in the order of their join list, lowest address first.
 struct Plan {
@@ -17,12 +17,12 @@ struct Plan {
 }
 
 fn plan(nodes: usize) -> Result<Plan> {
-    let made = commons(["secret", "new"])?;
-    ensure!(made.code == Some(0), "{made:?}");
+    let output = commons(["secret", "new"])?;
+    ensure!(output.code == Some(0), "{output:?}");
     let mut setups = (0..nodes).map(|_| Setup::new(Verb::Start)).collect::<Result<Vec<_>>>()?;
     setups.sort_by_key(|setup| setup.listen().to_string());
     let list = setups.iter().map(|setup| setup.listen().to_string()).collect();
-    Ok(Plan { setups, list, secret: made.out })
+    Ok(Plan { setups, list, secret: output.out })
 }
 
 impl Plan {
@@ -43,7 +43,7 @@ impl Plan {
     }
 }
 
-async fn one_cluster(nodes: &mut [Node]) -> Result<String> {
+async fn wait_for_one_cluster(nodes: &mut [Node]) -> Result<String> {
     let mut clusters = vec![];
     for node in &mut *nodes {
         node.ready().await?;
@@ -54,17 +54,17 @@ async fn one_cluster(nodes: &mut [Node]) -> Result<String> {
     // Wait until each node shows the full topology, which it has then stored on disk. After that, any two of the three
     // nodes can find each other.
     let (nodes, all) = (&*nodes, nodes.len());
-    let whole = || async {
+    let has_all_voters = || async {
         for node in nodes {
             let status = node.status().await?;
-            let mut groups = status["groups"].as_array().context("groups")?.iter();
+            let mut groups = status["groups"].as_array().context("no list of groups")?.iter();
             if !groups.all(|group| ["nodes", "voters"].iter().all(|of| count(group, of) == all)) {
                 return Ok(None);
             }
         }
         Ok(Some(()))
     };
-    wait::until("as many voters in every group as there are nodes", SOON, whole).await?;
+    wait::until("as many voters in every group as there are nodes", TIMEOUT, has_all_voters).await?;
     Ok(clusters.remove(0))
 }
 
@@ -72,9 +72,9 @@ fn count(group: &Value, of: &str) -> usize {
     group[of].as_array().map_or(0, Vec::len)
 }
 
-async fn says(node: &Node, words: &str) -> Result<()> {
-    let said = || async { Ok(node.said().contains(words).then_some(())) };
-    wait::until(words, SOON, said).await.with_context(|| node.said())
+async fn wait_for_log(node: &Node, expected: &str) -> Result<()> {
+    let is_logged = || async { Ok(node.stderr().contains(expected).then_some(())) };
+    wait::until(expected, TIMEOUT, is_logged).await.with_context(|| node.stderr())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -85,12 +85,12 @@ async fn nodes_started_in_any_order_form_one_cluster_and_can_keep_their_bootstra
     setups.reverse();
     let began = Instant::now();
     let mut nodes = setups.into_iter().map(Setup::spawn).collect::<Result<Vec<_>>>()?;
-    let cluster = one_cluster(&mut nodes).await?;
+    let cluster = wait_for_one_cluster(&mut nodes).await?;
     nodes[2].caller().call("/v1/cache/Increment", &json!({"key": "k", "value": 1})).await?.done()?;
     eprintln!("from three empty data directories to the first replicated write: {:?}", began.elapsed());
     nodes.iter_mut().try_for_each(Node::kill)?;
     nodes.iter_mut().try_for_each(Node::spawn)?;
-    ensure!(one_cluster(&mut nodes).await? == cluster, "the restarted nodes formed a new cluster");
+    ensure!(wait_for_one_cluster(&mut nodes).await? == cluster, "the restarted nodes formed a new cluster");
     let read = nodes[0].caller().call("/v1/cache/Get", &json!({"key": "k"})).await?.done()?;
     ensure!(read["value"] == "1", "{read}");
     nodes.iter().try_for_each(Node::check_no_panic)
@@ -104,12 +104,12 @@ async fn bootstrap_waits_for_all_nodes_and_a_node_that_lost_its_disk_rejoins() -
     let late = setups.pop().context("the plan has no nodes")?;
     let mut nodes = setups.into_iter().map(Setup::spawn).collect::<Result<Vec<_>>>()?;
     for node in &nodes {
-        says(node, &format!("{}: not sent", list[2])).await?;
-        says(node, &format!("commons start --expect 3 --join {}", list[0])).await?;
+        wait_for_log(node, &format!("{}: not sent", list[2])).await?;
+        wait_for_log(node, &format!("commons start --expect 3 --join {}", list[0])).await?;
         ensure!(!node.path("identity").exists(), "a cluster was formed without the third node");
     }
     nodes.push(late.spawn()?);
-    let cluster = one_cluster(&mut nodes).await?;
+    let cluster = wait_for_one_cluster(&mut nodes).await?;
     // The node that created the cluster loses its disk while the others are down. It must wait for them, however long
     // that takes.
     nodes[0].kill()?;
@@ -118,7 +118,7 @@ async fn bootstrap_waits_for_all_nodes_and_a_node_that_lost_its_disk_rejoins() -
         node.stop().await?;
     }
     nodes[0].spawn()?;
-    says(&nodes[0], &format!("{}: not sent", list[1])).await?;
+    wait_for_log(&nodes[0], &format!("{}: not sent", list[1])).await?;
     nodes[1].spawn()?;
     nodes[2].spawn()?;
     nodes[0].ready().await?;
@@ -134,19 +134,19 @@ async fn different_join_lists_are_rejected_with_an_error_that_shows_both() -> Re
     let mut wrong = plan.take(2, &theirs)?.spawn()?;
     let mut first = plan.take(0, &ours)?.spawn()?;
     // The node that connects first is rejected and exits. The other node logs the rejection.
-    let either = wait::until("a refusal", SOON, || {
+    let either = wait::until("a refusal", TIMEOUT, || {
         let ended = !wrong.is_running() || !first.is_running();
         async move { Ok(ended.then_some(())) }
     });
     either.await?;
     for node in [&mut wrong, &mut first] {
         for list in [&ours, &theirs] {
-            says(node, &list.join(", ")).await?;
+            wait_for_log(node, &list.join(", ")).await?;
         }
         ensure!(!node.path("identity").exists(), "the node created an identity although the join lists differ");
         if !node.is_running() {
-            let exit = node.ended(SOON).await?;
-            ensure!(exit.code() == Some(1) && exit.said.contains("different lists"), "{}: {}", exit.status, exit.said);
+            let exit = node.ended(TIMEOUT).await?;
+            ensure!(exit.code() == Some(1) && exit.stderr.contains("different lists"), "{}: {}", exit.status, exit.stderr);
         }
     }
     Ok(())
@@ -154,15 +154,15 @@ async fn different_join_lists_are_rejected_with_an_error_that_shows_both() -> Re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_invalid_join_list_is_a_usage_error() -> Result<()> {
-    for (expect, join, told) in [
+    for (expect, join, expected) in [
         ("3", vec!["127.0.0.1:7071"], "but got 1: 127.0.0.1:7071"),
         ("2", vec!["127.0.0.1:7071", "127.0.0.1:7072"], "not in --join 127.0.0.1:7071, 127.0.0.1:7072"),
         ("2", vec![], "but got 0"),
     ] {
         let setup = Setup::new(Verb::Start)?.arg("--expect").arg(expect);
         let mut node = join.iter().fold(setup, |setup, address| setup.arg("--join").arg(address)).spawn()?;
-        let exit = node.ended(SOON).await?;
-        ensure!(exit.code() == Some(2) && exit.said.contains(told), "{}: {}", exit.status, exit.said);
+        let exit = node.ended(TIMEOUT).await?;
+        ensure!(exit.code() == Some(2) && exit.stderr.contains(expected), "{}: {}", exit.status, exit.stderr);
     }
     // With `--expect 1`, a single node forms a cluster immediately.
     Setup::new(Verb::Start)?.arg("--expect").arg("1").start().await?.check_no_panic()

@@ -16,33 +16,33 @@ use tests::{Node, Setup, Verb, wait};
 const DISK: u64 = 320 << 20;
 const BLOB: usize = 60 << 10;
 /// A write to a full disk must be rejected with its reason within this time.
-const NAMED_WITHIN: Duration = Duration::from_secs(5);
-const SOON: Duration = Duration::from_secs(120);
+const REPORTED_WITHIN: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A small disk for one node, with the paths of the node's data directory and of a filler file on it.
-struct Small {
+struct SmallDisk {
     disk: Namespace,
     data: PathBuf,
-    foreign: PathBuf,
+    filler: PathBuf,
 }
 
-impl Small {
-    fn under(setup: Setup) -> Result<(Small, Setup)> {
+impl SmallDisk {
+    fn mount(setup: Setup) -> Result<(SmallDisk, Setup)> {
         let at = setup.folder().join("disk");
         std::fs::create_dir_all(&at)?;
         let small =
-            Small { disk: Namespace::small_disk(&at, DISK)?, data: at.join("data"), foreign: at.join("foreign") };
+            SmallDisk { disk: Namespace::small_disk(&at, DISK)?, data: at.join("data"), filler: at.join("foreign") };
         let setup = setup.data(small.disk.path(&small.data)).seen_as(&small.data).under(small.disk.enter());
         Ok((small, setup))
     }
 
     /// Fills the disk until only `left` bytes are free, as another program might.
     fn fill(&self, left: u64) -> Result<()> {
-        self.disk.fill(&self.foreign, left)
+        self.disk.fill(&self.filler, left)
     }
 
     fn empty(&self) -> Result<()> {
-        self.disk.empty(&self.foreign)
+        self.disk.empty(&self.filler)
     }
 }
 
@@ -54,9 +54,9 @@ async fn set(http: &Http, key: &str, value: &str) -> Result<Reply> {
     Ok(http.call("/v1/cache/Set", &json!({"key": key, "value": value})).await?)
 }
 
-async fn holds(http: &Http, n: usize) -> Result<()> {
-    let held = http.call("/v1/cache/Get", &json!({"key": format!("b{n}")})).await?.done()?;
-    ensure!(held["value"].as_str().is_some_and(|value| value.starts_with(&format!("{n} "))), "b{n} is lost: {held}");
+async fn check_stored(http: &Http, n: usize) -> Result<()> {
+    let reply = http.call("/v1/cache/Get", &json!({"key": format!("b{n}")})).await?.done()?;
+    ensure!(reply["value"].as_str().is_some_and(|value| value.starts_with(&format!("{n} "))), "b{n} is lost: {reply}");
     Ok(())
 }
 
@@ -65,7 +65,7 @@ async fn delete(http: &Http, n: usize) -> Result<()> {
     Ok(())
 }
 
-fn is_named(reply: &Reply) -> Result<()> {
+fn check_disk_full_error(reply: &Reply) -> Result<()> {
     let text = reply.text();
     let error: Value = serde_json::from_str(&text)?;
     ensure!(reply.code == 503 && text.contains("disk_full"), "{} {text}", reply.code);
@@ -81,13 +81,13 @@ async fn fill_by_writes(node: &mut Node) -> Result<usize> {
     for n in 0..20_000 {
         let reply = set(&node.caller(), &format!("b{n}"), &blob(n)).await?;
         if reply.text().contains("leader_lost") {
-            let exit = node.ended(SOON).await?;
-            ensure!(exit.said.contains("full") || exit.said.contains("No space left"), "{}", exit.said);
+            let exit = node.ended(TIMEOUT).await?;
+            ensure!(exit.stderr.contains("full") || exit.stderr.contains("No space left"), "{}", exit.stderr);
             node.restart().await.context("restarting after a write failed on the full disk")?;
             return Ok(n);
         }
         if reply.code != 200 {
-            is_named(&reply)?;
+            check_disk_full_error(&reply)?;
             return Ok(n);
         }
     }
@@ -97,7 +97,7 @@ async fn fill_by_writes(node: &mut Node) -> Result<usize> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some_space() -> Result<()> {
     let setup = Setup::new(Verb::Start)?.arg("--groups").arg("2");
-    let (small, setup) = Small::under(setup)?;
+    let (small, setup) = SmallDisk::mount(setup)?;
     let mut node = setup.start().await?;
     let done = fill_by_writes(&mut node).await?;
     ensure!(done > 500, "only {done} values of 60 KiB were stored");
@@ -108,7 +108,7 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
     small.fill(if is_kept { 0 } else { DISK / 16 })?;
     node.restart().await.context("restarting on a completely full disk")?;
     for n in (0..done).step_by(50) {
-        holds(&node.caller(), n).await?;
+        check_stored(&node.caller(), n).await?;
     }
     delete(&node.caller(), 0).await?;
     delete(&node.caller(), 1).await?;
@@ -129,14 +129,14 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
     for n in (3..done).filter(|n| !kept(n)) {
         delete(&node.caller(), n).await?;
     }
-    wait::until("writes to succeed again", SOON, || async {
+    wait::until("writes to succeed again", TIMEOUT, || async {
         let reply = set(&node.caller(), "more", "v").await?;
         Ok((reply.code == 200).then_some(()))
     })
     .await
-    .with_context(|| node.said())?;
+    .with_context(|| node.stderr())?;
     for n in (3..done).filter(kept) {
-        holds(&node.caller(), n).await?;
+        check_stored(&node.caller(), n).await?;
     }
     ensure!(small.disk.path(&small.data).join("ballast").exists(), "the ballast file was not recreated");
     node.check_no_panic()
@@ -144,46 +144,46 @@ async fn a_single_node_with_a_full_disk_rejects_new_data_until_deletes_free_some
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_disk_on_one_of_three_nodes_is_reported_and_callers_are_unaffected() -> Result<()> {
-    let mut held = None;
+    let mut mounted = None;
     let small = |number: usize, setup: Setup| match number {
-        1 => Small::under(setup).map(|(small, setup)| {
-            held = Some(small);
+        1 => SmallDisk::mount(setup).map(|(small, setup)| {
+            mounted = Some(small);
             setup
         }),
         _ => Ok(setup),
     };
     let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 4 }, None, small).await?;
-    let small = held.expect("the second node has a small disk");
-    cluster.settled(SOON).await?;
+    let small = mounted.expect("the second node has a small disk");
+    cluster.settled(TIMEOUT).await?;
     for n in 0..100 {
         set(&cluster.http(n % 3), &format!("b{n}"), &blob(n)).await?.done()?;
     }
     small.fill(6 << 20)?;
-    let named = wait::until("the full node to be reported", NAMED_WITHIN, || async {
+    let reported = wait::until("the full node to be reported", REPORTED_WITHIN, || async {
         let status = cluster.status(0).await?;
         let full =
             status["nodes"].as_array().is_some_and(|all| all.iter().any(|n| n["id"] == 2 && n["disk"] == "full"));
         Ok(full.then_some(status))
     });
-    let status = named.await?;
+    let status = reported.await?;
     ensure!(status["advice"].as_str().is_some_and(|advice| advice.contains("n2")), "{status}");
     // Write more than fits on the small disk. No write may fail, whichever node receives it.
     for n in 100..600 {
         set(&cluster.http(n % 3), &format!("b{n}"), &blob(n)).await?.done().with_context(|| format!("b{n}"))?;
     }
-    ensure!(cluster.nodes[1].is_running(), "{}", cluster.nodes[1].said());
+    ensure!(cluster.nodes[1].is_running(), "{}", cluster.nodes[1].stderr());
     ensure!(cluster.led_by(1).await?.is_empty(), "the full node still leads a group");
     small.empty()?;
-    wait::until("the full node to have caught up", SOON, || async {
+    wait::until("the full node to have caught up", TIMEOUT, || async {
         let (one, other) = (cluster.status(0).await?, cluster.status(1).await?);
         let applied = |status: &Value, n: usize| status["groups"][n]["applied"].as_u64();
         Ok((0..5).all(|n| applied(&other, n) >= applied(&one, n)).then_some(()))
     })
     .await
-    .with_context(|| cluster.nodes[1].said())?;
+    .with_context(|| cluster.nodes[1].stderr())?;
     cluster.nodes[0].kill()?;
     for n in 0..600 {
-        holds(&cluster.http(1 + n % 2), n).await?;
+        check_stored(&cluster.http(1 + n % 2), n).await?;
     }
     cluster.check_no_panic()
 }

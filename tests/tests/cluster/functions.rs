@@ -6,14 +6,14 @@ use std::time::Duration;
 use tests::cluster::{Cluster, Size};
 use tests::wait;
 
-const SOON: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 #[tokio::test]
 async fn a_function_answers_on_every_node_and_after_its_node_is_killed() -> Result<()> {
     // The last node only stores data, and forwards function calls to other nodes.
     let roles = |number, setup: tests::Setup| Ok(if number == 2 { setup.arg("--services").arg("none") } else { setup });
     let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 2 }, None, roles).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let source = "exports.count = () => commons.call('cache', 'Increment', { key: 'calls', value: 1 })";
     cluster.http(0).deploy("count", source, json!({})).await?;
     for (node, calls) in [(0, "1"), (1, "2"), (2, "3")] {
@@ -26,9 +26,9 @@ async fn a_function_answers_on_every_node_and_after_its_node_is_killed() -> Resu
     cluster.nodes[0].kill()?;
     for (node, calls) in [(1, "4"), (2, "5")] {
         let (visitor, body) = (cluster.http(node).visitor(), json!({}));
-        let answer = || async { Ok(visitor.call_once("/fn/count", &body, calls).await?.done().ok()) };
-        assert_eq!(wait::until("an answer", SOON, answer).await?["value"], calls);
+        let answer = || async { Ok(visitor.call_with_id("/fn/count", &body, calls).await?.done().ok()) };
+        assert_eq!(wait::until("an answer", TIMEOUT, answer).await?["value"], calls);
     }
-    assert!(!cluster.nodes[2].said().contains("the process that runs functions"));
+    assert!(!cluster.nodes[2].stderr().contains("the process that runs functions"));
     cluster.check_no_panic()
 }

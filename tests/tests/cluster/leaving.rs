@@ -5,14 +5,14 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
-use tests::cli::{Ran, commons};
+use tests::cli::{CommandOutput, commons};
 use tests::cluster::{Cluster, Size};
 use tests::http::Http;
-use tests::load::steady::{self, Steady, Up};
-use tests::place::Place;
+use tests::load::steady::{self, SteadyLoad, LiveNodes};
+use tests::place::TempDir;
 use tests::{Node, Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 const FILM: &str = "/v1/file/site/film";
 const SECRET: &str = "correct horse battery";
 
@@ -21,27 +21,27 @@ async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
 }
 
 /// Runs `commons LINE DIR`. If the command fails, the error contains its output.
-fn cli(node: &Node, line: &str, dir: &Path) -> Result<Ran> {
+fn cli(node: &Node, line: &str, dir: &Path) -> Result<CommandOutput> {
     let line = format!("--node {} --token {} {line}", node.listen(), node.token().unwrap_or_default());
-    let ran = commons(line.split(' ').chain(dir.to_str()))?;
-    ensure!(ran.code == Some(0), "{:?}: {}", ran.code, ran.err);
-    Ok(ran)
+    let output = commons(line.split(' ').chain(dir.to_str()))?;
+    ensure!(output.code == Some(0), "{:?}: {}", output.code, output.err);
+    Ok(output)
 }
 
-fn refused(ran: Result<Ran>, why: &str) {
-    let said = ran.expect_err(why).to_string();
-    assert!(said.contains(why), "{said}");
+fn assert_refused(output: Result<CommandOutput>, why: &str) {
+    let error = output.expect_err(why).to_string();
+    assert!(error.contains(why), "{error}");
 }
 
 async fn stored(node: &Node, account: &str) -> Result<u64> {
-    let told = call(&node.caller(), "_/Stored", json!({"account": account})).await?;
-    Ok(told["bytes"].as_str().context("the reply has no byte count")?.parse()?)
+    let reply = call(&node.caller(), "_/Stored", json!({"account": account})).await?;
+    Ok(reply["bytes"].as_str().context("the reply has no byte count")?.parse()?)
 }
 
-async fn neighbour(cluster: &Cluster) -> Result<Steady> {
-    let up = Up::default();
-    up.add(cluster.http(0));
-    Ok(Steady::start(vec![cluster.client(0).await?], &up, true))
+async fn start_background_load(cluster: &Cluster) -> Result<SteadyLoad> {
+    let live_nodes = LiveNodes::default();
+    live_nodes.add(cluster.http(0));
+    Ok(SteadyLoad::start(vec![cluster.client(0).await?], &live_nodes, true))
 }
 
 /// Returns file content that is too large for one page of an export.
@@ -64,11 +64,11 @@ async fn fill(http: &Http) -> Result<()> {
     let beat = json!({"id": "beat", "name": "n", "description": "d", "interval": "@every 10s", "callback": "http://127.0.0.1:9/"});
     call(http, "cron/Schedule", beat).await?;
     let transfer = json!({"from_id": "w0", "to_id": "w1", "amount": 7, "reference": "rent", "visible": true});
-    http.call_once("/v1/wallet/Transfer", &transfer, "rent").await?.done().map(drop)
+    http.call_with_id("/v1/wallet/Transfer", &transfer, "rent").await?.done().map(drop)
 }
 
 /// Returns an account's data as its owner sees it.
-async fn seen(http: &Http) -> Result<Vec<Value>> {
+async fn visible_data(http: &Http) -> Result<Vec<Value>> {
     let mut seen = vec![];
     for list in ["wallet/List", "cache/ListKeys", "chat/List", "url/List"] {
         seen.push(call(http, list, json!({})).await?);
@@ -94,20 +94,20 @@ async fn cluster(nodes: usize, groups: u16) -> Result<Cluster> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Result<()> {
-    let (old, new, place) = (cluster(2, 4).await?, cluster(2, 3).await?, Place::new()?);
+    let (old, new, temp_dir) = (cluster(2, 4).await?, cluster(2, 3).await?, TempDir::new()?);
     for cluster in [&old, &new] {
-        wait::until("a group on the second node", SOON, || async {
+        wait::until("a group on the second node", TIMEOUT, || async {
             Ok(cluster.led_by(1).await?.into_iter().find(|group| *group > 0))
         })
         .await?;
     }
-    let (from, to, dir) = (&old.nodes[0], &new.nodes[0], &place.path().join("export"));
+    let (from, to, dir) = (&old.nodes[0], &new.nodes[0], &temp_dir.path().join("export"));
     let (acme, moved) = (from.caller().new_account("acme").await?, to.caller().new_account("moved").await?);
     call(&from.caller(), "url/Create", json!({"id": "neighbour", "destinationURL": "https://example.org/"})).await?;
     let code = call(&acme, "otp/Generate", json!({"id": "ada", "expiry": 600})).await?["code"].clone();
     fill(&acme).await?;
-    let before = seen(&acme).await?;
-    let loads = [(neighbour(&old).await?, from), (neighbour(&new).await?, to)];
+    let before = visible_data(&acme).await?;
+    let loads = [(start_background_load(&old).await?, from), (start_background_load(&new).await?, to)];
 
     cli(from, "export --account acme", dir)?;
     let files = tests::place::contents(dir)?;
@@ -115,7 +115,7 @@ async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Res
     assert!(has(r#""reference":"rent""#) && !has(SECRET) && !has("neighbour"));
     assert!(std::fs::read(dir.join("file/blobs/1"))? == film());
     cli(to, "import --account moved", dir)?;
-    assert_eq!(seen(&moved).await?, before);
+    assert_eq!(visible_data(&moved).await?, before);
     assert_eq!(call(&moved, "otp/Validate", json!({"id": "ada", "code": code})).await?["success"], true);
     let next = async || anyhow::Ok(call(&moved, "cron/Jobs", json!({})).await?["jobs"][0]["next"].clone());
     let first = next().await?;
@@ -133,25 +133,25 @@ async fn an_account_is_moved_completely_and_erased_from_the_old_cluster() -> Res
     }
 
     // Move the account back, with the same keys that it had when it was imported.
-    let back = &place.path().join("back");
+    let back = &temp_dir.path().join("back");
     cli(to, "export --account moved", back)?;
     cli(from, "import --account acme", back)?;
-    assert_eq!(seen(&acme).await?, before);
-    wait::until("the imported job to run", SOON, || async { Ok((next().await? != first).then_some(())) }).await?;
+    assert_eq!(visible_data(&acme).await?, before);
+    wait::until("the imported job to run", TIMEOUT, || async { Ok((next().await? != first).then_some(())) }).await?;
     old.check_no_panic().and(new.check_no_panic())
 }
 
 #[tokio::test]
 async fn an_export_can_be_imported_only_into_a_cluster_that_has_its_format_active() -> Result<()> {
     let old = Setup::new(Verb::Start)?.env("COMMONS_FORMATS", "2-3").start().await?;
-    let (new, place) = (Setup::new(Verb::Start)?.start().await?, Place::new()?);
-    let (of_old, of_new) = (&place.path().join("old"), &place.path().join("new"));
+    let (new, temp_dir) = (Setup::new(Verb::Start)?.start().await?, TempDir::new()?);
+    let (of_old, of_new) = (&temp_dir.path().join("old"), &temp_dir.path().join("new"));
     for (node, dir) in [(&old, of_old), (&new, of_new)] {
         call(&node.caller(), "cache/Set", json!({"key": "a", "value": "1"})).await?;
         cli(node, "export --account local", dir)?;
         node.caller().new_account("copy").await?;
     }
-    refused(cli(&old, "import --account copy", of_new), "the cluster uses format 3");
+    assert_refused(cli(&old, "import --account copy", of_new), "the cluster uses format 3");
     assert_eq!(stored(&old, "copy").await?, 0);
     cli(&new, "import --account copy", of_old)?;
     assert!(stored(&new, "copy").await? > 0);
@@ -160,18 +160,18 @@ async fn an_export_can_be_imported_only_into_a_cluster_that_has_its_format_activ
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn exports_and_imports_that_would_lose_or_mix_data_are_rejected_before_any_write() -> Result<()> {
-    let (cluster, place) = (cluster(1, 2).await?, Place::new()?);
-    let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
+    let (cluster, temp_dir) = (cluster(1, 2).await?, TempDir::new()?);
+    let (node, dir) = (&cluster.nodes[0], &temp_dir.path().join("export"));
     let acme = node.caller().new_account("acme").await?;
     acme.send("PUT", FILM, &[], b"short").await?.done()?;
     call(&acme, "url/Create", json!({"id": "mine", "destinationURL": "https://example.com/"})).await?;
-    refused(cli(node, "export --account amce", dir), "has no data");
+    assert_refused(cli(node, "export --account amce", dir), "has no data");
     cli(node, "export --account acme", dir)?;
-    refused(cli(node, "export --account acme", dir), "exists");
-    refused(cli(node, "import", dir), "already");
-    refused(cli(node, "import --account copy", dir), "no account");
+    assert_refused(cli(node, "export --account acme", dir), "exists");
+    assert_refused(cli(node, "import", dir), "already");
+    assert_refused(cli(node, "import --account copy", dir), "no account");
     node.caller().new_account("copy").await?;
-    refused(cli(node, "import --account copy", dir), "url \"mine\" belongs to another account");
+    assert_refused(cli(node, "import --account copy", dir), "url \"mine\" belongs to another account");
     assert_eq!(stored(node, "copy").await?, 0);
 
     call(&acme, "cache/Set", json!({"key": "later", "value": "1"})).await?;
@@ -179,7 +179,7 @@ async fn exports_and_imports_that_would_lose_or_mix_data_are_rejected_before_any
     for file in ["file/blobs/1", "url/rows.jsonl"].map(|file| dir.join(file)) {
         let whole = std::fs::read(&file)?;
         std::fs::write(&file, [b" ", &whole[..]].concat())?;
-        refused(cli(node, "import --account acme --replace", dir), "checksum");
+        assert_refused(cli(node, "import --account acme --replace", dir), "checksum");
         std::fs::write(&file, whole)?;
     }
     assert_eq!(keys().await?, json!(["later"]));
@@ -211,8 +211,8 @@ async fn exports_and_imports_that_would_lose_or_mix_data_are_rejected_before_any
 /// succeeds must always be consistent.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_started_during_transfers_has_the_correct_total_balance() -> Result<()> {
-    let (cluster, place) = (cluster(1, 8).await?, Place::new()?);
-    let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
+    let (cluster, temp_dir) = (cluster(1, 8).await?, TempDir::new()?);
+    let (node, dir) = (&cluster.nodes[0], &temp_dir.path().join("export"));
     let http = node.caller();
     for id in (0..8).map(|n| n.to_string()) {
         call(&http, "wallet/Create", json!({"id": id})).await?;
@@ -226,24 +226,24 @@ async fn an_export_started_during_transfers_has_the_correct_total_balance() -> R
         }
         anyhow::Ok(())
     });
-    let hasty = cli(node, "export --account local --wait 0", dir);
+    let immediate_export = cli(node, "export --account local --wait 0", dir);
     stop.send_replace(true);
-    if hasty.is_err() {
-        refused(hasty, "wallet keep changing");
+    if immediate_export.is_err() {
+        assert_refused(immediate_export, "wallet keep changing");
         cli(node, "export --account local", dir)?;
     }
     paying.await??;
     cli(node, "import --account local --replace", dir)?;
     let wallets = call(&node.caller(), "wallet/List", json!({})).await?;
-    let balances = wallets["accounts"].as_array().context("wallets")?.iter();
+    let balances = wallets["accounts"].as_array().context("no list of wallets")?.iter();
     assert_eq!(balances.filter_map(|wallet| wallet["balance"].as_str()?.parse::<i64>().ok()).sum::<i64>(), 8000);
     cluster.check_no_panic()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_export_with_suspend_contains_every_acknowledged_write() -> Result<()> {
-    let (cluster, place) = (cluster(1, 2).await?, Place::new()?);
-    let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
+    let (cluster, temp_dir) = (cluster(1, 2).await?, TempDir::new()?);
+    let (node, dir) = (&cluster.nodes[0], &temp_dir.path().join("export"));
     let (acme, copy) = (node.caller().new_account("acme").await?, node.caller().new_account("copy").await?);
     let one = json!({"key": "n", "value": 1});
     let mut last = call(&acme, "cache/Increment", one.clone()).await?;
@@ -254,7 +254,7 @@ async fn an_export_with_suspend_contains_every_acknowledged_write() -> Result<()
         last
     });
     assert!(cli(node, "export --account acme --suspend", dir)?.err.contains("account resume acme"));
-    let last = tokio::time::timeout(SOON, writing).await??;
+    let last = tokio::time::timeout(TIMEOUT, writing).await??;
     cli(node, "import --account copy", dir)?;
     assert_eq!(call(&copy, "cache/Get", json!({"key": "n"})).await?["value"], last["value"]);
     cluster.check_no_panic()
@@ -265,25 +265,25 @@ async fn an_export_with_suspend_contains_every_acknowledged_write() -> Result<()
 async fn the_example_data_of_every_service_survives_export_and_import() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--outbound=off").start().await?;
     for service in services::all() {
-        let keeps = |name| service.endpoints().any(|it| it.name == name && !it.frees && it.kind != wire::Kind::Stream);
-        for example in service.examples().iter().filter(|example| keeps(example.endpoint)) {
+        let keeps_data = |name| service.endpoints().any(|it| it.name == name && !it.frees && it.kind != wire::Kind::Stream);
+        for example in service.examples().iter().filter(|example| keeps_data(example.endpoint)) {
             // The node rejects examples that refer to ids which the test `Sandbox` generated, so the reply is not
             // checked.
             node.caller().call(&format!("/v1/{}/{}", service.name(), example.endpoint), &example.request).await?;
         }
     }
     let [first, second] = ["first", "second"].map(|name| node.setup.folder().join(name));
-    let told = cli(&node, "--output json export --account local", &first)?.json()?;
+    let summary = cli(&node, "--output json export --account local", &first)?.json()?;
     cli(&node, "import --account local --replace", &first)?;
     cli(&node, "export --account local", &second)?;
-    let services = told["services"].as_array().context("services")?;
-    assert!(services.len() >= 10, "{told}");
+    let services = summary["services"].as_array().context("no list of services")?;
+    assert!(services.len() >= 10, "{summary}");
     for service in services.iter().filter_map(|of| of["service"].as_str()) {
         let rows = |dir: &Path| std::fs::read_to_string(dir.join(service).join("rows.jsonl"));
         let (before, after) = (rows(&first)?, rows(&second).unwrap_or_default());
         // Time passes between the two exports, so some rows expire and timers change others.
-        let lasts = |line: &&str| !line.contains("\"due_ns\"");
-        let is_same = before.lines().filter(lasts).eq(after.lines().filter(lasts));
+        let is_permanent = |line: &&str| !line.contains("\"due_ns\"");
+        let is_same = before.lines().filter(is_permanent).eq(after.lines().filter(is_permanent));
         assert!(is_same || before.contains("~timers"), "{service}:\n{before}\n{after}");
     }
     node.check_no_panic()

@@ -8,18 +8,18 @@ use tests::cluster::{Cluster, Size};
 use tests::http::{Http, Lines};
 use tests::wait;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// There is only one data group, so its leader owns the table.
 const THREE: Size = Size { nodes: 3, groups: 1 };
 
 /// Calls `db` under a request id, and repeats the call while the cluster is unavailable.
 async fn db(http: &Http, endpoint: &str, body: Value, request_id: &str) -> Result<Value> {
     let path = format!("/v1/db/{endpoint}");
-    let ask = || async {
-        let reply = http.call_once(&path, &body, request_id).await?;
+    let poll = || async {
+        let reply = http.call_with_id(&path, &body, request_id).await?;
         if matches!(reply.code, 429 | 503 | 504) { Ok(None) } else { reply.done().map(Some) }
     };
-    wait::until(&path, SOON, ask).await
+    wait::until(&path, TIMEOUT, poll).await
 }
 
 async fn leader(cluster: &Cluster) -> Result<Option<usize>> {
@@ -39,7 +39,7 @@ struct Titles {
 
 impl Titles {
     /// Applies stream items until the query result equals `wanted`, and returns the operations of those items.
-    async fn reach(&mut self, stream: &mut Lines, wanted: Value) -> Result<Vec<String>> {
+    async fn apply_until(&mut self, stream: &mut Lines, wanted: Value) -> Result<Vec<String>> {
         let mut ops = vec![];
         while self.by_id != *wanted.as_object().context("not an object")? || self.request["after"] == "0" {
             let item = stream.next().await?.context("the stream ended")?;
@@ -62,11 +62,11 @@ impl Titles {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_users_live_query_resumes_on_another_node() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
-    cluster.settled(SOON).await?;
-    let first = wait::until("a leader", SOON, || leader(&cluster)).await?;
+    cluster.settled(TIMEOUT).await?;
+    let first = wait::until("a leader", TIMEOUT, || leader(&cluster)).await?;
     let second = (first + 1) % THREE.nodes;
     let owner = cluster.http(second);
-    let token = owner.registry("CreatePublishableToken", json!({"account": "local", "scopes": ["user", "db"]})).await?;
+    let token = owner.call_account("CreatePublishableToken", json!({"account": "local", "scopes": ["user", "db"]})).await?;
     let at = |node: usize, token: &Value| Http::new(cluster.nodes[node].http(), token.as_str().map(String::from));
     let sign_up = json!({"email": "ann@example.com", "password": "a long password"});
     let session = at(second, &token["secret"]).call("/v1/user/SignUp", &sign_up).await?.done()?;
@@ -82,21 +82,21 @@ async fn a_users_live_query_resumes_on_another_node() -> Result<()> {
     }
     let mut titles = Titles { request: json!({"existing": true, "after": "0"}), by_id: Map::new() };
     let mut stream = ann_at_first.follow("/v1/db/Watch", &titles.request).await?;
-    titles.reach(&mut stream, json!({"a": "old", "b": "old"})).await?;
+    titles.apply_until(&mut stream, json!({"a": "old", "b": "old"})).await?;
     let update = json!({"id": "a", "record": {"title": "older"}});
     let updated = db(&ann_at_first, "Update", update.clone(), "update").await?;
-    titles.reach(&mut stream, json!({"a": "older", "b": "old"})).await?;
+    titles.apply_until(&mut stream, json!({"a": "older", "b": "old"})).await?;
 
     cluster.nodes[first].kill()?;
     db(&ann, "Update", json!({"id": "a", "record": {"title": "new"}}), "again").await?;
     db(&owner, "Update", json!({"id": "hidden", "record": {"n": 1}}), "other").await?;
     db(&ann, "Delete", json!({"id": "b"}), "delete").await?;
-    assert_eq!(db(&ann, "Update", update, "update").await?, updated, "a retry returns its first reply");
+    assert_eq!(db(&ann, "Update", update, "update").await?, updated, "a retry must return the first reply");
     assert_eq!(db(&ann, "Search", json!({"text": "new"}), "find").await?["total"], 1);
     let mut stream = ann.follow("/v1/db/Watch", &titles.request).await?;
-    assert_eq!(titles.reach(&mut stream, json!({"a": "new"})).await?, ["update", "delete"]);
+    assert_eq!(titles.apply_until(&mut stream, json!({"a": "new"})).await?, ["update", "delete"]);
 
     db(&owner, "SetRules", json!({"read": "false"}), "hide").await?;
-    assert_eq!(titles.reach(&mut stream, json!({})).await?, ["truncate", "sync"]);
+    assert_eq!(titles.apply_until(&mut stream, json!({})).await?, ["truncate", "sync"]);
     cluster.check_no_panic()
 }

@@ -6,14 +6,14 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use tests::cli::{Ran, commons};
+use tests::cli::{CommandOutput, commons};
 use tests::cluster::{Cluster, Size};
 use tests::{Node, wait};
 
-const SOON: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 const WALLETS: usize = 12;
 
-fn operate(node: &Node, line: &str) -> Result<Ran> {
+fn run_cli(node: &Node, line: &str) -> Result<CommandOutput> {
     let (at, token) = (node.listen().to_string(), node.token().context("the node has no token")?);
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
@@ -39,45 +39,45 @@ async fn transfers_that_lost_their_debit_or_credit_are_reported_until_acknowledg
     // Smaller clusters use no leases, so a node that has the only replica of a group could not be removed safely.
     let size = Size { nodes: 4, groups: 7 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication").arg("1"))).await?;
-    wait::until("each node to have its groups", SOON, || is_spread(&cluster)).await?;
+    wait::until("each node to have its groups", TIMEOUT, || is_spread(&cluster)).await?;
     let (http, name) = (cluster.http(0), |n: usize| format!("w{}", n % WALLETS));
     for n in 0..WALLETS {
         let wallet = json!({"id": name(n), "overdraft_limit": 100});
-        http.call_once("/v1/wallet/Create", &wallet, &format!("create-{n}")).await?.done()?;
+        http.call_with_id("/v1/wallet/Create", &wallet, &format!("create-{n}")).await?.done()?;
     }
     for n in 0..WALLETS {
         let transfer = json!({"from_id": name(n), "to_id": name(n + 1), "amount": n + 1});
-        http.call_once("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
+        http.call_with_id("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
     }
-    wait::until("stable cluster metadata", SOON, || meta_is_stable(&cluster)).await?;
+    wait::until("stable cluster metadata", TIMEOUT, || meta_is_stable(&cluster)).await?;
     // A forced removal needs the meta group, so lose a node that does not hold it.
     let lost = if cluster.led_by(1).await?.contains(&0) { 2 } else { 1 };
     cluster.nodes[lost].kill()?;
 
     let node = &cluster.nodes[0];
     let remove = format!("remove n{} --force --allow-empty", lost + 1);
-    let removed = operate(node, &remove)?;
+    let removed = run_cli(node, &remove)?;
     ensure!(removed.code == Some(0), "{removed:?}");
     let left = http.call("/v1/wallet/List", &json!({})).await?.done()?.to_string();
     let is_left = |n: usize| left.contains(&format!("\"{}\"", name(n)));
-    let halved = (0..WALLETS).filter(|n| is_left(*n) != is_left(n + 1));
-    let halved: Vec<_> =
-        halved.map(|n| format!("of {} from wallet {:?} to wallet {:?}", n + 1, name(n), name(n + 1))).collect();
-    let names_all = |text: &str| halved.iter().all(|transfer| text.contains(transfer));
-    ensure!(!halved.is_empty() && names_all(&removed.out), "{halved:?}: {removed:?}");
-    ensure!(removed.out.matches("unrepaired: ").count() == halved.len(), "{removed:?}");
+    let half_lost = (0..WALLETS).filter(|n| is_left(*n) != is_left(n + 1));
+    let half_lost: Vec<_> =
+        half_lost.map(|n| format!("of {} from wallet {:?} to wallet {:?}", n + 1, name(n), name(n + 1))).collect();
+    let names_all = |text: &str| half_lost.iter().all(|transfer| text.contains(transfer));
+    ensure!(!half_lost.is_empty() && names_all(&removed.out), "{half_lost:?}: {removed:?}");
+    ensure!(removed.out.matches("unrepaired: ").count() == half_lost.len(), "{removed:?}");
     ensure!(removed.out.contains("from wallet in group"), "no gap is listed: {removed:?}");
     // The node that leads the first data group logs the findings, and any survivor can be that node.
-    let logs = || cluster.nodes.iter().map(Node::said).collect::<String>();
-    wait::until("the transfers to be logged", SOON, || async { Ok(names_all(&logs()).then_some(())) }).await?;
-    let repeated = operate(node, &remove)?;
+    let logs = || cluster.nodes.iter().map(Node::stderr).collect::<String>();
+    wait::until("the transfers to be logged", TIMEOUT, || async { Ok(names_all(&logs()).then_some(())) }).await?;
+    let repeated = run_cli(node, &remove)?;
     ensure!(repeated.code == Some(0) && names_all(&repeated.out), "{repeated:?}");
 
-    let doctor = || async { Ok(Some(operate(node, "doctor")?).filter(|ran| names_all(&ran.out))) };
-    ensure!(wait::until("the doctor's findings", SOON, doctor).await?.code == Some(1));
-    ensure!(names_all(&operate(node, "losses --acknowledge")?.out));
-    ensure!(operate(node, "losses")?.out.contains("no losses found"));
-    let doctor = operate(node, "doctor")?;
+    let doctor = || async { Ok(Some(run_cli(node, "doctor")?).filter(|output| names_all(&output.out))) };
+    ensure!(wait::until("the doctor's findings", TIMEOUT, doctor).await?.code == Some(1));
+    ensure!(names_all(&run_cli(node, "losses --acknowledge")?.out));
+    ensure!(run_cli(node, "losses")?.out.contains("no losses found"));
+    let doctor = run_cli(node, "doctor")?;
     ensure!(!doctor.out.contains("wallet"), "{doctor:?}");
 
     // The removed node holds the other side (debit or credit) of the same transfers.
@@ -86,7 +86,7 @@ async fn transfers_that_lost_their_debit_or_credit_are_reported_until_acknowledg
     let recovered = commons(["recover", "--lost-quorum", "--data", &data, "--yes"])?;
     ensure!(recovered.code == Some(0) && names_all(&recovered.out), "{recovered:?}");
     cluster.nodes[lost].restart().await?;
-    let listed = operate(&cluster.nodes[lost], "losses")?;
+    let listed = run_cli(&cluster.nodes[lost], "losses")?;
     ensure!(names_all(&listed.out) && listed.out.contains("from wallet in group"), "{listed:?}");
     cluster.check_no_panic()
 }

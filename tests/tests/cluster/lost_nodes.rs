@@ -4,15 +4,15 @@ use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::fs;
 use std::time::Duration;
-use tests::cli::{Ran, commons};
+use tests::cli::{CommandOutput, commons};
 use tests::cluster::{Cluster, Size};
 use tests::http::Http;
 use tests::{Node, wait};
 
-const SOON: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 const KEYS: usize = 40;
 
-fn operate(node: &Node, line: &str) -> Result<Ran> {
+fn run_cli(node: &Node, line: &str) -> Result<CommandOutput> {
     let (at, token) = (node.listen().to_string(), node.token().context("the node has no token")?);
     commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
 }
@@ -20,7 +20,7 @@ fn operate(node: &Node, line: &str) -> Result<Ran> {
 /// Starts a cluster with keys in every group, and waits until every replica has them.
 async fn filled(nodes: usize) -> Result<Cluster> {
     let cluster = Cluster::start(Size { nodes, groups: 4 }, None).await?;
-    cluster.at_rest(SOON).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
     for n in 0..KEYS {
         cluster
             .http(0)
@@ -28,7 +28,7 @@ async fn filled(nodes: usize) -> Result<Cluster> {
             .await?
             .done()?;
     }
-    for http in cluster.https(0) {
+    for http in cluster.http_clients(0) {
         has_every_key(&http).await?;
     }
     Ok(cluster)
@@ -44,13 +44,13 @@ async fn has_every_key(http: &Http) -> Result<()> {
 
 /// Like [`has_every_key`], but retries a read that gets 503. When a quorum needs every remaining voter, a short pause
 /// of one node causes a 503.
-async fn keeps_every_key(http: &Http) -> Result<()> {
+async fn has_every_key_with_retries(http: &Http) -> Result<()> {
     for n in 0..KEYS {
         let read = || async {
             let reply = http.call("/v1/cache/Get", &json!({"key": format!("k{n}")})).await?;
             Ok((reply.code != 503).then_some(reply))
         };
-        let found = wait::until("a read with a quorum", SOON, read).await?.done()?;
+        let found = wait::until("a read with a quorum", TIMEOUT, read).await?.done()?;
         ensure!(found["value"] == *n.to_string(), "k{n} is {found}");
     }
     Ok(())
@@ -62,42 +62,42 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     let is_on_both = |group: &&serde_json::Value| {
         group["nodes"].as_array().is_some_and(|nodes| lost.iter().all(|number| nodes.contains(&json!(number + 1))))
     };
-    let stuck: Vec<_> = groups.as_array().context("groups")?.iter().filter(is_on_both).map(|it| &it["id"]).collect();
+    let stuck: Vec<_> = groups.as_array().context("no list of groups")?.iter().filter(is_on_both).map(|it| &it["id"]).collect();
     lost.iter().try_for_each(|number| cluster.nodes[*number].kill())?;
     let survivor = (0..5).find(|number| !lost.contains(number)).context("no node survived")?;
     let [first, second] = lost.map(|number| format!("n{}", number + 1));
     let remedy = format!("remove {first} {second} --force");
     if !stuck.is_empty() {
         let node = &cluster.nodes[survivor];
-        let advises = || async { Ok(operate(node, "doctor")?.out.contains(&remedy).then_some(())) };
-        wait::until("`commons doctor` to suggest the remedy", SOON, advises).await?;
-        ensure!(operate(node, "nodes")?.out.matches("dead").count() == 2);
-        ensure!(operate(node, "groups")?.out.contains(&format!("{first} down")));
-        let half = operate(node, &format!("remove {first} --force"))?;
+        let advises = || async { Ok(run_cli(node, "doctor")?.out.contains(&remedy).then_some(())) };
+        wait::until("`commons doctor` to suggest the remedy", TIMEOUT, advises).await?;
+        ensure!(run_cli(node, "nodes")?.out.matches("dead").count() == 2);
+        ensure!(run_cli(node, "groups")?.out.contains(&format!("{first} down")));
+        let half = run_cli(node, &format!("remove {first} --force"))?;
         ensure!(half.code == Some(1) && half.err.contains(&remedy), "{half:?}");
-        let planned = operate(node, &format!("--output json {remedy} --dry-run"))?.json()?;
-        let planned: Vec<_> = planned["groups"].as_array().context("groups")?.iter().map(|it| &it["group"]).collect();
+        let planned = run_cli(node, &format!("--output json {remedy} --dry-run"))?.json()?;
+        let planned: Vec<_> = planned["groups"].as_array().context("no list of groups")?.iter().map(|it| &it["group"]).collect();
         ensure!(planned == stuck, "the plan rebuilds groups {planned:?}, but groups {stuck:?} lost their quorum");
     }
-    let ran = operate(&cluster.nodes[survivor], &remedy)?;
-    ensure!(ran.code == Some(0) && ran.err.contains("may lose their last writes") != stuck.is_empty(), "{ran:?}");
+    let output = run_cli(&cluster.nodes[survivor], &remedy)?;
+    ensure!(output.code == Some(0) && output.err.contains("may lose their last writes") != stuck.is_empty(), "{output:?}");
 
     // Both lost nodes come back at the same time. They learn that they were removed, and remember it.
     lost.iter().try_for_each(|number| cluster.nodes[*number].spawn())?;
     for number in lost {
         let node = &mut cluster.nodes[number];
-        ensure!(node.ended(SOON).await?.said.contains("was removed"));
+        ensure!(node.ended(TIMEOUT).await?.stderr.contains("was removed"));
         node.spawn()?;
-        let exit = node.ended(SOON).await?;
-        ensure!(exit.code() == Some(1) && exit.said.contains("was removed from this cluster"), "{exit:?}");
+        let exit = node.ended(TIMEOUT).await?;
+        ensure!(exit.code() == Some(1) && exit.stderr.contains("was removed from this cluster"), "{exit:?}");
         cluster.leave(number)?;
     }
-    cluster.at_rest(SOON).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
     // The rebuilt groups tolerate a failure again.
     cluster.nodes[survivor].kill()?;
-    if let Err(why) = keeps_every_key(&cluster.https(1)[0]).await {
-        let kept = cluster.keep("lost-pair").await?;
-        return Err(why.context(format!("after a third node was killed; the logs are in {}", kept.display())));
+    if let Err(why) = has_every_key_with_retries(&cluster.http_clients(1)[0]).await {
+        let saved = cluster.save_files("lost-pair").await?;
+        return Err(why.context(format!("after a third node was killed; the logs are in {}", saved.display())));
     }
     cluster.check_no_panic()?;
     Ok(stuck.contains(&&json!(0)))
@@ -105,11 +105,11 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_of_five_recovers_from_losing_any_two_nodes() -> Result<()> {
-    let mut of_meta = 0;
+    let mut meta_quorum_losses = 0;
     for lost in (0..5).flat_map(|first| (first + 1..5).map(move |second| [first, second])) {
-        of_meta += usize::from(lose(filled(5).await?, lost).await.with_context(|| format!("{lost:?}"))?);
+        meta_quorum_losses += usize::from(lose(filled(5).await?, lost).await.with_context(|| format!("{lost:?}"))?);
     }
-    ensure!(of_meta > 0, "no pair of lost nodes made the meta group lose its quorum");
+    ensure!(meta_quorum_losses > 0, "no pair of lost nodes made the meta group lose its quorum");
     Ok(())
 }
 
@@ -126,11 +126,11 @@ async fn all_three_disks_are_replaced_one_after_another() -> Result<()> {
         node.setup.set("--join", other);
         node.setup.set("--secret-file", &secret);
         node.restart().await?;
-        ensure!(!node.said().contains("was copied"), "{}", node.said());
+        ensure!(!node.stderr().contains("was copied"), "{}", node.stderr());
     }
     has_every_key(&Http::new(cluster.nodes[2].http(), token)).await?;
-    let nodes = operate(&cluster.nodes[0], "--output json nodes")?.json()?;
-    let ids: Vec<_> = nodes["nodes"].as_array().context("nodes")?.iter().map(|node| &node["node"]).collect();
+    let nodes = run_cli(&cluster.nodes[0], "--output json nodes")?.json()?;
+    let ids: Vec<_> = nodes["nodes"].as_array().context("no list of nodes")?.iter().map(|node| &node["node"]).collect();
     ensure!(json!(ids) == json!([4, 5, 6]), "{nodes}");
     cluster.check_no_panic()
 }
@@ -139,8 +139,8 @@ async fn all_three_disks_are_replaced_one_after_another() -> Result<()> {
 async fn the_survivor_of_two_nodes_continues_without_a_restart() -> Result<()> {
     let mut cluster = filled(2).await?;
     cluster.nodes[0].kill()?;
-    let ran = operate(&cluster.nodes[1], "remove n1 --force")?;
-    ensure!(ran.code == Some(0) && ran.err.contains("may lose their last writes"), "{ran:?}");
+    let output = run_cli(&cluster.nodes[1], "remove n1 --force")?;
+    ensure!(output.code == Some(0) && output.err.contains("may lose their last writes"), "{output:?}");
     has_every_key(&cluster.http(1)).await?;
     cluster.nodes[1].kill()?;
     cluster.nodes[1].restart().await?;
@@ -151,12 +151,12 @@ async fn the_survivor_of_two_nodes_continues_without_a_restart() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_replicas_of_a_dead_node_are_rebuilt_after_the_delay() -> Result<()> {
     let mut cluster = filled(4).await?;
-    ensure!(operate(&cluster.nodes[0], "config set cluster.replace_after 0")?.err.contains("at least 5s"));
-    ensure!(operate(&cluster.nodes[0], "config set cluster.replace_after 5s")?.code == Some(0));
+    ensure!(run_cli(&cluster.nodes[0], "config set cluster.replace_after 0")?.err.contains("at least 5s"));
+    ensure!(run_cli(&cluster.nodes[0], "config set cluster.replace_after 5s")?.code == Some(0));
     cluster.nodes[3].kill()?;
     let node = &cluster.nodes[0];
-    let is_empty = || async { Ok(operate(node, "doctor")?.out.contains("holds no replicas").then_some(())) };
-    wait::until("the dead node's replicas to move", SOON, is_empty).await?;
+    let is_empty = || async { Ok(run_cli(node, "doctor")?.out.contains("holds no replicas").then_some(())) };
+    wait::until("the dead node's replicas to move", TIMEOUT, is_empty).await?;
     cluster.nodes[0].kill()?;
     has_every_key(&cluster.http(1)).await?;
     cluster.check_no_panic()

@@ -10,15 +10,15 @@ use tests::cluster::{Cluster, Size};
 use tests::http::Http;
 use tests::{Node, wait};
 
-const SOON: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 const WALLETS: usize = 4;
 const START: usize = 1_000_000;
 
-async fn operate(node: &Node, line: &'static str) -> Result<()> {
+async fn run_cli(node: &Node, line: &'static str) -> Result<()> {
     let (at, token) = (node.listen().to_string(), node.token().context("the node has no token")?);
     let run = move || commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')));
-    let ran = tokio::task::spawn_blocking(run).await??;
-    ensure!(ran.code == Some(0), "{line}: {ran:?}");
+    let output = tokio::task::spawn_blocking(run).await??;
+    ensure!(output.code == Some(0), "{line}: {output:?}");
     Ok(())
 }
 
@@ -38,7 +38,7 @@ async fn pay(http: &Http, from: usize, is_done: &AtomicBool) -> Result<usize> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn transfers_without_a_request_id_survive_a_join_a_restart_and_a_drain() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
-    cluster.at_rest(SOON).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
     let (http, is_done) = (cluster.http(1), AtomicBool::new(false));
     for n in 0..WALLETS {
         for id in [format!("payer{n}"), format!("payee{n}")] {
@@ -51,10 +51,10 @@ async fn transfers_without_a_request_id_survive_a_join_a_restart_and_a_drain() -
     let moves = async {
         let fourth = cluster.join()?;
         cluster.nodes[fourth].ready().await?;
-        cluster.at_rest(SOON).await?;
+        cluster.wait_until_idle(TIMEOUT).await?;
         cluster.nodes[2].stop().await?;
         cluster.nodes[2].restart().await?;
-        operate(&cluster.nodes[1], "drain n1").await?;
+        run_cli(&cluster.nodes[1], "drain n1").await?;
         is_done.store(true, Ordering::Relaxed);
         Ok(())
     };
@@ -78,18 +78,18 @@ async fn transfers_without_a_request_id_survive_a_join_a_restart_and_a_drain() -
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nodes_that_die_while_they_join_are_removed_with_and_without_force() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 8 }, None).await?;
-    cluster.at_rest(SOON).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
     for (id, removal) in [(4, "remove n4"), (5, "remove n5 --force")] {
         let new = cluster.join()?;
         // The first node may still list the node that was removed before, so counting nodes is not enough.
         let is_registered = || async {
             let status = cluster.status(0).await?;
-            Ok(status["nodes"].as_array().context("nodes")?.iter().any(|node| node["id"] == id).then_some(()))
+            Ok(status["nodes"].as_array().context("no list of nodes")?.iter().any(|node| node["id"] == id).then_some(()))
         };
-        wait::until("the new node to register", SOON, is_registered).await?;
+        wait::until("the new node to register", TIMEOUT, is_registered).await?;
         cluster.leave(new)?;
-        operate(&cluster.nodes[0], removal).await?;
-        cluster.at_rest(SOON).await?;
+        run_cli(&cluster.nodes[0], removal).await?;
+        cluster.wait_until_idle(TIMEOUT).await?;
     }
     cluster.check_no_panic()
 }
@@ -97,7 +97,7 @@ async fn nodes_that_die_while_they_join_are_removed_with_and_without_force() -> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_other_groups_keep_serving_when_the_meta_group_has_lost_its_quorum() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 5, groups: 4 }, None).await?;
-    cluster.at_rest(SOON).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
     let groups = cluster.status(0).await?["groups"].clone();
     let holders = |group: usize| groups[group]["nodes"].as_array().cloned().unwrap_or_default();
     let lost = holders(0)[..2].to_vec();
@@ -114,7 +114,7 @@ async fn the_other_groups_keep_serving_when_the_meta_group_has_lost_its_quorum()
     cluster.nodes[survivors[0]].kill()?;
     cluster.nodes[survivors[0]].restart().await?;
     for http in survivors.into_iter().map(|number| cluster.http(number)) {
-        wait::until("readiness", SOON, || async { Ok((http.get("/readyz").await?.code == 200).then_some(())) }).await?;
+        wait::until("readiness", TIMEOUT, || async { Ok((http.get("/readyz").await?.code == 200).then_some(())) }).await?;
         let mut written = 0;
         for key in 0..16 {
             let write = || async {
@@ -122,7 +122,7 @@ async fn the_other_groups_keep_serving_when_the_meta_group_has_lost_its_quorum()
                 let names_stuck_group = stuck.iter().any(|group| reply.text().contains(&format!("of group {group};")));
                 Ok((reply.code == 200 || names_stuck_group).then_some(reply.code == 200))
             };
-            written += usize::from(wait::until("a write to succeed or name a stuck group", SOON, write).await?);
+            written += usize::from(wait::until("a write to succeed or name a stuck group", TIMEOUT, write).await?);
         }
         ensure!(written > 0);
     }

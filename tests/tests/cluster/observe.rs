@@ -7,7 +7,7 @@ use std::time::Duration;
 use tests::cluster::{Cluster, Size};
 use tests::wait;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns the names of the spans from the ingress down to `span`.
 fn path(spans: &[Value], span: &Value) -> String {
@@ -19,8 +19,8 @@ fn path(spans: &[Value], span: &Value) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_is_traced_from_any_listener_to_the_disks_of_three_nodes() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 2 }, None).await?;
-    cluster.settled(SOON).await?;
-    cluster.at_rest(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
     let (operator, mut paths) = (cluster.http(0), BTreeSet::new());
     for listener in 0..3 {
         let id = format!("{:032x}", listener + 1);
@@ -30,9 +30,9 @@ async fn a_call_is_traced_from_any_listener_to_the_disks_of_three_nodes() -> Res
             .send("POST", "/v1/cache/Increment", &headers, br#"{"key":"k","value":1}"#)
             .await?
             .done()?;
-        let found = wait::until("an fsync on each node", SOON, || async {
-            let told = operator.call("/v1/_/Trace", &json!({"id": id})).await?.done()?;
-            let spans = told["spans"].as_array().cloned().unwrap_or_default();
+        let found = wait::until("an fsync on each node", TIMEOUT, || async {
+            let reply = operator.call("/v1/_/Trace", &json!({"id": id})).await?.done()?;
+            let spans = reply["spans"].as_array().cloned().unwrap_or_default();
             let fsyncs = spans.iter().filter(|span| span["name"] == "fsync");
             let nodes: BTreeSet<_> = fsyncs.clone().map(|span| span["node"].to_string()).collect();
             Ok((nodes.len() == 3).then(|| fsyncs.map(|span| path(&spans, span)).collect::<Vec<_>>()))
@@ -50,6 +50,6 @@ async fn a_call_is_traced_from_any_listener_to_the_disks_of_three_nodes() -> Res
     let top = operator.call("/v1/_/Top", &json!({})).await?.done()?;
     assert_eq!((&top["unreachable"], &top["nodes"][0]["endpoints"][0]["calls"]), (&json!(["2", "3"]), &json!("1")));
     let not_ready = || async { Ok(operator.get("/metrics").await?.text().contains("\ncommons_ready 0").then_some(())) };
-    wait::until("the metrics to show that the node is not ready", SOON, not_ready).await?;
+    wait::until("the metrics to show that the node is not ready", TIMEOUT, not_ready).await?;
     cluster.check_no_panic()
 }

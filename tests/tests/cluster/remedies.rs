@@ -7,11 +7,11 @@ use tests::cli::commons;
 use tests::cluster::{Cluster, Size};
 use tests::{Node, wait};
 
-const SOON: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 async fn pair() -> Result<Cluster> {
     let cluster = Cluster::start(Size { nodes: 2, groups: 1 }, None).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     Ok(cluster)
 }
 
@@ -20,10 +20,10 @@ async fn refusal_without(node: &mut Node, name: &str) -> Result<String> {
     let aside = node.setup.folder().join("aside");
     fs::rename(node.path(name), &aside)?;
     node.spawn()?;
-    let exit = node.ended(SOON).await?;
+    let exit = node.ended(TIMEOUT).await?;
     ensure!(exit.code() == Some(1) && !node.path(name).exists(), "{exit:?}");
     fs::rename(&aside, node.path(name))?;
-    Ok(exit.said)
+    Ok(exit.stderr)
 }
 
 #[tokio::test]
@@ -32,15 +32,15 @@ async fn errors_never_advise_restoring_an_old_copy_of_a_members_files() -> Resul
     let node = &mut cluster.nodes[1];
     node.kill()?;
     for name in ["state", "log", "identity"] {
-        let said = refusal_without(node, name).await?;
-        ensure!(said.contains("Other nodes hold the same data") && !said.contains("put back"), "{name}: {said}");
+        let stderr = refusal_without(node, name).await?;
+        ensure!(stderr.contains("Other nodes hold the same data") && !stderr.contains("put back"), "{name}: {stderr}");
     }
-    let said = refusal_without(node, "meta").await?;
-    ensure!(said.contains("If other nodes hold the same data") && said.contains("On a single node"), "{said}");
+    let stderr = refusal_without(node, "meta").await?;
+    ensure!(stderr.contains("If other nodes hold the same data") && stderr.contains("On a single node"), "{stderr}");
     fs::remove_file(node.path("state/CURRENT"))?;
     node.spawn()?;
-    wait::until("the files to be set aside", SOON, || async { Ok(node.said().find("set aside")) }).await?;
-    ensure!(!node.said().contains("put back") && !node.said().contains("Restore"), "{}", node.said());
+    wait::until("the files to be set aside", TIMEOUT, || async { Ok(node.stderr().find("set aside")) }).await?;
+    ensure!(!node.stderr().contains("put back") && !node.stderr().contains("Restore"), "{}", node.stderr());
     Ok(())
 }
 
@@ -48,8 +48,8 @@ async fn errors_never_advise_restoring_an_old_copy_of_a_members_files() -> Resul
 async fn a_cluster_member_does_not_generate_a_new_token_if_its_token_is_lost() -> Result<()> {
     let mut cluster = pair().await?;
     cluster.nodes[1].kill()?;
-    let said = refusal_without(&mut cluster.nodes[1], "token").await?;
-    ensure!(said.contains("token is missing. Copy the file from another node"), "{said}");
+    let stderr = refusal_without(&mut cluster.nodes[1], "token").await?;
+    ensure!(stderr.contains("token is missing. Copy the file from another node"), "{stderr}");
     Ok(())
 }
 
@@ -68,9 +68,9 @@ async fn the_doctor_reports_the_expired_certificate_of_another_node() -> Result<
     node.spawn()?;
     let (address, token) = (cluster.nodes[0].listen().to_string(), cluster.nodes[0].token().context("no token")?);
     let reports = || async {
-        let ran = commons(["doctor", "--node", &address, "--token", &token])?;
-        Ok(ran.out.contains("error: the TLS certificate of n2 expired at 2020-01-01").then_some(ran.code))
+        let output = commons(["doctor", "--node", &address, "--token", &token])?;
+        Ok(output.out.contains("error: the TLS certificate of n2 expired at 2020-01-01").then_some(output.code))
     };
-    ensure!(wait::until("the doctor's certificate error", SOON, reports).await? == Some(1));
+    ensure!(wait::until("the doctor's certificate error", TIMEOUT, reports).await? == Some(1));
     Ok(())
 }

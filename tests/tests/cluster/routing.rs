@@ -7,7 +7,7 @@ use std::time::Duration;
 use tests::cluster::{Cluster, Size};
 use tests::wait;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const SIZE: Size = Size { nodes: 5, groups: 10 };
 
 /// Returns how many calls of `cache.Set` each node has received from clients.
@@ -23,7 +23,7 @@ async fn calls(cluster: &Cluster) -> Vec<usize> {
 #[tokio::test]
 async fn a_client_calls_each_leader_directly_even_if_its_seed_node_has_no_replica_of_the_group() -> Result<()> {
     let cluster = Cluster::start(SIZE, None).await?;
-    cluster.at_rest(SOON).await?;
+    cluster.wait_until_idle(TIMEOUT).await?;
     let client = cluster.client(0).await?;
     let topology = client.call_json("_", "Topology", &json!({})).await?;
     let account = topology["account"].as_str().context("the topology names no account")?;
@@ -33,7 +33,7 @@ async fn a_client_calls_each_leader_directly_even_if_its_seed_node_has_no_replic
     };
     // The client learns the leaders and connects to them in the background. Until it has, its calls are forwarded
     // through other nodes.
-    wait::until("a round in which each node gets one call for each group that it leads", SOON, || async {
+    wait::until("a round in which each node gets one call for each group that it leads", TIMEOUT, || async {
         let before = calls(&cluster).await;
         for group in 1..=u64::from(SIZE.groups) {
             client.call(SetRequest { key: key_in(group), value: "v".into(), ..SetRequest::default() }).await?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tests::cluster::{Cluster, Size};
 use tests::{Setup, Verb};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const MINUTE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -18,22 +18,22 @@ async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_a
         let setup = setup.arg("--secret-file").arg(cluster.nodes[0].path("secret"));
         cluster.nodes.push(setup.arg("--services").arg(services).start().await?);
     }
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     for number in 0..3 {
         let http = cluster.http(number);
-        let named = |what: &str| format!("{what} through node {}", number + 1);
-        http.call("/v1/id/Generate", &json!({"type": "snowflake"})).await?.done().with_context(|| named("a local"))?;
-        http.call("/v1/time/Now", &json!({})).await?.done().with_context(|| named("another"))?;
-        http.call("/v1/password/Generate", &json!({})).await?.done().with_context(|| named("a third"))?;
+        let describe = |what: &str| format!("{what} through node {}", number + 1);
+        http.call("/v1/id/Generate", &json!({"type": "snowflake"})).await?.done().with_context(|| describe("id.Generate"))?;
+        http.call("/v1/time/Now", &json!({})).await?.done().with_context(|| describe("time.Now"))?;
+        http.call("/v1/password/Generate", &json!({})).await?.done().with_context(|| describe("password.Generate"))?;
         http.call("/v1/cache/Increment", &json!({"key": "k", "value": 1})).await?.done()?;
-        let keys = http.call("/v1/cache/ListKeys", &json!({})).await?.done().with_context(|| named("a gather"))?;
+        let keys = http.call("/v1/cache/ListKeys", &json!({})).await?.done().with_context(|| describe("cache.ListKeys"))?;
         ensure!(keys["keys"] == json!(["k"]), "{keys}");
         let body = json!({"name": "Ada", "messages": 3});
         let items = http.call("/v1/helloworld/Stream", &body).await?;
         ensure!(
             items.code == 200 && items.text().matches("Ada").count() == 3,
             "{}: {}",
-            named("a stream"),
+            describe("helloworld.Stream"),
             items.text()
         );
     }
@@ -46,7 +46,7 @@ async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_a
     cluster.nodes[0].kill()?;
     let setup = Setup::new(Verb::Start)?.arg("--services").arg("cahce").spawn();
     let exit = setup?.ended(MINUTE).await?;
-    ensure!(exit.code() == Some(2) && exit.said.contains("did you mean cache?"), "{}: {}", exit.status, exit.said);
+    ensure!(exit.code() == Some(2) && exit.stderr.contains("did you mean cache?"), "{}: {}", exit.status, exit.stderr);
     cluster.check_no_panic()
 }
 
@@ -56,7 +56,7 @@ async fn a_node_of_weight_two_gets_twice_the_replicas() -> Result<()> {
     let second = Setup::new(Verb::Start)?.arg("--join").arg(first.listen().to_string());
     let second = second.arg("--secret-file").arg(first.path("secret")).arg("--weight").arg("2").start().await?;
     // The heavier node's share of the 13 replicas, including the meta group's, is 8.7.
-    tests::wait::until("replica counts that match the weights", SOON, || async {
+    tests::wait::until("replica counts that match the weights", TIMEOUT, || async {
         let status = first.status().await?;
         let replicas = |node: usize| status["nodes"][node]["replicas"].as_u64().unwrap_or_default();
         let moved = replicas(0) + replicas(1) == 13 && (8..=9).contains(&replicas(1));

@@ -7,14 +7,14 @@ use std::fs;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tests::cli::{Ran, commons, commons_reading};
+use tests::cli::{CommandOutput, commons, commons_reading};
 use tests::{Node, Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const TOKEN: &str = "cmn_0123456789abcdef0123456789abcdef";
 
 /// Starts three nodes, each with its own secret file.
-async fn three() -> Result<Vec<Node>> {
+async fn start_three_nodes() -> Result<Vec<Node>> {
     let mut nodes: Vec<Node> = vec![];
     for _ in 0..3 {
         let mut setup = Setup::new(Verb::Start)?.token(TOKEN)?.arg("--groups").arg("2");
@@ -24,29 +24,29 @@ async fn three() -> Result<Vec<Node>> {
         }
         nodes.push(setup.start().await?);
     }
-    whole(&nodes).await?;
+    wait_for_redundancy(&nodes).await?;
     Ok(nodes)
 }
 
-async fn whole(nodes: &[Node]) -> Result<()> {
+async fn wait_for_redundancy(nodes: &[Node]) -> Result<()> {
     let tolerates = || async {
         let status = nodes[0].status().await?;
         Ok((status["tolerates_failures"] == 1).then_some(()))
     };
-    wait::until("a cluster that tolerates a failure", SOON, tolerates).await
+    wait::until("a cluster that tolerates a failure", TIMEOUT, tolerates).await
 }
 
-async fn secret(command: &'static str, node: &Node, more: &[&str]) -> Result<Ran> {
+async fn secret(command: &'static str, node: &Node, more: &[&str]) -> Result<CommandOutput> {
     let data = node.data().display().to_string();
     let args: Vec<String> =
         ["secret", command, "--data", &data].iter().chain(more).map(|word| word.to_string()).collect();
-    let ran = tokio::task::spawn_blocking(move || commons(args.iter().map(String::as_str))).await??;
-    ensure!(ran.code == Some(0), "secret {command}: {ran:?}");
-    Ok(ran)
+    let output = tokio::task::spawn_blocking(move || commons(args.iter().map(String::as_str))).await??;
+    ensure!(output.code == Some(0), "secret {command}: {output:?}");
+    Ok(output)
 }
 
-async fn trusting(node: &Node, ca: &str) -> Result<Client, client::Error> {
-    let client = Client::builder().node(node.listen().to_string()).token(TOKEN).deadline(SOON);
+async fn connect_with_ca(node: &Node, ca: &str) -> Result<Client, client::Error> {
+    let client = Client::builder().node(node.listen().to_string()).token(TOKEN).deadline(TIMEOUT);
     client.ca(ca).connect().await
 }
 
@@ -62,32 +62,32 @@ async fn count(client: Client, stop: Arc<AtomicBool>) -> Result<u64> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -> Result<()> {
-    let mut nodes = three().await?;
+    let mut nodes = start_three_nodes().await?;
     let before = secret("show", &nodes[0], &[]).await?.out;
     let ca = secret("ca", &nodes[0], &[]).await?.out;
     let kept = json!({"key": "k", "value": "sealed under the secret before"});
-    trusting(&nodes[0], &ca).await?.call_json("secret", "Set", &kept).await?;
+    connect_with_ca(&nodes[0], &ca).await?.call_json("secret", "Set", &kept).await?;
     let stop = Arc::new(AtomicBool::new(false));
     let mut counting = tokio::task::JoinSet::new();
     for node in &nodes {
-        counting.spawn(count(trusting(node, &ca).await?, stop.clone()));
+        counting.spawn(count(connect_with_ca(node, &ca).await?, stop.clone()));
     }
-    let asked = nodes[1].listen().to_string();
-    let told = secret("rotate", &nodes[0], &["--node", &asked]).await?;
+    let address = nodes[1].listen().to_string();
+    let rotated = secret("rotate", &nodes[0], &["--node", &address]).await?;
     stop.store(true, Ordering::Relaxed);
     let mut counted = 0;
     while let Some(done) = counting.join_next().await {
         counted += done??;
     }
     let after = secret("show", &nodes[0], &[]).await?.out;
-    ensure!(before != after && told.out.contains("the cluster's secret is"), "{told:?}");
+    ensure!(before != after && rotated.out.contains("the cluster's secret is"), "{rotated:?}");
     for node in &nodes[1..] {
         ensure!(secret("show", node, &[]).await?.out == after, "{} has a different secret", node.listen());
     }
     // During the rotation window, a client with the old CA certificate can still connect, and the command prints both
     // certificates.
     ensure!(secret("ca", &nodes[2], &[]).await?.out.matches("BEGIN").count() == 2);
-    let late = trusting(&nodes[2], &ca).await?;
+    let late = connect_with_ca(&nodes[2], &ca).await?;
     let read = late.call_json("cache", "Get", &json!({"key": "n"})).await?;
     let counted = counted.to_string();
     ensure!(counted != "0" && read["value"] == *counted, "expected a count of {counted} (not 0), got {read}");
@@ -104,8 +104,8 @@ async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -
     for node in &mut nodes {
         node.ready().await?;
     }
-    whole(&nodes).await?;
-    let restarted = trusting(&nodes[1], &ca).await?;
+    wait_for_redundancy(&nodes).await?;
+    let restarted = connect_with_ca(&nodes[1], &ca).await?;
     let read = restarted.call_json("cache", "Get", &json!({"key": "n"})).await?;
     ensure!(read["value"] == *counted, "expected a count of {counted} (not 0), got {read}");
     let read = restarted.call_json("secret", "Get", &json!({"key": "k"})).await?;
@@ -115,14 +115,14 @@ async fn the_secret_is_rotated_under_load_without_losing_acknowledged_writes() -
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_missed_the_rotation_logs_the_command_that_recovers_it() -> Result<()> {
-    let mut nodes = three().await?;
+    let mut nodes = start_three_nodes().await?;
     let ca = secret("ca", &nodes[0], &[]).await?.out;
     let (old_secret, old_meta) = (fs::read(nodes[2].path("secret"))?, fs::read(nodes[2].path("meta"))?);
-    let asked = nodes[0].listen().to_string();
-    secret("rotate", &nodes[0], &["--node", &asked, "--window", "0"]).await?;
+    let address = nodes[0].listen().to_string();
+    secret("rotate", &nodes[0], &["--node", &address, "--window", "0"]).await?;
     // No node may hold the old secret once the command has returned.
-    ensure!(nodes.iter().map(held_by).all(|held| held.lines().count() == 1 && held == held_by(&nodes[0])));
-    let refused = trusting(&nodes[0], &ca).await.err().context("the old certificate is still accepted")?;
+    ensure!(nodes.iter().map(read_secret).all(|held| held.lines().count() == 1 && held == read_secret(&nodes[0])));
+    let refused = connect_with_ca(&nodes[0], &ca).await.err().context("the old certificate is still accepted")?;
     ensure!(matches!(refused, client::Error::Untrusted { .. }), "{refused:?}");
     // Restore the third node's old files, as if it had been down during the rotation.
     nodes[2].stop().await?;
@@ -130,22 +130,22 @@ async fn a_node_that_missed_the_rotation_logs_the_command_that_recovers_it() -> 
     fs::write(nodes[2].path("meta"), old_meta)?;
     nodes[2].spawn()?;
     let node = &nodes[2];
-    let told = || async { Ok(node.said().contains("commons secret set").then_some(())) };
-    wait::until("the recovery command in the log", Duration::from_secs(20), told).await?;
+    let is_logged = || async { Ok(node.stderr().contains("commons secret set").then_some(())) };
+    wait::until("the recovery command in the log", Duration::from_secs(20), is_logged).await?;
     nodes[2].stop().await?;
     let text = secret("show", &nodes[0], &[]).await?.out;
     let data = nodes[2].data().display().to_string();
     let set = tokio::task::spawn_blocking(move || commons_reading(["secret", "set", "--data", &data], &text)).await??;
     ensure!(set.code == Some(0), "{set:?}");
     nodes[2].restart().await?;
-    whole(&nodes).await?;
-    wait::until("the same secret on all nodes", SOON, || async {
-        Ok((fs::read_to_string(nodes[2].path("secret"))? == held_by(&nodes[0])).then_some(()))
+    wait_for_redundancy(&nodes).await?;
+    wait::until("the same secret on all nodes", TIMEOUT, || async {
+        Ok((fs::read_to_string(nodes[2].path("secret"))? == read_secret(&nodes[0])).then_some(()))
     })
     .await?;
     nodes.iter().try_for_each(Node::check_no_panic)
 }
 
-fn held_by(node: &Node) -> String {
+fn read_secret(node: &Node) -> String {
     fs::read_to_string(node.path("secret")).unwrap_or_default()
 }

@@ -4,12 +4,12 @@ use anyhow::{Context, Result, ensure};
 use client::Client;
 use services::{cron, file, wallet};
 use std::time::Duration;
-use tests::cli::Ran;
+use tests::cli::CommandOutput;
 use tests::cluster::{Cluster, Size};
 use tests::{Node, binary, wait};
 use tokio::process::Command;
 
-const SOON: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 const ORDERS: i64 = 12;
 const TEA: i64 = 30;
 
@@ -21,21 +21,21 @@ fn shop(node: &Node, line: &str) -> Result<Command> {
 }
 
 async fn run(node: &Node, line: &str) -> Result<String> {
-    let ran = Ran::from(shop(node, line)?.output().await?);
-    ensure!(ran.code == Some(0), "shop {line}: {ran:?}");
-    Ok(ran.out.trim().into())
+    let output = CommandOutput::from(shop(node, line)?.output().await?);
+    ensure!(output.code == Some(0), "shop {line}: {output:?}");
+    Ok(output.out.trim().into())
 }
 
 async fn written(client: &Client, path: &str) -> Result<String> {
     let read = || client.call(file::ReadRequest { project: "shop".into(), path: path.into() });
-    wait::until(path, SOON, || async { Ok(read().await.ok().map(|found| found.file.content)) }).await
+    wait::until(path, TIMEOUT, || async { Ok(read().await.ok().map(|found| found.file.content)) }).await
 }
 
 #[tokio::test]
 async fn each_order_is_paid_once() -> Result<()> {
     let size = Size { nodes: 3, groups: 4 };
     let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--outbound").arg("private"))).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let client = cluster.client(1).await?;
     let mut serving = shop(&cluster.nodes[0], "serve 127.0.0.1:0")?.spawn()?;
     let ada = run(&cluster.nodes[1], "signup ada@example.com a-long-password").await?;
@@ -43,7 +43,7 @@ async fn each_order_is_paid_once() -> Result<()> {
     ensure!(run(&cluster.nodes[1], "buy no-session order-0 tea").await.is_err());
     let receipt = async |order: i64| written(&client, &format!("receipts/{ada}/order-{order}")).await;
     for order in 0..ORDERS {
-        for _impatient in 0..2 {
+        for _attempt in 0..2 {
             run(&cluster.nodes[1], &format!("buy {session} order-{order} tea")).await?;
         }
         match order {

@@ -15,7 +15,7 @@ use tests::faults::{Cut, Network};
 use tests::http::Http;
 use tests::wait;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 8 };
 const START: i64 = 1_000;
 
@@ -32,12 +32,12 @@ struct Plan {
 }
 
 impl Plan {
-    fn wanted() -> Plan {
-        let said = |name: &str, usual| {
-            std::env::var(format!("TRANSFER_{name}")).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
+    fn from_env() -> Plan {
+        let setting = |name: &str, default| {
+            std::env::var(format!("TRANSFER_{name}")).ok().and_then(|value| value.parse().ok()).unwrap_or(default)
         };
-        let (wallets, clients) = (said("WALLETS", 24), said("CLIENTS", 6));
-        Plan { wallets, clients, faults: said("FAULTS", 4), cuts: said("CUTS", 0) > 0 }
+        let (wallets, clients) = (setting("WALLETS", 24), setting("CLIENTS", 6));
+        Plan { wallets, clients, faults: setting("FAULTS", 4), cuts: setting("CUTS", 0) > 0 }
     }
 }
 
@@ -47,16 +47,16 @@ fn wallet(number: usize) -> String {
 
 /// Retries a call under one request id until its outcome is known. Returns its JSON reply, or the reason why it was
 /// rejected.
-async fn asked(listeners: &[Http], first: usize, path: &str, body: &Value, id: &str) -> Result<Result<Value, String>> {
+async fn call_until_known(listeners: &[Http], first: usize, path: &str, body: &Value, id: &str) -> Result<Result<Value, String>> {
     let turn = AtomicUsize::new(first);
-    let answer = wait::until(path, SOON, || async {
+    let answer = wait::until(path, TIMEOUT, || async {
         let listener = &listeners[turn.fetch_add(1, Ordering::Relaxed) % listeners.len()];
         // If the node is down, try the next one.
-        let Ok(reply) = listener.call_once(path, body, id).await else { return Ok(None) };
-        let said = reply.json()?;
+        let Ok(reply) = listener.call_with_id(path, body, id).await else { return Ok(None) };
+        let json = reply.json()?;
         Ok(match reply.code {
-            200 => Some(Ok(said)),
-            400..=499 if said["source"] == "service" => Some(Err(said["reason"].to_string())),
+            200 => Some(Ok(json)),
+            400..=499 if json["source"] == "service" => Some(Err(json["reason"].to_string())),
             _ => None,
         })
     });
@@ -79,7 +79,7 @@ async fn transfer(
         let amount = random.random_range(1..400);
         // `to` may be one past the last wallet, and then names a wallet that does not exist.
         let body = json!({"from_id": wallet(from), "to_id": wallet(to), "amount": amount, "reference": format!("{seed}/{n}"), "visible": true});
-        match asked(&listeners, n, "/v1/wallet/Transfer", &body, &format!("t{seed}-{n}")).await? {
+        match call_until_known(&listeners, n, "/v1/wallet/Transfer", &body, &format!("t{seed}-{n}")).await? {
             Ok(_) => done.push((from, to, amount)),
             Err(reason) => {
                 let known = ["insufficient_credit", "invalid_account", "missing_ids"];
@@ -118,21 +118,21 @@ fn sums(of: &BTreeMap<String, Vec<Transaction>>) -> Result<Sums> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn transfers_take_effect_once_and_preserve_the_total_while_nodes_are_killed() -> Result<()> {
-    let Plan { wallets, clients, faults, cuts } = Plan::wanted();
+    let Plan { wallets, clients, faults, cuts } = Plan::from_env();
     let network = cuts.then(|| Network::make(THREE.nodes)).transpose()?;
     let mut cluster = Cluster::start(THREE, network).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let seed = tests::seed();
     println!("seed {seed}");
-    let (listeners, mut random) = (cluster.https(0), StdRng::seed_from_u64(seed));
+    let (listeners, mut random) = (cluster.http_clients(0), StdRng::seed_from_u64(seed));
     for number in 0..wallets {
         let id = wallet(number);
-        asked(&listeners, number, "/v1/wallet/Create", &json!({"id": id}), &format!("c{number}"))
+        call_until_known(&listeners, number, "/v1/wallet/Create", &json!({"id": id}), &format!("c{number}"))
             .await?
             .ok()
             .context("wallet.Create was refused")?;
         let body = json!({"id": id, "amount": START, "reference": "start", "visible": true});
-        asked(&listeners, number, "/v1/wallet/Credit", &body, &format!("f{number}")).await?.ok().context("refused")?;
+        call_until_known(&listeners, number, "/v1/wallet/Credit", &body, &format!("f{number}")).await?.ok().context("wallet.Credit was refused")?;
     }
     let (stop, stopped) = tokio::sync::watch::channel(false);
     let start = |n| tokio::spawn(transfer(listeners.clone(), seed + n as u64, wallets, stopped.clone()));
@@ -152,7 +152,7 @@ async fn transfers_take_effect_once_and_preserve_the_total_while_nodes_are_kille
             Some(network) => network.heal()?,
             None => cluster.nodes[victim].restart().await?,
         }
-        cluster.settled(SOON).await?;
+        cluster.settled(TIMEOUT).await?;
         let seen = read(&cluster, victim, wallets).await?;
         ensure!(sums(&seen)?.total() == total, "seed {seed}: wrong total after the fault: {:?}", sums(&seen)?);
     }
@@ -169,8 +169,8 @@ async fn transfers_take_effect_once_and_preserve_the_total_while_nodes_are_kille
     println!("{count} transfers");
     ensure!(count > 0, "nothing was transferred");
     let seen = read(&cluster, 0, wallets).await?;
-    let at_rest = sums(&seen)?;
-    ensure!(at_rest.at_rest() && at_rest.balances == total, "seed {seed}: wrong final sums: {at_rest:?}");
+    let final_sums = sums(&seen)?;
+    ensure!(final_sums.at_rest() && final_sums.balances == total, "seed {seed}: wrong final sums: {final_sums:?}");
     for (number, want) in want.into_iter().enumerate() {
         let have: i64 = seen[&wallet(number)].iter().map(|transaction| transaction.amount).sum();
         ensure!(have == want, "seed {seed}: wallet {number} has {have}, but acknowledged transfers give {want}");

@@ -9,14 +9,14 @@ use tests::cli::commons;
 use tests::cluster::{Cluster, Size};
 use tests::{Node, Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 4 };
-const PLAYED: &str = "COMMONS_FORMATS";
+const FORMATS_VAR: &str = "COMMONS_FORMATS";
 
 /// The newest format that the program under test knows.
 fn newest() -> Result<u32> {
-    let told = commons(["version", "--output", "json"])?.json()?;
-    let newest = told["formats"]["newest"].as_u64().with_context(|| format!("no formats in {told}"))?;
+    let version = commons(["version", "--output", "json"])?.json()?;
+    let newest = version["formats"]["newest"].as_u64().with_context(|| format!("no formats in {version}"))?;
     Ok(u32::try_from(newest)?)
 }
 
@@ -25,25 +25,25 @@ fn release(newest: u32) -> String {
     format!("{}-{newest}", newest - 1)
 }
 
-async fn cluster(played: &str) -> Result<Cluster> {
-    let cluster = Cluster::start_with(THREE, None, |_, setup| Ok(setup.env(PLAYED, played))).await?;
-    cluster.settled(SOON).await?;
+async fn cluster(formats: &str) -> Result<Cluster> {
+    let cluster = Cluster::start_with(THREE, None, |_, setup| Ok(setup.env(FORMATS_VAR, formats))).await?;
+    cluster.settled(TIMEOUT).await?;
     Ok(cluster)
 }
 
-async fn upgrade(node: &mut Node, played: &str) -> Result<()> {
+async fn upgrade(node: &mut Node, formats: &str) -> Result<()> {
     node.stop().await?;
-    node.setup.set_env(PLAYED, played);
+    node.setup.set_env(FORMATS_VAR, formats);
     node.restart().await
 }
 
 /// Checks that every node uses this format and has recorded it in its data directory.
-async fn works_in(cluster: &Cluster, format: u32) -> Result<()> {
-    wait::until("the expected format on all nodes", SOON, || async {
+async fn wait_for_format(cluster: &Cluster, format: u32) -> Result<()> {
+    wait::until("the expected format on all nodes", TIMEOUT, || async {
         for number in 0..cluster.nodes.len() {
             let identity = std::fs::read_to_string(cluster.nodes[number].path("identity"))?;
-            let folder = identity.lines().nth(1) == Some(&format!("format {format}"));
-            if !folder || cluster.status(number).await?["format"] != format {
+            let is_recorded = identity.lines().nth(1) == Some(&format!("format {format}"));
+            if !is_recorded || cluster.status(number).await?["format"] != format {
                 return Ok(None);
             }
         }
@@ -54,19 +54,19 @@ async fn works_in(cluster: &Cluster, format: u32) -> Result<()> {
 
 async fn count(cluster: &Cluster, number: usize, expect: u32) -> Result<()> {
     let id = format!("count-{expect}");
-    let reply = cluster.http(number).call_once("/v1/cache/Increment", &json!({"key": "n", "value": 1}), &id).await?;
+    let reply = cluster.http(number).call_with_id("/v1/cache/Increment", &json!({"key": "n", "value": 1}), &id).await?;
     let reply = reply.done()?;
     ensure!(reply["value"] == json!(expect.to_string()), "expected the value {expect}, got {reply}");
     Ok(())
 }
 
-/// Waits until the node's log contains all of `words`.
-async fn says(node: &Node, words: &[&str]) -> Result<()> {
+/// Waits until the node's log contains all of `expected`.
+async fn wait_for_log(node: &Node, expected: &[&str]) -> Result<()> {
     let began = Instant::now();
-    let said = || async { Ok(words.iter().all(|word| node.said().contains(word)).then_some(())) };
-    let waited = wait::until(&format!("{words:?}"), SOON, said).await;
-    waited.with_context(|| format!("the node's log:\n{}", node.said()))?;
-    println!("{words:?} after {:?}", began.elapsed());
+    let is_logged = || async { Ok(expected.iter().all(|word| node.stderr().contains(word)).then_some(())) };
+    let waited = wait::until(&format!("{expected:?}"), TIMEOUT, is_logged).await;
+    waited.with_context(|| format!("the node's log:\n{}", node.stderr()))?;
+    println!("{expected:?} after {:?}", began.elapsed());
     Ok(())
 }
 
@@ -75,34 +75,34 @@ async fn nodes_of_two_releases_work_together_and_the_last_upgrade_raises_the_for
     let now = newest()?;
     let (old, new) = (now.to_string(), release(now + 1));
     let mut cluster = cluster(&old).await?;
-    works_in(&cluster, now).await?;
+    wait_for_format(&cluster, now).await?;
     count(&cluster, 0, 1).await?;
     // The second node is temporarily downgraded again, which is allowed while the cluster still uses the older format.
-    for (n, (node, played)) in [(0, &new), (1, &new), (1, &old), (1, &new)].into_iter().enumerate() {
-        upgrade(&mut cluster.nodes[node], played).await?;
-        cluster.settled(SOON).await?;
+    for (n, (node, formats)) in [(0, &new), (1, &new), (1, &old), (1, &new)].into_iter().enumerate() {
+        upgrade(&mut cluster.nodes[node], formats).await?;
+        cluster.settled(TIMEOUT).await?;
         for number in 0..3 {
             count(&cluster, number, (n * 3 + number + 2) as u32).await?;
         }
-        works_in(&cluster, now).await?;
+        wait_for_format(&cluster, now).await?;
     }
     upgrade(&mut cluster.nodes[2], &new).await?;
-    works_in(&cluster, now + 1).await?;
-    cluster.settled(SOON).await?;
+    wait_for_format(&cluster, now + 1).await?;
+    cluster.settled(TIMEOUT).await?;
     count(&cluster, 2, 14).await?;
     // Now a node can neither be downgraded nor skip a release.
-    for (played, told) in
+    for (formats, expected) in
         [(old, "start the newer program again"), (release(now + 3), "start it once with a program that knows both")]
     {
         let node = &mut cluster.nodes[1];
         node.stop().await?;
-        node.setup.set_env(PLAYED, &played);
+        node.setup.set_env(FORMATS_VAR, &formats);
         node.spawn()?;
-        let exit = node.ended(SOON).await?;
-        ensure!(exit.code() == Some(1) && exit.said.contains(told), "{}: {}", exit.status, exit.said);
-        node.setup.set_env(PLAYED, &new);
+        let exit = node.ended(TIMEOUT).await?;
+        ensure!(exit.code() == Some(1) && exit.stderr.contains(expected), "{}: {}", exit.status, exit.stderr);
+        node.setup.set_env(FORMATS_VAR, &new);
         node.restart().await?;
-        cluster.settled(SOON).await?;
+        cluster.settled(TIMEOUT).await?;
     }
     count(&cluster, 1, 15).await?;
     cluster.check_no_panic()
@@ -112,33 +112,33 @@ async fn nodes_of_two_releases_work_together_and_the_last_upgrade_raises_the_for
 async fn incompatible_releases_are_rejected_and_both_nodes_log_the_reason() -> Result<()> {
     let now = newest()?;
     let mut cluster = cluster(&release(now + 1)).await?;
-    works_in(&cluster, now + 1).await?;
-    let joins = |played: &str| -> Result<Node> {
+    wait_for_format(&cluster, now + 1).await?;
+    let joining_node = |formats: &str| -> Result<Node> {
         let setup = Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string());
-        setup.arg("--secret-file").arg(cluster.nodes[0].path("secret")).env(PLAYED, played).spawn()
+        setup.arg("--secret-file").arg(cluster.nodes[0].path("secret")).env(FORMATS_VAR, formats).spawn()
     };
     let listed = || async {
         let status = cluster.status(0).await?;
         Ok::<_, anyhow::Error>(status["nodes"].as_array().map_or(0, Vec::len))
     };
-    for (played, helps) in [
+    for (formats, advice) in [
         (release(now), format!("knows format {}", now + 1)),
         (release(now - 1), format!("knows format {}", now + 1)),
         (release(now + 3), "Start this node on the same data directory".into()),
     ] {
-        let mut far = joins(&played)?;
-        let exit = far.ended(SOON).await?;
-        let named = exit.said.contains("its program is of another release") && exit.said.contains(&helps);
-        ensure!(exit.code() == Some(1) && named, "{played}: {}: {}", exit.status, exit.said);
+        let mut incompatible = joining_node(&formats)?;
+        let exit = incompatible.ended(TIMEOUT).await?;
+        let is_refused = exit.stderr.contains("its program is of another release") && exit.stderr.contains(&advice);
+        ensure!(exit.code() == Some(1) && is_refused, "{formats}: {}: {}", exit.status, exit.stderr);
     }
     // A rejection is logged only once per address and reason, so the log shows the first attempt.
-    let told = format!("its program is of another release: it knows formats {} to {now}", now - 1);
-    says(&cluster.nodes[0], &[&told]).await?;
+    let expected = format!("its program is of another release: it knows formats {} to {now}", now - 1);
+    wait_for_log(&cluster.nodes[0], &[&expected]).await?;
     ensure!(listed().await? == 3, "a node of an incompatible release was admitted");
     // A node of the next release may join.
-    let mut next = joins(&release(now + 2))?;
+    let mut next = joining_node(&release(now + 2))?;
     next.ready().await?;
-    wait::until("the fourth node", SOON, || async { Ok((listed().await? == 4).then_some(())) }).await?;
+    wait::until("the fourth node", TIMEOUT, || async { Ok((listed().await? == 4).then_some(())) }).await?;
     next.kill()?;
     next.check_no_panic()?;
     cluster.nodes[0].kill()?;
@@ -155,22 +155,22 @@ async fn a_node_that_was_down_during_an_upgrade_is_rejected_with_the_older_binar
     for number in [2, 1] {
         upgrade(&mut cluster.nodes[number], &new).await?;
     }
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     cluster.nodes[2].kill()?;
     upgrade(&mut cluster.nodes[0], &new).await?;
     let raised = || async { Ok((cluster.status(0).await?["format"] == now + 1).then_some(())) };
-    wait::until("the newer format to become active", SOON, raised).await?;
-    cluster.nodes[2].setup.set_env(PLAYED, &old);
+    wait::until("the newer format to become active", TIMEOUT, raised).await?;
+    cluster.nodes[2].setup.set_env(FORMATS_VAR, &old);
     cluster.nodes[2].spawn()?;
-    let helps = format!("with a program that knows format {}", now + 1);
-    says(&cluster.nodes[2], &["refused there: its program is of another release", &helps]).await?;
+    let advice = format!("with a program that knows format {}", now + 1);
+    wait_for_log(&cluster.nodes[2], &["refused there: its program is of another release", &advice]).await?;
     for other in [0, 1] {
-        says(&cluster.nodes[other], &["its program is of another release: it knows", &helps]).await?;
+        wait_for_log(&cluster.nodes[other], &["its program is of another release: it knows", &advice]).await?;
     }
     let ready = cluster.http(2).get("/readyz").await?;
     ensure!(ready.code == 503, "{}", ready.text());
     upgrade(&mut cluster.nodes[2], &new).await?;
-    works_in(&cluster, now + 1).await?;
-    cluster.settled(SOON).await?;
+    wait_for_format(&cluster, now + 1).await?;
+    cluster.settled(TIMEOUT).await?;
     cluster.check_no_panic()
 }

@@ -7,15 +7,15 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use tests::backups::{operate, restore};
+use tests::backups::{run_cli, restore};
 use tests::checkout::{Victims, killed_at_every_step};
 use tests::faults::FastForward;
 use tests::http::Http;
-use tests::place::Place;
+use tests::place::TempDir;
 use tests::python::{Environment, output};
 use tests::{Node, Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const DAY: Duration = Duration::from_hours(24);
 const BALLAST: u64 = 32 << 20;
 /// A workflow that allocates `ballast` bytes and reads them after its sleep. A run that stayed in memory while it slept
@@ -31,9 +31,9 @@ const TRIAL: &str = r#"export const trial = workflow(async (flow, { time, ballas
 
 /// Runs the command line against a node, and returns what it printed with single spaces between the words.
 fn run(node: &Node, args: &[&str]) -> Result<String> {
-    let ran = operate(node, args)?;
-    ensure!(ran.code == Some(0), "{args:?}: {ran:?}");
-    Ok(ran.out.split_whitespace().collect::<Vec<_>>().join(" "))
+    let output = run_cli(node, args)?;
+    ensure!(output.code == Some(0), "{args:?}: {output:?}");
+    Ok(output.out.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -58,8 +58,8 @@ fn resident(pid: &str) -> u64 {
 }
 
 /// Waits until a run of `trial` has `completed`, or is `waiting` in its sleep, and returns its state.
-async fn until(http: &Http, id: &str, status: &str) -> Result<Value> {
-    wait::until(&format!("run {id} to have the status {status}"), SOON, || async {
+async fn wait_for_status(http: &Http, id: &str, status: &str) -> Result<Value> {
+    wait::until(&format!("run {id} to have the status {status}"), TIMEOUT, || async {
         // A node is briefly unavailable after its clock has jumped.
         let run = http.call("/v1/workflow/Status", &json!({ "name": "trial", "id": id })).await?.json()?;
         let found = if status == "waiting" { &run["steps"][1]["status"] } else { &run["status"] };
@@ -71,7 +71,7 @@ async fn until(http: &Http, id: &str, status: &str) -> Result<Value> {
 async fn start(http: &Http, id: &str, input: Value) -> Result<()> {
     let request = json!({ "name": "trial", "id": id, "input": input });
     let is_started = || async { Ok(http.call("/v1/workflow/Start", &request).await?.done().ok().map(drop)) };
-    wait::until("the run to start", SOON, is_started).await
+    wait::until("the run to start", TIMEOUT, is_started).await
 }
 
 async fn balance(http: &Http) -> Result<Value> {
@@ -80,14 +80,14 @@ async fn balance(http: &Http) -> Result<Value> {
 
 #[tokio::test]
 async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restore_and_an_export() -> Result<()> {
-    let (mut node, place) = (Setup::new(Verb::Start)?.arg("--groups=2").start().await?, Place::new()?);
-    let [store, export] = ["backups", "export"].map(|name| place.path().join(name).display().to_string());
+    let (mut node, temp_dir) = (Setup::new(Verb::Start)?.arg("--groups=2").start().await?, TempDir::new()?);
+    let [store, export] = ["backups", "export"].map(|name| temp_dir.path().join(name).display().to_string());
     let (http, ids) = (node.caller(), Vec::from_iter((0..25).map(|n| n.to_string())));
     http.call_compiled("/v1/workflow/Deploy", json!({ "source": TRIAL })).await?.done()?;
     let mut memory = vec![];
     for id in &ids {
         start(&http, id, json!({ "time": "30d", "ballast": BALLAST })).await?;
-        until(&http, id, "waiting").await?;
+        wait_for_status(&http, id, "waiting").await?;
         memory.push(resident(&node.pid().to_string()));
     }
     // If sleeping runs stayed in memory, the last twenty would add twenty times `BALLAST`. The margin allows for
@@ -96,8 +96,8 @@ async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restor
     let has_no_jobs = || async {
         Ok((http.call("/v1/_/Jobs", &json!({ "service": "actor" })).await?.done()?["jobs"] == json!([])).then_some(()))
     };
-    wait::until("all jobs to end", SOON, has_no_jobs).await?;
-    let asleep = until(&http, "0", "waiting").await?;
+    wait::until("all jobs to end", TIMEOUT, has_no_jobs).await?;
+    let asleep = wait_for_status(&http, "0", "waiting").await?;
     node.kill()?;
     node.restart().await?;
     run(&node, &["backup", "create", "--to", &store])?;
@@ -116,14 +116,14 @@ async fn a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restor
     for http in &accounts {
         // A short run completes, which proves that timers fire and that the long runs are not merely stuck.
         start(http, "short", json!({ "time": "1ms" })).await?;
-        until(http, "short", "completed").await?;
-        assert_eq!(until(http, "0", "waiting").await?, asleep);
+        wait_for_status(http, "short", "completed").await?;
+        assert_eq!(wait_for_status(http, "0", "waiting").await?, asleep);
         assert_eq!(balance(http).await?, "1026");
     }
     clock.advance(Duration::from_hours(2))?;
     for http in &accounts {
         for id in &ids {
-            assert_eq!(until(http, id, "completed").await?["result"], 7);
+            assert_eq!(wait_for_status(http, id, "completed").await?["result"], 7);
         }
         assert_eq!(balance(http).await?, "26026");
     }
@@ -144,7 +144,7 @@ async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
     assert_eq!(workflow(r#"start review a {"title":"Tea"}"#)?, "started review a");
     assert_eq!(workflow("start review a")?, "review a was started before, and is running");
     workflow("signal review a verdict false")?;
-    let failed = operate(&node, &["workflow", "result", "review", "a"])?;
+    let failed = run_cli(&node, &["workflow", "result", "review", "a"])?;
     assert!(failed.code == Some(1) && failed.out.is_empty() && failed.err.contains("rejected"), "{failed:?}");
     let shown = workflow("status review a")?;
     assert!(shown.starts_with("review a is failed") && shown.contains("publish step failed 1"), "{shown}");
@@ -170,8 +170,8 @@ async fn the_command_line_and_the_three_clients_use_a_workflow() -> Result<()> {
     let (mut javascript, mut python) = (Command::new("node"), environment.program("workflows.py"));
     javascript.arg(clients.join("npm/workflows.mjs")).args([&url, &token]);
     python.env("COMMONS_URLS", url).env("COMMONS_TOKEN", token);
-    for ran in [javascript, python].map(|mut program| tokio::task::spawn_blocking(move || output(&mut program))) {
-        ran.await??;
+    for task in [javascript, python].map(|mut program| tokio::task::spawn_blocking(move || output(&mut program))) {
+        task.await??;
     }
     node.check_no_panic()
 }

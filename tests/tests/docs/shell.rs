@@ -12,7 +12,7 @@ use std::net::Ipv4Addr;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
-use tests::place::Place;
+use tests::place::TempDir;
 use tests::port::Port;
 use tests::{binary, is_alive, signal, wait};
 
@@ -24,7 +24,7 @@ const DEV_DATA: &str = ".cache/commons/dev";
 /// A running bash. Dropping it kills everything that its commands started.
 pub struct Shell {
     bash: Child,
-    home: Place,
+    home: TempDir,
     ip: Ipv4Addr,
     port: Port,
     commands_run: usize,
@@ -33,7 +33,7 @@ pub struct Shell {
 impl Shell {
     /// Starts bash and a development cluster of `nodes` nodes, and waits until all of them are ready.
     pub async fn start(nodes: u16) -> Result<Shell> {
-        let home = Place::new()?;
+        let home = TempDir::new()?;
         let bin = home.path().join(".bin");
         fs::create_dir(&bin)?;
         std::os::unix::fs::symlink(fs::canonicalize(binary::commons()?)?, bin.join("commons"))?;
@@ -44,10 +44,10 @@ impl Shell {
         // that a node generates.
         fs::write(home.path().join(".curlrc"), format!("no-progress-meter\nconnect-to localhost::{ip}:\n"))?;
         // With setpriv the kernel signals bash when the test is killed, and the trap below ends the nodes.
-        let words: &[&str] =
+        let argv: &[&str] =
             if binary::on_path("setpriv") { &["setpriv", "--pdeathsig", "TERM", "bash"] } else { &["bash"] };
-        let mut bash = Command::new(words[0]);
-        bash.args(&words[1..]).current_dir(home.path()).process_group(0).stdin(Stdio::piped());
+        let mut bash = Command::new(argv[0]);
+        bash.args(&argv[1..]).current_dir(home.path()).process_group(0).stdin(Stdio::piped());
         bash.env_clear().env("HOME", home.path()).env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH")?));
         bash.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
         bash.env("COMMONS_WASM_CACHE", tests::binary::wasm_cache()?);

@@ -2,13 +2,13 @@
 
 use anyhow::{Result, ensure};
 use std::process::Command;
-use tests::cli::Ran;
+use tests::cli::CommandOutput;
 use tests::{Setup, Verb, binary};
 
 fn run(command: &mut Command) -> Result<String> {
-    let ran = Ran::from(command.output()?);
-    ensure!(ran.code == Some(0), "{:?} ended with {:?}:\n{}{}", command.get_program(), ran.code, ran.out, ran.err);
-    Ok(ran.out)
+    let output = CommandOutput::from(command.output()?);
+    ensure!(output.code == Some(0), "{:?} ended with {:?}:\n{}{}", command.get_program(), output.code, output.out, output.err);
+    Ok(output.out)
 }
 
 #[test]
@@ -26,8 +26,8 @@ fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()>
                   && test -f Dockerfile && grep -q GeoNames NOTICE && grep -q 'Tokio Contributors' NOTICE";
     run(Command::new("sh").args(["-c", unpack]).current_dir(setup.folder()))?;
     // Run the installation in its own namespaces, so that its mounts and processes are removed when it ends.
-    let mut apart = Command::new("timeout");
-    apart.args([
+    let mut isolated = Command::new("timeout");
+    isolated.args([
         "--signal=KILL",
         "300",
         "unshare",
@@ -38,6 +38,6 @@ fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()>
         "-c",
         include_str!("package.sh"),
     ]);
-    apart.env("HTTP", setup.http().to_string()).env("COMMONS_NODE", setup.listen().to_string());
-    run(apart.env_remove("COMMONS_TOKEN").env("COMMONS_TEST_LOOPBACK_ONLY", "1").current_dir(setup.folder())).map(drop)
+    isolated.env("HTTP", setup.http().to_string()).env("COMMONS_NODE", setup.listen().to_string());
+    run(isolated.env_remove("COMMONS_TOKEN").env("COMMONS_TEST_LOOPBACK_ONLY", "1").current_dir(setup.folder())).map(drop)
 }

@@ -18,9 +18,9 @@ async fn a_token_and_the_reply_that_contains_it_expire() -> Result<()> {
     let mut clock = FastForward::new()?;
     let node = clock.install(Setup::new(Verb::Start)?).start().await?;
     let operator = node.caller();
-    operator.registry("Create", json!({"account": "acme"})).await?;
+    operator.call_account("Create", json!({"account": "acme"})).await?;
     let request = json!({"account": "acme", "scopes": ["*"], "ttl": ttl.as_secs()});
-    let create = || async { operator.call_once("/v1/account/CreateToken", &request, "first").await?.done() };
+    let create = || async { operator.call_with_id("/v1/account/CreateToken", &request, "first").await?.done() };
     let first = create().await?;
     let acme = Http::new(node.http(), Some(first["secret"].as_str().context("the reply has no secret")?.into()));
 

@@ -9,12 +9,12 @@ use tests::cluster::{Cluster, Size};
 use tests::faults::flip_in_largest_table;
 use tests::wait;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_damaged_node_is_rebuilt_only_when_the_cluster_can_spare_it() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 1 }, None).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let value = Alphanumeric.sample_string(&mut StdRng::seed_from_u64(1), 600 << 10);
     let rows = [0, 1, 2].map(|n| json!({"key": n.to_string(), "value": value[n * (200 << 10)..][..200 << 10]}));
     for row in &rows {
@@ -29,17 +29,17 @@ async fn a_damaged_node_is_rebuilt_only_when_the_cluster_can_spare_it() -> Resul
     node.setup.set("--scrub-interval", "1s");
     node.restart().await?;
     let is_found = || async { Ok((node.metric("scrub_failing").await? == 1.0).then_some(())) };
-    wait::until("a report of the damage", SOON, is_found).await?;
+    wait::until("a report of the damage", TIMEOUT, is_found).await?;
     // Wait for the scrubber to retry. The damaged node must keep running, because the quorum needs it while another
     // node is down.
     wait::pass(Duration::from_secs(2)).await;
-    ensure!(node.is_running(), "{}", node.said());
+    ensure!(node.is_running(), "{}", node.stderr());
     cluster.nodes[1].restart().await?;
-    cluster.nodes[2].ended(SOON).await?;
+    cluster.nodes[2].ended(TIMEOUT).await?;
     cluster.nodes[2].restart().await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let is_scrubbed = || async { Ok((cluster.nodes[2].metric("scrub_passes").await? > 0.0).then_some(())) };
-    wait::until("a scrubber pass that finds no damage", SOON, is_scrubbed).await?;
+    wait::until("a scrubber pass that finds no damage", TIMEOUT, is_scrubbed).await?;
     for row in &rows {
         let read = cluster.http(2).call("/v1/cache/Get", &json!({"key": row["key"]})).await?.done()?;
         ensure!(read["value"] == row["value"]);

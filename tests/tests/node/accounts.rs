@@ -9,8 +9,8 @@ use tests::wait::{pass, until};
 use tests::{Setup, Verb};
 
 /// The time within which every change to an account is guaranteed to take effect.
-const HOLDS_WITHIN: Duration = Duration::from_secs(1);
-const SOON: Duration = Duration::from_secs(120);
+const TAKES_EFFECT_WITHIN: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Returns the reason of a rejected call, or an empty string if the call succeeded.
 async fn reason(http: &Http, path: &str, body: Value) -> Result<String> {
@@ -45,16 +45,16 @@ async fn an_account_can_be_managed_from_the_command_line() -> Result<()> {
     for (verb, then) in
         [("suspend", "account_suspended"), ("resume", ""), ("delete", ""), ("delete --yes", "unauthorized")]
     {
-        let ran = cli(&format!("account {verb} acme"))?;
-        pass(HOLDS_WITHIN).await;
-        assert_eq!(set(&acme).await?, then, "{ran:?}");
+        let output = cli(&format!("account {verb} acme"))?;
+        pass(TAKES_EFFECT_WITHIN).await;
+        assert_eq!(set(&acme).await?, then, "{output:?}");
     }
     assert_eq!(root.call("/v1/_/Stored", &json!({"account": "acme"})).await?.done()?["bytes"], "0");
     cli("undrain 1")?;
     let acts = ["account.Create ", "account.CreateToken", "suspended=true", "account.Delete", "_.Undrain"];
     let logged =
         || async { cli("account audit").map(|log| acts.iter().all(|act| log.out.contains(act)).then_some(())) };
-    until("all actions to appear in the audit log", SOON, logged).await?;
+    until("all actions to appear in the audit log", TIMEOUT, logged).await?;
     node.check_no_panic()
 }
 
@@ -112,17 +112,17 @@ async fn a_tenant_cannot_access_other_accounts_or_cluster_operations() -> Result
 async fn m3o_api_key_routes_work_and_tokens_expire() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();
-    let made = root.call("/v1/api/keys/generate", &json!({"scopes": ["cache"], "description": "ci"})).await?.done()?;
-    let key = Http::new(root.at, made["api_key"].as_str().map(str::to_string));
+    let created = root.call("/v1/api/keys/generate", &json!({"scopes": ["cache"], "description": "ci"})).await?.done()?;
+    let key = Http::new(root.at, created["api_key"].as_str().map(str::to_string));
     assert_eq!(set(&key).await?, "");
     assert!(key.get("/v1/api/apis/list").await?.done()?["names"].to_string().contains("wallet"));
     let listed = &root.get("/v1/api/keys/list").await?.done()?["api_keys"][0];
-    assert_eq!((&listed["id"], &listed["description"]), (&made["api_key_id"], &json!("ci")));
+    assert_eq!((&listed["id"], &listed["description"]), (&created["api_key_id"], &json!("ci")));
     root.call("/v1/api/keys/revoke", &json!({"id": listed["id"]})).await?.done()?;
-    let brief = root.registry("CreateToken", json!({"scopes": ["*"], "ttl": 1})).await?;
+    let brief = root.call_account("CreateToken", json!({"scopes": ["*"], "ttl": 1})).await?;
     let brief = Http::new(root.at, brief["secret"].as_str().map(str::to_string));
     set(&brief).await?;
-    pass(HOLDS_WITHIN).await;
+    pass(TAKES_EFFECT_WITHIN).await;
     assert_eq!([set(&key).await?, set(&brief).await?], ["unauthorized"; 2]);
     node.check_no_panic()
 }
@@ -133,19 +133,19 @@ async fn storage_and_in_flight_quotas_are_enforced() -> Result<()> {
     let root = node.caller();
     let acme = root.new_account("acme").await?;
     let quotas = json!([{"service": "cache", "bytes": 1000}, {"service": "mq", "in_flight": 1}]);
-    root.registry("Update", json!({"account": "acme", "quotas": quotas})).await?;
-    until("a full quota", SOON, || async { Ok((set(&acme).await? == "storage_quota").then_some(())) }).await?;
+    root.call_account("Update", json!({"account": "acme", "quotas": quotas})).await?;
+    until("a full quota", TIMEOUT, || async { Ok((set(&acme).await? == "storage_quota").then_some(())) }).await?;
     for path in ["cache/Get", "secret/Set", "cache/Delete"] {
         assert_eq!(reason(&acme, path, json!({"key": "k"})).await?, "", "{path}");
     }
-    until("free storage quota", SOON, || async { Ok(set(&acme).await?.is_empty().then_some(())) }).await?;
+    until("free storage quota", TIMEOUT, || async { Ok(set(&acme).await?.is_empty().then_some(())) }).await?;
 
     let topic = json!({"topic": "t", "message": {}});
     let stream = acme.follow("/v1/mq/Subscribe", &topic).await?;
     let refused = acme.call("/v1/mq/Publish", &topic).await?;
     assert_eq!((refused.code, refused.header("retry-after")), (429, Some("1")));
     drop(stream);
-    until("a free call slot", SOON, || async { Ok(acme.call("/v1/mq/Publish", &topic).await?.done().ok()) }).await?;
+    until("a free call slot", TIMEOUT, || async { Ok(acme.call("/v1/mq/Publish", &topic).await?.done().ok()) }).await?;
     node.check_no_panic()
 }
 
@@ -154,13 +154,13 @@ async fn fences_count_against_the_accounts_quotas() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();
     let acme = root.new_account("acme").await?;
-    let ask = |fence: bool| reason(&acme, "_/Outcome", json!({"id": "k", "fence": fence, "service": "cache"}));
-    root.registry("Update", json!({"account": "acme", "quotas": [{"bytes": 10}]})).await?;
+    let look_up = |fence: bool| reason(&acme, "_/Outcome", json!({"id": "k", "fence": fence, "service": "cache"}));
+    root.call_account("Update", json!({"account": "acme", "quotas": [{"bytes": 10}]})).await?;
     // A fence writes a tombstone in each group, but no row of any service.
-    until("a full quota", SOON, || async { Ok((ask(true).await? == "storage_quota").then_some(())) }).await?;
-    assert_eq!([set(&acme).await?, ask(false).await?], ["storage_quota", ""]);
-    root.registry("Update", json!({"account": "acme", "quotas": [{"calls_per_second": 1}]})).await?;
-    until("a rate-limited fence", SOON, || async { Ok((ask(true).await? == "rate_limited").then_some(())) }).await?;
+    until("a full quota", TIMEOUT, || async { Ok((look_up(true).await? == "storage_quota").then_some(())) }).await?;
+    assert_eq!([set(&acme).await?, look_up(false).await?], ["storage_quota", ""]);
+    root.call_account("Update", json!({"account": "acme", "quotas": [{"calls_per_second": 1}]})).await?;
+    until("a rate-limited fence", TIMEOUT, || async { Ok((look_up(true).await? == "rate_limited").then_some(())) }).await?;
     node.check_no_panic()
 }
 

@@ -40,7 +40,7 @@ fn endpoints() -> Result<Vec<Endpoint>> {
                 let name = schema["$ref"].as_str().and_then(|place| place.strip_prefix("#/$defs/"));
                 name.is_some_and(|name| endpoint["request"]["$defs"][name]["type"] == "object")
             };
-            let word = |schema: &Value| match schema["format"].as_str() {
+            let type_name = |schema: &Value| match schema["format"].as_str() {
                 Some("date-time") => "time".to_string(),
                 Some("byte") => "bytes".to_string(),
                 _ if is_record(schema) || is_record(&schema["anyOf"][0]) => "record".to_string(),
@@ -56,7 +56,7 @@ fn endpoints() -> Result<Vec<Endpoint>> {
             let is_typed =
                 |schema: &Value| ["type", "$ref", "anyOf", "oneOf", "enum"].iter().any(|key| !schema[key].is_null());
             let typed = fields.iter().filter(|(_, schema)| is_typed(schema));
-            let fields = typed.map(|(name, schema)| (name.clone(), word(schema))).collect();
+            let fields = typed.map(|(name, schema)| (name.clone(), type_name(schema))).collect();
             let name = endpoint["name"].as_str().context("the endpoint has no name")?.to_string();
             let binary = endpoint["body_bytes_max"].as_u64().context("the endpoint has no body limit")? as usize;
             all.push(Endpoint { service: service.clone(), name, fields, text_bytes_max: (8 << 20).max(2 * binary) });
@@ -85,7 +85,7 @@ async fn state(node: &Node) -> Result<Value> {
         .map(|group| group["applied"].as_u64().context("the group has no applied index"))
         .sum::<Result<_>>()?;
     // A destructive call is added to the audit log before it runs, even if the service then refuses it.
-    let audit = node.caller().registry("Audit", json!({"limit": 500})).await?;
+    let audit = node.caller().call_account("Audit", json!({"limit": 500})).await?;
     let applied = commits - audit["entries"].as_array().context("no audit entries")?.len() as u64;
     Ok(json!({"keys": keys, "accounts": accounts, "transactions": transactions, "applied": applied}))
 }
@@ -108,7 +108,7 @@ async fn wrote<T, F: Future<Output = Result<T>>>(
 }
 
 /// Starts a node and makes the first calls to its shards, so that no later write comes from a shard starting up.
-async fn node_with_awake_shards() -> Result<Node> {
+async fn node_with_started_shards() -> Result<Node> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--outbound=off").start().await?;
     // Use an explicit request id. The client's automatic ids expire after ten minutes, and in a slow test their removal
     // would count as a write.
@@ -126,7 +126,7 @@ async fn node_with_awake_shards() -> Result<Node> {
 }
 
 /// Checks that a call was rejected with this code and reason, and returns the error object.
-fn refused(reply: &Reply, what: &str, code: u16, reason: &str) -> Result<Value> {
+fn assert_rejected(reply: &Reply, what: &str, code: u16, reason: &str) -> Result<Value> {
     ensure!(reply.code == code, "{what}: expected status {code}, got {}: {}", reply.code, reply.text());
     let error = reply.json()?;
     ensure!(error["reason"] == reason, "{what}: expected the reason {reason}, got {error}");
@@ -136,9 +136,9 @@ fn refused(reply: &Reply, what: &str, code: u16, reason: &str) -> Result<Value> 
     Ok(error)
 }
 
-fn names(error: &Value, words: &[&str]) -> Result<()> {
+fn check_detail_contains(error: &Value, expected: &[&str]) -> Result<()> {
     let detail = error["detail"].as_str().unwrap_or_default();
-    words.iter().try_for_each(|word| {
+    expected.iter().try_for_each(|word| {
         ensure!(detail.contains(word), "the detail does not say {word:?}: {error}");
         Ok(())
     })
@@ -175,7 +175,7 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
 
 #[tokio::test]
 async fn invalid_fields_are_rejected_over_http() -> Result<()> {
-    let node = node_with_awake_shards().await?;
+    let node = node_with_started_shards().await?;
     let before = state(&node).await?;
     let http = node.caller();
     for endpoint in endpoints()? {
@@ -185,8 +185,8 @@ async fn invalid_fields_are_rejected_over_http() -> Result<()> {
             ensure!(!wrong.is_empty(), "{path}: no wrong value is known for {field} of type {kind}: add a row");
             for (value, word) in wrong {
                 let reply = http.call(&path, &json!({field: value})).await?;
-                let error = refused(&reply, &format!("{path} {field} = {value}"), 400, "bad_body")?;
-                names(&error, &[field, word])?;
+                let error = assert_rejected(&reply, &format!("{path} {field} = {value}"), 400, "bad_body")?;
+                check_detail_contains(&error, &[field, word])?;
                 assert_eq!(error["id"], json!(endpoint.id()));
             }
         }
@@ -197,7 +197,7 @@ async fn invalid_fields_are_rejected_over_http() -> Result<()> {
 
 #[tokio::test]
 async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
-    let node = node_with_awake_shards().await?;
+    let node = node_with_started_shards().await?;
     let before = state(&node).await?;
     let http = node.caller();
     let deep = "[".repeat(100_000);
@@ -221,8 +221,8 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
         let large = (large.as_bytes(), 413, "too_large", "MiB");
         for (body, code, reason, word) in rows.into_iter().chain([large]) {
             let shown = String::from_utf8_lossy(&body[..body.len().min(40)]).into_owned();
-            let error = refused(&http.send("POST", &path, &[], body).await?, &format!("{path} {shown}"), code, reason)?;
-            names(&error, &[word])?;
+            let error = assert_rejected(&http.send("POST", &path, &[], body).await?, &format!("{path} {shown}"), code, reason)?;
+            check_detail_contains(&error, &[word])?;
             assert_eq!(error["id"], json!(endpoint.id()), "{path} {shown}");
         }
         for (name, value, code, reason) in [
@@ -233,7 +233,7 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
             ("Commons-Timeout-Ms", "soon", 400, "bad_body"),
             ("Commons-Timeout-Ms", "0", 400, "bad_body"),
         ] {
-            refused(
+            assert_rejected(
                 &http.send("POST", &path, &[(name, value)], b"--x").await?,
                 &format!("{path} {name}"),
                 code,
@@ -241,7 +241,7 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
             )?;
         }
         for method in ["TRACE", "BREW"] {
-            refused(
+            assert_rejected(
                 &http.send(method, &path, &[], b"{}").await?,
                 &format!("{method} {path}"),
                 405,
@@ -249,11 +249,11 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
             )?;
         }
         let wrong = format!("/v1/{}/{}x", endpoint.service, endpoint.name);
-        let error = refused(&http.call(&wrong, &json!({})).await?, &wrong, 404, "no_such_endpoint")?;
-        names(&error, &["did you mean", &endpoint.name])?;
+        let error = assert_rejected(&http.call(&wrong, &json!({})).await?, &wrong, 404, "no_such_endpoint")?;
+        check_detail_contains(&error, &["did you mean", &endpoint.name])?;
         let wrong = format!("/v1/{}x/{}", endpoint.service, endpoint.name);
-        let error = refused(&http.call(&wrong, &json!({})).await?, &wrong, 404, "no_such_service")?;
-        names(&error, &["did you mean", &endpoint.service])?;
+        let error = assert_rejected(&http.call(&wrong, &json!({})).await?, &wrong, 404, "no_such_service")?;
+        check_detail_contains(&error, &["did you mean", &endpoint.service])?;
     }
     for path in ["/", "/v1", "/v1/wallet", "/v1/a/b/c/d", "/v2/wallet/Credit"] {
         let code = http.call(path, &json!({})).await?.code;
@@ -267,7 +267,7 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
 /// nothing.
 #[tokio::test]
 async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<()> {
-    let node = node_with_awake_shards().await?;
+    let node = node_with_started_shards().await?;
     let http = node.caller();
     for endpoint in endpoints()? {
         let path = endpoint.path();
@@ -321,7 +321,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
 
 #[tokio::test]
 async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
-    let node = node_with_awake_shards().await?;
+    let node = node_with_started_shards().await?;
     let before = state(&node).await?;
     let client = node.client().await?;
     let answered = |error: client::Error, what: &str| {

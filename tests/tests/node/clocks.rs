@@ -3,13 +3,13 @@
 use anyhow::{Result, ensure};
 use serde_json::json;
 use std::time::Duration;
-use tests::cli::{Ran, commons};
+use tests::cli::{CommandOutput, commons};
 use tests::faults::Clock;
 use tests::{Node, Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-fn run(node: &Node, args: &[&str]) -> Result<Ran> {
+fn run(node: &Node, args: &[&str]) -> Result<CommandOutput> {
     let (token, address) = (node.token().unwrap_or_default(), node.listen().to_string());
     commons(["--node", &address, "--token", &token].into_iter().chain(args.iter().copied()))
 }
@@ -32,7 +32,7 @@ async fn time_advances_after_a_start_with_the_clock_ahead_and_the_doctors_remedi
     http.call("/v1/wallet/Authorize", &json!({"amount": 30, "reference": "taxi", "ttl": 5})).await?.done()?;
     let job = json!({"id": "j", "name": "j", "interval": "*/10 * * * * *", "callback": "http://127.0.0.1:9/"});
     http.call("/v1/cron/Schedule", &job).await?.done()?;
-    wait::until("the hold and the cache key to expire, and the job to run", SOON, || async {
+    wait::until("the hold and the cache key to expire, and the job to run", TIMEOUT, || async {
         let wallet = http.call("/v1/wallet/Balance", &json!({})).await?.done()?;
         let key = http.call("/v1/cache/Get", &json!({"key": "short"})).await?.done()?;
         let runs = http.call("/v1/cron/Runs", &json!({"id": "j"})).await?.done()?;
@@ -43,14 +43,14 @@ async fn time_advances_after_a_start_with_the_clock_ahead_and_the_doctors_remedi
 
     let (doctor, problem) = (run(&node, &["doctor"])?, "time is 2.0 hours ahead of the system clock");
     ensure!(doctor.code == Some(1) && doctor.out.contains(problem), "{doctor:?}");
-    ensure!(node.said().contains(problem) && node.said().contains("commons export"), "{}", node.said());
+    ensure!(node.stderr().contains(problem) && node.stderr().contains("commons export"), "{}", node.stderr());
 
     // The first remedy that `commons doctor` suggests is to move the data to a new cluster.
     http.call("/v1/cron/Pause", &json!({"id": "j"})).await?.done()?;
     let (export, new) = (node.path("export").display().to_string(), Setup::new(Verb::Start)?.start().await?);
     for (node, verb) in [(&node, "export"), (&new, "import")] {
-        let ran = run(node, &[verb, "--account", "local", &export])?;
-        ensure!(ran.code == Some(0), "{ran:?}");
+        let output = run(node, &[verb, "--account", "local", &export])?;
+        ensure!(output.code == Some(0), "{output:?}");
     }
     ensure!(new.caller().call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"] == "100");
     ensure!(!run(&new, &["doctor"])?.out.contains("system clock"));

@@ -24,11 +24,11 @@ async fn files_saved_on_windows_are_read_and_the_node_is_found_from_its_token_fi
         &["--node", &address, "--token", &marked],
         &["--token-file", &token],
     ] {
-        let ran = commons(["doctor"].iter().chain(flags).copied())?;
-        ensure!(ran.code == Some(0), "{flags:?}: {ran:?}");
+        let output = commons(["doctor"].iter().chain(flags).copied())?;
+        ensure!(output.code == Some(0), "{flags:?}: {output:?}");
     }
     node.stop().await?;
-    let ran = commons(["doctor", "--node", &address])?;
-    ensure!(ran.code == Some(2) && ran.err.contains("running there") && !ran.err.contains("commons dev"), "{ran:?}");
+    let output = commons(["doctor", "--node", &address])?;
+    ensure!(output.code == Some(2) && output.err.contains("running there") && !output.err.contains("commons dev"), "{output:?}");
     Ok(())
 }

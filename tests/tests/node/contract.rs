@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 use tests::cli::{call, commons, commons_reading};
-use tests::load::{Listeners, Record, Until, check, collect, under_way};
+use tests::load::{Listeners, Record, Until, check, collect, start_and_warm_up};
 use tests::{Setup, Verb};
 
 async fn node() -> Result<tests::Node> {
@@ -20,22 +20,22 @@ async fn the_pid_and_token_are_written_to_files_and_the_token_is_required() -> R
     assert_eq!(std::fs::metadata(&path)?.permissions().mode() & 0o777, 0o600);
     assert!(token.starts_with("cmn_"), "{token}");
 
-    let nobody = tests::http::Http::new(node.http(), None);
+    let anonymous = tests::http::Http::new(node.http(), None);
     for path in ["/healthz", "/readyz"] {
-        assert_eq!(nobody.get(path).await?.code, 200, "{path} must not require a token");
+        assert_eq!(anonymous.get(path).await?.code, 200, "{path} must not require a token");
     }
-    let stranger = tests::http::Http::new(node.http(), Some("cmn_000000000000000000".into()));
-    for caller in [&nobody, &stranger] {
+    let wrong_token = tests::http::Http::new(node.http(), Some("cmn_000000000000000000".into()));
+    for caller in [&anonymous, &wrong_token] {
         let refused = caller.call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?;
         let error = refused.json()?;
         assert_eq!((refused.code, &error["code"], &error["outcome"]), (401, &json!(401), &json!("not_run")), "{error}");
         assert_eq!(caller.get("/status").await?.code, 401);
     }
-    let stranger = client::Client::builder().node(node.listen().to_string()).token("cmn_wrong00000000").connect().await;
-    assert_eq!(stranger.err().and_then(|error| error.answer().map(|answer| answer.code)), Some(401), "RPC, bad token");
-    let keyless = commons(["--node", &node.listen().to_string(), "call", "wallet", "Balance"])?;
-    assert_eq!(keyless.code, Some(1));
-    assert!(keyless.err.contains("--token-file"), "{}", keyless.err);
+    let wrong_token = client::Client::builder().node(node.listen().to_string()).token("cmn_wrong00000000").connect().await;
+    assert_eq!(wrong_token.err().and_then(|error| error.answer().map(|answer| answer.code)), Some(401), "RPC must reject a wrong token");
+    let no_token = commons(["--node", &node.listen().to_string(), "call", "wallet", "Balance"])?;
+    assert_eq!(no_token.code, Some(1));
+    assert!(no_token.err.contains("--token-file"), "{}", no_token.err);
 
     assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"], "0");
     node.kill()?;
@@ -56,7 +56,7 @@ async fn status_has_the_documented_shape() -> Result<()> {
     assert_eq!((nodes.len(), &nodes[0]["id"], &nodes[0]["state"]), (1, &json!(1), &json!("alive")));
     assert_eq!(nodes[0]["http"], json!(node.http().to_string()));
     assert_eq!(nodes[0]["listen"], json!(node.listen().to_string()));
-    assert_eq!((&nodes[0]["groups_led"], &nodes[0]["replicas"]), (&json!(4), &json!(4)), "3 data groups + meta");
+    assert_eq!((&nodes[0]["groups_led"], &nodes[0]["replicas"]), (&json!(4), &json!(4)), "the node must hold and lead three data groups and the meta group");
     let groups = status["groups"].as_array().expect("the status lists the groups");
     assert_eq!(
         groups.iter().map(|group| group["id"].as_u64()).collect::<Vec<_>>(),
@@ -67,9 +67,9 @@ async fn status_has_the_documented_shape() -> Result<()> {
         assert_eq!(group["voters"].as_array().map(Vec::len), Some(1), "{group}");
     }
     let token = node.token().expect("the node has a token");
-    let said = commons(["--node", &node.listen().to_string(), "--token", &token, "status", "--output", "json"])?;
+    let output = commons(["--node", &node.listen().to_string(), "--token", &token, "status", "--output", "json"])?;
     let keys = |value: &Value| value.as_object().map(|object| object.keys().cloned().collect::<Vec<_>>());
-    assert_eq!((said.code, keys(&said.json()?)), (Some(0), keys(&status)), "the CLI must show the same fields");
+    assert_eq!((output.code, keys(&output.json()?)), (Some(0), keys(&status)), "the CLI must show the same fields");
     Ok(())
 }
 
@@ -84,17 +84,17 @@ async fn sigterm_under_load_drains_and_exits_0() -> Result<()> {
     check::create(&listeners[0]).await?;
     let stop = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(false));
     let mut random = rand::SeedableRng::seed_from_u64(7);
-    let clients = under_way("load", &listeners, &mut random, &Until::Told(stop.clone())).await?;
-    let asked = Instant::now();
+    let clients = start_and_warm_up("load", &listeners, &mut random, &Until::Stopped(stop.clone())).await?;
+    let signalled = Instant::now();
     node.signal("TERM")?;
     let exit = node.ended(Duration::from_secs(20)).await?;
     stop.store(true, std::sync::atomic::Ordering::Relaxed);
-    assert_eq!(exit.code(), Some(0), "{}", exit.said);
-    assert!(asked.elapsed() < Duration::from_secs(10), "the shutdown took {:?}", asked.elapsed());
+    assert_eq!(exit.code(), Some(0), "{}", exit.stderr);
+    assert!(signalled.elapsed() < Duration::from_secs(10), "the shutdown took {:?}", signalled.elapsed());
     node.restart().await?;
-    let told: Vec<Record> = collect(clients).await?;
-    assert!(told.len() > 16, "too few calls were made to count as load");
-    check::era(&listeners[0], &told, &mut Default::default()).await?;
+    let records: Vec<Record> = collect(clients).await?;
+    assert!(records.len() > 16, "too few calls were made to count as load");
+    check::era(&listeners[0], &records, &mut Default::default()).await?;
     node.check_no_panic()
 }
 
@@ -113,16 +113,16 @@ async fn ipv6_works() -> Result<()> {
 #[tokio::test]
 async fn logs_go_to_stderr_as_text_or_json() -> Result<()> {
     let mut text = Setup::new(Verb::Start)?.start().await?;
-    let said = text.stop().await?.said;
-    assert!(said.lines().any(|line| line.contains("INFO ready")), "{said}");
-    assert_eq!(text.printed(), "", "a node must print nothing to stdout");
+    let stderr = text.stop().await?.stderr;
+    assert!(stderr.lines().any(|line| line.contains("INFO ready")), "{stderr}");
+    assert_eq!(text.stdout(), "", "a node must print nothing to stdout");
     let mut json = Setup::new(Verb::Start)?.arg("--log-format").arg("json").start().await?;
-    let said = json.stop().await?.said;
-    for line in said.lines() {
+    let stderr = json.stop().await?.stderr;
+    for line in stderr.lines() {
         let line: Value = serde_json::from_str(line)?;
         assert!(line["level"].is_string() && line["timestamp"].is_string() && line["fields"].is_object(), "{line}");
     }
-    assert!(said.lines().count() >= 2, "{said}");
+    assert!(stderr.lines().count() >= 2, "{stderr}");
     Ok(())
 }
 
@@ -150,14 +150,14 @@ async fn call_prints_compact_json_and_exits_0_1_or_2() -> Result<()> {
         (&["wallet", "Credit", "{\"amount\":"], "broken JSON"),
         (&["wallet", "Credit", "--request-id", "two words"], "request id"),
     ];
-    for (args, words) in wrong {
-        let ran = call(&node, args.iter().copied())?;
-        assert_eq!((ran.code, ran.out.as_str()), (Some(2), ""), "{args:?}: {}", ran.err);
-        assert!(ran.err.contains(words), "{args:?}: {}", ran.err);
+    for (args, expected) in wrong {
+        let output = call(&node, args.iter().copied())?;
+        assert_eq!((output.code, output.out.as_str()), (Some(2), ""), "{args:?}: {}", output.err);
+        assert!(output.err.contains(expected), "{args:?}: {}", output.err);
     }
-    let nobody = commons(["--node", "127.0.0.1:1", "call", "wallet", "Balance"])?;
-    assert_eq!(nobody.code, Some(2), "expected exit code 2 for an unreachable node: {}", nobody.err);
-    assert!(nobody.err.contains("127.0.0.1:1"), "{}", nobody.err);
+    let unreachable = commons(["--node", "127.0.0.1:1", "call", "wallet", "Balance"])?;
+    assert_eq!(unreachable.code, Some(2), "expected exit code 2 for an unreachable node: {}", unreachable.err);
+    assert!(unreachable.err.contains("127.0.0.1:1"), "{}", unreachable.err);
     let balance = "{\"balance\":\"7\",\"held\":\"0\",\"available\":\"7\"}\n";
     assert_eq!(call(&node, ["wallet", "Balance"])?.out, balance, "the failed calls must change nothing");
 
@@ -174,10 +174,10 @@ async fn call_prints_compact_json_and_exits_0_1_or_2() -> Result<()> {
 fn the_services_and_describe_commands_use_the_built_in_catalogue() -> Result<()> {
     let services = commons(["services", "--output", "json"])?;
     let all = services.json()?;
-    let names: Vec<&str> = all.as_array().expect("a list").iter().filter_map(|one| one["name"].as_str()).collect();
+    let names: Vec<&str> = all.as_array().expect("the output is a list of services").iter().filter_map(|one| one["name"].as_str()).collect();
     let known: Vec<&str> = services::all().iter().map(|service| service.name()).collect();
     assert_eq!((services.code, names), (Some(0), known));
-    for service in all.as_array().expect("a list") {
+    for service in all.as_array().expect("the output is a list of services") {
         let name = service["name"].as_str().expect("a service has a name");
         assert!(service["summary"].as_str().is_some_and(|text| !text.is_empty()), "{name}");
         let described = commons(["describe", name, "--output", "json"])?.json()?;
@@ -187,7 +187,7 @@ fn the_services_and_describe_commands_use_the_built_in_catalogue() -> Result<()>
             assert_eq!(one.code, Some(0), "{}", one.err);
             let one = one.json()?;
             assert!(one["request"]["properties"].is_object() || one["request"]["type"] == "object", "{one}");
-            assert!(described["endpoints"].as_array().expect("an endpoint list").contains(&one), "{name} {endpoint}");
+            assert!(described["endpoints"].as_array().expect("the description lists the endpoints").contains(&one), "{name} {endpoint}");
             assert!(commons(["describe", name, endpoint])?.out.contains(endpoint));
         }
     }
@@ -208,8 +208,8 @@ async fn services_with_the_node_flag_lists_that_nodes_services() -> Result<()> {
     let token = node.token().expect("the node has a token");
     let theirs = commons(["services", "--output", "json", "--node", &node.listen().to_string(), "--token", &token])?;
     assert_eq!(theirs.json()?, commons(["services", "--output", "json"])?.json()?);
-    let nobody = commons(["services", "--node", "127.0.0.1:1"])?;
-    assert_eq!(nobody.code, Some(2), "{}", nobody.err);
+    let unreachable = commons(["services", "--node", "127.0.0.1:1"])?;
+    assert_eq!(unreachable.code, Some(2), "{}", unreachable.err);
     Ok(())
 }
 
@@ -217,8 +217,8 @@ async fn services_with_the_node_flag_lists_that_nodes_services() -> Result<()> {
 async fn a_node_that_cannot_start_reports_why_and_exits() -> Result<()> {
     let node = node().await?;
     let (http, listen) = (node.http().to_string(), node.listen().to_string());
-    let place = tests::place::Place::new()?;
-    let data = place.path().join("data");
+    let temp_dir = tests::place::TempDir::new()?;
+    let data = temp_dir.path().join("data");
     let data = data.to_str().expect("the path is UTF-8");
     let taken = commons(["start", "--data", data, "--http", &http, "--listen", "127.0.0.1:0"])?;
     assert_eq!(taken.code, Some(1));
@@ -247,9 +247,9 @@ async fn a_node_that_cannot_start_reports_why_and_exits() -> Result<()> {
     assert_eq!(secret.code, Some(1));
     assert!(secret.err.contains("/nowhere/secret"), "{}", secret.err);
     for (flag, value) in [("--expect", "3"), ("--groups", "0"), ("--replication", "0"), ("--http", "x")] {
-        let ran = commons(["start", "--data", data, flag, value])?;
-        assert_eq!(ran.code, Some(2), "{flag}: {}", ran.err);
-        assert!(ran.err.contains(flag), "{flag}: {}", ran.err);
+        let output = commons(["start", "--data", data, flag, value])?;
+        assert_eq!(output.code, Some(2), "{flag}: {}", output.err);
+        assert!(output.err.contains(flag), "{flag}: {}", output.err);
     }
     assert!(!std::path::Path::new(data).join("identity").exists(), "a failed start must not create a cluster");
     assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.code, 200, "the first node must stay up");

@@ -11,7 +11,7 @@ use tests::cli::commons;
 use tests::faults::{Namespace, crc32, cut, flip, last_written_page, segments};
 use tests::{Exit, Node, Setup, Verb, place, wait};
 
-const SOON: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The number of credits and of keys that a test node holds.
 const CREDITS: i64 = 40;
@@ -46,9 +46,9 @@ fn balance() -> i64 {
 async fn assert_refuses_to_start(node: &mut Node) -> Result<Exit> {
     let before = place::contents(&node.data())?;
     node.spawn()?;
-    let exit = node.ended(SOON).await.context("a damaged node must not run")?;
-    ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.said);
-    ensure!(!exit.said.contains("panicked"), "{}", exit.said);
+    let exit = node.ended(TIMEOUT).await.context("a damaged node must not run")?;
+    ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.stderr);
+    ensure!(!exit.stderr.contains("panicked"), "{}", exit.stderr);
     for (path, bytes) in before {
         // Compare only the log, which is irreplaceable, and the token. RocksDB moves rows between its files whenever it
         // is open.
@@ -60,15 +60,15 @@ async fn assert_refuses_to_start(node: &mut Node) -> Result<Exit> {
     Ok(exit)
 }
 
-fn assert_mentions(exit: &Exit, words: &[&str]) -> Result<()> {
-    words.iter().try_for_each(|word| {
-        ensure!(exit.said.contains(word), "the node's output lacks {word:?}:\n{}", exit.said);
+fn assert_mentions(exit: &Exit, expected: &[&str]) -> Result<()> {
+    expected.iter().try_for_each(|word| {
+        ensure!(exit.stderr.contains(word), "the node's output lacks {word:?}:\n{}", exit.stderr);
         Ok(())
     })
 }
 
 /// Checks that after `commons repair` the node starts and holds a prefix of the acknowledged writes.
-async fn repaired(node: &mut Node) -> Result<()> {
+async fn repair_and_check(node: &mut Node) -> Result<()> {
     let data = node.data();
     let repair = commons(["repair", "--data", data.to_str().context("the path is not UTF-8")?])?;
     ensure!(repair.code == Some(0), "{repair:?}");
@@ -114,7 +114,7 @@ async fn a_flipped_bit_in_the_log_prevents_a_start_until_it_is_repaired() -> Res
     let segment = segments(&node.data())?.pop().context("the log has no segment")?;
     flip(&segment, (last / 2 * 4096 + 100) * 8)?;
     assert_refuses_to_start(&mut node).await?;
-    repaired(&mut node).await
+    repair_and_check(&mut node).await
 }
 
 /// An idle log has a marker after its last batch. So the loss of that batch is reported as damage, and is never
@@ -123,17 +123,17 @@ async fn a_flipped_bit_in_the_log_prevents_a_start_until_it_is_repaired() -> Res
 async fn losing_the_whole_last_acknowledged_batch_is_detected() -> Result<()> {
     let mut node = node().await?;
     let segment = segments(&node.data())?.pop().context("the log has no segment")?;
-    let marked = async |behind: u64| {
-        wait::until("an idle marker at the end of the log", SOON, || async {
+    let wait_for_marker = async |after_page: u64| {
+        wait::until("an idle marker at the end of the log", TIMEOUT, || async {
             let last = last_written_page(&segment)?;
-            Ok((last > behind && kind(&segment, last)? == IDLE).then_some(last))
+            Ok((last > after_page && kind(&segment, last)? == IDLE).then_some(last))
         })
         .await
     };
-    let before = marked(0).await?;
+    let before = wait_for_marker(0).await?;
     let request = wallet::CreditRequest { amount: 5, reference: "last".into(), visible: true, ..Default::default() };
     node.client().await?.call(request).await?;
-    let after = marked(before).await?;
+    let after = wait_for_marker(before).await?;
     node.kill()?;
     assert!(after > before + 1, "expected a batch between the two idle markers");
     let file = fs::OpenOptions::new().write(true).open(&segment)?;
@@ -142,7 +142,7 @@ async fn losing_the_whole_last_acknowledged_batch_is_detected() -> Result<()> {
     }
     let exit = assert_refuses_to_start(&mut node).await?;
     assert_mentions(&exit, &["the log is damaged at segment 1, page", "commons repair --data"])?;
-    repaired(&mut node).await
+    repair_and_check(&mut node).await
 }
 
 const IDLE: u8 = 3;
@@ -186,13 +186,13 @@ async fn missing_and_truncated_files_are_reported() -> Result<()> {
     assert_mentions(&assert_refuses_to_start(&mut node).await?, &["the manifest cannot be used"])?;
     fs::write(&manifest, &good)?;
 
-    for (name, words) in [
+    for (name, expected) in [
         ("log", "has lost its log/ directory"),
         ("state", "has lost its state/ directory"),
         ("identity", "identity is gone"),
     ] {
         fs::rename(data.join(name), &away)?;
-        assert_mentions(&assert_refuses_to_start(&mut node).await?, &[words, "put"])?;
+        assert_mentions(&assert_refuses_to_start(&mut node).await?, &[expected, "put"])?;
         let _ = fs::remove_dir_all(data.join(name));
         fs::rename(&away, data.join(name))?;
     }
@@ -269,10 +269,10 @@ async fn a_read_only_data_directory_is_reported() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
     let disk = Namespace::read_only(&node.data())?;
-    node.setup.plain();
+    node.setup.clear_overrides();
     node.setup.add_under(disk.enter());
     assert_mentions(&assert_refuses_to_start(&mut node).await?, &["is not writable for this user", "--data"])?;
-    node.setup.plain();
+    node.setup.clear_overrides();
     node.restart().await?;
     assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance());
     Ok(())
@@ -293,7 +293,7 @@ async fn a_flipped_bit_in_the_state_never_gives_a_wrong_reply() -> Result<()> {
     assert!(bytes.len() > 2_000, "the largest table file has only {} bytes", bytes.len());
     let good = node.setup.folder().join("good");
     place::copy(&node.data(), &good)?;
-    let (mut refused, mut named, mut true_all_the_same) = (0, 0, 0);
+    let (mut refused, mut read_errors, mut harmless) = (0, 0, 0);
     for part in 0..16 {
         fs::remove_dir_all(node.data())?;
         place::copy(&good, &node.data())?;
@@ -309,26 +309,26 @@ async fn a_flipped_bit_in_the_state_never_gives_a_wrong_reply() -> Result<()> {
             refused += 1;
             continue;
         }
-        match reads(&node).await? {
-            0 => true_all_the_same += 1,
-            _ => named += 1,
+        match count_read_errors(&node).await? {
+            0 => harmless += 1,
+            _ => read_errors += 1,
         }
         node.kill()?;
     }
     node.check_no_panic()?;
     println!(
-        "16 flipped bits: {refused} prevented a start, {named} caused read errors, {true_all_the_same} had no effect"
+        "16 flipped bits: {refused} prevented a start, {read_errors} caused read errors, {harmless} had no effect"
     );
-    ensure!(refused + named > 8, "too few bit flips were detected: {refused} at startup, {named} by reads");
+    ensure!(refused + read_errors > 8, "too few bit flips were detected: {refused} at startup, {read_errors} by reads");
     Ok(())
 }
 
 /// Reads everything and checks that each successful reply is correct. Returns the number of errors, which must each
 /// have a detail.
-async fn reads(node: &Node) -> Result<u32> {
+async fn count_read_errors(node: &Node) -> Result<u32> {
     let mut errors = 0;
     let http = node.caller();
-    let mut ask = async |path: &str, body: serde_json::Value, right: &dyn Fn(&serde_json::Value) -> bool| {
+    let mut check_read = async |path: &str, body: serde_json::Value, right: &dyn Fn(&serde_json::Value) -> bool| {
         let Ok(reply) = http.call(path, &body).await else {
             // A node that finds damage may stop instead of answering.
             errors += 1;
@@ -346,19 +346,19 @@ async fn reads(node: &Node) -> Result<u32> {
         }
         Ok(())
     };
-    let held = json!(balance().to_string());
-    ask("/v1/wallet/Balance", json!({}), &|value| value["balance"] == held).await?;
-    ask("/v1/wallet/Transactions", json!({"limit": 1000}), &|value| {
+    let expected_balance = json!(balance().to_string());
+    check_read("/v1/wallet/Balance", json!({}), &|value| value["balance"] == expected_balance).await?;
+    check_read("/v1/wallet/Transactions", json!({"limit": 1000}), &|value| {
         value["transactions"].as_array().is_some_and(|all| all.len() == CREDITS as usize)
     })
     .await?;
-    ask("/v1/cache/ListKeys", json!({}), &|value| {
+    check_read("/v1/cache/ListKeys", json!({}), &|value| {
         value["keys"].as_array().is_some_and(|all| all.len() == KEYS as usize)
     })
     .await?;
     for n in 0..KEYS {
         let want = format!("value {n} {}", "x".repeat(200));
-        ask("/v1/cache/Get", json!({"key": format!("key {n}")}), &|value| value["value"] == want).await?;
+        check_read("/v1/cache/Get", json!({"key": format!("key {n}")}), &|value| value["value"] == want).await?;
     }
     Ok(errors)
 }
@@ -369,10 +369,10 @@ async fn reads(node: &Node) -> Result<u32> {
 async fn the_damage_marker_is_removed_once_the_node_starts() -> Result<()> {
     let mut node = node().await?;
     node.kill()?;
-    let note = node.path("damaged");
-    fs::write(&note, "a row was damaged\n")?;
+    let marker = node.path("damaged");
+    fs::write(&marker, "a row was damaged\n")?;
     node.restart().await?;
-    ensure!(!note.exists(), "the damage marker was not removed");
+    ensure!(!marker.exists(), "the damage marker was not removed");
     assert_eq!(node.client().await?.call(wallet::BalanceRequest::default()).await?.balance, balance());
     node.check_no_panic()
 }

@@ -5,7 +5,7 @@ use serde_json::json;
 use std::time::Duration;
 use tests::{Node, Setup, Verb, is_alive, signal, wait};
 
-const SOON: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 async fn dev() -> Result<Node> {
     Setup::new(Verb::Dev)?.arg("--nodes").arg("1").start().await
@@ -23,7 +23,7 @@ async fn a_killed_child_restarts_with_all_acknowledged_writes() -> Result<()> {
         let child = node.child_pid().context("the child has no pid")?;
         assert_ne!(child, node.pid(), "the child must be a separate process");
         signal(child, "KILL")?;
-        let ready = wait::until("a restarted child to be ready", SOON, || async {
+        let ready = wait::until("a restarted child to be ready", TIMEOUT, || async {
             let another = node.child_pid().is_some_and(|pid| pid != child);
             Ok((another && node.caller().get("/readyz").await.is_ok_and(|reply| reply.code == 200)).then_some(()))
         });
@@ -40,7 +40,7 @@ async fn children_exit_when_their_parent_is_killed() -> Result<()> {
     credit(&node).await?;
     let child = node.child_pid().context("the child has no pid")?;
     node.kill()?;
-    wait::until("the child to exit", SOON, || async { Ok((!is_alive(child)).then_some(())) }).await?;
+    wait::until("the child to exit", TIMEOUT, || async { Ok((!is_alive(child)).then_some(())) }).await?;
     node.restart().await?;
     assert_eq!(credit(&node).await?, json!({"balance": "10"}), "the data directory must be unlocked and intact");
     Ok(())
@@ -51,7 +51,7 @@ async fn sigterm_ends_parent_and_child() -> Result<()> {
     let mut node = dev().await?;
     let child = node.child_pid().context("the child has no pid")?;
     let exit = node.stop().await?;
-    assert_eq!(exit.code(), Some(0), "{}", exit.said);
+    assert_eq!(exit.code(), Some(0), "{}", exit.stderr);
     assert!(!is_alive(child), "the child must exit before its parent");
     Ok(())
 }
@@ -60,8 +60,8 @@ async fn sigterm_ends_parent_and_child() -> Result<()> {
 async fn no_token_is_required_and_all_calls_use_one_account() -> Result<()> {
     let node = dev().await?;
     credit(&node).await?;
-    let said = tests::cli::call(&node, ["wallet", "Balance"])?.out;
-    assert_eq!(said, "{\"balance\":\"5\",\"held\":\"0\",\"available\":\"5\"}\n");
+    let output = tests::cli::call(&node, ["wallet", "Balance"])?.out;
+    assert_eq!(output, "{\"balance\":\"5\",\"held\":\"0\",\"available\":\"5\"}\n");
     let rust = node.client().await?.call(services::wallet::BalanceRequest::default()).await?.balance;
     assert_eq!(rust, 5);
     assert_eq!(node.status().await?["nodes"].as_array().map(Vec::len), Some(1));

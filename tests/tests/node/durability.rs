@@ -24,16 +24,16 @@ async fn each_of_200_sequential_replies_waits_for_its_own_sync() -> Result<()> {
     let setup = Setup::new(Verb::Start)?;
     let trace = setup.folder().join("trace");
     // -D: the tracer is a grandchild, so the node keeps its pid and its parent.
-    let words =
+    let argv =
         ["strace", "-D", "-f", "-qq", "-y", "-ttt", "-T", "-e", "trace=fdatasync,fsync,sync_file_range,msync", "-o"];
-    let mut node = setup.under(words).under([&trace]).start().await?;
+    let mut node = setup.under(argv).under([&trace]).start().await?;
     let http = node.caller();
     let before = syncs(&node).await?;
     let mut calls = vec![];
     for n in 1..=CALLS {
-        let asked = now();
+        let sent = now();
         let reply = http.call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?.done()?;
-        calls.push((asked, now()));
+        calls.push((sent, now()));
         ensure!(reply == json!({"balance": n.to_string()}), "{reply}");
     }
     let counted = syncs(&node).await? - before;
@@ -44,8 +44,8 @@ async fn each_of_200_sequential_replies_waits_for_its_own_sync() -> Result<()> {
     println!("{CALLS} answers in a row: strace saw {within} syncs of the log, the node counted {counted}");
     ensure!(within >= CALLS, "only {within} fsyncs for {CALLS} replies");
     ensure!(counted as usize >= CALLS, "the node counted only {counted} fsyncs");
-    for (n, (asked, answered)) in calls.iter().enumerate() {
-        let own = seen.iter().any(|sync| sync.called >= *asked && sync.returned <= *answered);
+    for (n, (sent, answered)) in calls.iter().enumerate() {
+        let own = seen.iter().any(|sync| sync.called >= *sent && sync.returned <= *answered);
         ensure!(own, "there was no complete fsync between request {n} and its reply");
     }
     Ok(())
@@ -66,7 +66,7 @@ async fn sixty_four_writers_share_their_syncs() -> Result<()> {
 /// Runs the writers and returns the number of calls per fsync.
 async fn writers(node: Node) -> Result<f64> {
     const WRITERS: usize = 64;
-    const EACH: usize = 60;
+    const CALLS_PER_WRITER: usize = 60;
     let client = node.client().await?;
     for n in 0..WRITERS {
         let request = services::wallet::CreateRequest { id: format!("w{n}"), ..Default::default() };
@@ -76,7 +76,7 @@ async fn writers(node: Node) -> Result<f64> {
     let writers = (0..WRITERS).map(|n| {
         let client = client.clone();
         tokio::spawn(async move {
-            for _ in 0..EACH {
+            for _ in 0..CALLS_PER_WRITER {
                 let (id, reference) = (format!("w{n}"), "x".into());
                 client.call(CreditRequest { id, amount: 1, reference, ..Default::default() }).await?;
             }
@@ -89,7 +89,7 @@ async fn writers(node: Node) -> Result<f64> {
     }
     let taken = syncs(&node).await? - before;
     ensure!(taken > 0, "the node replied without any fsync");
-    Ok((WRITERS * EACH) as f64 / taken as f64)
+    Ok((WRITERS * CALLS_PER_WRITER) as f64 / taken as f64)
 }
 
 async fn syncs(node: &Node) -> Result<u64> {

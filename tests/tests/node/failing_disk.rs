@@ -13,8 +13,8 @@ use services::cache;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tests::faults::{Call, Failing, Namespace, Which};
-use tests::load::{Listeners, Until, check, collect, start, under_way};
+use tests::faults::{Call, Failing, Namespace, FailingCalls};
+use tests::load::{Listeners, Until, check, collect, start, start_and_warm_up};
 use tests::{Exit, Setup, Verb};
 
 const EIO: i32 = 5;
@@ -29,7 +29,7 @@ fn setup() -> Result<Setup> {
 
 /// Injects the fault under load and returns the node's exit. The node then restarts without the fault, and its data is
 /// checked against every reply.
-async fn fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
+async fn inject_fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
     let mut node = setup.start().await?;
     let mut listeners = vec![];
     for _ in 0..8 {
@@ -37,30 +37,30 @@ async fn fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
     }
     check::create(&listeners[0]).await?;
     let stop = Arc::new(AtomicBool::new(false));
-    let clients = under_way(name, &listeners, &mut StdRng::seed_from_u64(3), &Until::Told(stop.clone())).await?;
+    let clients = start_and_warm_up(name, &listeners, &mut StdRng::seed_from_u64(3), &Until::Stopped(stop.clone())).await?;
     failing.arm()?;
     let exit = node.ended(STOPS_WITHIN).await.with_context(|| format!("{name}: the node did not stop"))?;
     stop.store(true, Ordering::Relaxed);
-    ensure!(exit.code() == Some(1), "{name}: {}: {}", exit.status, exit.said);
-    node.setup.plain();
+    ensure!(exit.code() == Some(1), "{name}: {}: {}", exit.status, exit.stderr);
+    node.setup.clear_overrides();
     node.restart().await?;
-    let told = collect(clients).await?;
-    ensure!(told.len() > 20, "{name}: too few calls were made to count as load");
-    check::era(&listeners[0], &told, &mut Default::default()).await.with_context(|| name.to_string())?;
-    for record in told.iter().filter(|record| record.op.has_id()).take(20) {
-        check::asked_again(&listeners[0], record).await.with_context(|| name.to_string())?;
+    let records = collect(clients).await?;
+    ensure!(records.len() > 20, "{name}: too few calls were made to count as load");
+    check::era(&listeners[0], &records, &mut Default::default()).await.with_context(|| name.to_string())?;
+    for record in records.iter().filter(|record| record.op.has_id()).take(20) {
+        check::idempotent_retry(&listeners[0], record).await.with_context(|| name.to_string())?;
     }
     node.check_no_panic()?;
     Ok(exit)
 }
 
-async fn on_log(call: Call, which: Which, errno: i32) -> Result<()> {
+async fn fail_log_call(call: Call, which: FailingCalls, errno: i32) -> Result<()> {
     let name = format!("{call:?} {which:?} error {errno}").replace(['(', ')', ' '], "-");
     let (setup, failing) = Failing::on(setup()?, "log", call, which, errno)?;
-    let exit = fault(setup, &failing, &name).await?;
-    let words = if errno == ENOSPC { ["the disk is full", "start again"] } else { ["could not", "check the disk"] };
-    for word in words {
-        ensure!(exit.said.contains(word), "{name}: the node's output lacks {word:?}: {}", exit.said);
+    let exit = inject_fault(setup, &failing, &name).await?;
+    let expected = if errno == ENOSPC { ["the disk is full", "start again"] } else { ["could not", "check the disk"] };
+    for word in expected {
+        ensure!(exit.stderr.contains(word), "{name}: the node's output lacks {word:?}: {}", exit.stderr);
     }
     Ok(())
 }
@@ -68,22 +68,22 @@ async fn on_log(call: Call, which: Which, errno: i32) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_fsync_of_the_log_that_fails_once_ends_the_node() -> Result<()> {
     for nth in [1, 2, 17] {
-        on_log(Call::Sync, Which::Only(nth), EIO).await?;
+        fail_log_call(Call::Sync, FailingCalls::Only(nth), EIO).await?;
     }
     Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disk_whose_syncs_keep_failing_stops_the_node() -> Result<()> {
-    on_log(Call::Sync, Which::From(5), EIO).await
+    fail_log_call(Call::Sync, FailingCalls::From(5), EIO).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_partly_failed_log_write_stops_the_node() -> Result<()> {
     for nth in [1, 8] {
-        on_log(Call::Write, Which::Only(nth), EIO).await?;
+        fail_log_call(Call::Write, FailingCalls::Only(nth), EIO).await?;
     }
-    on_log(Call::Write, Which::From(3), ENOSPC).await
+    fail_log_call(Call::Write, FailingCalls::From(3), ENOSPC).await
 }
 
 /// The log is not purged while the state cannot be flushed, so all data is there after the fault.
@@ -91,19 +91,19 @@ async fn a_partly_failed_log_write_stops_the_node() -> Result<()> {
 async fn a_failed_flush_of_the_state_loses_nothing() -> Result<()> {
     for (call, errno) in [(Call::Sync, EIO), (Call::Write, EIO)] {
         let name = format!("state-{call:?}-{errno}");
-        let (setup, failing) = Failing::on(setup()?, "state", call, Which::From(1), errno)?;
+        let (setup, failing) = Failing::on(setup()?, "state", call, FailingCalls::From(1), errno)?;
         let mut node = setup.start().await?;
         let listeners = vec![Listeners::of(&node).await?, Listeners::of(&node).await?];
         check::create(&listeners[0]).await?;
-        let told = collect(start(&name, &listeners, &mut StdRng::seed_from_u64(4), &Until::Done(100))).await?;
+        let records = collect(start(&name, &listeners, &mut StdRng::seed_from_u64(4), &Until::Done(100))).await?;
         failing.arm()?;
         // A clean stop flushes the state to disk, so the node must report a failure if that flush fails.
         let exit = node.stop().await?;
-        ensure!(exit.code() == Some(1), "{name}: {}: {}", exit.status, exit.said);
-        ensure!(exit.said.contains("the state can no longer be written"), "{name}: {}", exit.said);
-        node.setup.plain();
+        ensure!(exit.code() == Some(1), "{name}: {}: {}", exit.status, exit.stderr);
+        ensure!(exit.stderr.contains("the state can no longer be written"), "{name}: {}", exit.stderr);
+        node.setup.clear_overrides();
         node.restart().await?;
-        check::era(&listeners[0], &told, &mut Default::default()).await.context(name)?;
+        check::era(&listeners[0], &records, &mut Default::default()).await.context(name)?;
         node.check_no_panic()?;
     }
     Ok(())
@@ -123,7 +123,7 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
     let mut node = setup.data(disk.path(&data)).seen_as(&data).under(disk.enter()).start().await?;
     let listeners = vec![Listeners::of(&node).await?, Listeners::of(&node).await?];
     check::create(&listeners[0]).await?;
-    let told = collect(start("before", &listeners, &mut StdRng::seed_from_u64(5), &Until::Done(50))).await?;
+    let records = collect(start("before", &listeners, &mut StdRng::seed_from_u64(5), &Until::Done(50))).await?;
     let client = node.client().await?.with_deadline(Duration::from_secs(10));
     let mut done: Vec<i64> = vec![];
     let mut kept = vec![];
@@ -150,7 +150,7 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
             }
         }
     }
-    let (error, unsure) = refusal.context("no write failed although the disk is full")?;
+    let (error, failed_key) = refusal.context("no write failed although the disk is full")?;
     println!("{} values of 60 KiB were kept, 50 of them before the disk was full; then: {error}", done.len());
     if node.is_running() {
         // The node may reject writes and keep running. Any write that it acknowledges from here on must be kept too.
@@ -158,11 +158,11 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
         node.kill()?;
     } else {
         let exit = node.ended(STOPS_WITHIN).await?;
-        ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.said);
+        ensure!(exit.code() == Some(1), "{}: {}", exit.status, exit.stderr);
         ensure!(
-            exit.said.contains("full") || exit.said.contains("No space left"),
+            exit.stderr.contains("full") || exit.stderr.contains("No space left"),
             "the node must report that the disk is full: {}",
-            exit.said
+            exit.stderr
         );
     }
     // The disk is still full. Whether or not the node starts, it must report why and lose nothing.
@@ -173,18 +173,18 @@ async fn a_full_disk_loses_no_acknowledged_write() -> Result<()> {
     disk.empty(&ballast)?;
     node.restart().await?;
     let listeners = Listeners::of(&node).await?;
-    check::era(&listeners, &told, &mut Default::default()).await?;
-    for (key, n) in kept.iter().filter(|(key, _)| *key != unsure) {
-        let held = listeners.client.call(cache::GetRequest { key: key.clone() }).await?.value;
+    check::era(&listeners, &records, &mut Default::default()).await?;
+    for (key, n) in kept.iter().filter(|(key, _)| *key != failed_key) {
+        let stored = listeners.client.call(cache::GetRequest { key: key.clone() }).await?.value;
         ensure!(
-            held.starts_with(&format!("{n} ")),
+            stored.starts_with(&format!("{n} ")),
             "write {n} to {key} was acknowledged, but the key holds {:?}",
-            &held[..held.len().min(20)]
+            &stored[..stored.len().min(20)]
         );
     }
-    let unsure_now = listeners.http.call("/v1/cache/Get", &json!({"key": unsure})).await?.done()?;
+    let failed_value = listeners.http.call("/v1/cache/Get", &json!({"key": failed_key})).await?.done()?;
     ensure!(
-        unsure_now["value"].as_str().is_some_and(|value| value.is_empty() || value.ends_with('x')),
+        failed_value["value"].as_str().is_some_and(|value| value.is_empty() || value.ends_with('x')),
         "the write that failed must be either complete or absent"
     );
     node.check_no_panic()

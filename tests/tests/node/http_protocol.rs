@@ -96,7 +96,7 @@ async fn http_2_with_many_streams_on_one_connection() -> Result<()> {
     builder.initial_connection_window_size(5 << 20);
     let (client, connection) = builder.handshake(TcpStream::connect(node.http()).await?).await?;
     let driving = tokio::spawn(connection);
-    let ask = |n: usize| {
+    let call = |n: usize| {
         let (client, token) = (client.clone(), node.token().unwrap_or_default());
         async move {
             let path = if n.is_multiple_of(10) { "helloworld/Stream" } else { "helloworld/Call" };
@@ -123,9 +123,9 @@ async fn http_2_with_many_streams_on_one_connection() -> Result<()> {
         }
     };
     // After one exchange the client knows the node's limit on concurrent streams, and queues the rest.
-    ask(0).await?;
-    let asked = futures::future::try_join_all((0..1000).map(ask));
-    timeout(ANSWER_WITHIN, asked).await.context("no answers")??;
+    call(0).await?;
+    let calls = futures::future::try_join_all((0..1000).map(call));
+    timeout(ANSWER_WITHIN, calls).await.context("no answers")??;
     driving.abort();
     Ok(())
 }
@@ -157,7 +157,7 @@ async fn a_web_socket_carries_one_call_and_closes_when_the_call_ends() -> Result
     let (items, code) = read_until_close(&mut socket).await?;
     ensure!(
         items.len() == 10_000 && items.iter().all(|item| *item == json!({"message": "Hello Ann"})),
-        "{}",
+        "expected 10000 equal greetings, got {} items",
         items.len()
     );
     assert_eq!(code, 1000);

@@ -21,7 +21,7 @@ async fn node() -> Result<Node> {
 }
 
 /// Checks that the node still serves another client.
-async fn serves(node: &Node) -> Result<()> {
+async fn check_still_serving(node: &Node) -> Result<()> {
     let reply = node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?;
     ensure!(reply.code == 200, "another client's call failed with {}: {}", reply.code, reply.text());
     node.check_no_panic()
@@ -58,29 +58,29 @@ async fn connect_and_send(node: &Node, text: &[u8]) -> Result<TcpStream> {
 async fn hundreds_of_clients_with_stalled_headers_block_nobody_and_are_disconnected() -> Result<()> {
     let node = node().await?;
     let before = open_files(&node)?;
-    let begun: [&[u8]; 5] = [
+    let partial_requests: [&[u8]; 5] = [
         b"",
         b"PO",
         b"POST /v1/wallet/Credit HTTP/1.1\r\nHost: x\r\nX-Slow: ",
         b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
         b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0\0\0\x40\x01\x04\0\0\0\x01",
     ];
-    let mut held = vec![];
+    let mut connections = vec![];
     for n in 0..500 {
-        held.push(connect_and_send(&node, begun[n % begun.len()]).await?);
+        connections.push(connect_and_send(&node, partial_requests[n % partial_requests.len()]).await?);
     }
-    serves(&node).await?;
+    check_still_serving(&node).await?;
     // Sending an occasional byte must not reset the timeout.
     wait::pass(Duration::from_secs(10)).await;
-    for stream in &mut held {
+    for stream in &mut connections {
         let _ = stream.write_all(b"x").await;
     }
-    serves(&node).await?;
-    for mut stream in held {
+    check_still_serving(&node).await?;
+    for mut stream in connections {
         let received = read_until_closed(&mut stream).await?;
         ensure!(!received.contains("200 OK"), "{received}");
     }
-    serves(&node).await?;
+    check_still_serving(&node).await?;
     wait::until("the stalled connections to close", DISCONNECT_TIMEOUT, || async {
         Ok((open_files(&node)? <= before + 8).then_some(()))
     })
@@ -96,22 +96,22 @@ async fn stalled_bodies_block_nobody_and_are_released_when_their_clients_disconn
         format!("POST /v1/wallet/Credit HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {token}\r\n{more}\r\n\r\n{{")
             .into_bytes()
     };
-    let mut held = vec![];
+    let mut connections = vec![];
     for n in 0..400 {
         let more = if n % 2 == 0 { "Content-Length: 1000000" } else { "Transfer-Encoding: chunked" };
-        held.push(connect_and_send(&node, &head(more)).await?);
+        connections.push(connect_and_send(&node, &head(more)).await?);
     }
-    serves(&node).await?;
+    check_still_serving(&node).await?;
     // Half of the clients close only their sending side, so their requests will never be complete.
-    for stream in held.iter_mut().step_by(2) {
+    for stream in connections.iter_mut().step_by(2) {
         stream.shutdown().await?;
     }
-    for mut stream in held.drain(..).step_by(2) {
+    for mut stream in connections.drain(..).step_by(2) {
         let received = read_until_closed(&mut stream).await?;
         ensure!(!received.contains("200 OK"), "{received}");
     }
-    drop(held);
-    serves(&node).await?;
+    drop(connections);
+    check_still_serving(&node).await?;
     wait::until("the stalled connections to close", DISCONNECT_TIMEOUT, || async {
         Ok((open_files(&node)? <= before + 8).then_some(()))
     })
@@ -146,7 +146,7 @@ async fn oversized_request_headers_are_rejected() -> Result<()> {
         // With megabytes unread, a connection reset may discard the response.
         let code = received.split(' ').nth(1).unwrap_or("none");
         ensure!(["431", "414", "400", "none"].contains(&code), "{received}");
-        serves(&node).await?;
+        check_still_serving(&node).await?;
     }
     Ok(())
 }
@@ -163,15 +163,15 @@ async fn gzip_bombs_are_rejected_within_bounded_memory() -> Result<()> {
     let bomb = encoder.finish()?;
     ensure!(bomb.len() < 1 << 20, "the gzip bomb should be under 1 MiB, but has {} bytes", bomb.len());
     let headers = [("Content-Encoding", "gzip")];
-    let asked = (0..16).map(|_| http.send("POST", "/v1/wallet/Credit", &headers, &bomb));
-    for reply in futures::future::try_join_all(asked).await? {
+    let calls = (0..16).map(|_| http.send("POST", "/v1/wallet/Credit", &headers, &bomb));
+    for reply in futures::future::try_join_all(calls).await? {
         ensure!(reply.code == 413, "{}: {}", reply.code, reply.text());
         ensure!(reply.json()?["reason"] == "too_large", "{}", reply.text());
     }
     let grew = (memory_kb(&node, "VmHWM")? - before) >> 10;
     // Each of the 16 requests holds at most 8 MiB. Fully decompressed, they would take 8 GiB.
     ensure!(grew < 512, "the node's peak memory grew by {grew} MiB");
-    serves(&node).await
+    check_still_serving(&node).await
 }
 
 /// The node starts with a shell's usual soft limit on open files, which is lower than the number of connections in this
@@ -189,9 +189,9 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").under(few).start().await?;
     let before = memory_kb(&node, "VmRSS")?;
     let connect = |_| async { connect_and_send(&node, b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await };
-    let mut held: Vec<TcpStream> = stream::iter(0..5_000).map(connect).buffer_unordered(64).try_collect().await?;
+    let mut connections: Vec<TcpStream> = stream::iter(0..5_000).map(connect).buffer_unordered(64).try_collect().await?;
     let (mut answered, mut refused, mut hung_up) = (0, 0, 0);
-    for stream in &mut held {
+    for stream in &mut connections {
         let mut start = [0; 12];
         let read = timeout(DISCONNECT_TIMEOUT, stream.read_exact(&mut start)).await.context("no reply or close")?;
         match (read, &start) {
@@ -203,16 +203,16 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
         }
     }
     ensure!(answered >= CONNECTIONS_MAX, "too few served: {answered} answered, {refused} refused, {hung_up} closed");
-    ensure!(answered + refused + hung_up == 5_000 && refused > 0, "{answered}, {refused}, {hung_up}");
+    ensure!(answered + refused + hung_up == 5_000 && refused > 0, "some excess connections must get 503: {answered} answered, {refused} refused, {hung_up} closed");
     let grew = (memory_kb(&node, "VmRSS")?.saturating_sub(before)) >> 10;
-    ensure!(grew < 400, "the node's peak memory grew by {grew} MiB");
+    ensure!(grew < 400, "the node's resident memory grew by {grew} MiB");
     // The node is still at its connection limit, unless it has closed the idle connections. Once they are dropped,
     // other clients can connect.
-    drop(held);
+    drop(connections);
     wait::until("a healthy reply after the flood of connections", DISCONNECT_TIMEOUT, || async {
         let reply = node.caller().get("/healthz").await;
         Ok(reply.is_ok_and(|reply| reply.code == 200).then_some(()))
     })
     .await?;
-    serves(&node).await
+    check_still_serving(&node).await
 }

@@ -12,7 +12,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 use tokio_rustls::{TlsConnector, client::TlsStream};
 use tokio_tungstenite::tungstenite::http::Request;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 type Pair = CertifiedKey<KeyPair>;
 
@@ -49,9 +49,9 @@ async fn get(node: &Node, trusted: &Pair, path: &str) -> Result<String> {
 }
 
 async fn ready(node: &Node, trusted: &Pair) -> Result<()> {
-    let ask =
+    let poll =
         || async { Ok(get(node, trusted, "/readyz").await.ok().filter(|reply| reply.starts_with("HTTP/1.1 200"))) };
-    wait::until("a reply over TLS", SOON, ask).await.map(drop)
+    wait::until("a reply over TLS", TIMEOUT, poll).await.map(drop)
 }
 
 #[tokio::test]
@@ -68,7 +68,7 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
     tokio::spawn(connection);
 
     fs::write(node.setup.folder().join("cert"), new.cert.pem())?;
-    wait::until("log line about the mismatched key", SOON, || async { Ok(node.said().find("does not match")) }).await?;
+    wait::until("log line about the mismatched key", TIMEOUT, || async { Ok(node.stderr().find("does not match")) }).await?;
     get(&node, &old, "/healthz").await?;
     fs::write(node.setup.folder().join("key"), new.signing_key.serialize_pem())?;
     ready(&node, &new).await?;
@@ -80,7 +80,7 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
 
 #[tokio::test]
 async fn a_key_that_does_not_match_the_certificate_prevents_a_start() -> Result<()> {
-    let exit = spawn(&pair()?, &pair()?)?.ended(SOON).await?;
-    assert!(!exit.status.success() && exit.said.contains("does not match --tls-cert"), "{}", exit.said);
+    let exit = spawn(&pair()?, &pair()?)?.ended(TIMEOUT).await?;
+    assert!(!exit.status.success() && exit.stderr.contains("does not match --tls-cert"), "{}", exit.stderr);
     Ok(())
 }

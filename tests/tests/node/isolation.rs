@@ -53,7 +53,7 @@ async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) ->
     if endpoint.kind == Kind::Stream {
         return Ok(Observed { done: http.follow(&path(endpoint), request).await.is_ok(), body: Value::Null });
     }
-    let reply = http.call_once(&path(endpoint), request, &format!("{}-{step}", endpoint.service)).await?;
+    let reply = http.call_with_id(&path(endpoint), request, &format!("{}-{step}", endpoint.service)).await?;
     let mut body = reply.json()?;
     clear_provider_times(&mut body);
     Ok(Observed { done: reply.code == 200, body })
@@ -108,10 +108,10 @@ impl ActualValues {
         documented == observed
     }
 
-    pub fn put_in(&self, request: &Value) -> Value {
+    pub fn substitute(&self, request: &Value) -> Value {
         match request {
-            Value::Object(fields) => fields.iter().map(|(name, part)| (name.clone(), self.put_in(part))).collect(),
-            Value::Array(items) => items.iter().map(|part| self.put_in(part)).collect(),
+            Value::Object(fields) => fields.iter().map(|(name, part)| (name.clone(), self.substitute(part))).collect(),
+            Value::Array(items) => items.iter().map(|part| self.substitute(part)).collect(),
             Value::String(text) => json!(self.0.get(text).unwrap_or(text)),
             other => other.clone(),
         }
@@ -124,14 +124,14 @@ async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: 
         return Ok(());
     }
     let name = format!("intruder-{:x}", rand::random::<u64>());
-    let beside = send(&nodes[0].new_account(&name).await?, endpoint, request, step).await?;
-    let apart = send(&nodes[1].new_account(&name).await?, endpoint, request, step).await?;
+    let on_shared = send(&nodes[0].new_account(&name).await?, endpoint, request, step).await?;
+    let on_control = send(&nodes[1].new_account(&name).await?, endpoint, request, step).await?;
     // Values are compared only for refusals and for reads of stored data. Created objects get different ids and times,
     // and a stateless endpoint has no data to leak.
-    let is_fixed = !apart.done || (endpoint.reads && endpoint.kind != Kind::Local);
-    let places = |observed: &Observed| leaves(&observed.body, String::new()).into_keys().collect::<Vec<_>>();
-    let same = if is_fixed { beside == apart } else { beside.done && places(&beside) == places(&apart) };
-    ensure!(same, "{} {request}:\non the owner's node: {beside:?}\non the control node: {apart:?}", endpoint.id());
+    let is_fixed = !on_control.done || (endpoint.reads && endpoint.kind != Kind::Local);
+    let paths = |observed: &Observed| leaves(&observed.body, String::new()).into_keys().collect::<Vec<_>>();
+    let same = if is_fixed { on_shared == on_control } else { on_shared.done && paths(&on_shared) == paths(&on_control) };
+    ensure!(same, "{} {request}:\non the owner's node: {on_shared:?}\non the control node: {on_control:?}", endpoint.id());
     Ok(())
 }
 
@@ -169,17 +169,17 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
         {
             provider.configure(operator).await?;
         }
-        let (mut real, mut fared) = (ActualValues::default(), Vec::new());
+        let (mut real, mut results) = (ActualValues::default(), Vec::new());
         for (step, (endpoint, example)) in steps.iter().enumerate() {
-            let request = real.put_in(&example.request);
+            let request = real.substitute(&example.request);
             leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
             let observed = send_as_owner(&owner, endpoint, &request, step).await?;
             leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
-            fared.push((real.learn(&example.response, &observed.body), observed));
+            results.push((real.learn(&example.response, &observed.body), observed));
         }
         let mut real = ActualValues::default();
-        for (step, ((endpoint, example), (as_documented, observed))) in steps.iter().zip(fared).enumerate() {
-            let alone = send_as_owner(&undisturbed, endpoint, &real.put_in(&example.request), step).await?;
+        for (step, ((endpoint, example), (as_documented, observed))) in steps.iter().zip(results).enumerate() {
+            let alone = send_as_owner(&undisturbed, endpoint, &real.substitute(&example.request), step).await?;
             // Each cluster picks its own `wordle` word of the day, so one of the two may match the example by chance.
             let is_chance = endpoint.kind == Kind::Local || endpoint.service == "wordle";
             let is_fixed = real.learn(&example.response, &alone.body) && !is_chance;
@@ -199,12 +199,12 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
 async fn a_stream_receives_only_its_own_accounts_items() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (ours, theirs) = (node.caller().new_account("ours").await?, node.caller().new_account("theirs").await?);
-    for (listen, say) in [("mq/Subscribe", "mq/Publish"), ("event/Consume", "event/Publish")] {
-        let mut observed = ours.follow(&format!("/v1/{listen}"), &json!({"topic": "t"})).await?;
+    for (subscribe, publish) in [("mq/Subscribe", "mq/Publish"), ("event/Consume", "event/Publish")] {
+        let mut observed = ours.follow(&format!("/v1/{subscribe}"), &json!({"topic": "t"})).await?;
         for (http, from) in [(&theirs, "theirs"), (&ours, "ours")] {
-            http.call(&format!("/v1/{say}"), &json!({"topic": "t", "message": {"from": from}})).await?.done()?;
+            http.call(&format!("/v1/{publish}"), &json!({"topic": "t", "message": {"from": from}})).await?.done()?;
         }
-        assert_eq!(observed.next().await?.context("the stream ended")?["message"]["from"], "ours", "{listen}");
+        assert_eq!(observed.next().await?.context("the stream ended")?["message"]["from"], "ours", "{subscribe}");
     }
     node.check_no_panic()
 }
@@ -216,14 +216,14 @@ async fn an_insufficient_scope_is_rejected_at_every_endpoint() -> Result<()> {
     let (reader, writer) = (root.new_token("", &["*:read"]).await?, root.new_token("", &["*:write"]).await?);
     for service in &all {
         let others: Vec<_> = all.iter().map(|other| other.name()).filter(|name| *name != service.name()).collect();
-        let stranger = root.new_token("", &others).await?.token.unwrap_or_default();
-        let stranger = client::Client::builder().node(node.listen().to_string()).token(stranger).connect().await?;
+        let other_scopes = root.new_token("", &others).await?.token.unwrap_or_default();
+        let other_scopes = client::Client::builder().node(node.listen().to_string()).token(other_scopes).connect().await?;
         for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal) {
             let (may, may_not) = if endpoint.reads { (&reader, &writer) } else { (&writer, &reader) };
             // The body is not an object, so an authorised call fails with 400 when it is parsed.
             assert_eq!(may.call(&path(endpoint), &json!(1)).await?.code, 400, "{}", endpoint.id());
             assert_eq!(may_not.call(&path(endpoint), &json!(1)).await?.code, 403, "{}", endpoint.id());
-            let refused = stranger.call_json(endpoint.service, endpoint.name, &json!({})).await.unwrap_err();
+            let refused = other_scopes.call_json(endpoint.service, endpoint.name, &json!({})).await.unwrap_err();
             assert_eq!(refused.answer().context("no answer")?.reason, "insufficient_scope", "{}", endpoint.id());
         }
     }

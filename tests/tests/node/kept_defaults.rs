@@ -16,9 +16,9 @@ async fn spam_check(node: &Node) -> Result<(bool, bool)> {
 
 #[tokio::test]
 async fn the_spam_check_is_off_in_a_new_cluster_and_stays_on_in_an_upgraded_one() -> Result<()> {
-    for (founded_by, is_on) in [("2-5", false), ("2-4", true)] {
+    for (initial_formats, is_on) in [("2-5", false), ("2-4", true)] {
         let setup = Setup::new(Verb::Start)?.arg("--mail").arg("outbox");
-        let mut node = setup.env("COMMONS_FORMATS", founded_by).start().await?;
+        let mut node = setup.env("COMMONS_FORMATS", initial_formats).start().await?;
         assert_eq!(spam_check(&node).await?, (is_on, is_on));
         node.stop().await?;
         node.setup.set_env("COMMONS_FORMATS", "2-5");

@@ -8,12 +8,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const MIB: u64 = 1 << 20;
 
 /// Returns a size that an environment variable can raise for a manual run.
-fn size_from_env(name: &str, usual: u64) -> u64 {
-    std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
+fn size_from_env(name: &str, default: u64) -> u64 {
+    std::env::var(name).ok().and_then(|value| value.parse().ok()).unwrap_or(default)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -35,18 +35,18 @@ async fn idle_streams_use_little_memory() -> Result<()> {
     println!("{streams} idle streams: {} MiB, {} before", after / MIB, before / MIB);
     ensure!(after < before + streams * (40 << 10), "each stream uses {} bytes", (after - before) / streams);
     // The streams still deliver items.
-    let said = event::PublishRequest { topic: "t7".into(), ..Default::default() };
-    clients[0].call(said).await?;
-    timeout(SOON, feeds[7].next()).await?.context("the stream ended early")??;
+    let publish = event::PublishRequest { topic: "t7".into(), ..Default::default() };
+    clients[0].call(publish).await?;
+    timeout(TIMEOUT, feeds[7].next()).await?.context("the stream ended early")??;
     node.check_no_panic()
 }
 
 /// Returns the median latency of 101 calls, in microseconds.
-async fn median(mut look: impl AsyncFnMut() -> Result<()>) -> Result<u128> {
+async fn median(mut call: impl AsyncFnMut() -> Result<()>) -> Result<u128> {
     let mut took = vec![];
     for _ in 0..101 {
         let began = Instant::now();
-        look().await?;
+        call().await?;
         took.push(began.elapsed().as_micros());
     }
     took.sort_unstable();
@@ -57,16 +57,16 @@ async fn median(mut look: impl AsyncFnMut() -> Result<()>) -> Result<u128> {
 async fn a_page_of_a_listing_can_be_read_regardless_of_the_number_of_rows() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("16").start().await?;
     let client = node.client().await?;
-    let (rows, mut there) = (size_from_env("ROWS", 1000), 0);
+    let (rows, mut written) = (size_from_env("ROWS", 1000), 0);
     for wanted in [1000, 10_000, 100_000, 1_000_000].into_iter().filter(|wanted| *wanted <= rows) {
         // Channels are listed from an index over all entities, events from one entity's table, and cache keys in key
         // order.
-        let news = |from: u64| event::PublishBatchRequest {
+        let batch = |from: u64| event::PublishBatchRequest {
             topic: "t".into(),
             events: (from..from + 1000).map(|_| event::News::default()).collect(),
         };
-        for from in (there..wanted).step_by(1000) {
-            client.call(news(from)).await?;
+        for from in (written..wanted).step_by(1000) {
+            client.call(batch(from)).await?;
             let channel = |n: u64| stream::CreateChannelRequest { name: format!("c{n}"), ..Default::default() };
             let made = (from..from + 1000).map(|n| client.call(channel(n)));
             futures::future::try_join_all(made).await?;
@@ -76,23 +76,23 @@ async fn a_page_of_a_listing_can_be_read_regardless_of_the_number_of_rows() -> R
                 .map(|from| client.call(cache::SetManyRequest { entries: (from..from + 100).map(entry).collect() }));
             futures::future::try_join_all(kept).await?;
         }
-        there = wanted;
-        let behind = client.call(cache::ListKeysRequest { limit: 500, ..Default::default() }).await?.cursor;
+        written = wanted;
+        let cursor = client.call(cache::ListKeysRequest { limit: 500, ..Default::default() }).await?.cursor;
         let keys = median(async || {
-            let asked = cache::ListKeysRequest { limit: 100, cursor: behind.clone(), ..Default::default() };
-            ensure!(client.call(asked).await?.keys.len() == 100);
+            let request = cache::ListKeysRequest { limit: 100, cursor: cursor.clone(), ..Default::default() };
+            ensure!(client.call(request).await?.keys.len() == 100);
             Ok(())
         });
         let keys = keys.await?;
         let channels = median(async || {
-            let asked = stream::ListChannelsRequest { limit: 100, ..Default::default() };
-            ensure!(client.call(asked).await?.channels.len() == 100);
+            let request = stream::ListChannelsRequest { limit: 100, ..Default::default() };
+            ensure!(client.call(request).await?.channels.len() == 100);
             Ok(())
         });
         let channels = channels.await?;
         let events = median(async || {
-            let asked = event::ReadRequest { topic: "t".into(), limit: 100, offset: (wanted / 2) as i32 };
-            ensure!(client.call(asked).await?.events.len() == 100);
+            let request = event::ReadRequest { topic: "t".into(), limit: 100, offset: (wanted / 2) as i32 };
+            ensure!(client.call(request).await?.events.len() == 100);
             Ok(())
         });
         let events = events.await?;
@@ -106,8 +106,8 @@ fn content(at: u64, length: usize) -> Vec<u8> {
     (at..at + length as u64).map(|at| (at.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 56) as u8).collect()
 }
 
-/// Uploads the file from offset `at` on. If `breaks` is set, the upload is interrupted at that offset.
-async fn put(http: &Http, size: u64, at: u64, breaks: Option<u64>) -> Result<String> {
+/// Uploads the file from offset `at` on. If `interrupt_at` is set, the upload is interrupted at that offset.
+async fn put(http: &Http, size: u64, at: u64, interrupt_at: Option<u64>) -> Result<String> {
     let mut stream = TcpStream::connect(http.at).await?;
     let head = format!(
         "PUT /v1/file/site/big HTTP/1.1\r\nHost: {}\r\nConnection: close\r\nAuthorization: Bearer {}\r\n\
@@ -117,13 +117,13 @@ async fn put(http: &Http, size: u64, at: u64, breaks: Option<u64>) -> Result<Str
         size - at,
     );
     stream.write_all(head.as_bytes()).await?;
-    let (end, mut at) = (breaks.unwrap_or(size), at);
+    let (end, mut at) = (interrupt_at.unwrap_or(size), at);
     while at < end {
         let length = (end - at).min(64 << 10) as usize;
         stream.write_all(&content(at, length)).await?;
         at += length as u64;
     }
-    if breaks.is_some() {
+    if interrupt_at.is_some() {
         return Ok(String::new());
     }
     let mut reply = String::new();
@@ -165,30 +165,30 @@ async fn a_large_transfer_resumes_after_a_kill_and_is_never_held_in_memory() -> 
     node.kill()?;
     node.restart().await?;
     let key = [("Idempotency-Key", "big")];
-    let far = http.send("HEAD", "/v1/file/site/big", &key, b"").await;
-    let at: u64 = match &far {
+    let progress = http.send("HEAD", "/v1/file/site/big", &key, b"").await;
+    let at: u64 = match &progress {
         Ok(reply) => reply.header("upload-offset").context("the reply has no Upload-Offset header")?.parse()?,
         Err(lost) => anyhow::bail!("{lost}"),
     };
     ensure!(at > size / 3 && at <= size / 2, "{at} of {size} bytes have arrived");
     let (before, began) = (node.memory("VmRSS")?, Instant::now());
-    let told = put(&http, size, at, None).await?;
-    ensure!(told.starts_with("HTTP/1.1 200"), "{told}");
+    let reply = put(&http, size, at, None).await?;
+    ensure!(reply.starts_with("HTTP/1.1 200"), "{reply}");
     let up = began.elapsed();
     get(&http, 0, size / 2).await?;
     let down = began.elapsed() - up;
     get(&http, size / 2 - 5, size).await?;
-    let most = node.memory("VmHWM")?;
+    let peak = node.memory("VmHWM")?;
     println!(
         "{} MiB up within {up:?}, as many down within {down:?}; {} MiB at most, {} before",
         (size - at) / MIB,
-        most / MIB,
+        peak / MIB,
         before / MIB
     );
-    ensure!(most < before + 128 * MIB, "the node's memory grew by {} MiB", (most - before) / MIB);
+    ensure!(peak < before + 128 * MIB, "the node's memory grew by {} MiB", (peak - before) / MIB);
     // A deleted file can no longer be read.
     ensure!(http.send("DELETE", "/v1/file/site/big", &[], b"").await?.code == 204);
-    wait::until("a 404 reply", SOON, || async { Ok((http.get("/v1/file/site/big").await?.code == 404).then_some(())) })
+    wait::until("a 404 reply", TIMEOUT, || async { Ok((http.get("/v1/file/site/big").await?.code == 404).then_some(())) })
         .await?;
     node.check_no_panic()
 }

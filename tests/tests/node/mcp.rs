@@ -15,8 +15,8 @@ async fn call(http: &Http, name: &str, arguments: Value) -> Result<Value> {
 }
 
 async fn tools(http: &Http) -> Result<Vec<String>> {
-    let told = http.call("/mcp", &request("tools/list", json!({}))).await?.done()?;
-    let tools = told["result"]["tools"].as_array().into_iter().flatten();
+    let reply = http.call("/mcp", &request("tools/list", json!({}))).await?.done()?;
+    let tools = reply["result"]["tools"].as_array().into_iter().flatten();
     Ok(tools.filter_map(|tool| tool["name"].as_str().map(String::from)).collect())
 }
 
@@ -24,9 +24,9 @@ async fn tools(http: &Http) -> Result<Vec<String>> {
 async fn mcp_is_off_unless_the_operator_names_scopes() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     assert_eq!(node.caller().call("/mcp", &request("tools/list", json!({}))).await?.code, 404);
-    for (scope, said) in [("admin", "only the catalogue's"), ("walet", "did you mean \"wallet\"")] {
-        let ran = commons(["start", "--data", "/dev/null", "--mcp", scope])?;
-        assert!(ran.code == Some(2) && ran.err.contains(said), "{ran:?}");
+    for (scope, expected) in [("admin", "only the catalogue's"), ("walet", "did you mean \"wallet\"")] {
+        let output = commons(["start", "--data", "/dev/null", "--mcp", scope])?;
+        assert!(output.code == Some(2) && output.err.contains(expected), "{output:?}");
     }
     Ok(())
 }

@@ -29,9 +29,9 @@ async fn start_nginx(node: &Node, at: SocketAddr) -> Result<Child> {
     std::fs::write(prefix.join("nginx.conf"), config)?;
     let nginx = if Path::new(DEBIAN_NGINX).exists() { DEBIAN_NGINX } else { "nginx" };
     // With `setpriv`, nginx also ends if the test process is killed.
-    let words = if binary::on_path("setpriv") { vec!["setpriv", "--pdeathsig", "KILL", nginx] } else { vec![nginx] };
-    let mut command = Command::new(words[0]);
-    command.args(&words[1..]).arg("-p").arg(&prefix).args(["-c", "nginx.conf", "-e", "stderr"]).kill_on_drop(true);
+    let argv = if binary::on_path("setpriv") { vec!["setpriv", "--pdeathsig", "KILL", nginx] } else { vec![nginx] };
+    let mut command = Command::new(argv[0]);
+    command.args(&argv[1..]).arg("-p").arg(&prefix).args(["-c", "nginx.conf", "-e", "stderr"]).kill_on_drop(true);
     let child = command.spawn().context("cannot start nginx; install nginx-light")?;
     let is_listening = || async move { Ok(TcpStream::connect(at).await.ok()) };
     wait::until("connection to nginx", Duration::from_secs(20), is_listening).await?;

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use() -> Result<()> {
@@ -25,7 +25,7 @@ async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use()
     assert_eq!(backup.code, Some(0), "{backup:?}");
     assert_eq!(Http::new(node.http(), None).get("/metrics").await?.code, 401);
     // On a busy machine, a scrape omits the metrics that take too long to collect.
-    let reply = wait::until("a scrape with all metrics", SOON, || async {
+    let reply = wait::until("a scrape with all metrics", TIMEOUT, || async {
         let reply = http.get("/metrics").await?;
         Ok(["commons_cluster_", "commons_outbox_", "commons_backup_age"]
             .iter()
@@ -48,7 +48,7 @@ async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use()
     let ops = [include_str!("../../../ops/alerts.yml"), include_str!("../../../ops/dashboard.json")].concat();
     let words = ops.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     for name in words.filter(|word| word.starts_with("commons_") || word.starts_with("process_")) {
-        assert!(text.lines().any(|line| line.split(['{', ' ']).next() == Some(name)), "ops/ uses missing {name}");
+        assert!(text.lines().any(|line| line.split(['{', ' ']).next() == Some(name)), "ops/ uses the metric {name}, which the node does not export");
     }
     node.check_no_panic()
 }
@@ -58,26 +58,26 @@ async fn a_slow_call_is_logged_with_its_account_but_without_its_payload() -> Res
     let node = Setup::new(Verb::Start)?.arg("--slow-call-ms=0").start().await?;
     let root = node.caller();
     let alice = root.new_account("alice").await?;
-    let ask = async |endpoint: &str, body: Value| root.call(&format!("/v1/_/{endpoint}"), &body).await;
+    let call = async |endpoint: &str, body: Value| root.call(&format!("/v1/_/{endpoint}"), &body).await;
     alice
-        .call_once("/v1/cache/Set", &json!({"key": "private-key", "value": "private-value"}), "order-17")
+        .call_with_id("/v1/cache/Set", &json!({"key": "private-key", "value": "private-value"}), "order-17")
         .await?
         .done()?;
 
-    let logs = ask("Logs", json!({"account": "alice", "level": "warn", "contains": "order-17"})).await?.done()?;
+    let logs = call("Logs", json!({"account": "alice", "level": "warn", "contains": "order-17"})).await?.done()?;
     let fields = &logs["lines"][0]["fields"];
     assert_eq!(
         (&logs["lines"][0]["message"], &fields["endpoint"]),
         (&json!("slow call"), &json!("cache.Set")),
         "{logs}"
     );
-    let trace = ask("Trace", json!({"id": fields["trace"]})).await?.done()?;
+    let trace = call("Trace", json!({"id": fields["trace"]})).await?.done()?;
     assert_eq!(trace["spans"][0]["attributes"]["request_id"], "order-17");
-    assert_eq!(ask("Traces", json!({"slow": true})).await?.done()?["spans"][0]["trace"], fields["trace"]);
+    assert_eq!(call("Traces", json!({"slow": true})).await?.done()?["spans"][0]["trace"], fields["trace"]);
     for other in [json!({"account": "bob"}), json!({"level": "error"}), json!({"contains": "order-18"})] {
-        assert_eq!(ask("Logs", other).await?.done()?["lines"], json!([]));
+        assert_eq!(call("Logs", other).await?.done()?["lines"], json!([]));
     }
-    let all = [node.said(), trace.to_string(), root.get("/metrics").await?.text()].concat();
+    let all = [node.stderr(), trace.to_string(), root.get("/metrics").await?.text()].concat();
     assert!(!all.contains("private-") && !all.contains("cmn_"), "{all}");
 
     assert_eq!(alice.get("/metrics").await?.code, 403);
@@ -92,14 +92,14 @@ async fn a_slow_call_is_logged_with_its_account_but_without_its_payload() -> Res
         ("Logs", json!({"after": "noon"}), 400),
         ("Logs", json!({"node": 9}), 400),
     ] {
-        assert_eq!(ask(endpoint, body.clone()).await?.code, code, "{body}");
+        assert_eq!(call(endpoint, body.clone()).await?.code, code, "{body}");
     }
     node.check_no_panic()
 }
 
 /// Accepts one request and answers it with `status`. Returns the request's headers and its first span.
 async fn collect(listener: &TcpListener, status: u16) -> Result<(String, Value)> {
-    let (mut stream, mut head) = (timeout(SOON, listener.accept()).await??.0, String::new());
+    let (mut stream, mut head) = (timeout(TIMEOUT, listener.accept()).await??.0, String::new());
     while !head.ends_with("\r\n\r\n") {
         head.push(stream.read_u8().await?.to_ascii_lowercase().into());
     }

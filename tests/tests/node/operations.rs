@@ -15,7 +15,7 @@ use tests::http::{Http, Reply};
 use tests::{Node, Setup, Verb, binary, wait};
 use tokio::net::TcpStream;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn small() -> Result<Setup> {
     Ok(Setup::new(Verb::Start)?.arg("--groups").arg("1"))
@@ -40,8 +40,8 @@ async fn idle_connections_leave_enough_file_descriptors_for_storage() -> Result<
         client.call_json("cache", "Set", &json!({"key": key.to_string(), "value": "x".repeat(500 << 10)})).await?;
     }
     let open = fs::read_dir(format!("/proc/{}/fd", node.pid()))?.count();
-    ensure!(open < 192 && !node.said().contains("Too many open files"), "{open} files are open: {}", node.said());
-    ensure!(node.said().matches("too many are open").count() <= 2, "{}", node.said());
+    ensure!(open < 192 && !node.stderr().contains("Too many open files"), "{open} files are open: {}", node.stderr());
+    ensure!(node.stderr().matches("too many are open").count() <= 2, "{}", node.stderr());
     Ok(())
 }
 
@@ -74,7 +74,7 @@ async fn the_forwarded_client_address_is_logged_only_if_the_proxy_is_trusted() -
         let strict = json!({"account": "acme", "scopes": ["cache"], "strict": true});
         forwarded(&node, &token, "192.0.2.7", "/v1/account/CreateToken", &strict).await?;
         forwarded(&node, &token, "192.0.2.7", "/v1/_/Undrain", &json!({"node": 1})).await?;
-        let entries = wait::until("three audit entries", SOON, || async {
+        let entries = wait::until("three audit entries", TIMEOUT, || async {
             let log = node.caller().call("/v1/account/Audit", &json!({})).await?.done()?;
             Ok(log["entries"].as_array().filter(|entries| entries.len() >= 3).cloned())
         });
@@ -83,7 +83,7 @@ async fn the_forwarded_client_address_is_logged_only_if_the_proxy_is_trusted() -
         for _ in 0..3 {
             forwarded(&node, "cmn_wrong", "192.0.2.7", "/v1/cache/Get", &json!({})).await?;
         }
-        let log = node.said();
+        let log = node.stderr();
         ensure!(log.matches(&format!("refused a token client={expected}")).count() == 1, "{log}");
         ensure!(!log.contains("cmn_wrong"), "{log}");
     }
@@ -112,12 +112,12 @@ async fn root_leaves_no_files_in_another_users_data_directory() -> Result<()> {
     let (data, secret) = (node.data().display().to_string(), fs::read_to_string(node.path("secret"))?);
     fs::set_permissions(node.setup.folder(), fs::Permissions::from_mode(0o755))?;
     ensure!(std::process::Command::new("chown").args(["-R", &NOBODY.to_string(), &data]).status()?.success());
-    for (ran, code) in [
+    for (output, code) in [
         (commons(["repair", "--data", &data])?, 0),
         (commons_reading(["secret", "set", "--data", &data], &secret)?, 0),
         (commons(["recover", "--lost-quorum", "--data", &data])?, 1),
     ] {
-        ensure!(ran.code == Some(code) && ran.err.contains("running as user 65534"), "{ran:?}");
+        ensure!(output.code == Some(code) && output.err.contains("running as user 65534"), "{output:?}");
     }
     ensure!(owners(&node.data())?.iter().all(|owner| *owner == NOBODY));
     Ok(())
@@ -132,11 +132,11 @@ async fn the_scrubber_finds_damage_in_rows_that_nobody_reads() -> Result<()> {
         let row = json!({"key": key.to_string(), "value": Alphanumeric.sample_string(&mut random, 200 << 10)});
         node.caller().call("/v1/cache/Set", &row).await?.done()?;
     }
-    wait::until("a scrub", SOON, || async { Ok((node.metric("scrub_passes").await? > 0.0).then_some(())) }).await?;
+    wait::until("a scrub", TIMEOUT, || async { Ok((node.metric("scrub_passes").await? > 0.0).then_some(())) }).await?;
     node.stop().await?;
     flip_in_largest_table(&node.data())?;
     node.restart().await?;
-    wait::until("the damage", SOON, || async { Ok((node.metric("scrub_failing").await? > 0.0).then_some(())) }).await?;
+    wait::until("the damage", TIMEOUT, || async { Ok((node.metric("scrub_failing").await? > 0.0).then_some(())) }).await?;
     ensure!(node.metric("scrub_passes").await? == 0.0);
     node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?.done().map(drop)
 }

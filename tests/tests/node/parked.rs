@@ -14,26 +14,26 @@ async fn the_parked_commands_report_empty_lists_and_unknown_ids() -> Result<()> 
     let (key, address) = (node.token().unwrap_or_default(), node.listen().to_string());
     let cli = |line: &str| commons(["--node", &address, "--token", &key].into_iter().chain(line.split(' ')));
     for line in ["parked", "parked list --service wallet --account local --limit 7", "parked retry --all"] {
-        let ran = cli(line)?;
-        let said = if line.ends_with("all") { "0 sent again" } else { "nothing is parked" };
-        assert!(ran.code == Some(0) && ran.out.starts_with(said), "{line}: {ran:?}");
+        let output = cli(line)?;
+        let expected = if line.ends_with("all") { "0 sent again" } else { "nothing is parked" };
+        assert!(output.code == Some(0) && output.out.starts_with(expected), "{line}: {output:?}");
     }
     assert_eq!(cli("--output json parked")?.json()?, json!({"messages": [], "cursor": ""}));
     for verb in ["retry", "drop"] {
-        let ran = cli(&format!("--output json parked {verb} {ID}"))?;
-        assert_eq!(ran.json()?, json!({"done": [], "gone": [ID]}), "{verb}");
-        let ran = cli(&format!("parked {verb} {ID}"))?;
-        assert!(ran.out.contains(&format!("{ID} is not parked")), "{ran:?}");
+        let output = cli(&format!("--output json parked {verb} {ID}"))?;
+        assert_eq!(output.json()?, json!({"done": [], "gone": [ID]}), "{verb}");
+        let output = cli(&format!("parked {verb} {ID}"))?;
+        assert!(output.out.contains(&format!("{ID} is not parked")), "{output:?}");
     }
-    for (line, said) in [
+    for (line, expected) in [
         ("parked drop nonsense", "not the name of a parked message"),
         ("parked drop wallet.999.local.17.wallet.1.1", "no group 999"),
         ("parked retry nobody.1.local.17.wallet.1.1", "there is no \"nobody\""),
         ("parked --service nobody", "there is no \"nobody\""),
         ("parked --cursor nonsense", "cursor: not one that this endpoint gave"),
     ] {
-        let ran = cli(line)?;
-        assert!(ran.code == Some(1) && ran.err.contains(said), "{line}: {ran:?}");
+        let output = cli(line)?;
+        assert!(output.code == Some(1) && output.err.contains(expected), "{line}: {output:?}");
     }
     assert_eq!(cli("parked retry")?.code, Some(2));
     node.check_no_panic()
@@ -42,15 +42,15 @@ async fn the_parked_commands_report_empty_lists_and_unknown_ids() -> Result<()> 
 #[tokio::test]
 async fn the_parked_endpoints_work_over_http_and_need_the_token() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
-    let (http, stranger) = (node.caller(), tests::http::Http::new(node.http(), None));
-    for (endpoint, body, told) in [
+    let (http, anonymous) = (node.caller(), tests::http::Http::new(node.http(), None));
+    for (endpoint, body, expected) in [
         ("Parked", json!({}), json!({"messages": [], "cursor": ""})),
         ("RetryParked", json!({"ids": [ID]}), json!({"done": [], "gone": [ID]})),
         ("DropParked", json!({"ids": [ID, ID]}), json!({"done": [], "gone": [ID]})),
     ] {
         let path = format!("/v1/_/{endpoint}");
-        assert_eq!(http.call(&path, &body).await?.done()?, told, "{endpoint}");
-        assert_eq!(stranger.call(&path, &body).await?.code, 401, "{endpoint}");
+        assert_eq!(http.call(&path, &body).await?.done()?, expected, "{endpoint}");
+        assert_eq!(anonymous.call(&path, &body).await?.code, 401, "{endpoint}");
     }
     let many: Vec<&str> = vec![ID; 1001];
     for (endpoint, body) in [

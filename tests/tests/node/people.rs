@@ -20,10 +20,10 @@ fn mail() -> Value {
 }
 
 /// Makes a call twice under one request id, and checks that both replies are the same.
-async fn twice(http: &Http, endpoint: &str, body: &Value) -> Result<Value> {
+async fn call_twice(http: &Http, endpoint: &str, body: &Value) -> Result<Value> {
     let path = format!("/v1/user/{endpoint}");
-    let first = http.call_once(&path, body, endpoint).await?.done()?;
-    assert_eq!(http.call_once(&path, body, endpoint).await?.done()?, first, "{endpoint}");
+    let first = http.call_with_id(&path, body, endpoint).await?.done()?;
+    assert_eq!(http.call_with_id(&path, body, endpoint).await?.done()?, first, "{endpoint}");
     Ok(first)
 }
 
@@ -31,23 +31,23 @@ async fn twice(http: &Http, endpoint: &str, body: &Value) -> Result<Value> {
 async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Result<()> {
     let mut node = Setup::new(Verb::Start)?.arg("--mail=outbox").env("RUST_LOG", "trace").start().await?;
     let (http, [old, new]) = (node.caller(), PASSWORDS);
-    let id = twice(&http, "Create", &joe()).await?["account"]["id"].clone();
-    twice(
+    let id = call_twice(&http, "Create", &joe()).await?["account"]["id"].clone();
+    call_twice(
         &http,
         "UpdatePassword",
         &json!({"userId": id, "oldPassword": old, "newPassword": new, "confirmPassword": new}),
     )
     .await?;
-    let session = twice(&http, "Login", &json!({"username": "joe", "password": new})).await?["session"]["id"].clone();
+    let session = call_twice(&http, "Login", &json!({"username": "joe", "password": new})).await?["session"]["id"].clone();
     // Reusing a request id must not let a caller guess passwords without the attempts being counted.
     for (password, code) in [("a guess", 401), ("another", 422), (new, 422)] {
         let guess = json!({"username": "joe", "password": password});
-        assert_eq!(http.call_once("/v1/user/Login", &guess, "guess").await?.code, code);
+        assert_eq!(http.call_with_id("/v1/user/Login", &guess, "guess").await?.code, code);
     }
     let outcome = http.get("/v1/_/outcome/guess").await?.text();
     assert!(!outcome.contains("argon2"), "{outcome}");
 
-    twice(&http, "SendVerificationEmail", &mail()).await?;
+    call_twice(&http, "SendVerificationEmail", &mail()).await?;
     let mails = http.call("/v1/user/Outbox", &json!({})).await?.done()?["mails"].clone();
     assert_eq!(mails.as_array().map(Vec::len), Some(1));
     let link = mails[0]["text"].as_str().context("the mail has no text")?;
@@ -62,7 +62,7 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
 
     node.kill()?;
     let files = contents(&node.data())?;
-    let all: Vec<_> = files.values().map(|bytes| String::from_utf8_lossy(bytes)).chain([node.said().into()]).collect();
+    let all: Vec<_> = files.values().map(|bytes| String::from_utf8_lossy(bytes)).chain([node.stderr().into()]).collect();
     let is_there = |text: &str| all.iter().any(|content| content.contains(text));
     let secrets = [old, new, session.as_str().context("no id")?, link.split(['=', '&']).nth(1).context("no token")?];
     assert_eq!((is_there("joe@example.com"), secrets.map(is_there)), (true, [false; 4]));
@@ -71,10 +71,10 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
 
 /// Answers one request with this status, and returns the request.
 async fn provider(listener: &TcpListener, status: u16) -> Result<String> {
-    let (mut stream, mut heard) = (listener.accept().await?.0, vec![]);
-    while !heard.ends_with(b"}}}") && stream.read_buf(&mut heard).await? > 0 {}
+    let (mut stream, mut request) = (listener.accept().await?.0, vec![]);
+    while !request.ends_with(b"}}}") && stream.read_buf(&mut request).await? > 0 {}
     stream.write_all(format!("HTTP/1.1 {status} So\r\nContent-Length: 0\r\n\r\n").as_bytes()).await?;
-    Ok(String::from_utf8(heard)?)
+    Ok(String::from_utf8(request)?)
 }
 
 #[tokio::test]
@@ -96,12 +96,12 @@ async fn mail_is_sent_once_and_without_a_provider_the_error_names_the_flag() -> 
     let (http, mail) = (node.caller(), mail());
     http.call("/v1/user/Create", &joe()).await?.done()?;
     for (id, status, code) in [("a", 202, 200), ("b", 500, 502)] {
-        let asked = tokio::time::timeout(std::time::Duration::from_secs(30), provider(&listener, status));
-        let (reply, heard) = tokio::join!(http.call_once(SEND, &mail, id), asked);
+        let received = tokio::time::timeout(std::time::Duration::from_secs(30), provider(&listener, status));
+        let (reply, request) = tokio::join!(http.call_with_id(SEND, &mail, id), received);
         assert_eq!(reply?.code, code);
-        assert!(heard??.contains("Bearer SG.key\r\n"));
+        assert!(request??.contains("Bearer SG.key\r\n"));
         // The provider accepts no second mail, so the retry must return the stored reply.
-        let again = http.call_once(SEND, &mail, id).await?;
+        let again = http.call_with_id(SEND, &mail, id).await?;
         assert!(again.code == code && !again.text().contains("provider"), "{}", again.text());
     }
     node.check_no_panic()
@@ -112,12 +112,12 @@ async fn change_feeds_and_idempotent_contact_imports_work_at_the_maximum_size() 
     let node = Setup::new(Verb::Start)?.start().await?;
     let http = node.caller();
     let mut events = http.follow("/v1/lists/Events", &json!({})).await?;
-    let made = http.call("/v1/lists/Create", &json!({"items": vec!["a".repeat(8192); 127]})).await?.done()?;
-    assert!(events.next().await?.context("the stream ended early")?["list"] == made["list"]);
+    let created = http.call("/v1/lists/Create", &json!({"items": vec!["a".repeat(8192); 127]})).await?.done()?;
+    assert!(events.next().await?.context("the stream ended early")?["list"] == created["list"]);
 
     let file = json!({"format": "csv", "content": format!("name{}", "\nAnn".repeat(services::contact::BATCH_MAX))});
     for _ in 0..2 {
-        http.call_once("/v1/contact/Import", &file, "import").await?.done()?;
+        http.call_with_id("/v1/contact/Import", &file, "import").await?.done()?;
     }
     let listed = http.call("/v1/contact/List", &json!({"limit": 1000})).await?.done()?;
     assert_eq!(listed["contacts"].as_array().map(Vec::len), Some(services::contact::BATCH_MAX));

@@ -10,19 +10,19 @@ use tests::{Setup, Verb, binary, is_alive, place, wait};
 #[tokio::test]
 async fn the_clients_example_runs_against_a_node() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.start().await?;
-    let ran = Command::new(binary::example("wallet")?)
+    let output = Command::new(binary::example("wallet")?)
         .env("COMMONS_NODE", node.listen().to_string())
         .env_remove("COMMONS_TOKEN")
         .output()?;
-    let (out, err) = (String::from_utf8_lossy(&ran.stdout), String::from_utf8_lossy(&ran.stderr));
-    ensure!(ran.status.success(), "{out}{err}");
+    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    ensure!(output.status.success(), "{out}{err}");
     ensure!(out.contains("balance 5") && out.contains("not enough for the rent"), "{out}");
     Ok(())
 }
 
 fn chaos(args: &[&str]) -> Result<(Option<i32>, String)> {
-    let ran = Command::new(env!("CARGO_BIN_EXE_chaos")).env("COMMONS_BIN", binary::commons()?).args(args).output()?;
-    Ok((ran.status.code(), String::from_utf8_lossy(&ran.stdout).into_owned()))
+    let output = Command::new(env!("CARGO_BIN_EXE_chaos")).env("COMMONS_BIN", binary::commons()?).args(args).output()?;
+    Ok((output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned()))
 }
 
 #[test]

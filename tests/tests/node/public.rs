@@ -26,8 +26,8 @@ async fn a_short_link_redirects_and_counts_only_get_requests() -> Result<()> {
         [("HEAD", "x", "/u/go"), ("GET", "x", "/u/go?utm=1"), ("GET", "U.example.com:443", "/go")]
     {
         let reply = http.visitor().send(method, path, &[("Host", host)], b"").await?;
-        let told = (reply.code, reply.header("location"), reply.header("cache-control"));
-        assert_eq!(told, (302, Some(to), Some("private, max-age=0")), "{path}: {}", reply.text());
+        let actual = (reply.code, reply.header("location"), reply.header("cache-control"));
+        assert_eq!(actual, (302, Some(to), Some("private, max-age=0")), "{path}: {}", reply.text());
     }
     assert_eq!(http.call("/v1/url/List", &json!({"shortURL": "go"})).await?.done()?["urlPairs"][0]["hitCount"], "2");
     for gone in ["/u/go", "/u/never", "/u/"] {
@@ -68,12 +68,12 @@ async fn a_private_file_is_reported_as_missing_on_every_public_path() -> Result<
     let link = publish(&http, "open.txt", "for all").await?;
     assert_eq!(http.visit(&link, &[]).await?.text(), "for all");
     assert_eq!(http.call("/v1/file/Serve", &json!({})).await?.json()?["reason"], "no_such_endpoint");
-    let beside = |name| link.replace("open.txt", name);
-    let none = http.visit(&beside("secret"), &[]).await?;
+    let sibling = |name| link.replace("open.txt", name);
+    let none = http.visit(&sibling("secret"), &[]).await?;
     http.call("/v1/file/Save", &json!({"file": {"project": "my site", "path": "secret"}})).await?.done()?;
-    assert_eq!((none.code, none.text()), (404, http.get(&beside("secret")).await?.text()), "a token must not help");
+    assert_eq!((none.code, none.text()), (404, http.get(&sibling("secret")).await?.text()), "a private file must look like a missing one, even with a token");
     for trick in ["open.txt/../secret", "x/%2e%2e/open.txt", "secret%00open.txt", "/secret", "%ff", ""] {
-        assert_eq!(http.visit(&beside(trick), &[]).await?.code, 404, "{trick}");
+        assert_eq!(http.visit(&sibling(trick), &[]).await?.code, 404, "{trick}");
     }
     assert_eq!(http.visit("/files/local/my%20site/open.txt", &[]).await?.code, 404);
     node.check_no_panic()
@@ -82,7 +82,7 @@ async fn a_private_file_is_reported_as_missing_on_every_public_path() -> Result<
 #[tokio::test]
 async fn uploaded_content_cannot_run_as_a_page_or_script_in_the_nodes_origin() -> Result<()> {
     let node = node().await?;
-    let (http, apart) = (node.caller(), [("Host", "files.example.com")]);
+    let (http, files_host) = (node.caller(), [("Host", "files.example.com")]);
     let rows = [
         ("a.html", "text/html; charset=utf-8", "attachment"),
         ("a.svg", "image/svg+xml", "attachment"),
@@ -92,16 +92,16 @@ async fn uploaded_content_cannot_run_as_a_page_or_script_in_the_nodes_origin() -
     ];
     for (name, media, disposition) in rows {
         let link = publish(&http, name, "<script>alert(1)</script>").await?;
-        let (here, there) = (http.visit(&link, &[]).await?, http.visit(&link["/files".len()..], &apart).await?);
-        assert_eq!((here.header("content-type"), here.header("content-disposition")), (Some(media), Some(disposition)));
-        assert_eq!(there.header("content-disposition"), Some("inline"));
-        for reply in [here, there] {
+        let (on_main_host, on_files_host) = (http.visit(&link, &[]).await?, http.visit(&link["/files".len()..], &files_host).await?);
+        assert_eq!((on_main_host.header("content-type"), on_main_host.header("content-disposition")), (Some(media), Some(disposition)));
+        assert_eq!(on_files_host.header("content-disposition"), Some("inline"));
+        for reply in [on_main_host, on_files_host] {
             assert!(reply.header("content-security-policy").is_some_and(|policy| policy.starts_with("sandbox;")));
             assert_eq!(reply.header("x-content-type-options"), Some("nosniff"));
         }
     }
     for own in ["/", "/status", "/v1/helloworld/Call"] {
-        assert_eq!((http.get(own).await?.code, http.send("GET", own, &apart, b"").await?.code), (200, 404), "{own}");
+        assert_eq!((http.get(own).await?.code, http.send("GET", own, &files_host, b"").await?.code), (200, 404), "{own}");
     }
     node.check_no_panic()
 }

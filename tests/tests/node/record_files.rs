@@ -4,9 +4,9 @@ use anyhow::Result;
 use serde_json::{Value, json};
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use tests::backups::operate;
-use tests::cli::Ran;
-use tests::place::Place;
+use tests::backups::run_cli;
+use tests::cli::CommandOutput;
+use tests::place::TempDir;
 use tests::{Node, Setup, Verb, binary, wait};
 
 /// The bcrypt hash of "a long password".
@@ -14,12 +14,12 @@ const HASH: &str = "$2a$04$abcdefghijklmnopqrstuunJ0u00SLiuoTA7qEltWZhxMUdJFZu5q
 
 struct Site {
     node: Node,
-    place: Place,
+    temp_dir: TempDir,
 }
 
 impl Site {
     async fn start() -> Result<Site> {
-        let site = Site { node: Setup::new(Verb::Start)?.start().await?, place: Place::new()? };
+        let site = Site { node: Setup::new(Verb::Start)?.start().await?, temp_dir: TempDir::new()? };
         let people = json!({
             "schema": {"required": ["name"], "properties": {
                 "name": {"type": "string"}, "zip": {"type": "string"}, "n": {"type": "integer"}, "tags": {"type": "array"}}},
@@ -37,16 +37,16 @@ impl Site {
     }
 
     fn path(&self, name: &str) -> String {
-        self.place.path().join(name).display().to_string()
+        self.temp_dir.path().join(name).display().to_string()
     }
 
-    fn import(&self, table: &str, name: &str, content: &str, flags: &[&str]) -> Result<Ran> {
+    fn import(&self, table: &str, name: &str, content: &str, flags: &[&str]) -> Result<CommandOutput> {
         std::fs::write(self.path(name), content)?;
-        operate(&self.node, &[&["db", "import", table, &self.path(name), "-o", "json"], flags].concat())
+        run_cli(&self.node, &[&["db", "import", table, &self.path(name), "-o", "json"], flags].concat())
     }
 
     fn records(&self, table: &str) -> Result<Value> {
-        operate(&self.node, &["db", "export", table, "--format", "json"])?.json()
+        run_cli(&self.node, &["db", "export", table, "--format", "json"])?.json()
     }
 }
 
@@ -58,15 +58,15 @@ async fn bad_rows_are_reported_and_an_export_imports_as_the_same_records() -> Re
         "ID,Name,Zip,N,Team,Tags\na,=1+1,01234,1,7,\"[\"\"-x\"\"]\"\nb,\"two\nlines\",,2,,\nc,Cy,,1,,\nd,,,4,,\n\
          e,Ed,,5,8,\na,Al,,6,,\nf,{huge},,7,,\ng,'Tis,,25000000000000000001,,\n"
     );
-    let ran = site.import("app/people", "people.csv", &file, &[])?;
-    assert_eq!((ran.code, ran.json()?), (Some(1), json!({"imported": 3, "existing": 0, "failed": 5})), "{ran:?}");
-    let lines: Vec<_> = ran.err.lines().filter_map(|line| line.strip_prefix("line ")?.split_once(':')).collect();
-    assert_eq!(lines.iter().map(|(line, _)| *line).collect::<Vec<_>>(), ["5", "6", "7", "8", "9"], "{ran:?}");
+    let output = site.import("app/people", "people.csv", &file, &[])?;
+    assert_eq!((output.code, output.json()?), (Some(1), json!({"imported": 3, "existing": 0, "failed": 5})), "{output:?}");
+    let lines: Vec<_> = output.err.lines().filter_map(|line| line.strip_prefix("line ")?.split_once(':')).collect();
+    assert_eq!(lines.iter().map(|(line, _)| *line).collect::<Vec<_>>(), ["5", "6", "7", "8", "9"], "{output:?}");
     let people = site.records("app/people")?;
     assert_eq!(people[0], json!({"id": "a", "name": "=1+1", "zip": "01234", "n": 1, "team": "7", "tags": ["-x"]}));
 
     for name in ["out.csv", "out.json", "out.jsonl"] {
-        assert_eq!(operate(&site.node, &["db", "export", "app/people", &site.path(name)])?.out, "exported: 3\n");
+        assert_eq!(run_cli(&site.node, &["db", "export", "app/people", &site.path(name)])?.out, "exported: 3\n");
         let exported = std::fs::read_to_string(site.path(name))?;
         assert!(exported.contains("25000000000000000001"), "{exported}");
         assert_eq!(exported.contains("\"'=1+1\""), name == "out.csv", "{exported}");
@@ -82,7 +82,7 @@ async fn bad_rows_are_reported_and_an_export_imports_as_the_same_records() -> Re
     assert!(misspelt.code == Some(2) && misspelt.err.contains("no such column"), "{misspelt:?}");
     assert_eq!(site.records("app/copy")?, json!([]));
     assert_eq!(
-        operate(&site.node, &["db", "export", "app/people", &site.path("out.json"), "--query", "=="])?.code,
+        run_cli(&site.node, &["db", "export", "app/people", &site.path("out.json"), "--query", "=="])?.code,
         Some(1)
     );
     assert_eq!(serde_json::from_str::<Value>(&std::fs::read_to_string(site.path("out.json"))?)?, people);
@@ -98,8 +98,8 @@ async fn bad_rows_are_reported_and_an_export_imports_as_the_same_records() -> Re
     ]);
     std::fs::write(site.path("users.json"), users.to_string())?;
     for (imported, existing) in [(1, 0), (0, 1)] {
-        let ran = operate(&site.node, &["user", "import", &site.path("users.json"), "-o", "json"])?;
-        assert_eq!(ran.json()?, json!({"imported": imported, "existing": existing, "failed": 1}), "{ran:?}");
+        let output = run_cli(&site.node, &["user", "import", &site.path("users.json"), "-o", "json"])?;
+        assert_eq!(output.json()?, json!({"imported": imported, "existing": existing, "failed": 1}), "{output:?}");
     }
     site.call("user/Login", json!({"email": "kim@example.com", "password": "a long password"})).await?;
     let kim = site.call("user/Read", json!({"id": "u1"})).await?["account"].take();

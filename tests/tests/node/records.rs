@@ -15,8 +15,8 @@ use wire::JsonObject;
 
 const BATCH: usize = 100;
 
-fn size_from_env(name: &str, usual: usize) -> usize {
-    std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
+fn size_from_env(name: &str, default: usize) -> usize {
+    std::env::var(name).ok().and_then(|value| value.parse().ok()).unwrap_or(default)
 }
 
 fn person(n: usize) -> JsonObject {

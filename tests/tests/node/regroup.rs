@@ -5,7 +5,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tests::backups::operate;
+use tests::backups::run_cli;
 use tests::http::Http;
 use tests::{Node, Setup, Verb, cli, wait};
 use wire::Kind;
@@ -15,15 +15,15 @@ use wire::Kind;
 const REMOVALS: [&str; 6] = ["Delete", "Drop", "Truncate", "Remove", "Logout", "Clear"];
 
 /// The path and the body of a call that only reads.
-type Question = (String, Value);
+type ReadCall = (String, Value);
 
 fn setup() -> Result<Setup> {
     Ok(Setup::new(Verb::Start)?.arg("--public-url").arg("https://example.com").arg("--mail=outbox"))
 }
 
 /// Runs the examples of the services that store data, and returns the successful read-only calls among them.
-async fn run_examples(owner: &Http) -> Result<Vec<Question>> {
-    let mut questions = vec![];
+async fn run_examples(owner: &Http) -> Result<Vec<ReadCall>> {
+    let mut read_calls = vec![];
     for service in services::all().into_iter().filter(|service| !service.tables().is_empty()) {
         let mut actual = ActualValues::default();
         for (step, example) in service.examples().iter().enumerate() {
@@ -32,29 +32,29 @@ async fn run_examples(owner: &Http) -> Result<Vec<Question>> {
             let Some(endpoint) = endpoint.filter(|it| is_kept && !it.internal && it.kind != Kind::Stream) else {
                 continue;
             };
-            let request = actual.put_in(&example.request);
+            let request = actual.substitute(&example.request);
             let observed = send_as_owner(owner, endpoint, &request, step).await?;
             actual.learn(&example.response, &observed.body);
             if observed.done && endpoint.reads && endpoint.kind != Kind::Local {
-                questions.push((path(endpoint), request));
+                read_calls.push((path(endpoint), request));
             }
         }
     }
-    Ok(questions)
+    Ok(read_calls)
 }
 
 /// Backs up `node`, and starts a paused copy with another number of groups.
 async fn copy(node: &Node, groups: usize) -> Result<Node> {
     let setup = setup()?;
     let paths = [setup.folder().join("backups"), node.path("secret"), setup.folder().join("data")];
-    let [place, secret, data] = paths.map(|path| path.display().to_string());
-    let made = operate(node, &["backup", "create", "--to", &place])?;
-    ensure!(made.code == Some(0), "{made:?}");
+    let [store, secret, data] = paths.map(|path| path.display().to_string());
+    let output = run_cli(node, &["backup", "create", "--to", &store])?;
+    ensure!(output.code == Some(0), "{output:?}");
     let groups_arg = groups.to_string();
     let restored = cli::commons([
         "restore",
         "--from",
-        &place,
+        &store,
         "--secret-file",
         &secret,
         "--data",
@@ -64,15 +64,15 @@ async fn copy(node: &Node, groups: usize) -> Result<Node> {
     ])?;
     ensure!(restored.code == Some(0), "{restored:?}");
     let copy = setup.start().await?;
-    let listed = operate(&copy, &["groups", "--output", "json"])?.json()?;
+    let listed = run_cli(&copy, &["groups", "--output", "json"])?.json()?;
     ensure!(listed["groups"].as_array().map(Vec::len) == Some(groups + 1), "{listed}");
     Ok(copy)
 }
 
-/// Returns the reply to each read-only call in `questions`, and the exported rows of each service.
-async fn observe(node: &Node, token: &str, questions: &[Question]) -> Result<BTreeMap<String, String>> {
+/// Returns the reply to each read-only call in `read_calls`, and the exported rows of each service.
+async fn observe(node: &Node, token: &str, read_calls: &[ReadCall]) -> Result<BTreeMap<String, String>> {
     let (owner, mut observed) = (Http::new(node.http(), Some(token.into())), BTreeMap::new());
-    for (path, request) in questions {
+    for (path, request) in read_calls {
         let answer = leaves(&owner.call(path, request).await?.json()?, String::new());
         observed.insert(format!("{path} {request}"), format!("{answer:?}"));
     }
@@ -93,14 +93,14 @@ async fn observe(node: &Node, token: &str, questions: &[Question]) -> Result<BTr
 async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice() -> Result<()> {
     let mut original = setup()?.start().await?;
     let operator = original.caller();
-    operator.registry("Create", json!({"account": "owner"})).await?;
-    let token = operator.registry("CreateToken", json!({"account": "owner", "scopes": ["*"]})).await?;
+    operator.call_account("Create", json!({"account": "owner"})).await?;
+    let token = operator.call_account("CreateToken", json!({"account": "owner", "scopes": ["*"]})).await?;
     let token = token["secret"].as_str().context("no secret")?;
     let owner = Http::new(original.http(), Some(token.into()));
-    let questions = run_examples(&owner).await?;
+    let read_calls = run_examples(&owner).await?;
     let credit = json!({"id": "retried", "amount": 70, "reference": "once"});
     owner.call("/v1/wallet/Create", &json!({"id": "retried"})).await?.done()?;
-    let first_reply = owner.call_once("/v1/wallet/Credit", &credit, "credit-1").await?.done()?;
+    let first_reply = owner.call_with_id("/v1/wallet/Credit", &credit, "credit-1").await?.done()?;
     let job = json!({"id": "tick", "name": "tick", "interval": "@every 10s", "callback": "http://127.0.0.1:1/"});
     owner.call("/v1/cron/Schedule", &job).await?.done()?;
 
@@ -109,9 +109,9 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     original.kill()?;
     let mut three = copy(&sixteen, 3).await?;
     let seven = copy(&three, 7).await?;
-    let before = observe(&sixteen, token, &questions).await?;
-    let moved = [observe(&three, token, &questions).await?, observe(&seven, token, &questions).await?];
-    let after = observe(&sixteen, token, &questions).await?;
+    let before = observe(&sixteen, token, &read_calls).await?;
+    let moved = [observe(&three, token, &read_calls).await?, observe(&seven, token, &read_calls).await?];
+    let after = observe(&sixteen, token, &read_calls).await?;
     // An answer that changes by itself, such as one with a signed link, cannot be compared.
     let stable: Vec<_> = before.iter().filter(|(name, answer)| after.get(*name) == Some(answer)).collect();
     ensure!(stable.len() >= 100 && stable.len() * 10 >= before.len() * 8, "{}/{} stable", stable.len(), before.len());
@@ -128,11 +128,11 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     three.kill()?;
 
     let owner = Http::new(seven.http(), Some(token.into()));
-    ensure!(owner.call_once("/v1/wallet/Credit", &credit, "credit-1").await?.done()? == first_reply);
+    ensure!(owner.call_with_id("/v1/wallet/Credit", &credit, "credit-1").await?.done()? == first_reply);
     ensure!(owner.call("/v1/wallet/Balance", &json!({"id": "retried"})).await?.done()?["balance"] == "70");
     let runs = async || owner.call("/v1/cron/Runs", &json!({"id": "tick"})).await?.done();
     let paused = runs().await?;
-    ensure!(operate(&seven, &["resume"])?.code == Some(0));
+    ensure!(run_cli(&seven, &["resume"])?.code == Some(0));
     wait::until("a cron run", Duration::from_secs(60), || async { Ok((runs().await? != paused).then_some(())) })
         .await?;
     [sixteen, seven].iter().try_for_each(Node::check_no_panic)

@@ -5,54 +5,54 @@ use serde_json::{Value, json};
 use services::space;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
-use tests::backups::operate;
-use tests::cli::{self, Ran};
+use tests::backups::run_cli;
+use tests::cli::{self, CommandOutput};
 use tests::http::Http;
-use tests::place::Place;
+use tests::place::TempDir;
 use tests::{Node, Setup, Verb, binary, signal, wait};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use wire::Bytes;
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A node with the account `shop`, and the directories for its backups and for scratch nodes.
 struct Site {
     node: Node,
     shop: Http,
-    store: Place,
-    scratch: Place,
+    store: TempDir,
+    scratch: TempDir,
 }
 
 impl Site {
     async fn start() -> Result<Site> {
         let node = Setup::new(Verb::Start)?.arg("--groups").arg("2").arg("--outbound").arg("private").start().await?;
         let shop = node.caller().new_account("shop").await?;
-        Ok(Site { node, shop, store: Place::new()?, scratch: Place::new()? })
+        Ok(Site { node, shop, store: TempDir::new()?, scratch: TempDir::new()? })
     }
 
     fn run(&self, args: &[&str]) -> Result<String> {
-        succeeded(operate(&self.node, args)?)
+        succeeded(run_cli(&self.node, args)?)
     }
 
     fn back_up(&self) -> Result<()> {
         self.run(&["backup", "create", "--to", &self.store.path().to_string_lossy()]).map(drop)
     }
 
-    /// Returns `words` with the flags that name the node, the backups and the scratch directory.
-    fn args(&self, words: &str) -> Vec<String> {
+    /// Returns `command` with the flags that name the node, the backups and the scratch directory.
+    fn args(&self, command: &str) -> Vec<String> {
         let paths = [self.store.path().into(), self.node.path("secret"), self.scratch.path().into()];
         let values = paths.map(|path| path.display().to_string());
         let values = values.into_iter().chain([self.node.listen().to_string(), self.node.token().unwrap_or_default()]);
         let flags = ["--from", "--secret-file", "--scratch", "--node", "--token"].into_iter().zip(values);
-        words.split(' ').map(String::from).chain(flags.flat_map(|(flag, value)| [flag.into(), value])).collect()
+        command.split(' ').map(String::from).chain(flags.flat_map(|(flag, value)| [flag.into(), value])).collect()
     }
 
     /// Runs a command that reads the backups, and checks that it cleans up.
-    fn command(&self, words: &str) -> Result<Ran> {
-        let ran = cli::commons(self.args(words).iter().map(String::as_str))?;
-        ensure!(self.scratch_directories()? == 0, "a scratch directory was left behind: {ran:?}");
-        Ok(ran)
+    fn command(&self, command: &str) -> Result<CommandOutput> {
+        let output = cli::commons(self.args(command).iter().map(String::as_str))?;
+        ensure!(self.scratch_directories()? == 0, "a scratch directory was left behind: {output:?}");
+        Ok(output)
     }
 
     fn restore(&self, flags: &str) -> Result<String> {
@@ -60,8 +60,8 @@ impl Site {
     }
 
     fn refuses(&self, flags: &str, why: &str) -> Result<()> {
-        let ran = self.command(&format!("restore {flags}"))?;
-        ensure!(ran.code == Some(1) && ran.err.contains(why), "{flags}: {ran:?}");
+        let output = self.command(&format!("restore {flags}"))?;
+        ensure!(output.code == Some(1) && output.err.contains(why), "{flags}: {output:?}");
         Ok(())
     }
 
@@ -72,8 +72,8 @@ impl Site {
         command.args(self.args("restore --account shop --replace")).env("COMMONS_CONFIG", "/dev/null");
         command.env("COMMONS_TEST_LOOPBACK_ONLY", "1").stdout(Stdio::piped()).stderr(Stdio::piped());
         let (child, operator) = (command.spawn()?, self.node.caller());
-        wait::until("the account to be suspended", SOON, || async {
-            Ok((operator.registry("Read", json!({"account": "shop"})).await?["suspended"] == true).then_some(()))
+        wait::until("the account to be suspended", TIMEOUT, || async {
+            Ok((operator.call_account("Read", json!({"account": "shop"})).await?["suspended"] == true).then_some(()))
         })
         .await?;
         Ok(child)
@@ -84,9 +84,9 @@ impl Site {
     }
 }
 
-fn succeeded(ran: Ran) -> Result<String> {
-    ensure!(ran.code == Some(0), "{ran:?}");
-    Ok(ran.out + &ran.err)
+fn succeeded(output: CommandOutput) -> Result<String> {
+    ensure!(output.code == Some(0), "{output:?}");
+    Ok(output.out + &output.err)
 }
 
 async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
@@ -128,8 +128,8 @@ async fn a_restored_account_has_its_data_and_its_timers_wait_until_it_is_resumed
     drop(receiver);
     let receiver = TcpListener::bind(address).await?;
 
-    let told = site.restore("--account shop --as again")?;
-    ensure!(told.contains("commons resume --account again"), "{told}");
+    let report = site.restore("--account shop --as again")?;
+    ensure!(report.contains("commons resume --account again"), "{report}");
     let again = operator.new_token("again", &["*"]).await?;
     ensure!(balance(&again).await? == "70");
     ensure!(call(&again, "secret/Get", json!({"key": "api"})).await?["value"] == "hunter2");
@@ -139,7 +139,7 @@ async fn a_restored_account_has_its_data_and_its_timers_wait_until_it_is_resumed
     ensure!(early.is_err(), "the scratch node or the paused account has made a call");
 
     site.run(&["resume", "--account", "again"])?;
-    tokio::time::timeout(SOON, receiver.accept()).await.context("the scheduled job did not run")??;
+    tokio::time::timeout(TIMEOUT, receiver.accept()).await.context("the scheduled job did not run")??;
     ensure!(site.run(&["resume", "--account", "again"])?.contains("no paused timers"));
     ensure!(!site.run(&["doctor"])?.contains("again"));
     site.node.check_no_panic()
@@ -162,11 +162,11 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
 
     let child = site.begin_restore().await?;
     signal(child.id(), "INT")?;
-    let ran = Ran::from(child.wait_with_output()?);
-    ensure!(ran.code == Some(1) && ran.err.contains("account shop may be incomplete"), "{ran:?}");
+    let output = CommandOutput::from(child.wait_with_output()?);
+    ensure!(output.code == Some(1) && output.err.contains("account shop may be incomplete"), "{output:?}");
     ensure!(site.scratch_directories()? == 0);
     ensure!(site.run(&["doctor"])?.contains("the restore of account shop has not finished"));
-    ensure!(operate(&site.node, &["resume", "--account", "shop"])?.err.contains("has not finished"));
+    ensure!(run_cli(&site.node, &["resume", "--account", "shop"])?.err.contains("has not finished"));
 
     // The first attempt ended before it erased anything.
     site.refuses("--account shop", "--replace")?;
@@ -176,19 +176,19 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
     child.kill()?;
     child.wait()?;
     let is_clean = || async { Ok((site.scratch_directories()? == 0).then_some(())) };
-    wait::until("the removal of the killed command's directory", SOON, is_clean).await?;
+    wait::until("the removal of the killed command's directory", TIMEOUT, is_clean).await?;
     let restores = call(&site.node.caller(), "_/Restores", json!({})).await?;
     let point = restores["unfinished"][0]["point"].as_str().context("no unfinished restore was recorded")?;
-    let (told, at) = (site.run(&["doctor"])?, format!("--at {point}"));
-    ensure!(told.contains("the restore of account shop has not finished") && told.contains(point), "{told}");
-    ensure!(ran.err.contains(&format!("{at} --replace")), "{ran:?}");
+    let (report, at) = (site.run(&["doctor"])?, format!("--at {point}"));
+    ensure!(report.contains("the restore of account shop has not finished") && report.contains(point), "{report}");
+    ensure!(output.err.contains(&format!("{at} --replace")), "{output:?}");
     site.refuses("--account shop", "--replace")?;
     // After this backup, the newest restore point is from a time when the account's restore was unfinished.
     site.back_up()?;
     site.refuses("--account shop --replace", &at)?;
     site.restore(&format!("--account shop --replace {at}"))?;
     let is_admitted = || async { Ok(balance(shop).await.ok()) };
-    ensure!(wait::until("the end of the suspension", SOON, is_admitted).await? == "70");
+    ensure!(wait::until("the end of the suspension", TIMEOUT, is_admitted).await? == "70");
     let later =
         async |http| call(http, "cache/Get", json!({"key": "later"})).await.is_ok_and(|got| got["value"] == "x");
     ensure!(!later(shop).await && later(other).await && balance(other).await? == "75");
@@ -211,7 +211,7 @@ async fn a_table_spread_over_groups_is_restored_with_indexes_rules_and_limits_an
     let page = site
         .node
         .caller()
-        .registry("CreatePublishableToken", json!({"account": "shop", "scopes": ["db", "user"]}))
+        .call_account("CreatePublishableToken", json!({"account": "shop", "scopes": ["db", "user"]}))
         .await?;
     let with_token = |token: &Value| Http::new(shop.at, token.as_str().map(String::from));
     let credentials = json!({"email": "ann@example.com", "password": "correct horse battery"});
@@ -308,11 +308,11 @@ async fn files_are_restored_with_their_metadata_and_existing_ones_only_with_repl
     let names = ["docs/large", "docs/empty", "other"].map(String::from).into();
     client.call(space::DeleteManyRequest { names }).await?;
     put("docs/kept", b"new", 0).await?;
-    wait::until("the file's expiry", SOON, || async { Ok(read("docs/brief").await.err()) }).await?;
+    wait::until("the file's expiry", TIMEOUT, || async { Ok(read("docs/brief").await.err()) }).await?;
 
-    let told = site.command("restore --account local --files docs/ -o json")?.json()?;
-    ensure!(told["copied"] == 2 && told["skipped"] == 1, "{told}");
-    ensure!(!was_backed_up || told["expired"] == json!({"space": 1}), "{told}");
+    let report = site.command("restore --account local --files docs/ -o json")?.json()?;
+    ensure!(report["copied"] == 2 && report["skipped"] == 1, "{report}");
+    ensure!(!was_backed_up || report["expired"] == json!({"space": 1}), "{report}");
     let file = read("docs/large").await?;
     ensure!(file.data.0 == large && file.visibility == "public" && file.metadata["by"] == "ann");
     ensure!(read("docs/empty").await?.size == 0 && read("docs/kept").await?.data.0 == b"new");
@@ -326,7 +326,7 @@ async fn files_are_restored_with_their_metadata_and_existing_ones_only_with_repl
 
 #[tokio::test]
 async fn an_account_is_restored_from_a_backup_of_release_0_1_1() -> Result<()> {
-    let (site, old) = (Site::start().await?, Place::new()?);
+    let (site, old) = (Site::start().await?, TempDir::new()?);
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/released/db3261c/backup.tar.xz");
     ensure!(Command::new("tar").args(["-xf", archive, "-C"]).arg(old.path()).status()?.success());
     let [from, secret] = ["backup", "n0/secret"].map(|name| old.path().join(name).display().to_string());
@@ -334,12 +334,12 @@ async fn an_account_is_restored_from_a_backup_of_release_0_1_1() -> Result<()> {
     let name = std::fs::read_dir(old.path().join("backup/manifests"))?.next().context("no manifest")??.file_name();
     let origin = [&*name.to_string_lossy(), "--from", &from, "--secret-file", &secret].map(String::from);
     let run =
-        |words: &[&str]| site.run(&words.iter().copied().chain(origin.iter().map(String::as_str)).collect::<Vec<_>>());
+        |args: &[&str]| site.run(&args.iter().copied().chain(origin.iter().map(String::as_str)).collect::<Vec<_>>());
     run(&["restore", "--account", "acme"])?;
     let acme = site.node.caller().new_token("acme", &["*"]).await?;
     ensure!(call(&acme, "db/ListTables", json!({})).await?["tables"][0].is_string());
-    let told = run(&["backup", "drill"])?;
-    ensure!(told.contains("the drill passed") && told.contains("the backup is of cluster"), "{told}");
+    let report = run(&["backup", "drill"])?;
+    ensure!(report.contains("the drill passed") && report.contains("the backup is of cluster"), "{report}");
     site.node.check_no_panic()
 }
 
@@ -349,17 +349,17 @@ async fn a_drill_is_recorded_for_the_doctor_and_also_runs_without_a_cluster() ->
     credit(&site.shop, 70).await?;
     site.back_up()?;
     ensure!(site.run(&["doctor"])?.contains("no restore drill has passed"));
-    let told = site.command("backup drill -o json")?.json()?;
-    ensure!(told["recorded"] == true && told["rows"].as_u64() > Some(0), "{told}");
+    let report = site.command("backup drill -o json")?.json()?;
+    ensure!(report["recorded"] == true && report["rows"].as_u64() > Some(0), "{report}");
     ensure!(site.run(&["doctor"])?.contains("the last restore drill passed at"));
 
     site.node.kill()?;
-    let told = succeeded(site.command("backup drill")?)?;
-    ensure!(told.contains("the drill passed") && told.contains("could not record the result"), "{told}");
+    let report = succeeded(site.command("backup drill")?)?;
+    ensure!(report.contains("the drill passed") && report.contains("could not record the result"), "{report}");
     let files = tests::place::contents(site.store.path())?;
     let (largest, content) = files.iter().max_by_key(|(_, content)| content.len()).context("no backup file")?;
     std::fs::write(site.store.path().join(largest), &content[..content.len() / 2])?;
-    let ran = site.command("backup drill")?;
-    ensure!(ran.code == Some(1) && ran.err.contains("the drill failed"), "{ran:?}");
+    let output = site.command("backup drill")?;
+    ensure!(output.code == Some(1) && output.err.contains("the drill failed"), "{output:?}");
     Ok(())
 }

@@ -27,7 +27,7 @@ impl Raw {
     }
 
     /// Connects and completes the handshake with the node's token.
-    async fn welcome(node: &Node) -> Result<Raw> {
+    async fn handshake(node: &Node) -> Result<Raw> {
         let mut raw = Raw::connect(node).await?;
         let hello = Hello { token: node.token().context("no token")?, cluster: None, agent: "garbage".into() };
         raw.send(&Frame::new(Kind::Hello, 0, wire::codec::encode(&hello)?)).await?;
@@ -64,9 +64,9 @@ async fn node() -> Result<Node> {
 
 /// Checks that the node still serves, and that nothing was written to its only service group. The meta group is not
 /// checked, because the node renews its lease there.
-async fn serves(node: &Node, before: &serde_json::Value) -> Result<()> {
+async fn check_still_serving(node: &Node, before: &serde_json::Value) -> Result<()> {
     node.client().await?.call(services::wallet::BalanceRequest::default()).await?;
-    assert_eq!(node.status().await?["groups"][1], *before, "something was written");
+    assert_eq!(node.status().await?["groups"][1], *before, "invalid input must write nothing");
     node.check_no_panic()
 }
 
@@ -89,7 +89,7 @@ async fn random_bytes_instead_of_a_hello_are_rejected() -> Result<()> {
             ensure!(frame.kind == Kind::Error, "random input {n}: expected an error, got {frame:?}");
         }
     }
-    serves(&node, &before).await
+    check_still_serving(&node, &before).await
 }
 
 #[tokio::test]
@@ -109,7 +109,7 @@ async fn a_call_before_the_hello_does_not_run() -> Result<()> {
     while let Some(frame) = raw.next().await? {
         ensure!(frame.kind == Kind::Error, "expected an error, got {frame:?}");
     }
-    serves(&node, &before).await
+    check_still_serving(&node, &before).await
 }
 
 #[tokio::test]
@@ -117,13 +117,13 @@ async fn invalid_frame_lengths_close_the_connection() -> Result<()> {
     let node = node().await?;
     let before = node.status().await?["groups"][1].clone();
     for length in [0, 1, HEADER_BYTES as u32 - 1, FRAME_BYTES_MAX as u32 + 1, u32::MAX] {
-        let mut raw = Raw::welcome(&node).await?;
+        let mut raw = Raw::handshake(&node).await?;
         raw.stream.write_all(&length.to_le_bytes()).await?;
         while let Some(frame) = raw.next().await? {
             ensure!(frame.kind == Kind::Error, "length {length}: expected an error, got {frame:?}");
         }
     }
-    serves(&node, &before).await
+    check_still_serving(&node, &before).await
 }
 
 /// Calls each endpoint with the correct schema hash and a body that does not decode. The result is a typed error, and
@@ -132,7 +132,7 @@ async fn invalid_frame_lengths_close_the_connection() -> Result<()> {
 async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
     let node = node().await?;
     let before = node.status().await?["groups"][1].clone();
-    let mut raw = Raw::welcome(&node).await?;
+    let mut raw = Raw::handshake(&node).await?;
     raw.stream.set_nodelay(true)?;
     let mut stream = 0;
     for service in services::all() {
@@ -161,7 +161,7 @@ async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
                 // A stream's first message needs credit from its reader, even if it is an error.
                 raw.send(&Frame::new(Kind::Credit, stream, wire::codec::encode(&Credit { items: 1 })?)).await?;
                 let named = || format!("{}: {what}", endpoint.id());
-                let answer = raw.next().await.with_context(named)?.with_context(|| format!("closed: {}", named()))?;
+                let answer = raw.next().await.with_context(named)?.with_context(|| format!("the connection closed: {}", named()))?;
                 ensure!((answer.kind, answer.stream) == (Kind::Error, stream), "{}: {what}: {answer:?}", endpoint.id());
                 let error: wire::Error = wire::codec::decode(&answer.payload)?;
                 let typed = error.outcome == wire::Outcome::NotRun
@@ -172,7 +172,7 @@ async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
         }
     }
     ensure!(stream > 100, "only {stream} bodies were tried");
-    serves(&node, &before).await
+    check_still_serving(&node, &before).await
 }
 
 /// Sends a valid call with one flipped bit, hundreds of times.
@@ -193,7 +193,7 @@ async fn frames_with_a_flipped_bit_cause_no_write_or_panic() -> Result<()> {
     let payload = wire::codec::encode(&call)?;
     let before = node.status().await?["groups"][1].clone();
     for _ in 0..300 {
-        let mut raw = Raw::welcome(&node).await?;
+        let mut raw = Raw::handshake(&node).await?;
         let mut bytes = BytesMut::new();
         Frame::new(Kind::Call, 1, payload.clone()).encode(&mut bytes);
         let bit = random.random_range(0..bytes.len() * 8);
@@ -204,5 +204,5 @@ async fn frames_with_a_flipped_bit_cause_no_write_or_panic() -> Result<()> {
             ensure!(matches!(frame.kind, Kind::Reply | Kind::Error), "bit {bit}: {frame:?}");
         }
     }
-    serves(&node, &before).await
+    check_still_serving(&node, &before).await
 }

@@ -5,13 +5,13 @@ use anyhow::{Context, Result};
 use serde_json::json;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
-use tests::cli::{Ran, call, commons_in};
+use tests::cli::{CommandOutput, call, commons_in};
 use tests::{Node, Setup, Verb, wait};
 
 const SESSION: &str = include_str!("session.txt");
 
 /// Runs a command line with a separate configuration file for contexts.
-fn run_cli(node: &Node, env: &[(&'static str, &str)], line: &str) -> Result<Ran> {
+fn run_cli(node: &Node, env: &[(&'static str, &str)], line: &str) -> Result<CommandOutput> {
     let line =
         line.replace("$NODE", &node.listen().to_string()).replace("$TOKEN_FILE", &node.path("token").to_string_lossy());
     let config = ("COMMONS_CONFIG", node.setup.folder().join("config.toml").into());
@@ -34,12 +34,12 @@ async fn ten_common_tasks_print_the_captured_output() -> Result<()> {
             captured += &format!("\n{line}\n");
             continue;
         };
-        let ran = wait::until(line, Duration::from_secs(30), || async {
-            let ran = run_cli(&node, &[], &typed.replace("$TRACE", &trace))?;
+        let output = wait::until(line, Duration::from_secs(30), || async {
+            let output = run_cli(&node, &[], &typed.replace("$TRACE", &trace))?;
             // The trace's `fsync` span is recorded shortly after the reply, so wait for it.
-            Ok((!typed.contains("$TRACE") || ran.out.contains("fsync")).then_some(ran))
+            Ok((!typed.contains("$TRACE") || output.out.contains("fsync")).then_some(output))
         });
-        let Ran { code, out, err } = ran.await?;
+        let CommandOutput { code, out, err } = output.await?;
         if let Some((_, id)) = err.split_once("commons trace ") {
             trace = id.trim().into();
         }
@@ -54,7 +54,7 @@ async fn ten_common_tasks_print_the_captured_output() -> Result<()> {
     }
     assert!(!captured.contains('\x1b'), "captured output must not contain colour codes");
     for (now, then) in captured.lines().chain(["end"]).zip(SESSION.lines().chain(["end"])) {
-        assert_eq!(stable_words(now), stable_words(then), "in\n{captured}");
+        assert_eq!(stable_words(now), stable_words(then), "the output differs from session.txt:\n{captured}");
     }
     node.check_no_panic()
 }
@@ -78,8 +78,8 @@ async fn a_contexts_token_is_kept_private_and_sent_only_to_its_own_cluster() -> 
         (&[], "context delete prod", 0),
         (&[], "status --context prod", 2),
     ] {
-        let ran = run_cli(&node, env, line)?;
-        assert!(ran.code == Some(code) && !format!("{ran:?}").contains(&key), "{env:?} {line}: {ran:?}");
+        let output = run_cli(&node, env, line)?;
+        assert!(output.code == Some(code) && !format!("{output:?}").contains(&key), "{env:?} {line}: {output:?}");
     }
     assert_eq!(node.setup.folder().join("config.toml").metadata()?.permissions().mode() & 0o777, 0o600);
     Ok(())
@@ -89,8 +89,8 @@ async fn a_contexts_token_is_kept_private_and_sent_only_to_its_own_cluster() -> 
 async fn unknown_fields_are_reported_or_refused() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let request = r#"{"name":"Ann","colour":"red"}"#;
-    let ran = call(&node, ["helloworld", "Call", request])?;
-    assert!(ran.code == Some(0) && ran.out.contains("Ann") && ran.err.contains("fields: colour"), "{ran:?}");
+    let output = call(&node, ["helloworld", "Call", request])?;
+    assert!(output.code == Some(0) && output.out.contains("Ann") && output.err.contains("fields: colour"), "{output:?}");
 
     let strict = run_cli(&node, &[], "--node $NODE --token-file $TOKEN_FILE token create --scope * --strict")?;
     assert_eq!(strict.code, Some(0), "{strict:?}");
@@ -100,8 +100,8 @@ async fn unknown_fields_are_reported_or_refused() -> Result<()> {
         &["helloworld", "Call", request, "--token", strict.out.trim()],
         &["db", "Truncate", r#"{"tabel":"drafts"}"#],
     ] {
-        let ran = call(&node, args.iter().copied())?;
-        assert!(ran.code == Some(1) && ran.err.contains("unknown field `"), "{args:?}: {ran:?}");
+        let output = call(&node, args.iter().copied())?;
+        assert!(output.code == Some(1) && output.err.contains("unknown field `"), "{args:?}: {output:?}");
     }
     call(&node, ["db", "Read", "--id", "1"])?.json()?["records"].get(0).context("the default table was emptied")?;
     node.check_no_panic()
@@ -125,12 +125,12 @@ async fn a_field_is_read_from_a_file() -> Result<()> {
     assert!(imported["warnings"].to_string().contains("PHOTO"), "{imported}");
 
     let picture = concat!("@", env!("CARGO_MANIFEST_DIR"), "/../node/console/screenshot.png");
-    let ran = call(&node, ["image", "Upload", "--file", picture])?;
-    assert_eq!(ran.code, Some(0), "{ran:?}");
-    let ran = call(&node, ["image", "Upload", "--file", "@missing.png"])?;
-    assert!(ran.code == Some(2) && ran.err.contains("cannot read missing.png"), "{ran:?}");
-    let ran = call(&node, ["helloworld", "Call", "--name", "@ada"])?;
-    assert!(ran.out.contains("@ada") && ran.err.is_empty(), "{ran:?}");
+    let output = call(&node, ["image", "Upload", "--file", picture])?;
+    assert_eq!(output.code, Some(0), "{output:?}");
+    let output = call(&node, ["image", "Upload", "--file", "@missing.png"])?;
+    assert!(output.code == Some(2) && output.err.contains("cannot read missing.png"), "{output:?}");
+    let output = call(&node, ["helloworld", "Call", "--name", "@ada"])?;
+    assert!(output.out.contains("@ada") && output.err.is_empty(), "{output:?}");
     node.check_no_panic()
 }
 
@@ -138,15 +138,15 @@ async fn a_field_is_read_from_a_file() -> Result<()> {
 async fn dev_mode_can_require_a_token() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.arg("--require-token").start().await?;
     let hints = ["--token=", "--token=cmn_damaged"].map(|token| {
-        let ran = call(&node, ["wallet", "Balance", token])?;
-        assert_eq!(ran.code, Some(1), "{ran:?}");
-        ran.err.split(". Hint: ").nth(1).map(str::to_string).context(ran.err.clone())
+        let output = call(&node, ["wallet", "Balance", token])?;
+        assert_eq!(output.code, Some(1), "{output:?}");
+        output.err.split(". Hint: ").nth(1).map(str::to_string).context(output.err.clone())
     });
     let [missing, damaged] = hints;
     assert_ne!(missing?, damaged?);
     assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.code, 401);
-    let ran = run_cli(&node, &[], "--node $NODE --token-file $TOKEN_FILE call wallet Balance")?;
-    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let output = run_cli(&node, &[], "--node $NODE --token-file $TOKEN_FILE call wallet Balance")?;
+    assert_eq!(output.code, Some(0), "{output:?}");
     node.check_no_panic()
 }
 
@@ -171,11 +171,11 @@ fn tab_completes_commands_services_endpoints_and_fields() -> Result<()> {
         ("call wallet Credit --amount 5 --ref", "--reference"),
         ("timers --service cro", "cron"),
     ] {
-        let ran = commons_in(vec![("COMMONS_COMPLETE", "fish".into())], format!("-- commons {typed}").split(' '))?;
+        let output = commons_in(vec![("COMMONS_COMPLETE", "fish".into())], format!("-- commons {typed}").split(' '))?;
         assert_eq!(
-            ran.out.lines().filter_map(|line| line.split('\t').next()).collect::<Vec<_>>(),
+            output.out.lines().filter_map(|line| line.split('\t').next()).collect::<Vec<_>>(),
             [offered],
-            "{ran:?}"
+            "{output:?}"
         );
     }
     assert!(commons_in(vec![], ["completion", "bash"])?.out.contains("COMMONS_COMPLETE"));

@@ -5,7 +5,7 @@ use serde_json::json;
 use std::time::Duration;
 use tests::{Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_stopping_node_fails_its_polled_health_check_but_keeps_serving() -> Result<()> {
@@ -18,11 +18,11 @@ async fn a_stopping_node_fails_its_polled_health_check_but_keeps_serving() -> Re
     }
     node.signal("TERM")?;
     let fails = || async { Ok((http.get("/readyz").await?.code == 503).then_some(())) };
-    wait::until("a failed health check", SOON, fails).await?;
+    wait::until("a failed health check", TIMEOUT, fails).await?;
     wait::pass(Duration::from_secs(1)).await;
     ensure!(node.caller().get("/readyz").await?.code == 503);
     node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?.done()?;
     node.client().await?.call_json("wallet", "Balance", &json!({})).await?;
-    ensure!(node.ended(SOON).await?.code() == Some(0));
+    ensure!(node.ended(TIMEOUT).await?.code() == Some(0));
     Ok(())
 }

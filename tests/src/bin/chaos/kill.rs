@@ -16,7 +16,7 @@ pub enum Moment {
     AfterBurst(usize),
     /// The node is killed after a burst of operations and then this much idle time, during which the log writes its
     /// idle marker and the state is flushed.
-    AtRest(usize, Duration),
+    Idle(usize, Duration),
 }
 
 /// How a node is killed and restarted.
@@ -34,7 +34,7 @@ impl Kill {
         let moment = match random.random_range(0..10) {
             0..6 => Moment::UnderLoad(ms(random, 20..5000)),
             6..9 => Moment::AfterBurst(random.random_range(1..30)),
-            _ => Moment::AtRest(random.random_range(1..10), ms(random, 1000..4000)),
+            _ => Moment::Idle(random.random_range(1..10), ms(random, 1000..4000)),
         };
         let starts = random.random_range(0..5_u32).saturating_sub(2);
         let interrupted_starts = (0..starts).map(|_| ms(random, 0..2000)).collect();
@@ -57,7 +57,7 @@ impl fmt::Display for Kill {
         let text = match self.moment {
             Moment::UnderLoad(after) => format!("under load, {} ms", after.as_millis()),
             Moment::AfterBurst(each) => format!("after {each} ops per client"),
-            Moment::AtRest(_, rest) => format!("idle, {} ms", rest.as_millis()),
+            Moment::Idle(_, idle_time) => format!("idle, {} ms", idle_time.as_millis()),
         };
         f.pad(&match self.interrupted_starts.len() {
             0 => text,

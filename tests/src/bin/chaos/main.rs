@@ -37,8 +37,8 @@ struct Options {
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
-    let wanted = match parse(&args) {
-        Ok(wanted) => wanted,
+    let options = match parse(&args) {
+        Ok(options) => options,
         Err(why) => {
             eprintln!(
                 "chaos: {why:#}; usage: chaos --nodes N --rounds N [--seed S] [--clients C] [--only KIND] [--moves]"
@@ -48,62 +48,62 @@ fn main() -> ExitCode {
     };
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     let done = runtime.map_err(anyhow::Error::from).and_then(|runtime| {
-        runtime.block_on(async { if wanted.nodes == 1 { run(&wanted).await } else { many::run(&wanted).await } })
+        runtime.block_on(async { if options.nodes == 1 { run(&options).await } else { many::run(&options).await } })
     });
     match done {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
             println!("VIOLATION {why:#}");
-            let only = wanted.only.map_or(String::new(), |kind| format!(" --only {}", kind.name()));
-            let moves = if wanted.moves { " --moves" } else { "" };
+            let only = options.only.map_or(String::new(), |kind| format!(" --only {}", kind.name()));
+            let moves = if options.moves { " --moves" } else { "" };
             println!(
                 "to repeat: cargo xtask chaos --nodes {} --rounds {} --seed {} --clients {}{only}{moves}",
-                wanted.nodes, wanted.rounds, wanted.seed, wanted.clients
+                options.nodes, options.rounds, options.seed, options.clients
             );
             ExitCode::FAILURE
         }
     }
 }
 
-async fn run(wanted: &Options) -> Result<()> {
+async fn run(options: &Options) -> Result<()> {
     let started = Instant::now();
-    let mut chaos = Chaos::begin(wanted.seed, wanted.clients, wanted.sabotage).await?;
+    let mut chaos = Chaos::begin(options.seed, options.clients, options.sabotage).await?;
     let mut total = Counts::default();
-    for round in 1..=wanted.rounds {
+    for round in 1..=options.rounds {
         let began = Instant::now();
         match chaos.round(round).await {
-            Ok((how, counts)) => {
-                println!("round {round:>4}  {how:<34} {counts}  {:.2} s", began.elapsed().as_secs_f32());
+            Ok((kill, counts)) => {
+                println!("round {round:>4}  {kill:<34} {counts}  {:.2} s", began.elapsed().as_secs_f32());
                 total.add(&counts);
             }
             Err(why) => {
-                let kept = chaos
-                    .keep()
+                let saved = chaos
+                    .save_files()
                     .map_or_else(|error| format!("could not be kept ({error:#})"), |path| path.display().to_string());
-                return Err(why.context(format!("round {round}; the node's folder: {kept}")));
+                return Err(why.context(format!("round {round}; the node's folder: {saved}")));
             }
         }
     }
-    let held = chaos.end().await.context("after the last round")?;
+    let summary = chaos.end().await.context("after the last round")?;
     println!(
         "{} rounds, seed {}, {} clients, {} s: {total}",
-        wanted.rounds,
-        wanted.seed,
-        wanted.clients,
+        options.rounds,
+        options.seed,
+        options.clients,
         started.elapsed().as_secs()
     );
-    println!("{held}; no violation");
+    println!("{summary}; no violation");
     Ok(())
 }
 
 fn parse(args: &[String]) -> Result<Options> {
     let seed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?.as_nanos() as u64 % 1_000_000;
-    let mut wanted = Options { nodes: 1, rounds: 15, seed, clients: 12, sabotage: false, only: None, moves: false };
+    let mut options = Options { nodes: 1, rounds: 15, seed, clients: 12, sabotage: false, only: None, moves: false };
     let mut args = args.iter();
     while let Some(flag) = args.next() {
         match flag.as_str() {
-            "--sabotage" => wanted.sabotage = true,
-            "--moves" => wanted.moves = true,
+            "--sabotage" => options.sabotage = true,
+            "--moves" => options.moves = true,
             _ => {}
         }
         if ["--sabotage", "--moves"].contains(&flag.as_str()) {
@@ -111,21 +111,21 @@ fn parse(args: &[String]) -> Result<Options> {
         }
         let value = args.next().with_context(|| format!("{flag} needs a value"))?;
         if flag == "--only" {
-            wanted.only = Some(many::Kind::named(value)?);
+            options.only = Some(many::Kind::named(value)?);
             continue;
         }
         let number: u64 = value.parse().with_context(|| format!("{flag} {value}: not a number"))?;
         match flag.as_str() {
             "--nodes" if !(1..=9).contains(&number) => bail!("--nodes must be from 1 to 9, not {number}"),
-            "--nodes" => wanted.nodes = usize::try_from(number)?,
-            "--rounds" => wanted.rounds = number,
-            "--seed" => wanted.seed = number,
-            "--clients" => wanted.clients = usize::try_from(number)?.max(1),
+            "--nodes" => options.nodes = usize::try_from(number)?,
+            "--rounds" => options.rounds = number,
+            "--seed" => options.seed = number,
+            "--clients" => options.clients = usize::try_from(number)?.max(1),
             _ => bail!("unknown flag {flag}"),
         }
     }
-    if wanted.moves && (wanted.nodes < 3 || wanted.sabotage) {
+    if options.moves && (options.nodes < 3 || options.sabotage) {
         bail!("--moves needs --nodes 3 or more, and cannot be combined with --sabotage");
     }
-    Ok(wanted)
+    Ok(options)
 }

@@ -8,8 +8,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use tests::load::check::{self, Kept};
-use tests::load::{Entry, Fate, Listeners, Record, Until, WALLETS, collect, start};
+use tests::load::check::{self, FinalValue};
+use tests::load::{Entry, OpResult, Listeners, Record, Until, WALLETS, collect, start};
 use tests::{Node, Setup, Verb, place, wait};
 
 /// The number of rounds in an *era*, a run of rounds that use the same wallets. Each era has new wallets, which keeps
@@ -26,7 +26,7 @@ pub struct Chaos {
     listeners: Vec<Listeners>,
     records: Vec<Record>,
     before: [Vec<Entry>; WALLETS],
-    kept: Vec<Kept>,
+    final_values: Vec<FinalValue>,
     seed: u64,
     sabotage: bool,
 }
@@ -49,7 +49,7 @@ impl Chaos {
             listeners.push(Listeners::of(&node).await?);
         }
         let random = StdRng::seed_from_u64(seed);
-        Ok(Chaos { random, node, listeners, records: vec![], before: Default::default(), kept: vec![], seed, sabotage })
+        Ok(Chaos { random, node, listeners, records: vec![], before: Default::default(), final_values: vec![], seed, sabotage })
     }
 
     pub async fn round(&mut self, round: u64) -> Result<(Kill, Counts)> {
@@ -61,14 +61,14 @@ impl Chaos {
         let mut records = self.load(round, &kill).await?;
         let counts = Counts::of(&records, 1 + kill.interrupted_starts.len() as u64);
         self.records.append(&mut records);
-        let kept = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
+        let final_values = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
         self.repeat_calls().await?;
         if round.is_multiple_of(ERA) {
-            self.kept.extend(kept);
+            self.final_values.extend(final_values);
         }
-        if !self.kept.is_empty() {
-            let one = &self.kept[self.random.random_range(0..self.kept.len())];
-            check::kept(&self.listeners[0].client, one).await?;
+        if !self.final_values.is_empty() {
+            let one = &self.final_values[self.random.random_range(0..self.final_values.len())];
+            check::unchanged(&self.listeners[0].client, one).await?;
         }
         self.node.check_no_panic()?;
         Ok((kill, counts))
@@ -92,8 +92,8 @@ impl Chaos {
         }
         let stop = Arc::new(AtomicBool::new(false));
         let until = match kill.moment {
-            Moment::UnderLoad(_) => Until::Told(stop.clone()),
-            Moment::AfterBurst(each) | Moment::AtRest(each, _) => Until::Done(each),
+            Moment::UnderLoad(_) => Until::Stopped(stop.clone()),
+            Moment::AfterBurst(each) | Moment::Idle(each, _) => Until::Done(each),
         };
         let clients = start(&format!("r{round}"), &self.listeners, &mut self.random, &until);
         let (clients, records) = match kill.moment {
@@ -102,9 +102,9 @@ impl Chaos {
                 (Some(clients), vec![])
             }
             Moment::AfterBurst(_) => (None, collect(clients).await?),
-            Moment::AtRest(_, rest) => {
+            Moment::Idle(_, idle_time) => {
                 let records = collect(clients).await?;
-                wait::pass(rest).await;
+                wait::pass(idle_time).await;
                 (None, records)
             }
         };
@@ -126,31 +126,31 @@ impl Chaos {
         for _ in 0..REPEATED_CALLS.min(answered.len()) {
             let record = answered[self.random.random_range(0..answered.len())];
             let client = self.random.random_range(0..self.listeners.len());
-            check::asked_again(&self.listeners[client], record).await?;
+            check::idempotent_retry(&self.listeners[client], record).await?;
         }
         Ok(())
     }
 
     /// Checks that the data of all earlier eras (runs of rounds that share wallets) is still there.
     pub async fn end(&mut self) -> Result<String> {
-        for one in &self.kept {
-            check::kept(&self.listeners[0].client, one).await?;
+        for one in &self.final_values {
+            check::unchanged(&self.listeners[0].client, one).await?;
         }
-        let entries: usize = self.kept.iter().filter_map(|kept| kept.entries).sum();
+        let entries: usize = self.final_values.iter().filter_map(|value| value.entries).sum();
         let exit = self.node.stop().await?;
-        ensure!(exit.code() == Some(0), "SIGTERM: {}\n{}", exit.status, exit.said);
+        ensure!(exit.code() == Some(0), "SIGTERM: {}\n{}", exit.status, exit.stderr);
         let log = self.node.path("log");
         let segments = std::fs::read_dir(&log)?
             .filter(|entry| entry.as_ref().is_ok_and(|e| e.file_name().to_string_lossy().ends_with(".seg")));
         Ok(format!(
             "{} wallets and counters from earlier rounds are intact ({entries} transactions), {} log segments",
-            self.kept.len(),
+            self.final_values.len(),
             segments.count()
         ))
     }
 
     /// Copies the node's directory to a place where the next run does not remove it.
-    pub fn keep(&mut self) -> Result<PathBuf> {
+    pub fn save_files(&mut self) -> Result<PathBuf> {
         self.node.kill()?;
         let path = std::env::temp_dir().join(format!("commons-chaos-{}", self.seed));
         place::copy(self.node.setup.folder(), &path)?;
@@ -162,11 +162,11 @@ impl Counts {
     pub fn of(records: &[Record], faults: u64) -> Counts {
         let mut counts = Counts { faults, ..Counts::default() };
         for record in records {
-            *match record.fate {
-                Fate::Done(_) => &mut counts.done,
-                Fate::Refused(_) => &mut counts.refused,
-                Fate::NotRun => &mut counts.not_run,
-                Fate::Unknown => &mut counts.unknown,
+            *match record.result {
+                OpResult::Done(_) => &mut counts.done,
+                OpResult::Refused(_) => &mut counts.refused,
+                OpResult::NotRun => &mut counts.not_run,
+                OpResult::Unknown => &mut counts.unknown,
             } += 1;
         }
         counts

@@ -30,10 +30,10 @@ impl Latencies {
     }
 
     /// Formats the slowest writes in chronological order, which shows whether one event delayed them or many.
-    pub fn slowest(&self, most: usize) -> String {
+    pub fn slowest(&self, limit: usize) -> String {
         let mut slow = self.when.clone();
         slow.sort_unstable_by_key(|(_, time)| std::cmp::Reverse(*time));
-        slow.truncate(most);
+        slow.truncate(limit);
         slow.sort_unstable();
         let one = |(due, time): &(Duration, Duration)| format!("{:.2} s: {} ms", due.as_secs_f64(), time.as_millis());
         slow.iter().map(one).collect::<Vec<_>>().join(", ")
@@ -77,20 +77,20 @@ pub fn unsettled(statuses: &[Value], replicas: usize) -> usize {
 }
 
 /// A reading of the machine's counters.
-pub struct Machine {
+pub struct MachineCounters {
     loopback_bytes: u64,
     cpu: Vec<u64>,
 }
 
-impl Machine {
-    pub fn now(cluster: &Cluster) -> Result<Machine> {
+impl MachineCounters {
+    pub fn now(cluster: &Cluster) -> Result<MachineCounters> {
         let cpu = cluster.nodes.iter().map(|node| cpu_ticks(node.pid())).collect::<Result<_>>()?;
-        Ok(Machine { loopback_bytes: loopback_bytes()?, cpu })
+        Ok(MachineCounters { loopback_bytes: loopback_bytes()?, cpu })
     }
 
     /// Prints the network traffic and the CPU use since this reading.
-    pub fn since(self, cluster: &Cluster, elapsed: Duration) -> Result<()> {
-        let now = Machine::now(cluster)?;
+    pub fn print_usage_since(self, cluster: &Cluster, elapsed: Duration) -> Result<()> {
+        let now = MachineCounters::now(cluster)?;
         let mib = (now.loopback_bytes - self.loopback_bytes) >> 20;
         println!("loopback traffic {mib} MiB; load average {}", std::fs::read_to_string("/proc/loadavg")?.trim());
         for (number, node) in cluster.nodes.iter().enumerate() {
@@ -117,6 +117,6 @@ fn cpu_ticks(pid: u32) -> Result<u64> {
 
 fn peak_kib(pid: u32) -> Result<u64> {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status"))?;
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).context("VmHWM")?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).context("the process status lacks VmHWM")?;
     Ok(line.trim().trim_end_matches(" kB").trim().parse()?)
 }

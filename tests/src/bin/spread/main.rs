@@ -10,7 +10,7 @@ mod writes;
 
 use anyhow::{Context, Result, bail};
 use client::Client;
-use figures::{Latencies, Machine};
+use figures::{Latencies, MachineCounters};
 use services::cache::SetRequest;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -88,20 +88,20 @@ async fn run(options: Options) -> Result<()> {
 
     let writes = Writes::start(client.clone(), options.rate);
     wait::pass(STEADY_PERIOD).await;
-    writes.now(Phase::Joining);
-    let (machine, joined) = (Machine::now(&cluster)?, Instant::now());
-    add(&mut cluster).await?;
+    writes.set_phase(Phase::Joining);
+    let (machine, joined) = (MachineCounters::now(&cluster)?, Instant::now());
+    add_node(&mut cluster).await?;
     println!("joined after {:.1} s", joined.elapsed().as_secs_f32());
-    watch(&cluster, joined).await?;
+    wait_for_rebalancing(&cluster, joined).await?;
     let spread = joined.elapsed();
-    machine.since(&cluster, spread)?;
-    writes.now(Phase::After);
+    machine.print_usage_since(&cluster, spread)?;
+    writes.set_phase(Phase::After);
     wait::pass(STEADY_PERIOD).await;
-    let took = writes.end().await?;
+    let latencies = writes.end().await?;
     println!("spread evenly after {:.1} s", spread.as_secs_f32());
-    let [before, meanwhile, after] = took;
-    for (when, took) in [("before", &before), ("meanwhile", &meanwhile), ("after", &after)] {
-        println!("writes {when:<10} {took}");
+    let [before, meanwhile, after] = latencies;
+    for (when, latencies) in [("before", &before), ("meanwhile", &meanwhile), ("after", &after)] {
+        println!("writes {when:<10} {latencies}");
     }
     println!("slowest writes since the join at {:.2} s: {}", STEADY_PERIOD.as_secs_f32(), meanwhile.slowest(30));
     println!("p99 during rebalancing ÷ p99 before: {:.1}", Latencies::ratio(&meanwhile, &before));
@@ -132,7 +132,7 @@ async fn fill(client: &Client, mib: u64) -> Result<()> {
 }
 
 /// Adds one node to the cluster.
-async fn add(cluster: &mut Cluster) -> Result<()> {
+async fn add_node(cluster: &mut Cluster) -> Result<()> {
     let first = &cluster.nodes[0];
     let token = first.token().context("the first node has no token")?;
     let setup = Setup::new(Verb::Start)?.token(&token)?.arg("--join").arg(first.listen().to_string());
@@ -142,7 +142,7 @@ async fn add(cluster: &mut Cluster) -> Result<()> {
 }
 
 /// Waits until every group has finished its membership changes, and the new node has its share of the replicas.
-async fn watch(cluster: &Cluster, joined: Instant) -> Result<()> {
+async fn wait_for_rebalancing(cluster: &Cluster, joined: Instant) -> Result<()> {
     let newest = cluster.nodes.len() - 1;
     // The meta group counts too.
     let share = (usize::from(cluster.size.groups) + 1) * 3 / cluster.nodes.len();

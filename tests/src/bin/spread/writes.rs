@@ -25,7 +25,7 @@ pub enum Phase {
 
 pub struct Writes {
     phase: Arc<AtomicUsize>,
-    over: Arc<AtomicBool>,
+    stop: Arc<AtomicBool>,
     writing: JoinHandle<Result<[Latencies; 3]>>,
 }
 
@@ -36,30 +36,30 @@ pub fn text(bytes: usize) -> String {
 
 impl Writes {
     pub fn start(client: Client, rate: u64) -> Writes {
-        let (phase, over) = (Arc::new(AtomicUsize::new(Phase::Before as usize)), Arc::new(AtomicBool::new(false)));
-        let writing = tokio::spawn(write(client, rate, phase.clone(), over.clone()));
-        Writes { phase, over, writing }
+        let (phase, stop) = (Arc::new(AtomicUsize::new(Phase::Before as usize)), Arc::new(AtomicBool::new(false)));
+        let writing = tokio::spawn(write(client, rate, phase.clone(), stop.clone()));
+        Writes { phase, stop, writing }
     }
 
     /// Attributes the writes that start from now on to `phase`.
-    pub fn now(&self, phase: Phase) {
+    pub fn set_phase(&self, phase: Phase) {
         self.phase.store(phase as usize, Ordering::Relaxed);
     }
 
     pub async fn end(self) -> Result<[Latencies; 3]> {
-        self.over.store(true, Ordering::Relaxed);
+        self.stop.store(true, Ordering::Relaxed);
         self.writing.await?
     }
 }
 
-async fn write(client: Client, rate: u64, phase: Arc<AtomicUsize>, over: Arc<AtomicBool>) -> Result<[Latencies; 3]> {
-    let mut beat = interval(Duration::from_secs(1) / u32::try_from(rate)?);
+async fn write(client: Client, rate: u64, phase: Arc<AtomicUsize>, stop: Arc<AtomicBool>) -> Result<[Latencies; 3]> {
+    let mut ticker = interval(Duration::from_secs(1) / u32::try_from(rate)?);
     // Late writes keep their scheduled start times, so a stall of this machine counts as latency.
-    beat.set_missed_tick_behavior(MissedTickBehavior::Burst);
-    let (mut took, mut writes) = (<[Latencies; 3]>::default(), JoinSet::new());
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Burst);
+    let (mut latencies, mut writes) = (<[Latencies; 3]>::default(), JoinSet::new());
     let (began, mut number) = (Instant::now(), 0);
-    while !over.load(Ordering::Relaxed) {
-        let due: Instant = beat.tick().await.into();
+    while !stop.load(Ordering::Relaxed) {
+        let due: Instant = ticker.tick().await.into();
         let (phase, client, key) = (phase.load(Ordering::Relaxed), client.clone(), format!("steady-{}", number % KEYS));
         number += 1;
         writes.spawn(async move {
@@ -68,20 +68,20 @@ async fn write(client: Client, rate: u64, phase: Arc<AtomicUsize>, over: Arc<Ato
             (phase, due - began, due.elapsed(), done.err())
         });
         while let Some(done) = writes.try_join_next() {
-            note(&mut took, done?);
+            record(&mut latencies, done?);
         }
     }
     while let Some(done) = writes.join_next().await {
-        note(&mut took, done?);
+        record(&mut latencies, done?);
     }
-    Ok(took)
+    Ok(latencies)
 }
 
 type Done = (usize, Duration, Duration, Option<client::Error>);
 
-fn note(took: &mut [Latencies; 3], (phase, due, time, failed): Done) {
+fn record(latencies: &mut [Latencies; 3], (phase, due, time, failed): Done) {
     if let Some(error) = &failed {
         eprintln!("a write failed: {error}");
     }
-    took[phase].add(due, time, failed.is_some());
+    latencies[phase].add(due, time, failed.is_some());
 }

@@ -14,7 +14,7 @@ use tests::cluster::{Cluster, Size};
 use tests::faults::FastForward;
 
 const DAYS: usize = 40;
-const SOON: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// A group's Raft log grows to 16 MiB before it is purged. With two groups, the load fills the logs in ten days.
 const SIZE: Size = Size { nodes: 3, groups: 2 };
 
@@ -24,7 +24,7 @@ async fn disk_memory_and_cpu_time_level_off() -> Result<()> {
     // Caches grow with the memory budget. On a large machine they would still be filling after forty days.
     let cluster =
         Cluster::start_with(SIZE, None, |_, setup| Ok(clock.install(setup).arg("--memory").arg("2GiB"))).await?;
-    cluster.settled(SOON).await?;
+    cluster.settled(TIMEOUT).await?;
     let shop = Shop::open(&cluster).await?;
     let (mut curves, started) = (Curves::new(&cluster)?, Instant::now());
     for day in 1..=DAYS {
@@ -32,7 +32,7 @@ async fn disk_memory_and_cpu_time_level_off() -> Result<()> {
         curves.measure(&cluster, &shop, calls).await?;
         println!("day {day:>2} after {:>3} s: {calls} calls, {}", started.elapsed().as_secs(), curves.latest());
         clock.advance(Duration::from_hours(24))?;
-        cluster.settled(SOON).await.with_context(|| format!("after day {day}"))?;
+        cluster.settled(TIMEOUT).await.with_context(|| format!("after day {day}"))?;
     }
     cluster.check_no_panic()?;
     curves.check()

@@ -1,7 +1,7 @@
 //! The shop application that the 40-day test runs. Every day new customers sign up, write records, store files and pay,
 //! and the customers from a week ago are deleted with all their data. Every call has a request id.
 
-use super::{DAYS, SOON};
+use super::{DAYS, TIMEOUT};
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use rand::Rng;
@@ -49,9 +49,9 @@ impl Shop {
         let operator = cluster.http(0);
         let token = operator.new_account(ACCOUNT).await?.token;
         // The nodes measure an account's stored bytes only if the account has a quota.
-        operator.registry("Update", json!({"account": ACCOUNT, "quotas": [{"bytes": 1_u64 << 40}]})).await?;
+        operator.call_account("Update", json!({"account": ACCOUNT, "quotas": [{"bytes": 1_u64 << 40}]})).await?;
         let scopes = json!({"account": ACCOUNT, "scopes": ["user", "db", "function"]});
-        let publishable = operator.registry("CreatePublishableToken", scopes).await?;
+        let publishable = operator.call_account("CreatePublishableToken", scopes).await?;
         let shop = Shop {
             servers: cluster.nodes.iter().map(|node| Http::new(node.http(), token.clone())).collect(),
             publishable_token: text(&publishable["secret"])?,
@@ -89,7 +89,7 @@ impl Shop {
             self.call(server, "wallet/Delete", json!({"id": till(day - CUSTOMER_DAYS)})).await?;
         }
         let expected = 2 * CUSTOMERS_PER_DAY * ORDERS_PER_CUSTOMER;
-        wait::until("payment and bonus for every order", SOON, || async {
+        wait::until("payment and bonus for every order", TIMEOUT, || async {
             wait::pass(std::time::Duration::from_millis(100)).await;
             let reply = server.call("/v1/wallet/Balance", &json!({"id": till(day)})).await?.json()?;
             let balance: usize = reply["balance"].as_str().unwrap_or("0").parse()?;
@@ -102,7 +102,7 @@ impl Shop {
 
     /// Returns the bytes that each service stores for the shop, as last measured.
     pub async fn stored_bytes(&self) -> Result<BTreeMap<String, f64>> {
-        let account = self.operator.registry("Read", json!({"account": ACCOUNT})).await?;
+        let account = self.operator.call_account("Read", json!({"account": ACCOUNT})).await?;
         let entry = |stored: &Value| Ok((text(&stored["service"])?, text(&stored["bytes"])?.parse()?));
         account["stored"].as_array().context("the account has no measurements")?.iter().map(entry).collect()
     }
@@ -157,8 +157,8 @@ impl Shop {
     async fn call(&self, client: &Http, endpoint: &str, request: Value) -> Result<Value> {
         let (path, id) = (format!("/v1/{endpoint}"), format!("call-{:06}", self.calls.fetch_add(1, Ordering::Relaxed)));
         let awaited = format!("reply to {endpoint}");
-        let reply = wait::until(&awaited, SOON, || async {
-            let reply = client.call_once(&path, &request, &id).await?;
+        let reply = wait::until(&awaited, TIMEOUT, || async {
+            let reply = client.call_with_id(&path, &request, &id).await?;
             Ok((![429, 503, 504].contains(&reply.code)).then_some(reply))
         });
         reply.await?.done().context(path.clone())

@@ -5,7 +5,7 @@
 //! identifying field refers to the victim's data. The intruder must get the same replies in both accounts, and the
 //! victim's data must not change.
 
-use super::{PASSWORD, call, enter, node, page, reason, sign_in};
+use super::{PASSWORD, call, authenticate, node, page, reason, sign_in};
 use anyhow::{Result, ensure};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -27,7 +27,7 @@ const OPEN: &[(&str, &str)] = &[
     ("wallet", "Read Balance Transactions Statement"),
 ];
 /// Endpoints of the node itself that need no `admin` scope.
-const OF_THE_NODE: &str = "account/Whoami account/Read account/CreateToken account/CreatePublishableToken \
+const NODE_ENDPOINTS: &str = "account/Whoami account/Read account/CreateToken account/CreatePublishableToken \
     account/ListTokens account/RevokeToken account/Usage account/RecentCalls _/Outcome _/Metrics";
 
 /// This text is in all of the victim's data.
@@ -86,13 +86,13 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
     owner.call_compiled("/v1/actor/Deploy", json!({"source": DIARY})).await?.done()?;
     create_user(&owner, "intruder", "").await?;
     let (visitor, _) = page(operator, name, &["*"]).await?;
-    let (intruder, _) = enter(&visitor, "SignIn", "intruder").await?;
+    let (intruder, _) = authenticate(&visitor, "SignIn", "intruder").await?;
     Ok((owner, [visitor, intruder]))
 }
 
 async fn store_victims_data(owner: &Http) -> Result<()> {
     create_user(owner, "victim", SECRET).await?;
-    enter(owner, "SignIn", "victim").await?;
+    authenticate(owner, "SignIn", "victim").await?;
     let record = json!({"id": "victim", "owner": "victim", "text": format!("diary {SECRET}"), "n": 7});
     for name in ["ruled", "closed"] {
         call(owner, "db/Create", json!({"table": name, "record": record})).await?;
@@ -247,11 +247,11 @@ async fn reply(http: &Http, endpoint: &Endpoint, request: &Value) -> Result<Valu
 }
 
 /// Sends the endpoint's requests in both accounts, and describes each reply that reveals something of the victim.
-async fn differences(endpoint: &Endpoint, beside: &[Http], apart: &[Http]) -> Result<Vec<String>> {
+async fn differences(endpoint: &Endpoint, with_victim: &[Http], without_victim: &[Http]) -> Result<Vec<String>> {
     let (mut found, mut is_valid) = (vec![], false);
     for request in requests(endpoint) {
-        for (beside, apart) in beside.iter().zip(apart) {
-            let (got, expected) = (reply(beside, endpoint, &request).await?, reply(apart, endpoint, &request).await?);
+        for (with_victim, without_victim) in with_victim.iter().zip(without_victim) {
+            let (got, expected) = (reply(with_victim, endpoint, &request).await?, reply(without_victim, endpoint, &request).await?);
             // Created objects and the intruder's own user have different ids and times in each account.
             let is_fixed = endpoint.reads && endpoint.service != "user";
             let is_same = if is_fixed { got == expected } else { got["reason"] == expected["reason"] };
@@ -269,15 +269,15 @@ async fn differences(endpoint: &Endpoint, beside: &[Http], apart: &[Http]) -> Re
 #[tokio::test]
 async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() -> Result<()> {
     let node = node().await?;
-    let (owner, beside) = account(&node.caller(), "with").await?;
-    let (_, apart) = account(&node.caller(), "without").await?;
+    let (owner, with_victim) = account(&node.caller(), "with").await?;
+    let (_, without_victim) = account(&node.caller(), "without").await?;
     store_victims_data(&owner).await?;
     let before = state(&owner).await?;
 
     let (services, mut open) = (services::all(), BTreeSet::new());
     let public = services.iter().flat_map(|service| service.endpoints()).filter(|endpoint| !endpoint.internal);
-    for path in public.map(path).chain(OF_THE_NODE.split(' ').map(String::from)) {
-        for caller in &beside {
+    for path in public.map(path).chain(NODE_ENDPOINTS.split(' ').map(String::from)) {
+        for caller in &with_victim {
             // The body is not an object, so an admitted call fails when it is parsed.
             if reason(caller, &path, json!(1)).await? != "closed_to_end_users" {
                 open.insert(path.clone());
@@ -294,17 +294,17 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
             assert_eq!(newest.map(|newest| newest.name), Some(entry.public.name), "an outdated version is open");
             // `SignUp` has to reveal that the victim's email address is taken, and it would succeed in the other
             // account. So it is sent only to the victim's account.
-            let apart = if entry.public.name == "SignUp" { &beside } else { &apart };
-            leaks.extend(differences(&entry.public, &beside, apart).await?);
+            let without_victim = if entry.public.name == "SignUp" { &with_victim } else { &without_victim };
+            leaks.extend(differences(&entry.public, &with_victim, without_victim).await?);
         }
     }
     ensure!(leaks.is_empty(), "{}", leaks.join("\n"));
     assert_eq!(state(&owner).await?, before);
     // The replies prove nothing if the intruder was signed out, or if the rules hide the data from everybody.
-    assert_eq!(reason(&beside[1], "user/Read", json!({})).await?, "");
-    let (victim, _) = enter(&beside[0], "SignIn", "victim").await?;
+    assert_eq!(reason(&with_victim[1], "user/Read", json!({})).await?, "");
+    let (victim, _) = authenticate(&with_victim[0], "SignIn", "victim").await?;
     let expand = json!({"table": "app/boards", "expand": ["ruled.board"]});
-    for caller in &beside {
+    for caller in &with_victim {
         assert!(!call(caller, "db/Read", expand.clone()).await?.to_string().contains("victim"));
     }
     call(&victim, "space/Read", json!({"name": TEAM_FILE})).await?;

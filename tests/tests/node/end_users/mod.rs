@@ -36,12 +36,12 @@ fn with_token(http: &Http, token: &Value) -> Result<Http> {
 
 /// Returns a caller with a new publishable token, and the token's id.
 async fn page(operator: &Http, account: &str, scopes: &[&str]) -> Result<(Http, Value)> {
-    let created = operator.registry("CreatePublishableToken", json!({"account": account, "scopes": scopes})).await?;
+    let created = operator.call_account("CreatePublishableToken", json!({"account": account, "scopes": scopes})).await?;
     Ok((with_token(operator, &created["secret"])?, created["token"]["id"].clone()))
 }
 
 /// Calls `SignUp` or `SignIn`, and returns a caller with the access token, and the reply.
-async fn enter(page: &Http, endpoint: &str, name: &str) -> Result<(Http, Value)> {
+async fn authenticate(page: &Http, endpoint: &str, name: &str) -> Result<(Http, Value)> {
     let credentials = json!({"email": format!("{name}@example.com"), "password": PASSWORD});
     let reply = call(page, &format!("user/{endpoint}"), credentials).await?;
     Ok((with_token(page, &reply["access_token"])?, reply))

@@ -1,6 +1,6 @@
 //! Tests `account.RecentCalls`.
 
-use super::{PASSWORD, call, enter, node, page, reason, with_token};
+use super::{PASSWORD, call, authenticate, node, page, reason, with_token};
 use anyhow::Result;
 use serde_json::json;
 
@@ -13,7 +13,7 @@ async fn recent_calls_show_which_access_rule_refused_a_call_and_store_no_bodies(
     let tables = json!({"open": {"rules": {"create": "true"}, "fields": {"role": "server"}}, "closed": {}});
     call(&owner, "db/SetSchema", json!({"database": "app", "tables": tables})).await?;
     let (visitor, token) = page(&operator, "shop", &["*"]).await?;
-    let (ann, session) = enter(&visitor, "SignUp", "ann").await?;
+    let (ann, session) = authenticate(&visitor, "SignUp", "ann").await?;
 
     let (record, id) = (json!({"text": "canary"}), "canary");
     let create = json!({"op": "create", "table": "open", "record": record});
@@ -45,7 +45,7 @@ async fn recent_calls_show_which_access_rule_refused_a_call_and_store_no_bodies(
 
     let mut readers = vec![];
     for (account, scope) in [("shop", "account:read"), ("other", "account:read"), ("shop", "*")] {
-        let created = operator.registry("CreateToken", json!({"account": account, "scopes": [scope]})).await?;
+        let created = operator.call_account("CreateToken", json!({"account": account, "scopes": [scope]})).await?;
         readers.push(with_token(&operator, &created["secret"])?);
     }
     let all = call(&readers[0], "account/RecentCalls", json!({})).await?.to_string();

@@ -5,11 +5,11 @@ use super::{PASSWORD, call, node, page, reason, with_token};
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use std::time::Duration;
-use tests::backups::operate;
+use tests::backups::run_cli;
 use tests::http::Http;
 use tests::wait::until;
 
-const SOON: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns the request that turns every sign-in option on.
 pub fn options() -> Value {
@@ -18,10 +18,10 @@ pub fn options() -> Value {
 }
 
 /// Makes a call twice under one request id, and checks that both replies have the same session.
-async fn twice(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
+async fn call_twice(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
     let path = format!("/v1/user/{endpoint}");
     let (first, retry) =
-        (http.call_once(&path, &body, endpoint).await?.done()?, http.call_once(&path, &body, endpoint).await?.done()?);
+        (http.call_with_id(&path, &body, endpoint).await?.done()?, http.call_with_id(&path, &body, endpoint).await?.done()?);
     assert_eq!(first["session_id"], retry["session_id"], "{endpoint}");
     Ok(first)
 }
@@ -44,28 +44,28 @@ async fn a_guest_keeps_their_records_and_sees_shared_ones_only_after_verifying_t
     assert_eq!(reason(&page, "user/SignInAsGuest", json!({})).await?, "not_enabled");
     call(&operator, "user/SetSignInOptions", options()).await?;
 
-    let guest = twice(&page, "SignInAsGuest", json!({})).await?;
+    let guest = call_twice(&page, "SignInAsGuest", json!({})).await?;
     let (as_guest, id) = (with_token(&page, &guest["access_token"])?, &guest["user"]["id"]);
     call(&as_guest, "db/Create", json!({"table": "app/notes", "record": {"owner": id, "text": "own"}})).await?;
     assert_eq!(texts(&as_guest).await?, ["own"]);
     let sign_up = json!({"email": "ada@example.com", "password": PASSWORD, "guest_session": guest["session_id"]});
-    let ada = twice(&page, "SignUp", sign_up).await?;
+    let ada = call_twice(&page, "SignUp", sign_up).await?;
     assert_eq!(texts(&with_token(&page, &ada["access_token"])?).await?, ["own"]);
 
-    twice(&page, "SendSignInLink", json!({"email": "ada@example.com"})).await?;
+    call_twice(&page, "SendSignInLink", json!({"email": "ada@example.com"})).await?;
     let mails = call(&operator, "user/Outbox", json!({})).await?["mails"].clone();
     assert!(mails[1].is_null(), "the retry sent a second mail");
     let token = mails[0]["text"].as_str().and_then(|text| text.split_once("#sign_in=")?.1.lines().next());
     node.kill()?;
     node.restart().await?;
-    let ada = twice(&page, "SignInWithLink", json!({"token": token, "session_id": ada["session_id"]})).await?;
+    let ada = call_twice(&page, "SignInWithLink", json!({"token": token, "session_id": ada["session_id"]})).await?;
     let as_ada = with_token(&page, &ada["access_token"])?;
     assert_eq!(texts(&as_ada).await?, ["for ada", "own"]);
 
     let renewed = call(&page, "user/Refresh", json!({"session_id": ada["session_id"]})).await?;
     assert_eq!(&renewed["user"]["id"], id);
     call(&as_ada, "user/Delete", json!({"id": id})).await?;
-    let published = until("the event", SOON, || async {
+    let published = until("the event", TIMEOUT, || async {
         Ok(call(&operator, "event/Read", json!({"topic": "gone"})).await?["events"].get(0).cloned())
     });
     assert_eq!(published.await?["message"], json!({"event": "delete", "id": id}));
@@ -86,12 +86,12 @@ async fn sign_in_options_guests_and_imported_users_survive_an_export() -> Result
     };
     import("created").await?;
     let saved = call(&operator, "user/GetSignInOptions", json!({})).await?;
-    let ran = operate(&node, &["export", "--account", "local", &export])?;
-    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let output = run_cli(&node, &["export", "--account", "local", &export])?;
+    assert_eq!(output.code, Some(0), "{output:?}");
     call(&operator, "user/SetSignInOptions", json!({})).await?;
     call(&operator, "user/Delete", json!({"id": guest["user"]["id"]})).await?;
-    let ran = operate(&node, &["import", "--account", "local", "--replace", &export])?;
-    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let output = run_cli(&node, &["import", "--account", "local", "--replace", &export])?;
+    assert_eq!(output.code, Some(0), "{output:?}");
 
     assert_eq!(call(&operator, "user/GetSignInOptions", json!({})).await?, saved);
     import("exists").await?;

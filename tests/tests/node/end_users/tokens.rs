@@ -1,6 +1,6 @@
 //! Tests what the tokens of end users allow, and when they stop being valid.
 
-use super::{call, enter, node, page, reason, with_token};
+use super::{call, authenticate, node, page, reason, with_token};
 use anyhow::{Context, Result};
 use client::Client;
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use std::time::Duration;
 use tests::http::Http;
 use tests::wait::until;
 
-const SOON: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 async fn open_notes(owner: &Http) -> Result<Value> {
     let own = "owner == $user";
@@ -24,7 +24,7 @@ async fn access_and_streams_end_when_the_session_user_or_publishable_token_is_re
     let ends = ["user/Logout", "user/LogoutAll", "user/Suspend", "user/Delete", "account/RevokeToken"];
     let end = async |(number, path): (usize, &str)| -> Result<()> {
         let (page, token_id) = page(&operator, "", &["user", "db"]).await?;
-        let (user, signed) = enter(&page, "SignUp", &format!("user{number}")).await?;
+        let (user, signed) = authenticate(&page, "SignUp", &format!("user{number}")).await?;
         let mut stream = user.follow("/v1/db/Watch", &notes).await?;
         assert_eq!(reason(&user, "db/Read", notes.clone()).await?, "");
         let (id, session) = (&signed["user"]["id"], json!({"session_id": signed["session_id"]}));
@@ -50,7 +50,7 @@ async fn a_stream_must_be_opened_again_when_its_users_email_address_changes() ->
     let node = node().await?;
     let (operator, notes) = (node.caller(), json!({"table": "notes"}));
     open_notes(&operator).await?;
-    let (user, signed) = enter(&page(&operator, "", &["user", "db"]).await?.0, "SignUp", "ann").await?;
+    let (user, signed) = authenticate(&page(&operator, "", &["user", "db"]).await?.0, "SignUp", "ann").await?;
     let mut stream = user.follow("/v1/db/Watch", &notes).await?;
     call(&operator, "user/Update", json!({"id": signed["user"]["id"], "email": "other@example.com"})).await?;
     assert_eq!(stream.next().await?.context("the stream ended early")?["reason"], "access_token_expired");
@@ -69,11 +69,11 @@ async fn an_end_user_is_limited_to_the_tokens_scopes_and_never_has_operator_righ
         assert_eq!(reason(&operator, "account/CreatePublishableToken", json!({"scopes": [scope]})).await?, "bad_scope");
     }
     let (page, id) = page(&operator, "", &["user", "db:read"]).await?;
-    let listed = operator.registry("ListTokens", json!({})).await?;
+    let listed = operator.call_account("ListTokens", json!({})).await?;
     assert_eq!((&listed["tokens"][0]["id"], &listed["tokens"][0]["publishable"]), (&id, &json!(true)));
     assert_eq!(reason(&page, "user/Read", json!({})).await?, "sign_in_required");
 
-    let (ann, signed) = enter(&page, "SignUp", "ann").await?;
+    let (ann, signed) = authenticate(&page, "SignUp", "ann").await?;
     let record = json!({"table": "notes", "record": {"owner": signed["user"]["id"]}});
     assert_eq!(reason(&ann, "db/Create", record.clone()).await?, "insufficient_scope");
     let renewed = call(&page, "user/Refresh", json!({"session_id": signed["session_id"]})).await?;
@@ -81,7 +81,7 @@ async fn an_end_user_is_limited_to_the_tokens_scopes_and_never_has_operator_righ
 
     // A server may sign its users in with an ordinary token.
     for server in [operator.clone(), operator.new_token("", &["admin"]).await?] {
-        let (ann, _) = enter(&server, "SignIn", "ann").await?;
+        let (ann, _) = authenticate(&server, "SignIn", "ann").await?;
         assert_eq!(reason(&ann, "db/Create", record.clone()).await?, "");
         for path in ["/status", "/metrics", "/v1/_/outcome/1", "/v1/api/keys/list", "/v1/file/project/a.txt"] {
             assert_eq!(ann.get(path).await?.code, 403, "{path}");
@@ -106,10 +106,10 @@ async fn request_ids_are_separate_for_each_user_and_rust_callers_follow_the_rule
     open_notes(&operator).await?;
     let (page, _) = page(&operator, "", &["*"]).await?;
     for name in ["ann", "bob"] {
-        let (user, signed) = enter(&page, "SignUp", name).await?;
+        let (user, signed) = authenticate(&page, "SignUp", name).await?;
         let note = json!({"table": "notes", "record": {"owner": signed["user"]["id"]}});
-        let first = user.call_once("/v1/db/Create", &note, "same").await?.done()?;
-        assert_eq!(user.call_once("/v1/db/Create", &note, "same").await?.done()?, first);
+        let first = user.call_with_id("/v1/db/Create", &note, "same").await?.done()?;
+        assert_eq!(user.call_with_id("/v1/db/Create", &note, "same").await?.done()?, first);
 
         let client = Client::builder().node(node.listen().to_string()).token(user.token.unwrap_or_default());
         let client = client.connect().await?;
@@ -131,7 +131,7 @@ async fn sign_ins_are_rate_limited_for_end_users_only() -> Result<()> {
     call(&operator, "_/SetSetting", json!({"key": "end_users.sign_ins_per_minute", "value": "1"})).await?;
     let guess = || json!({"email": format!("{}@example.com", rand::random::<u32>()), "password": "a wrong guess"});
     assert_eq!(reason(&page, "user/SignIn", guess()).await?, "wrong_credentials");
-    let refused = until("a rate-limited sign-in", SOON, || async {
+    let refused = until("a rate-limited sign-in", TIMEOUT, || async {
         let reply = page.call("/v1/user/SignIn", &guess()).await?;
         Ok((reply.code == 429).then_some(reply))
     });

@@ -1,6 +1,6 @@
 //! Tests mistakes in an actor's script that must neither lose data nor admit an unauthorised user.
 
-use super::{SOON, assert_error, node};
+use super::{TIMEOUT, assert_error, node};
 use anyhow::Result;
 use serde_json::{Value, json};
 use tests::wait;
@@ -46,6 +46,6 @@ async fn a_message_takes_effect_whole_or_not_at_all() -> Result<()> {
     let items = async || {
         Ok(Some(call("other", "read", Value::Null).await?["result"][0].take()).filter(|all| all[0] != Value::Null))
     };
-    assert_eq!(wait::until("the messages", SOON, items).await?, json!(["good"]));
+    assert_eq!(wait::until("the messages", TIMEOUT, items).await?, json!(["good"]));
     node.check_no_panic()
 }

@@ -14,7 +14,7 @@ async fn a_function_sees_only_the_verified_user() -> Result<()> {
     let node = node().await?;
     let shop = node.caller().new_account("shop").await?;
     let request = json!({"account": "shop", "scopes": ["user", "function"]});
-    let token = node.caller().registry("CreatePublishableToken", request).await?;
+    let token = node.caller().call_account("CreatePublishableToken", request).await?;
     let page = Http::new(node.http(), Some(token["secret"].as_str().context("no secret")?.into()));
     shop.deploy("who", SOURCE, json!({"end_users": true})).await?;
     shop.deploy("closed", SOURCE, json!({})).await?;

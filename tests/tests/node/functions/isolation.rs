@@ -1,6 +1,6 @@
 //! Tests that a function that goes over a limit, or an engine that crashes, harms no other call.
 
-use super::{SOON, assert_error, node};
+use super::{TIMEOUT, assert_error, node};
 use anyhow::{Context, Result};
 use serde_json::json;
 use tests::{Node, Setup, Verb, wait};
@@ -24,8 +24,8 @@ fn children(node: &Node) -> Result<Vec<u32>> {
 #[tokio::test]
 async fn each_runaway_function_fails_without_affecting_another_account() -> Result<()> {
     let node = node().await?;
-    let (wild, calm) = (node.caller().new_account("wild").await?, node.caller().new_account("calm").await?);
-    calm.deploy("counts", COUNTS, json!({})).await?;
+    let (runaway, other_account) = (node.caller().new_account("wild").await?, node.caller().new_account("calm").await?);
+    other_account.deploy("counts", COUNTS, json!({})).await?;
     let runaways = [
         ("spins", "for (;;) try { for (;;); } catch {}", 1, "time_limit", "time limit of 1.0 s"),
         ("matches", "/(a+)+$/.test('a'.repeat(99) + '!')", 1, "time_limit", "time limit"),
@@ -43,7 +43,7 @@ async fn each_runaway_function_fails_without_affecting_another_account() -> Resu
         ("loops", "await commons.call('function', 'Call', { name: 'loops' })", 0, "function_failed", "8 levels deep"),
     ];
     for (name, body, timeout, ..) in runaways {
-        wild.deploy(
+        runaway.deploy(
             name,
             &format!("exports.run = async () => {{ {body} }}"),
             json!({"timeout": timeout, "memory": 32}),
@@ -51,13 +51,13 @@ async fn each_runaway_function_fails_without_affecting_another_account() -> Resu
         .await?;
     }
     let mut failing =
-        std::pin::pin!(futures::future::try_join_all(runaways.map(|(name, ..)| wild.invoke(name, json!({})))));
+        std::pin::pin!(futures::future::try_join_all(runaways.map(|(name, ..)| runaway.invoke(name, json!({})))));
     let mut randoms = std::collections::BTreeSet::new();
     let errors = loop {
         tokio::select! {
             biased;
             errors = &mut failing => break errors?,
-            response = calm.invoke("counts", json!({})) => {
+            response = other_account.invoke("counts", json!({})) => {
                 let response = response?;
                 assert_eq!(response["seen"].as_array().context("no response")?[..3], [json!(1), json!(null), json!(null)]);
                 assert!(randoms.insert(response["seen"][3].to_string()), "Math.random repeated a value");
@@ -65,8 +65,8 @@ async fn each_runaway_function_fails_without_affecting_another_account() -> Resu
         }
     };
     assert!(randoms.len() >= 2, "the runaway functions blocked the other account's calls");
-    for (error, (.., reason, words)) in errors.iter().zip(runaways) {
-        assert_error(error, reason, words);
+    for (error, (.., reason, expected)) in errors.iter().zip(runaways) {
+        assert_error(error, reason, expected);
     }
     node.check_no_panic()
 }
@@ -85,7 +85,7 @@ async fn the_engine_starts_on_first_use_and_again_after_a_crash() -> Result<()> 
     assert!(!String::from_utf8_lossy(&std::fs::read(format!("/proc/{worker}/environ"))?).contains("COMMONS"));
     let crash = async {
         let started = || async { Ok(http.call("/v1/cache/Get", &json!({"key": "started"})).await?.text().find("yes")) };
-        wait::until("a running call", SOON, started).await?;
+        wait::until("a running call", TIMEOUT, started).await?;
         tests::signal(worker, "KILL")
     };
     let (error, ()) = tokio::try_join!(http.invoke("waits", json!({"long": true})), crash)?;
@@ -96,7 +96,7 @@ async fn the_engine_starts_on_first_use_and_again_after_a_crash() -> Result<()> 
     node.kill()?;
     let ended =
         || async { Ok(std::fs::read(format!("/proc/{worker}/cmdline")).unwrap_or_default().is_empty().then_some(())) };
-    wait::until("the worker to exit", SOON, ended).await
+    wait::until("the worker to exit", TIMEOUT, ended).await
 }
 
 #[tokio::test]
@@ -105,7 +105,7 @@ async fn damaged_compiled_code_is_compiled_again() -> Result<()> {
     let http = node.caller();
     http.deploy("echo", include_str!("echo.wat"), json!({"runtime": "wasm"})).await?;
     let answers = || async { Ok(http.invoke("echo", json!({"n": 1})).await?.get("n").cloned()) };
-    wait::until("a compiled module", SOON, answers).await?;
+    wait::until("a compiled module", TIMEOUT, answers).await?;
     node.stop().await?;
     let file = std::fs::read_dir(node.path("wasm-cache"))?.next().context("the cache is empty")??.path();
     let mut bytes = std::fs::read(&file)?;

@@ -14,15 +14,15 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tests::{Node, Setup, Verb, wait};
 
-const SOON: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 async fn node() -> Result<Node> {
     Setup::new(Verb::Start)?.arg("--groups").arg("2").arg("--outbound").arg("private").start().await
 }
 
 #[track_caller]
-fn assert_error(error: &Value, reason: &str, words: &str) {
-    assert!(error["reason"] == reason && error["detail"].as_str().is_some_and(|text| text.contains(words)), "{error}");
+fn assert_error(error: &Value, reason: &str, expected: &str) {
+    assert!(error["reason"] == reason && error["detail"].as_str().is_some_and(|text| text.contains(expected)), "{error}");
 }
 
 #[tokio::test]
@@ -49,9 +49,9 @@ async fn every_script_format_runs_and_errors_include_the_line_number() -> Result
         ("js", "\nconst fs = require('fs');", "function.js:2:"),
         ("js", "exports.a = () => 1; exports.b = () => 2", "it exports a, b"),
     ];
-    for (runtime, source, words) in broken {
+    for (runtime, source, expected) in broken {
         let reply = http.function("Deploy", json!({"name": "form", "runtime": runtime, "source": source})).await?;
-        assert_error(&reply.json()?, "bad_code", words);
+        assert_error(&reply.json()?, "bad_code", expected);
     }
     let source = "function inner() {\n  throw new RangeError('too far');\n}\nexports.fails = async (req, res) => {
         console.log('%s is %d', 'n', 1, { a: [1, new Map([[1, 2]])] }); if (req.body.throws) inner(); }";
@@ -96,13 +96,13 @@ async fn a_function_calls_services_within_its_scopes_and_a_retry_does_not_pay_tw
         json!({"service": "wallet", "endpoint": "Credit", "times": 20, "body": {"amount": 5, "reference": "tip"}});
     for _ in 0..2 {
         let reply =
-            acme.call_once("/v1/function/Call", &json!({"name": "relay", "request": credit}), "order-1").await?;
+            acme.call_with_id("/v1/function/Call", &json!({"name": "relay", "request": credit}), "order-1").await?;
         assert_eq!(reply.done()?["response"]["env"], "hush", "{}", reply.text());
     }
     assert_eq!(acme.call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"], "100");
     let visitor = acme.visitor();
     for _ in 0..2 {
-        assert_eq!(visitor.call_once("/fn/relay", &credit, "order-1").await?.code, 200);
+        assert_eq!(visitor.call_with_id("/fn/relay", &credit, "order-1").await?.code, 200);
     }
     assert_eq!(acme.call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"], "200");
     for (service, endpoint, code) in [("db", "ListTables", 403), ("_", "Nodes", 403), ("function", "Load", 404)] {
@@ -147,7 +147,7 @@ async fn events_and_schedules_call_a_function() -> Result<()> {
     http.call("/v1/event/Publish", &json!({"topic": "orders", "message": {"n": 7}})).await?.done()?;
     let mut missing = vec!["event 7", "schedule due"];
     while !missing.is_empty() {
-        let line = tokio::time::timeout(SOON, lines.next()).await??.context("the stream ended early")?;
+        let line = tokio::time::timeout(TIMEOUT, lines.next()).await??.context("the stream ended early")?;
         missing.retain(|text| line["text"] != *text);
     }
     node.check_no_panic()
@@ -163,16 +163,16 @@ async fn the_command_line_deploys_a_wasi_command() -> Result<()> {
         let file = file.display().to_string();
         tests::cli::commons(["--node", &address, "--token", &token, "function", "deploy", &file, "--timeout", "1"])
     };
-    let ran = deploy("Echo.WAT", include_str!("echo.wat"))?;
-    assert!(ran.out.starts_with("deployed echo, version 1\n"), "{}{}", ran.out, ran.err);
-    for (code, words) in [("(module", "does not compile"), ("(module)", "_start"), ("(component)", "incoming-handler")]
+    let output = deploy("Echo.WAT", include_str!("echo.wat"))?;
+    assert!(output.out.starts_with("deployed echo, version 1\n"), "{}{}", output.out, output.err);
+    for (code, expected) in [("(module", "does not compile"), ("(module)", "_start"), ("(component)", "incoming-handler")]
     {
-        let ran = deploy("echo.wat", code)?;
-        assert!(ran.code == Some(1) && ran.err.contains(words), "{}", ran.err);
+        let output = deploy("echo.wat", code)?;
+        assert!(output.code == Some(1) && output.err.contains(expected), "{}", output.err);
     }
     assert_eq!(http.invoke("echo", json!({"n": 1})).await?, json!({"n": 1}));
     assert_error(&http.invoke("echo", json!({"n": "a".repeat(100)})).await?, "time_limit", "1.0 s");
     let logged = || async { Ok(http.function("Logs", json!({"name": "echo"})).await?.text().find(r#"{\"n\":1}"#)) };
-    wait::until("standard error in the log", SOON, logged).await?;
+    wait::until("standard error in the log", TIMEOUT, logged).await?;
     node.check_no_panic()
 }

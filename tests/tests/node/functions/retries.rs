@@ -1,7 +1,7 @@
 //! Tests that every kind of caller can retry safely for the documented period, across restarts that move the clock
 //! forward.
 
-use super::SOON;
+use super::TIMEOUT;
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tests::faults::Clock;
@@ -56,7 +56,7 @@ async fn write_as_everybody(owner: &Http, page: &Http) -> Result<Vec<Value>> {
     ];
     let mut replies = vec![];
     for (caller, path, body) in calls {
-        replies.push(caller.call_once(path, body, "order-1").await?.done()?);
+        replies.push(caller.call_with_id(path, body, "order-1").await?.done()?);
     }
     Ok(replies)
 }
@@ -67,7 +67,7 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     let mut node = setup.start().await?;
     let owner = node.caller().new_account("shop").await?;
     let request = json!({"account": "shop", "scopes": ["user", "function", "db"]});
-    let token = node.caller().call_once("/v1/account/CreatePublishableToken", &request, "token").await?;
+    let token = node.caller().call_with_id("/v1/account/CreatePublishableToken", &request, "token").await?;
     assert_eq!(token.header("commons-idempotency-kept-seconds"), Some("600"));
     let page = Http::new(node.http(), Some(token.done()?["secret"].as_str().context("no secret")?.into()));
     call(&page, "user/SignUp", json!({"email": "ann@example.com", "password": "a long password"})).await?;
@@ -80,12 +80,12 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     // A fence prevents a function call that has not started from running, and an outcome lookup finds a call that has
     // started.
     assert_eq!(owner.get("/v1/_/outcome/late?fence=1&service=function").await?.done()?["state"], "not_seen");
-    let late = owner.call_once("/v1/function/Call", &json!({"name": "buy"}), "late").await?.json()?;
+    let late = owner.call_with_id("/v1/function/Call", &json!({"name": "buy"}), "late").await?.json()?;
     assert_eq!(late["reason"], "request_id_given_up", "{late}");
     let first = write_as_everybody(&owner, &page).await?;
     assert_eq!(owner.get("/v1/_/outcome/order-1").await?.done()?["state"], "done");
     for (create, field, _) in CREATES {
-        owner.call_once(&format!("/v1/{create}"), &json!({ field: "original" }), create).await?.done()?;
+        owner.call_with_id(&format!("/v1/{create}"), &json!({ field: "original" }), create).await?.done()?;
     }
 
     clock.set(DAY_MS - 20 * MINUTE_MS)?;
@@ -94,14 +94,14 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     assert_eq!(write_as_everybody(&owner, &page).await?, first);
     assert_eq!(balance(&owner, "").await?, "97");
     call(&owner, "event/Publish", json!({"topic": "orders", "message": {"order": "17"}})).await?;
-    wait::until("the courier's fee", SOON, || async { Ok((balance(&owner, "courier").await? == "1").then_some(())) })
+    wait::until("the courier's fee", TIMEOUT, || async { Ok((balance(&owner, "courier").await? == "1").then_some(())) })
         .await?;
 
     clock.set(3 * DAY_MS)?;
     node.kill()?;
     node.restart().await?;
     call(&owner, "cache/Set", json!({"key": "open", "value": "yes"})).await?;
-    wait::until("the event's retry", SOON, || async {
+    wait::until("the event's retry", TIMEOUT, || async {
         Ok(owner.function("Logs", json!({"name": "ship"})).await?.text().contains("shipped 17").then_some(()))
     })
     .await?;
@@ -114,7 +114,7 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     // created.
     for (create, field, list) in CREATES {
         let path = format!("/v1/{create}");
-        let error = owner.call_once(&path, &json!({ field: "replacement" }), create).await?.json()?;
+        let error = owner.call_with_id(&path, &json!({ field: "replacement" }), create).await?.json()?;
         assert_eq!(error["reason"], "request_id_reused", "{create}: {error}");
         assert!(error["detail"].to_string().contains("already created"), "{create}: {error}");
         let records = call(&owner, list, json!({})).await?.to_string();
@@ -134,9 +134,9 @@ async fn a_response_of_maximum_size_is_stored_and_replayed_only_to_the_same_visi
         let (request, key) = (json!({ "bytes": bytes }), bytes.to_string());
         let call = json!({"name": "big", "request": request});
         for (path, body) in [("/v1/function/Call", &call), ("/fn/big", &request)] {
-            let first = http.call_once(path, body, &key).await?.done()?;
+            let first = http.call_with_id(path, body, &key).await?.done()?;
             assert!(first.to_string().len() > bytes);
-            assert!(http.call_once(path, body, &key).await?.done()? == first, "{path}, {bytes} bytes: retry differs");
+            assert!(http.call_with_id(path, body, &key).await?.done()? == first, "{path}, {bytes} bytes: retry differs");
         }
     }
     let visit = async |who: &str| {

@@ -1,7 +1,7 @@
 //! Tests streamed bodies, `commons.stream`, the options of `fetch`, and responses that are sent before the function
 //! ends.
 
-use super::{SOON, assert_error, node};
+use super::{TIMEOUT, assert_error, node};
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tests::http::Http;
@@ -17,14 +17,14 @@ async fn deploy(node: &Node, other: &Node, mut options: Value) -> Result<Value> 
     node.caller().deploy("flow", SOURCE, options).await
 }
 
-async fn logged(http: &Http, words: &str) -> Result<()> {
-    let found = || async { Ok(http.function("Logs", json!({"name": "flow"})).await?.text().find(words)) };
-    wait::until(words, SOON, found).await.map(drop)
+async fn wait_for_log(http: &Http, expected: &str) -> Result<()> {
+    let found = || async { Ok(http.function("Logs", json!({"name": "flow"})).await?.text().find(expected)) };
+    wait::until(expected, TIMEOUT, found).await.map(drop)
 }
 
-async fn noted(http: &Http, key: &str) -> Result<()> {
+async fn wait_for_note(http: &Http, key: &str) -> Result<()> {
     let found = || async { Ok(http.call("/v1/cache/Get", &json!({ "key": key })).await?.text().find("noted")) };
-    wait::until(key, SOON, found).await.map(drop)
+    wait::until(key, TIMEOUT, found).await.map(drop)
 }
 
 async fn publish(http: &Http, topic: &str, n: u32) -> Result<()> {
@@ -42,7 +42,7 @@ async fn bodies_are_relayed_as_they_arrive_and_may_exceed_the_memory_limit() -> 
         assert_eq!(lines.next().await?, Some(json!({ "n": n })));
     }
     drop(lines);
-    noted(&other.caller(), "left").await?;
+    wait_for_note(&other.caller(), "left").await?;
 
     let body: Vec<u8> = (0..=250).cycle().take(20 << 20).collect();
     let sum: u64 = body.iter().step_by(4099).map(|&byte| u64::from(byte)).sum();
@@ -84,17 +84,17 @@ async fn limits_apply_to_streams_and_a_failed_stream_is_aborted() -> Result<()> 
     };
     let bytes = tokio::io::copy(&mut open("endless").await?, &mut tokio::io::sink()).await?;
     assert_eq!((bytes + (1 << 19)) >> 20, 128);
-    logged(&http, "streamed more than 128 MiB").await?;
+    wait_for_log(&http, "streamed more than 128 MiB").await?;
     let mut broken = http.follow("/fn/flow/breaks", &json!({})).await?;
     assert_eq!(broken.next().await?, Some(json!(1)));
     assert!(broken.next().await.is_err());
-    logged(&http, "TypeError").await?;
+    wait_for_log(&http, "TypeError").await?;
 
     for (route, seconds) in [("endless", 1), ("spins", 2)] {
         http.function("Update", json!({"name": "flow", "timeout": seconds})).await?.done()?;
         let mut stalled = open(route).await?;
         stalled.read_u8().await?;
-        logged(&http, &format!("time limit of {seconds}.0 s")).await?;
+        wait_for_log(&http, &format!("time limit of {seconds}.0 s")).await?;
     }
     node.check_no_panic()
 }
@@ -104,11 +104,11 @@ async fn only_respond_early_sends_a_response_early_and_streamed_responses_are_no
     let node = node().await?;
     let (http, none) = (node.caller(), json!({}));
     assert_eq!(deploy(&node, &node, json!({"respond_early": true})).await?["respond_early"], true);
-    let early = http.call_once("/fn/flow/later", &none, "one").await?.done()?;
-    assert_eq!(http.call_once("/fn/flow/later", &none, "one").await?.done()?, early);
+    let early = http.call_with_id("/fn/flow/later", &none, "one").await?.done()?;
+    assert_eq!(http.call_with_id("/fn/flow/later", &none, "one").await?.done()?, early);
     publish(&http, "go", 1).await?;
-    logged(&http, "went on").await?;
-    let ticket = async || http.call_once("/fn/flow/ticket", &none, "two").await?.done();
+    wait_for_log(&http, "went on").await?;
+    let ticket = async || http.call_with_id("/fn/flow/ticket", &none, "two").await?.done();
     assert_ne!(ticket().await?, ticket().await?);
 
     // `function.Call` waits for the function to end even with `respond_early`. The public URL waits once that option is
@@ -120,7 +120,7 @@ async fn only_respond_early_sends_a_response_early_and_streamed_responses_are_no
             http.call(path, body).await?.done()?;
             http.function("Logs", json!({"name": "flow"})).await
         };
-        let released = async { noted(&http, "waiting").await.and(publish(&http, "go", 1).await) };
+        let released = async { wait_for_note(&http, "waiting").await.and(publish(&http, "go", 1).await) };
         assert_eq!(tokio::try_join!(responded, released)?.0.text().matches("went on").count(), runs);
         http.function("Update", json!({"name": "flow", "respond_early": false})).await?.done()?;
     }
@@ -149,8 +149,8 @@ async fn a_handler_with_req_and_res_gets_whole_bodies_and_its_status_reaches_the
     assert_eq!(http.function("Call", json!({"name": "whole"})).await?.done()?, json!({"response": {"body": {}}}));
     assert_error(&http.invoke("whole", json!({"status": 409})).await?, "function_failed", "status 409");
     assert_error(&http.invoke("whole", json!({"status": 502})).await?, "function_failed", "status 502");
-    let warnings = || async { Ok(Some(node.said().matches("failed call").count()).filter(|&count| count > 0)) };
-    assert_eq!(wait::until("a warning", SOON, warnings).await?, 1);
+    let warnings = || async { Ok(Some(node.stderr().matches("failed call").count()).filter(|&count| count > 0)) };
+    assert_eq!(wait::until("a warning", TIMEOUT, warnings).await?, 1);
     node.check_no_panic()
 }
 

@@ -29,13 +29,13 @@ async fn each_workflow_ends_with_its_expected_result() -> Result<()> {
         }
     }
     for (name, case) in &cases {
-        let run = wait::until(name, SOON, || async {
+        let run = wait::until(name, TIMEOUT, || async {
             let run = call("Status", json!({ "name": name, "id": "a" })).await?;
             Ok((run["status"] != "running").then_some(run))
         })
         .await?;
         let (error, expected) = (run["error"].as_str().unwrap_or_default(), case["error"].as_str());
-        assert!(expected.map_or(run["status"] == "completed", |words| error.contains(words)), "{run}");
+        assert!(expected.map_or(run["status"] == "completed", |part| error.contains(part)), "{run}");
         assert_eq!(run["result"], case["result"], "{run}");
         assert!(case["attempts"].is_null() || run["steps"][0]["attempts"] == case["attempts"], "{run}");
     }

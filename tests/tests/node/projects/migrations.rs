@@ -35,7 +35,7 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
 
     // The push is refused if another project has run migrations with the same file names, and the content of at least
     // one differs.
-    let other = project.beside("other");
+    let other = project.with_folder("other");
     other.write("commons.toml", "name = \"other\"")?;
     other.write("migrations/10-fails.ts", credit(1000, ""))?;
     for first in [credit(1000, ""), std::fs::read_to_string(project.folder.join("migrations/9-steps.js"))?] {
@@ -63,7 +63,7 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
     project.write("migrations/12-raced.js", credit(1000, ""))?;
     let raced =
         std::thread::scope(|scope| [(); 3].map(|()| scope.spawn(|| project.run("push"))).map(|push| push.join()));
-    assert!(raced.iter().flatten().flatten().any(|ran| ran.code == Some(0)), "{raced:#?}");
+    assert!(raced.iter().flatten().flatten().any(|output| output.code == Some(0)), "{raced:#?}");
     assert_eq!((project.done("push")?, credits(&project).await?), (String::new(), json!("1213")));
     node.check_no_panic()
 }

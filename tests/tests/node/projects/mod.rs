@@ -9,7 +9,7 @@ mod workflows;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::path::PathBuf;
-use tests::cli::{Ran, commons_in};
+use tests::cli::{CommandOutput, commons_in};
 use tests::http::Http;
 use tests::{Node, Setup, Verb, binary};
 
@@ -28,13 +28,13 @@ struct Project {
 impl Project {
     /// Makes a folder and an account of this name.
     async fn new(node: &Node, name: &str) -> Result<Project> {
-        node.caller().registry("Create", json!({ "account": name })).await?;
+        node.caller().call_account("Create", json!({ "account": name })).await?;
         let http = node.caller().new_token(name, &["*", "account"]).await?;
         Ok(Project { folder: node.path(name), node: node.listen().to_string(), http })
     }
 
     /// Returns another folder for the same account.
-    fn beside(&self, name: &str) -> Project {
+    fn with_folder(&self, name: &str) -> Project {
         Project { folder: self.folder.with_file_name(name), ..self.clone() }
     }
 
@@ -50,23 +50,23 @@ impl Project {
         command.split(' ').map(String::from).chain(rest).collect()
     }
 
-    fn run(&self, command: &str) -> Result<Ran> {
+    fn run(&self, command: &str) -> Result<CommandOutput> {
         let env = vec![("COMMONS_WASM_CACHE", binary::wasm_cache()?.into())];
         commons_in(env, self.arguments(command).iter().map(String::as_str))
     }
 
     /// Runs a command that must succeed, and returns its output with single spaces between the words.
     fn done(&self, command: &str) -> Result<String> {
-        let ran = self.run(command)?;
-        ensure!(ran.code == Some(0), "{command}: {ran:#?}");
-        Ok(ran.out.split_whitespace().collect::<Vec<_>>().join(" "))
+        let output = self.run(command)?;
+        ensure!(output.code == Some(0), "{command}: {output:#?}");
+        Ok(output.out.split_whitespace().collect::<Vec<_>>().join(" "))
     }
 
     /// Runs a command that must fail, and returns its errors.
     fn refused(&self, command: &str) -> Result<String> {
-        let ran = self.run(command)?;
-        ensure!(matches!(ran.code, Some(1 | 2)), "{command}: {ran:#?}");
-        Ok(ran.err)
+        let output = self.run(command)?;
+        ensure!(matches!(output.code, Some(1 | 2)), "{command}: {output:#?}");
+        Ok(output.err)
     }
 
     async fn call(&self, endpoint: &str, request: Value) -> Result<Value> {

@@ -72,7 +72,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     assert_eq!(pulled.done("push --dry-run")?, "", "the pulled project must match the account it came from");
 
     second.done("push")?;
-    let again = second.beside("again");
+    let again = second.with_folder("again");
     again.done("pull")?;
     assert_eq!(std::fs::read_to_string(again.folder.join("commons.toml"))?, text);
     assert!(contents(&again.folder)? == contents(&second.folder)?);
@@ -82,7 +82,7 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     assert_eq!(second.call("actor.Call", add).await?["result"], 1);
     let url = second.call("app.Status", json!({ "name": "shop" })).await?["service"]["url"].take();
     let templates = second.call("user.ListMailTemplates", json!({})).await?.to_string();
-    assert_has(&templates, &[&format!("{}welcome", url.as_str().context("a URL")?)]);
+    assert_has(&templates, &[&format!("{}welcome", url.as_str().context("the app has no URL")?)]);
     let config = node.caller().get("/apps/shop/commons.json").await?.json()?;
     let page = Http::new(node.http(), config["token"].as_str().map(String::from));
     assert_eq!(page.call("/v1/db/Read", &json!({ "table": "logs" })).await?.code, 200);

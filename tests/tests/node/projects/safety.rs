@@ -47,7 +47,7 @@ async fn a_push_reports_every_mistake_with_its_line_number_before_changing_anyth
     );
     assert!(!errors.contains("hunter2"), "{errors}");
 
-    let whole = project.beside("whole");
+    let whole = project.with_folder("whole");
     whole.write("commons.toml", "[apps.whole]\nfolder = \".\"")?;
     whole.write("index.html", "<h1>Shop</h1>")?;
     for manifest in ["spa = true", "static = \"./\""] {
@@ -57,7 +57,7 @@ async fn a_push_reports_every_mistake_with_its_line_number_before_changing_anyth
 
     // If the token's scopes allow only the first of two changes, the push makes neither.
     let weak = node.caller().new_token("mistaken", &["db", "secret", "space:read"]).await?;
-    let weak = Project { http: weak, ..project.beside("weak") };
+    let weak = Project { http: weak, ..project.with_folder("weak") };
     weak.write("commons.toml", "[tables.fine]\n[files.\"a/\"]\nread = \"anybody\"")?;
     assert_has(&weak.refused("push")?, &["commons.toml:2: files", "space:write"]);
     assert_eq!(project.call("db.ListTables", json!({})).await?["tables"], json!([]));
@@ -96,7 +96,7 @@ callback = "http://127.0.0.1:9/"
 async fn removal_needs_prune_and_spares_data_and_entries_that_the_project_did_not_push() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "pruned").await?;
-    let other = project.beside("other");
+    let other = project.with_folder("other");
     other.write(
         "commons.toml",
         "name = \"other\"\n[files.\"other/\"]\nread = \"users\"\n[functions.other]\nfile = \"code.js\"",

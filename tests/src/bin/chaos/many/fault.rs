@@ -18,7 +18,7 @@ pub enum Target {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum What {
+pub enum FaultAction {
     /// Sends `kill -9`.
     Kill,
     /// Sends SIGSTOP, and later SIGCONT.
@@ -75,7 +75,7 @@ impl Kind {
 #[derive(Clone, Copy, Debug)]
 pub struct Fault {
     pub target: Target,
-    pub what: What,
+    pub action: FaultAction,
     /// How long the load runs before the fault.
     pub after: Duration,
     /// How long the fault lasts before it is undone.
@@ -90,27 +90,27 @@ impl Fault {
             0 => Target::LeaderOf(random.random_range(0..4)),
             _ => Target::Node(nodes[random.random_range(0..nodes.len())]),
         };
-        let what = match only.unwrap_or_else(|| Kind::random(random, cuts)) {
-            Kind::Kill => What::Kill,
-            Kind::Pause => What::Pause,
-            Kind::Restart => What::Restart,
-            Kind::Power => What::KillAll,
-            Kind::Cut => What::Cut([Cut::Full, Cut::In, Cut::Out, Cut::Lossy][random.random_range(0..4)]),
+        let action = match only.unwrap_or_else(|| Kind::random(random, cuts)) {
+            Kind::Kill => FaultAction::Kill,
+            Kind::Pause => FaultAction::Pause,
+            Kind::Restart => FaultAction::Restart,
+            Kind::Power => FaultAction::KillAll,
+            Kind::Cut => FaultAction::Cut([Cut::Full, Cut::In, Cut::Out, Cut::Lossy][random.random_range(0..4)]),
         };
         let after = ms(random, 50..1_500);
-        let lasts = match (what, random.random_range(0..8)) {
-            (What::Pause, 0) => ms(random, 8_000..40_000),
-            (What::Pause, _) => ms(random, 1_000..8_000),
-            (What::Restart | What::KillAll, _) => ms(random, 0..500),
+        let lasts = match (action, random.random_range(0..8)) {
+            (FaultAction::Pause, 0) => ms(random, 8_000..40_000),
+            (FaultAction::Pause, _) => ms(random, 1_000..8_000),
+            (FaultAction::Restart | FaultAction::KillAll, _) => ms(random, 0..500),
             // The fault ends either before the other nodes have noticed it, or well after.
             (_, 0..2) => ms(random, 0..300),
             _ => ms(random, 300..5_000),
         };
-        Fault { target, what, after, lasts }
+        Fault { target, action, after, lasts }
     }
 
     /// Returns the node that the fault would hit now.
-    pub async fn aim(&self, cluster: &Cluster) -> usize {
+    pub async fn target_node(&self, cluster: &Cluster) -> usize {
         let group = match self.target {
             Target::Node(number) => return number,
             Target::LeaderOf(group) => group,
@@ -128,18 +128,18 @@ impl Fault {
 
     /// Injects the fault and returns the nodes that it hit. A node that is not running is not hit.
     pub fn inject(&self, cluster: &mut Cluster, node: usize) -> Result<Vec<usize>> {
-        let aimed = if self.what == What::KillAll { cluster.members() } else { vec![node] };
-        let hit: Vec<usize> = aimed.into_iter().filter(|number| cluster.nodes[*number].is_running()).collect();
+        let targets = if self.action == FaultAction::KillAll { cluster.members() } else { vec![node] };
+        let hit: Vec<usize> = targets.into_iter().filter(|number| cluster.nodes[*number].is_running()).collect();
         for number in hit.iter().copied() {
-            match self.what {
+            match self.action {
                 // Signal all nodes before waiting for any, so that they die almost at once, as in a power failure.
-                What::Kill | What::KillAll => cluster.nodes[number].signal("KILL")?,
-                What::Pause => cluster.nodes[number].signal("STOP")?,
-                What::Restart => cluster.nodes[number].signal("TERM")?,
-                What::Cut(cut) => cluster.network.as_ref().map_or(Ok(()), |network| network.cut(number, cut))?,
+                FaultAction::Kill | FaultAction::KillAll => cluster.nodes[number].signal("KILL")?,
+                FaultAction::Pause => cluster.nodes[number].signal("STOP")?,
+                FaultAction::Restart => cluster.nodes[number].signal("TERM")?,
+                FaultAction::Cut(cut) => cluster.network.as_ref().map_or(Ok(()), |network| network.cut(number, cut))?,
             }
         }
-        if matches!(self.what, What::Kill | What::KillAll) {
+        if matches!(self.action, FaultAction::Kill | FaultAction::KillAll) {
             hit.iter().try_for_each(|number| cluster.nodes[*number].kill())?;
         }
         Ok(hit)
@@ -149,46 +149,46 @@ impl Fault {
     pub async fn undo(&self, cluster: &mut Cluster, hit: &[usize]) -> Result<()> {
         for number in hit.iter().copied() {
             let node = &mut cluster.nodes[number];
-            match self.what {
+            match self.action {
                 // The operator has already restarted the node.
-                What::Kill | What::KillAll if node.is_running() => {}
-                What::Restart => {
+                FaultAction::Kill | FaultAction::KillAll if node.is_running() => {}
+                FaultAction::Restart => {
                     let exit = node.ended(Duration::from_secs(20)).await?;
                     check_graceful_exit(number, &exit)?;
                     node.spawn()?;
                 }
-                What::Kill | What::KillAll => node.spawn()?,
-                What::Pause => node.signal("CONT")?,
-                What::Cut(_) => cluster.network.as_ref().map_or(Ok(()), |network| network.heal())?,
+                FaultAction::Kill | FaultAction::KillAll => node.spawn()?,
+                FaultAction::Pause => node.signal("CONT")?,
+                FaultAction::Cut(_) => cluster.network.as_ref().map_or(Ok(()), |network| network.heal())?,
             }
         }
         Ok(())
     }
 
     pub fn name(&self) -> &'static str {
-        match self.what {
-            What::Kill => "kill -9",
-            What::KillAll => "kill -9 of all",
-            What::Pause => "SIGSTOP",
-            What::Restart => "restart",
-            What::Cut(Cut::Full) => "full partition",
-            What::Cut(Cut::In) => "inbound partition",
-            What::Cut(Cut::Out) => "outbound partition",
-            What::Cut(Cut::Lossy) => "lossy 20 %",
+        match self.action {
+            FaultAction::Kill => "kill -9",
+            FaultAction::KillAll => "kill -9 of all",
+            FaultAction::Pause => "SIGSTOP",
+            FaultAction::Restart => "restart",
+            FaultAction::Cut(Cut::Full) => "full partition",
+            FaultAction::Cut(Cut::In) => "inbound partition",
+            FaultAction::Cut(Cut::Out) => "outbound partition",
+            FaultAction::Cut(Cut::Lossy) => "lossy 20 %",
         }
     }
 
     /// Returns a label if the fault makes groups lose their leaders, so that the failover time can be measured. A very
     /// short fault may end before other nodes notice it.
-    pub fn takes_leaders(&self) -> Option<&'static str> {
-        match self.what {
-            What::Kill => Some("kill -9"),
-            What::Restart => Some("SIGTERM"),
-            What::Pause => Some("SIGSTOP"),
-            What::Cut(Cut::Full) => Some("a full partition"),
-            What::Cut(Cut::In) => Some("an inbound partition"),
-            What::Cut(Cut::Out) => Some("an outbound partition"),
-            What::Cut(Cut::Lossy) | What::KillAll => None,
+    pub fn failover_label(&self) -> Option<&'static str> {
+        match self.action {
+            FaultAction::Kill => Some("kill -9"),
+            FaultAction::Restart => Some("SIGTERM"),
+            FaultAction::Pause => Some("SIGSTOP"),
+            FaultAction::Cut(Cut::Full) => Some("a full partition"),
+            FaultAction::Cut(Cut::In) => Some("an inbound partition"),
+            FaultAction::Cut(Cut::Out) => Some("an outbound partition"),
+            FaultAction::Cut(Cut::Lossy) | FaultAction::KillAll => None,
         }
     }
 }
@@ -197,22 +197,22 @@ impl Fault {
 pub fn check_graceful_exit(number: usize, exit: &Exit) -> Result<()> {
     let number = number + 1;
     ensure!(
-        exit.code() == Some(0) || exit.said.is_empty(),
+        exit.code() == Some(0) || exit.stderr.is_empty(),
         "node {number} after SIGTERM: {}\n{}",
         exit.status,
-        exit.said
+        exit.stderr
     );
     Ok(())
 }
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let target = match (self.what, self.target) {
-            (What::KillAll, _) => String::new(),
+        let target = match (self.action, self.target) {
+            (FaultAction::KillAll, _) => String::new(),
             (_, Target::Node(number)) => format!(", node {}", number + 1),
             (_, Target::LeaderOf(group)) => format!(", leader of g{group}"),
         };
-        let what = self.name();
-        f.pad(&format!("{what}{target}, at {} for {} ms", self.after.as_millis(), self.lasts.as_millis()))
+        let name = self.name();
+        f.pad(&format!("{name}{target}, at {} for {} ms", self.after.as_millis(), self.lasts.as_millis()))
     }
 }

@@ -24,21 +24,21 @@ use fault::Fault;
 use moves::{Membership, Move};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use round::{Many, REST_WITHIN};
+use round::{ClusterChaos, SETTLE_TIMEOUT};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
 use tests::faults::Network;
 
 /// Runs the requested rounds. The seed alone decides the schedule, which is printed before the first round.
-pub async fn run(wanted: &Options) -> Result<()> {
+pub async fn run(options: &Options) -> Result<()> {
     let started = Instant::now();
     let network = match Network::missing() {
         Some(missing) => {
             println!("skipping network partitions, which need {missing}");
             None
         }
-        None => match Network::make(wanted.nodes) {
+        None => match Network::make(options.nodes) {
             Ok(network) => Some(network),
             // A container may have the tools but not the permission to use them.
             Err(why) => {
@@ -47,72 +47,72 @@ pub async fn run(wanted: &Options) -> Result<()> {
             }
         },
     };
-    if network.is_none() && wanted.only == Some(Kind::Cut) {
+    if network.is_none() && options.only == Some(Kind::Cut) {
         bail!("--only cut: network partitions are not available on this machine");
     }
-    let mut random = StdRng::seed_from_u64(wanted.seed);
-    let schedule = schedule(wanted, &mut random, network.is_some());
-    println!("seed {}, {} nodes, {} clients; the schedule:", wanted.seed, wanted.nodes, wanted.clients);
+    let mut random = StdRng::seed_from_u64(options.seed);
+    let schedule = schedule(options, &mut random, network.is_some());
+    println!("seed {}, {} nodes, {} clients; the schedule:", options.seed, options.nodes, options.clients);
     schedule.iter().enumerate().for_each(|(n, plan)| println!("  {:>4}  {plan}", n + 1));
-    let mut many = Many::begin(wanted, network, random).await.context("starting the cluster")?;
-    let whole = started.elapsed().as_secs_f32();
-    println!("{} nodes ready after {whole:.1} s; each round must settle within {REST_WITHIN:?}", wanted.nodes);
+    let mut chaos = ClusterChaos::begin(options, network, random).await.context("starting the cluster")?;
+    let startup_secs = started.elapsed().as_secs_f32();
+    println!("{} nodes ready after {startup_secs:.1} s; each round must settle within {SETTLE_TIMEOUT:?}", options.nodes);
     let mut longest = Duration::ZERO;
     for (plan, round) in schedule.iter().zip(1..) {
         let began = Instant::now();
-        match many.round(round, plan).await {
-            Ok((counts, rest)) => {
-                longest = longest.max(rest);
-                let (rest, took) = (rest.as_secs_f32(), began.elapsed().as_secs_f32());
-                println!("round {round:>4}  {plan:<46} {counts}  settled after {rest:.1} s, took {took:.1} s");
+        match chaos.round(round, plan).await {
+            Ok((counts, settle_time)) => {
+                longest = longest.max(settle_time);
+                let (settle_time, took) = (settle_time.as_secs_f32(), began.elapsed().as_secs_f32());
+                println!("round {round:>4}  {plan:<46} {counts}  settled after {settle_time:.1} s, took {took:.1} s");
             }
             Err(why) => {
-                let kept = many
-                    .keep()
+                let saved = chaos
+                    .save_files()
                     .await
                     .map_or_else(|error| format!("not kept ({error:#})"), |path| path.display().to_string());
-                return Err(why.context(format!("round {round} ({plan}); the nodes' folders: {kept}")));
+                return Err(why.context(format!("round {round} ({plan}); the nodes' folders: {saved}")));
             }
         }
     }
-    let held = many.end().await.context("after the last round")?;
-    println!("{} rounds, seed {}, {} s: {}", wanted.rounds, wanted.seed, started.elapsed().as_secs(), many.total());
+    let summary = chaos.end().await.context("after the last round")?;
+    println!("{} rounds, seed {}, {} s: {}", options.rounds, options.seed, started.elapsed().as_secs(), chaos.total());
     println!("the cluster took at most {:.1} s to settle at the end of a round", longest.as_secs_f32());
     for (what, times) in kinds(&schedule) {
         println!("{times:>5} × {what}");
     }
-    print!("{}", many.gaps());
-    println!("{held}; no violation");
+    print!("{}", chaos.gaps());
+    println!("{summary}; no violation");
     Ok(())
 }
 
 /// The fault and the operator action of one round.
 pub struct Plan {
     fault: Fault,
-    wanted: Option<Move>,
+    operator_move: Option<Move>,
 }
 
-fn schedule(wanted: &Options, random: &mut StdRng, cuts: bool) -> Vec<Plan> {
-    let mut membership = Membership::new(wanted.nodes);
+fn schedule(options: &Options, random: &mut StdRng, cuts: bool) -> Vec<Plan> {
+    let mut membership = Membership::new(options.nodes);
     let one = |_| {
-        let (act, present) = if wanted.moves { membership.random(random) } else { (None, membership.members.clone()) };
-        Plan { fault: Fault::random(random, &present, wanted.only, cuts), wanted: act }
+        let (action, present) = if options.moves { membership.random(random) } else { (None, membership.members.clone()) };
+        Plan { fault: Fault::random(random, &present, options.only, cuts), operator_move: action }
     };
-    (0..wanted.rounds).map(one).collect()
+    (0..options.rounds).map(one).collect()
 }
 
 /// Counts how often each fault and action occurs in the schedule.
 fn kinds(schedule: &[Plan]) -> BTreeMap<&'static str, usize> {
     let mut kinds = BTreeMap::new();
-    let names = schedule.iter().flat_map(|plan| [Some(plan.fault.name()), plan.wanted.as_ref().map(Move::name)]);
+    let names = schedule.iter().flat_map(|plan| [Some(plan.fault.name()), plan.operator_move.as_ref().map(Move::name)]);
     names.flatten().for_each(|name| *kinds.entry(name).or_default() += 1);
     kinds
 }
 
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.wanted {
-            Some(wanted) => f.pad(&format!("{}; {wanted}", self.fault)),
+        match &self.operator_move {
+            Some(operator_move) => f.pad(&format!("{}; {operator_move}", self.fault)),
             None => f.pad(&self.fault.to_string()),
         }
     }

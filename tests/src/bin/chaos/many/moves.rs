@@ -1,7 +1,7 @@
 //! The operator's actions during a fault.
 
 use super::stage::Stage;
-use ::tests::cluster::Asked;
+use ::tests::cluster::OperatorReply;
 use anyhow::{Result, bail, ensure};
 use rand::Rng;
 use rand::rngs::StdRng;
@@ -15,7 +15,7 @@ const EXTRA_NODES_MAX: usize = 2;
 const NODES_MIN: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Act {
+pub enum Action {
     /// A new node joins with an empty data directory.
     Join(usize),
     /// The node is drained, stopped, restarted and undrained.
@@ -25,15 +25,15 @@ pub enum Act {
     /// The node is permanently removed while it runs.
     Remove(usize),
     /// The node is restarted with another weight.
-    Weigh(usize, u32),
+    SetWeight(usize, u32),
     /// All nodes are restarted, one after another.
-    Roll,
+    RollingRestart,
 }
 
 /// The operator action of one round.
 #[derive(Clone, Copy, Debug)]
 pub struct Move {
-    pub act: Act,
+    pub action: Action,
     /// How long the load runs before the action.
     after: Duration,
 }
@@ -43,101 +43,101 @@ pub struct Move {
 pub struct Membership {
     pub members: Vec<usize>,
     next: usize,
-    most: usize,
+    nodes_max: usize,
 }
 
 impl Membership {
     pub fn new(nodes: usize) -> Membership {
-        Membership { members: (0..nodes).collect(), next: nodes, most: nodes + EXTRA_NODES_MAX }
+        Membership { members: (0..nodes).collect(), next: nodes, nodes_max: nodes + EXTRA_NODES_MAX }
     }
 
     /// Picks the next action. Also returns the nodes that a fault may hit while it runs.
     pub fn random(&mut self, random: &mut StdRng) -> (Option<Move>, Vec<usize>) {
-        let one = self.members[random.random_range(0..self.members.len())];
-        let (few, many) = (self.members.len() <= NODES_MIN, self.members.len() >= self.most);
-        let act = match random.random_range(0..16) {
-            0..5 if !many => Act::Join(self.next),
-            0..5 => Act::Remove(one),
-            5..8 if !few => Act::Drain(one),
-            8..10 if !few => Act::Remove(one),
-            10 if !few => Act::DrainAndRemove(one),
-            5..12 => Act::Weigh(one, random.random_range(1..=3)),
-            12..14 => Act::Roll,
+        let member = self.members[random.random_range(0..self.members.len())];
+        let (at_min, at_max) = (self.members.len() <= NODES_MIN, self.members.len() >= self.nodes_max);
+        let action = match random.random_range(0..16) {
+            0..5 if !at_max => Action::Join(self.next),
+            0..5 => Action::Remove(member),
+            5..8 if !at_min => Action::Drain(member),
+            8..10 if !at_min => Action::Remove(member),
+            10 if !at_min => Action::DrainAndRemove(member),
+            5..12 => Action::SetWeight(member, random.random_range(1..=3)),
+            12..14 => Action::RollingRestart,
             _ => return (None, self.members.clone()),
         };
         let mut present = self.members.clone();
-        match act {
-            Act::Join(number) => {
+        match action {
+            Action::Join(number) => {
                 self.members.push(number);
                 self.next += 1;
                 present.push(number);
             }
-            Act::Remove(number) | Act::DrainAndRemove(number) => self.members.retain(|member| *member != number),
-            Act::Drain(_) | Act::Weigh(..) | Act::Roll => {}
+            Action::Remove(number) | Action::DrainAndRemove(number) => self.members.retain(|member| *member != number),
+            Action::Drain(_) | Action::SetWeight(..) | Action::RollingRestart => {}
         }
         let after = Duration::from_millis(random.random_range(50..1_500));
-        (Some(Move { act, after }), present)
+        (Some(Move { action, after }), present)
     }
 }
 
 impl Move {
     pub fn name(&self) -> &'static str {
-        match self.act {
-            Act::Join(_) => "join",
-            Act::Drain(_) => "drain, restart, undrain",
-            Act::DrainAndRemove(_) => "drain, stop, remove",
-            Act::Remove(_) => "remove",
-            Act::Weigh(..) => "another weight",
-            Act::Roll => "rolling restart",
+        match self.action {
+            Action::Join(_) => "join",
+            Action::Drain(_) => "drain, restart, undrain",
+            Action::DrainAndRemove(_) => "drain, stop, remove",
+            Action::Remove(_) => "remove",
+            Action::SetWeight(..) => "another weight",
+            Action::RollingRestart => "rolling restart",
         }
     }
 
     pub async fn run(&self, stage: &mut Stage<'_>) -> Result<()> {
         stage.pass(self.after).await?;
-        match self.act {
-            Act::Join(number) => {
+        match self.action {
+            Action::Join(number) => {
                 let joined = stage.cluster.join()?;
                 ensure!(joined == number, "node {} joined, the schedule says {}", joined + 1, number + 1);
                 stage.leaders.add(stage.cluster.http(number));
                 stage.ready(number).await
             }
-            Act::Drain(number) => {
+            Action::Drain(number) => {
                 let id = drain(stage, number).await?;
                 stage.stop(number).await?;
                 stage.start(number).await?;
-                stage.ask("Undrain", id).await
+                stage.operator_call("Undrain", id).await
             }
-            Act::DrainAndRemove(number) => {
+            Action::DrainAndRemove(number) => {
                 let id = drain(stage, number).await?;
                 stage.stop(number).await?;
                 remove(stage, number, id).await
             }
-            Act::Remove(number) => {
+            Action::Remove(number) => {
                 let id = id(stage, number).await?;
                 remove(stage, number, id).await
             }
-            Act::Weigh(number, weight) => {
+            Action::SetWeight(number, weight) => {
                 stage.cluster.nodes[number].setup.set("--weight", weight.to_string());
                 stage.stop(number).await?;
                 stage.start(number).await
             }
-            Act::Roll => roll(stage).await,
+            Action::RollingRestart => rolling_restart(stage).await,
         }
     }
 }
 
 /// Returns the request body that identifies the node.
 async fn id(stage: &mut Stage<'_>, number: usize) -> Result<Value> {
-    let node = shown(stage, number, "entry in the node list", |node| !node.is_null()).await?;
+    let node = wait_for_node(stage, number, "entry in the node list", |node| !node.is_null()).await?;
     Ok(json!({"node": node["node"]}))
 }
 
-/// Waits until the cluster's description of the node satisfies `is`.
-async fn shown(stage: &mut Stage<'_>, number: usize, what: &str, is: impl Fn(&Value) -> bool) -> Result<Value> {
+/// Waits until the cluster's description of the node satisfies `condition`.
+async fn wait_for_node(stage: &mut Stage<'_>, number: usize, what: &str, condition: impl Fn(&Value) -> bool) -> Result<Value> {
     let what = format!("{what}: node {}", number + 1);
     stage
-        .until(&what, async |cluster| match cluster.shown(number).await? {
-            Asked::Done(node) if is(&node) => Ok(node),
+        .until(&what, async |cluster| match cluster.describe_node(number).await? {
+            OperatorReply::Done(node) if condition(&node) => Ok(node),
             other => bail!("{other:?}"),
         })
         .await
@@ -145,29 +145,29 @@ async fn shown(stage: &mut Stage<'_>, number: usize, what: &str, is: impl Fn(&Va
 
 async fn drain(stage: &mut Stage<'_>, number: usize) -> Result<Value> {
     let id = id(stage, number).await?;
-    stage.ask("Drain", id.clone()).await?;
+    stage.operator_call("Drain", id.clone()).await?;
     let holds_nothing = |node: &Value| node["replicas"] == "0" && node["leaving"] == "0";
-    shown(stage, number, "end of the drain", holds_nothing).await?;
+    wait_for_node(stage, number, "end of the drain", holds_nothing).await?;
     Ok(id)
 }
 
 async fn remove(stage: &mut Stage<'_>, number: usize, id: Value) -> Result<()> {
-    let ran = stage.cluster.nodes[number].is_running();
-    stage.ask("Remove", id).await?;
-    shown(stage, number, "removal from the node list", Value::is_null).await?;
+    let was_running = stage.cluster.nodes[number].is_running();
+    stage.operator_call("Remove", id).await?;
+    wait_for_node(stage, number, "removal from the node list", Value::is_null).await?;
     // The node learns of its removal and exits, either at once or when it is restarted.
-    stage.clear(Some(number)).await?;
+    stage.wait_for_fault_end(Some(number)).await?;
     stage.ended(number).await?;
-    let said = stage.cluster.nodes[number].said();
-    ensure!(!ran || said.contains("removed"), "the removed node {} did not say why it ended: {said}", number + 1);
+    let stderr = stage.cluster.nodes[number].stderr();
+    ensure!(!was_running || stderr.contains("removed"), "the removed node {} did not say why it ended: {stderr}", number + 1);
     stage.cluster.leave(number)
 }
 
 /// Performs a careful rolling restart: each node is restarted only once the cluster has settled.
-async fn roll(stage: &mut Stage<'_>) -> Result<()> {
+async fn rolling_restart(stage: &mut Stage<'_>) -> Result<()> {
     for number in stage.cluster.members() {
-        stage.clear(None).await?;
-        stage.until("settled cluster", async |cluster| cluster.rests().await).await?;
+        stage.wait_for_fault_end(None).await?;
+        stage.until("settled cluster", async |cluster| cluster.check_idle().await).await?;
         stage.stop(number).await?;
         stage.start(number).await?;
     }
@@ -176,12 +176,12 @@ async fn roll(stage: &mut Stage<'_>) -> Result<()> {
 
 impl fmt::Display for Move {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = match self.act {
-            Act::Join(number) | Act::Drain(number) | Act::DrainAndRemove(number) | Act::Remove(number) => {
+        let what = match self.action {
+            Action::Join(number) | Action::Drain(number) | Action::DrainAndRemove(number) | Action::Remove(number) => {
                 format!("{} node {}", self.name(), number + 1)
             }
-            Act::Weigh(number, weight) => format!("weight {weight} for node {}", number + 1),
-            Act::Roll => self.name().into(),
+            Action::SetWeight(number, weight) => format!("weight {weight} for node {}", number + 1),
+            Action::RollingRestart => self.name().into(),
         };
         f.pad(&format!("{what}, at {}", self.after.as_millis()))
     }

@@ -14,18 +14,18 @@ use std::time::Duration;
 use tests::cluster::{Cluster, Gaps, Leaders, Size};
 use tests::faults::Network;
 use tests::history::{self, Checked, Recorder};
-use tests::load::check::{self, Kept};
+use tests::load::check::{self, FinalValue};
 use tests::load::{Entry, Keys, Listeners, Record, Until, WALLETS, collect, read_all, start};
 use tests::wait;
 
 /// The number of groups besides meta. It is enough for each node to lead some.
 const GROUPS: u16 = 8;
 /// The time limit for settling after a round's fault and action. A node that was away for long needs snapshots.
-pub const REST_WITHIN: Duration = Duration::from_secs(60);
+pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the load continues after the cluster has recovered.
 const TAIL: Duration = Duration::from_millis(300);
 
-pub struct Many {
+pub struct ClusterChaos {
     random: StdRng,
     cluster: Cluster,
     /// Each client's connections to the nodes. The clients are spread over all nodes.
@@ -34,7 +34,7 @@ pub struct Many {
     recorder: Recorder,
     records: Vec<Record>,
     before: [Vec<Entry>; WALLETS],
-    kept: Vec<Kept>,
+    final_values: Vec<FinalValue>,
     checked: Checked,
     counts: Counts,
     gaps: Gaps,
@@ -42,20 +42,20 @@ pub struct Many {
     sabotage: bool,
 }
 
-impl Many {
-    pub async fn begin(wanted: &Options, network: Option<Network>, random: StdRng) -> Result<Many> {
-        let cluster = Cluster::start(Size { nodes: wanted.nodes, groups: GROUPS }, network).await?;
-        if let Err(why) = cluster.at_rest(REST_WITHIN).await {
+impl ClusterChaos {
+    pub async fn begin(options: &Options, network: Option<Network>, random: StdRng) -> Result<ClusterChaos> {
+        let cluster = Cluster::start(Size { nodes: options.nodes, groups: GROUPS }, network).await?;
+        if let Err(why) = cluster.wait_until_idle(SETTLE_TIMEOUT).await {
             let mut cluster = cluster;
-            let kept = cluster.keep(&format!("commons-chaos-{}-{}", wanted.nodes, wanted.seed)).await?;
-            return Err(why.context(format!("the nodes' folders: {}", kept.display())));
+            let saved = cluster.save_files(&format!("commons-chaos-{}-{}", options.nodes, options.seed)).await?;
+            return Err(why.context(format!("the nodes' folders: {}", saved.display())));
         }
         let mut listeners = vec![];
-        for client in 0..wanted.clients {
+        for client in 0..options.clients {
             listeners.push(cluster.listeners(client).await?);
         }
-        let leaders = Leaders::watch(cluster.https(0));
-        Ok(Many {
+        let leaders = Leaders::watch(cluster.http_clients(0));
+        Ok(ClusterChaos {
             random,
             cluster,
             listeners,
@@ -63,12 +63,12 @@ impl Many {
             recorder: Recorder::default(),
             records: vec![],
             before: Default::default(),
-            kept: vec![],
+            final_values: vec![],
             checked: Checked::default(),
             counts: Counts::default(),
             gaps: Gaps::default(),
-            seed: wanted.seed,
-            sabotage: wanted.sabotage,
+            seed: options.seed,
+            sabotage: options.sabotage,
         })
     }
 
@@ -77,30 +77,30 @@ impl Many {
         if (round - 1).is_multiple_of(ERA) {
             self.begin_era((round - 1) / ERA).await?;
         }
-        let (counts, rest) = self.load(round, plan).await?;
+        let (counts, settle_time) = self.load(round, plan).await?;
         self.point_clients_at_members();
         self.counts.add(&counts);
-        let kept = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
+        let final_values = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
         self.repeat_calls().await?;
         if round.is_multiple_of(ERA) {
-            self.kept.extend(kept);
+            self.final_values.extend(final_values);
         }
-        if !self.kept.is_empty() {
-            let one = &self.kept[self.random.random_range(0..self.kept.len())];
-            check::kept(&self.listeners[0].client, one).await?;
+        if !self.final_values.is_empty() {
+            let one = &self.final_values[self.random.random_range(0..self.final_values.len())];
+            check::unchanged(&self.listeners[0].client, one).await?;
         }
         self.leaders.check()?;
         self.cluster.check_no_panic()?;
-        Ok((counts, rest))
+        Ok((counts, settle_time))
     }
 
     /// Points the HTTP clients at the current members. The Rust clients got the initial nodes, and discover the others
     /// by themselves.
     fn point_clients_at_members(&mut self) {
         for (n, listeners) in self.listeners.iter_mut().enumerate() {
-            let mut https = self.cluster.https(n);
-            listeners.http = https.remove(0);
-            listeners.others = https;
+            let mut http_clients = self.cluster.http_clients(n);
+            listeners.http = http_clients.remove(0);
+            listeners.others = http_clients;
         }
     }
 
@@ -120,25 +120,25 @@ impl Many {
             sabotage::prepare(&self.cluster)?;
         }
         let stop = Arc::new(AtomicBool::new(false));
-        let until = Until::Told(stop.clone());
+        let until = Until::Stopped(stop.clone());
         let name = format!("r{round}");
-        let money = start(&name, &self.listeners, &mut self.random, &until);
+        let wallet_clients = start(&name, &self.listeners, &mut self.random, &until);
         let keys = Keys::new(&name, self.recorder.clone());
-        let readers = keys.start(&self.listeners, &mut self.random, &until);
+        let key_clients = keys.start(&self.listeners, &mut self.random, &until);
         let mut stage = Stage::new(&mut self.cluster, &mut self.leaders, &plan.fault, GROUPS, self.sabotage);
-        if let Some(wanted) = &plan.wanted {
-            wanted.run(&mut stage).await.with_context(|| format!("{wanted}"))?;
+        if let Some(operator_move) = &plan.operator_move {
+            operator_move.run(&mut stage).await.with_context(|| format!("{operator_move}"))?;
         }
         let gaps = stage.end().await?;
-        let rest = self.cluster.at_rest(REST_WITHIN).await?;
-        if let (Some(kind), Some(gaps)) = (plan.fault.takes_leaders(), gaps) {
-            let amid = if plan.wanted.is_some() { " during an operator action" } else { "" };
-            self.gaps.add(&format!("{kind}{amid}"), gaps);
+        let settle_time = self.cluster.wait_until_idle(SETTLE_TIMEOUT).await?;
+        if let (Some(kind), Some(gaps)) = (plan.fault.failover_label(), gaps) {
+            let suffix = if plan.operator_move.is_some() { " during an operator action" } else { "" };
+            self.gaps.add(&format!("{kind}{suffix}"), gaps);
         }
         wait::pass(TAIL).await;
         stop.store(true, Ordering::Relaxed);
-        let mut records = collect(money).await?;
-        let mut events = collect(readers).await?;
+        let mut records = collect(wallet_clients).await?;
+        let mut events = collect(key_clients).await?;
         let reads = read_all(&self.listeners, &self.recorder, &events).await?;
         events.extend(reads);
         // The linearizability check may take a while, so it runs on a blocking thread while the nodes continue.
@@ -146,7 +146,7 @@ impl Many {
         self.checked.add(checked);
         let counts = Counts::of(&records, 1);
         self.records.append(&mut records);
-        Ok((counts, rest))
+        Ok((counts, settle_time))
     }
 
     async fn repeat_calls(&mut self) -> Result<()> {
@@ -154,7 +154,7 @@ impl Many {
         for _ in 0..REPEATED_CALLS.min(answered.len()) {
             let record = answered[self.random.random_range(0..answered.len())];
             let client = self.random.random_range(0..self.listeners.len());
-            check::asked_again(&self.listeners[client], record).await?;
+            check::idempotent_retry(&self.listeners[client], record).await?;
         }
         Ok(())
     }
@@ -162,20 +162,20 @@ impl Many {
     /// Checks that the data of all earlier eras (runs of rounds that share wallets) is still there, and that every node
     /// stops cleanly.
     pub async fn end(&mut self) -> Result<String> {
-        for one in &self.kept {
-            check::kept(&self.listeners[0].client, one).await?;
+        for one in &self.final_values {
+            check::unchanged(&self.listeners[0].client, one).await?;
         }
         let terms = self.leaders.check()?;
         for number in self.cluster.members() {
             let exit = self.cluster.nodes[number].stop().await?;
-            ensure!(exit.code() == Some(0), "SIGTERM: {}\n{}", exit.status, exit.said);
+            ensure!(exit.code() == Some(0), "SIGTERM: {}\n{}", exit.status, exit.stderr);
         }
         let led = match terms {
             0 => "NOT CHECKED: one leader per term, because no node reported a leadership".into(),
             n => format!("{n} Raft terms were observed, each with at most one leader"),
         };
-        let kept = self.kept.len();
-        Ok(format!("{}\n{led}\n{kept} wallets and counters from earlier rounds are intact", self.checked))
+        let intact = self.final_values.len();
+        Ok(format!("{}\n{led}\n{intact} wallets and counters from earlier rounds are intact", self.checked))
     }
 
     pub fn total(&self) -> &Counts {
@@ -186,7 +186,7 @@ impl Many {
         &self.gaps
     }
 
-    pub async fn keep(&mut self) -> Result<PathBuf> {
-        self.cluster.keep(&format!("commons-chaos-{}-{}", self.cluster.size.nodes, self.seed)).await
+    pub async fn save_files(&mut self) -> Result<PathBuf> {
+        self.cluster.save_files(&format!("commons-chaos-{}-{}", self.cluster.size.nodes, self.seed)).await
     }
 }

@@ -1,16 +1,16 @@
 //! Wraps the cluster for one round, and injects the round's fault on schedule while the round waits for other things.
 
-use super::fault::{Fault, What, check_graceful_exit};
+use super::fault::{Fault, FaultAction, check_graceful_exit};
 use super::sabotage;
 use anyhow::{Context, Error, Result, anyhow, bail, ensure};
 use std::time::{Duration, Instant};
-use tests::cluster::{Asked, Cluster, Leaders, Probe};
+use tests::cluster::{OperatorReply, Cluster, Leaders, Probe};
 use tests::wait;
 use tokio::time::timeout;
 
 /// The interval between polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-const ASK_TIMEOUT: Duration = Duration::from_secs(4);
+const POLL_TIMEOUT: Duration = Duration::from_secs(4);
 /// The time limit for anything that the operator waits for, counted from the end of the fault.
 const OPERATOR_TIMEOUT: Duration = Duration::from_secs(90);
 
@@ -46,27 +46,27 @@ impl<'a> Stage<'a> {
         Stage { cluster, leaders, began, fault, groups, sabotage, state, stopping: None, probe: None }
     }
 
-    /// Polls `ask` until it succeeds, and returns its last error after the time limit. Meanwhile the fault begins and
+    /// Calls `poll` until it succeeds, and returns its last error after the time limit. Meanwhile the fault begins and
     /// ends on schedule.
     pub async fn until<T>(
         &mut self,
         what: &str,
-        mut ask: impl AsyncFnMut(&mut Cluster) -> Result<T, Error>,
+        mut poll: impl AsyncFnMut(&mut Cluster) -> Result<T, Error>,
     ) -> Result<T> {
         let began = Instant::now();
         loop {
             self.step().await.with_context(|| format!("injecting or undoing the fault while waiting for {what}"))?;
             // The polled node may be paused until the fault ends, so ending the fault must not wait for its reply.
-            let asked = timeout(ASK_TIMEOUT, ask(self.cluster)).await;
-            let why = match asked.unwrap_or_else(|_| Err(anyhow!("no answer within {ASK_TIMEOUT:?}"))) {
+            let result = timeout(POLL_TIMEOUT, poll(self.cluster)).await;
+            let why = match result.unwrap_or_else(|_| Err(anyhow!("no answer within {POLL_TIMEOUT:?}"))) {
                 Ok(found) => return Ok(found),
                 Err(why) => why,
             };
-            let clear = match self.state {
+            let fault_ended = match self.state {
                 State::Pending | State::Active { .. } => None,
                 State::Over { since, .. } => Some(since.max(began)),
             };
-            if clear.is_some_and(|clear| clear.elapsed() > OPERATOR_TIMEOUT) {
+            if fault_ended.is_some_and(|at| at.elapsed() > OPERATOR_TIMEOUT) {
                 return Err(
                     why.context(format!("{OPERATOR_TIMEOUT:?} after the fault's end there was still no {what}"))
                 );
@@ -91,9 +91,9 @@ impl<'a> Stage<'a> {
     }
 
     async fn inject(&mut self) -> Result<()> {
-        let node = self.fault.aim(self.cluster).await;
+        let node = self.fault.target_node(self.cluster).await;
         // The node has not joined yet, or is already stopping.
-        if node >= self.cluster.nodes.len() || (self.fault.what == What::Restart && self.stopping == Some(node)) {
+        if node >= self.cluster.nodes.len() || (self.fault.action == FaultAction::Restart && self.stopping == Some(node)) {
             return Ok(());
         }
         let led = self.cluster.led_by(node).await.unwrap_or_default();
@@ -102,7 +102,7 @@ impl<'a> Stage<'a> {
             true => sabotage::inject(self.cluster)?,
             false => self.fault.inject(self.cluster, node)?,
         };
-        if self.fault.takes_leaders().is_some() && !hit.is_empty() {
+        if self.fault.failover_label().is_some() && !hit.is_empty() {
             let others: Vec<_> = self.cluster.members().into_iter().filter(|n| *n != node).collect();
             let listeners: Vec<_> = others.into_iter().map(|n| self.cluster.http(n)).collect();
             self.probe = (!listeners.is_empty()).then(|| Probe::start(&led, self.groups, &listeners, since));
@@ -141,7 +141,7 @@ impl<'a> Stage<'a> {
     }
 
     /// Waits for the end of a fault that is active on the given node or, with `None`, on any node.
-    pub async fn clear(&mut self, of: Option<usize>) -> Result<()> {
+    pub async fn wait_for_fault_end(&mut self, of: Option<usize>) -> Result<()> {
         let is_active = |stage: &Self| match &stage.state {
             State::Active { hit, .. } => of.is_none_or(|number| hit.contains(&number)),
             _ => false,
@@ -154,20 +154,20 @@ impl<'a> Stage<'a> {
     }
 
     /// Calls an operator endpoint, and retries until the cluster gives a final answer.
-    pub async fn ask(&mut self, endpoint: &str, body: serde_json::Value) -> Result<()> {
+    pub async fn operator_call(&mut self, endpoint: &str, body: serde_json::Value) -> Result<()> {
         let what = format!("answer to {endpoint} {body}");
-        let asked = self.until(&what, async |cluster| match cluster.ask(endpoint, &body).await {
-            Ok(Asked::NotNow(why)) => bail!("{why}"),
+        let reply = self.until(&what, async |cluster| match cluster.operator_call(endpoint, &body).await {
+            Ok(OperatorReply::Unavailable(why)) => bail!("{why}"),
             done_or_refused => Ok(done_or_refused),
         });
-        asked.await??;
+        reply.await??;
         Ok(())
     }
 
     /// Sends SIGTERM and waits for the node to exit, by itself or because the fault kills it.
     pub async fn stop(&mut self, number: usize) -> Result<()> {
         // An operator would not stop a node that is down, paused or partitioned.
-        self.clear(Some(number)).await?;
+        self.wait_for_fault_end(Some(number)).await?;
         let before = self.was_hit(number);
         self.stopping = Some(number);
         ensure!(self.cluster.nodes[number].is_running(), "node {} exited unexpectedly", number + 1);
