@@ -17,7 +17,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 struct Args {
     world: &'static World,
-    what: Mode,
+    mode: Mode,
     /// How many seeds run at a time.
     threads: usize,
 }
@@ -36,7 +36,7 @@ const USAGE: &str = "usage: simulations [--world consensus|node|cluster|services
 
 fn parse(args: impl Iterator<Item = String>) -> Result<Args, String> {
     let (mut world, mut seed, mut trace, mut from, mut count, mut slice) = (&WORLDS[0], None, false, 0, 200, false);
-    let (mut instead, mut threads) = (None, std::thread::available_parallelism().map_or(1, |cores| cores.get()));
+    let (mut mode_override, mut threads) = (None, std::thread::available_parallelism().map_or(1, |cores| cores.get()));
     let mut args = args;
     while let Some(arg) = args.next() {
         let mut number = || {
@@ -47,9 +47,9 @@ fn parse(args: impl Iterator<Item = String>) -> Result<Args, String> {
             "--seed" => seed = Some(number()?),
             "--seeds" => count = number()?,
             "--from" => from = number()?,
-            "--hours" => instead = Some(Mode::Hours(number()?)),
+            "--hours" => mode_override = Some(Mode::Hours(number()?)),
             "--slice" => slice = true,
-            "--scale" => instead = Some(Mode::Scale),
+            "--scale" => mode_override = Some(Mode::Scale),
             "--threads" => threads = number()?.max(1) as usize,
             "--trace" => trace = true,
             "--world" => {
@@ -62,7 +62,7 @@ fn parse(args: impl Iterator<Item = String>) -> Result<Args, String> {
     }
     let many = if slice { Mode::Slice { from } } else { Mode::Many { from, count } };
     let seeds = || seed.map_or(many, |seed| Mode::One { seed, trace });
-    Ok(Args { world, what: instead.unwrap_or_else(seeds), threads })
+    Ok(Args { world, mode: mode_override.unwrap_or_else(seeds), threads })
 }
 
 fn names() -> String {
@@ -70,8 +70,8 @@ fn names() -> String {
 }
 
 fn main() -> ExitCode {
-    let asked = match parse(std::env::args().skip(1)) {
-        Ok(asked) => asked,
+    let args = match parse(std::env::args().skip(1)) {
+        Ok(args) => args,
         Err(why) => {
             eprintln!("{why}\n{USAGE}");
             return ExitCode::from(2);
@@ -79,29 +79,29 @@ fn main() -> ExitCode {
     };
     // A panic is reported as the seed's failure, with its text.
     std::panic::set_hook(Box::new(|_| {}));
-    match asked.what {
-        Mode::One { seed, trace } => match (asked.world.run)(seed, trace) {
+    match args.mode {
+        Mode::One { seed, trace } => match (args.world.run)(seed, trace) {
             Ok(RunSummary { covered, trace_hash, virtual_ms }) => {
                 println!("seed {seed}: {covered} in {virtual_ms} ms");
                 println!("trace-hash {trace_hash:016x}");
                 ExitCode::SUCCESS
             }
             Err(why) => {
-                tell_failure(asked.world, seed, &why);
+                report_failure(args.world, seed, &why);
                 ExitCode::FAILURE
             }
         },
-        Mode::Many { from, count } => many(asked.world, asked.threads, from, count, None),
+        Mode::Many { from, count } => run_many(args.world, args.threads, from, count, None),
         Mode::Slice { from } => {
             let worlds = WORLDS.iter().filter(|world| world.slice > 0);
-            let ended = worlds.map(|world| many(world, asked.threads, from, world.slice, None));
+            let ended = worlds.map(|world| run_many(world, args.threads, from, world.slice, None));
             // Every world runs, even if an earlier one fails.
             ended.fold(ExitCode::SUCCESS, |all, one| if one == ExitCode::SUCCESS { all } else { one })
         }
         Mode::Hours(hours) => {
             let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let time = Duration::from_secs(hours * 3600);
-            many(asked.world, asked.threads, since.as_secs() << 20, u64::MAX >> 1, Some(time))
+            run_many(args.world, args.threads, since.as_secs() << 20, u64::MAX >> 1, Some(time))
         }
         Mode::Scale => match simulations::scale::run("simulations/scale".as_ref()) {
             Ok(()) => ExitCode::SUCCESS,
@@ -147,47 +147,47 @@ impl Totals {
 }
 
 /// Runs seeds in parallel until all have run, too many have failed, or the time is up.
-fn many(world: &World, threads: usize, from: u64, count: u64, time: Option<Duration>) -> ExitCode {
-    let (next, sum, began) = (AtomicU64::new(from), Mutex::new(Totals::default()), Instant::now());
-    let (next, sum) = (&next, &sum);
+fn run_many(world: &World, threads: usize, from: u64, count: u64, time: Option<Duration>) -> ExitCode {
+    let (next, totals, began) = (AtomicU64::new(from), Mutex::new(Totals::default()), Instant::now());
+    let (next, totals) = (&next, &totals);
     let work = || {
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             let over = time.is_some_and(|time| began.elapsed() >= time);
-            if over || seed - from >= count || sum.lock().expect("lock not poisoned").failed.len() >= FAILURES_MAX {
+            if over || seed - from >= count || totals.lock().expect("lock not poisoned").failed.len() >= FAILURES_MAX {
                 return;
             }
             let ran = (world.run)(seed, false);
-            let mut sum = sum.lock().expect("lock not poisoned");
+            let mut totals = totals.lock().expect("lock not poisoned");
             match ran {
-                Ok(ran) => sum.count(seed, ran),
+                Ok(ran) => totals.count(seed, ran),
                 Err(why) => {
-                    tell_failure(world, seed, &why);
-                    sum.failed.push(seed);
+                    report_failure(world, seed, &why);
+                    totals.failed.push(seed);
                 }
             }
             let minute = began.elapsed().as_secs() / 60;
-            if minute > sum.minute {
-                sum.minute = minute;
-                println!("{} so far: {}", world.name, sum.progress(from, began.elapsed()));
+            if minute > totals.minute {
+                totals.minute = minute;
+                println!("{} so far: {}", world.name, totals.progress(from, began.elapsed()));
             }
         }
     };
     std::thread::scope(|scope| {
         (0..threads).for_each(|_| drop(scope.spawn(work)));
     });
-    let mut sum = std::mem::take(&mut *sum.lock().expect("lock not poisoned"));
-    println!("{}: {}, hash of all traces {:016x}", world.name, sum.progress(from, began.elapsed()), sum.hash);
-    println!("{} covered: {}", world.name, sum.covered);
-    if sum.failed.is_empty() {
+    let mut totals = std::mem::take(&mut *totals.lock().expect("lock not poisoned"));
+    println!("{}: {}, hash of all traces {:016x}", world.name, totals.progress(from, began.elapsed()), totals.hash);
+    println!("{} covered: {}", world.name, totals.covered);
+    if totals.failed.is_empty() {
         return ExitCode::SUCCESS;
     }
-    sum.failed.sort_unstable();
-    println!("{} FAILED at seeds {:?}", world.name, sum.failed);
+    totals.failed.sort_unstable();
+    println!("{} FAILED at seeds {:?}", world.name, totals.failed);
     ExitCode::FAILURE
 }
 
-fn tell_failure(world: &World, seed: u64, why: &str) {
+fn report_failure(world: &World, seed: u64, why: &str) {
     println!("seed {seed} FAILED: {why}");
     println!("{}", (world.explain)(seed));
     println!("replay: cargo xtask simulate --world {} --seed {seed} --trace", world.name);

@@ -21,12 +21,12 @@ impl Outbound for MockOutbound {
             let ms = run_state.between(1, 200);
             // tidy: sleep because this simulates network latency
             tokio::time::sleep(Duration::from_millis(ms)).await;
-            let luck = if run_state.is_faulty() { run_state.between(0, 9) } else { 9 };
-            if luck == 0 {
+            let roll = if run_state.is_faulty() { run_state.between(0, 9) } else { 9 };
+            if roll == 0 {
                 return lost("the connection was refused");
             }
             run_state.hear(OutboundRequest { url: fetch.url.clone(), headers: fetch.headers });
-            match luck {
+            match roll {
                 1 => lost("the connection broke"),
                 2 => Ok(Fetched { status: 503, headers: vec![], body: vec![], url: fetch.url }),
                 _ => Ok(Fetched { status: 200, headers: vec![], body: vec![], url: fetch.url }),

@@ -18,7 +18,7 @@ use wire::{Endpoint, Error, Outcome, Request};
 
 /// The state that a run's workloads share with the world, including the queue of their calls.
 pub struct RunState {
-    out: Queue<PendingCall>,
+    pending_calls: Queue<PendingCall>,
     random: Mutex<Rng>,
     clients: Mutex<u128>,
     outbound_requests: Mutex<Vec<OutboundRequest>>,
@@ -39,7 +39,7 @@ impl RunState {
     pub fn new(seed: u64) -> RunState {
         let random = Mutex::new(Rng::new(seed ^ 0xC0DE));
         RunState {
-            out: Queue::default(),
+            pending_calls: Queue::default(),
             random,
             clients: Mutex::new(0),
             outbound_requests: Mutex::default(),
@@ -51,7 +51,7 @@ impl RunState {
     }
 
     pub fn take(&self) -> Option<PendingCall> {
-        self.out.take()
+        self.pending_calls.take()
     }
 
     pub fn rest(&self) {
@@ -66,8 +66,8 @@ impl RunState {
         self.full_disks.fetch_add(1, Ordering::Relaxed);
     }
 
-    pub fn works(&self, many: usize) {
-        self.running_workloads.store(many, Ordering::Relaxed);
+    pub fn works(&self, count: usize) {
+        self.running_workloads.store(count, Ordering::Relaxed);
     }
 
     pub fn is_faulty(&self) -> bool {
@@ -104,7 +104,7 @@ impl Run {
     pub fn client(&self, account: &str) -> Client {
         let mut clients = self.run_state.clients.lock().unwrap_or_else(PoisonError::into_inner);
         *clients += 1;
-        let session = Arc::new(Mutex::new(Session { client: *clients, next: 1, waits: BTreeSet::new() }));
+        let session = Arc::new(Mutex::new(Session { client: *clients, next: 1, pending: BTreeSet::new() }));
         Client { run_state: self.run_state.clone(), account: account.into(), session }
     }
 
@@ -178,7 +178,7 @@ pub struct Client {
 struct Session {
     client: u128,
     next: u64,
-    waits: BTreeSet<u64>,
+    pending: BTreeSet<u64>,
 }
 
 /// Keeps a call's number in its session's set of pending calls until the call is answered.
@@ -192,20 +192,20 @@ impl Ticket {
         let mut state = session.lock().unwrap_or_else(PoisonError::into_inner);
         let n = state.next;
         state.next += 1;
-        state.waits.insert(n);
+        state.pending.insert(n);
         Ticket { session: session.clone(), n }
     }
 
     fn id(&self) -> RequestId {
         let state = self.session.lock().unwrap_or_else(PoisonError::into_inner);
-        let low = state.waits.first().copied().unwrap_or(self.n);
+        let low = state.pending.first().copied().unwrap_or(self.n);
         RequestId::Session { client: state.client, n: self.n, low: low.min(self.n) }
     }
 }
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        self.session.lock().unwrap_or_else(PoisonError::into_inner).waits.remove(&self.n);
+        self.session.lock().unwrap_or_else(PoisonError::into_inner).pending.remove(&self.n);
     }
 }
 
@@ -281,9 +281,9 @@ impl Client {
     pub async fn follow<R: Request>(&self, request: R) -> Result<Items<R::Response>, Error> {
         let body: Bytes = wire::endpoint::encode(&request)?.into();
         loop {
-            let mut back = self.send(Endpoint::of::<R>(), RequestId::None, body.clone(), ATTEMPT_TIMEOUT);
-            match tokio::time::timeout(ATTEMPT_TIMEOUT + Duration::from_secs(1), back.recv()).await {
-                Ok(Some(ClientEvent::Live)) => return Ok(Items { back, of: PhantomData }),
+            let mut events = self.send(Endpoint::of::<R>(), RequestId::None, body.clone(), ATTEMPT_TIMEOUT);
+            match tokio::time::timeout(ATTEMPT_TIMEOUT + Duration::from_secs(1), events.recv()).await {
+                Ok(Some(ClientEvent::Live)) => return Ok(Items { events, of: PhantomData }),
                 Ok(Some(ClientEvent::Reply(Err(error)))) if !is_retryable(&error) => return Err(error),
                 _ => self.back_off().await,
             }
@@ -299,7 +299,7 @@ impl Client {
     ) -> UnboundedReceiver<ClientEvent> {
         let (back, answer) = mpsc::unbounded_channel();
         let asked = ClientCall { account: self.account.clone(), endpoint, request_id, body, left };
-        self.run_state.out.put(PendingCall { asked, back });
+        self.run_state.pending_calls.put(PendingCall { asked, back });
         answer
     }
 
@@ -320,7 +320,7 @@ fn is_retryable(error: &Error) -> bool {
 
 /// An open stream. Dropping it cancels the stream.
 pub struct Items<T> {
-    back: UnboundedReceiver<ClientEvent>,
+    events: UnboundedReceiver<ClientEvent>,
     of: PhantomData<fn() -> T>,
 }
 
@@ -328,7 +328,7 @@ impl<T: serde::de::DeserializeOwned> Items<T> {
     /// Returns the next item, or `None` if the stream ended or its connection broke. To continue, open it again from
     /// the last item.
     pub async fn next(&mut self) -> Option<Result<T, Error>> {
-        match self.back.recv().await? {
+        match self.events.recv().await? {
             ClientEvent::Item(Ok(bytes)) => Some(wire::endpoint::decode(&bytes)),
             ClientEvent::Item(Err(error)) if is_retryable(&error) => None,
             ClientEvent::Item(Err(error)) | ClientEvent::Reply(Err(error)) => Some(Err(error)),

@@ -96,20 +96,20 @@ impl Simulation {
         let asked = std::env::var("SEED").ok();
         let only = asked.map(|seed| seed.parse::<u64>().unwrap_or_else(|_| panic!("SEED={seed} is not a number")));
         let (from, to) = only.map_or((0, self.seeds), |seed| (seed, seed + 1));
-        let (mut calls, mut passed) = (0, Duration::ZERO);
+        let (mut calls, mut virtual_time) = (0, Duration::ZERO);
         for seed in from..to {
             let trace = if only.is_some() { Trace::echoed() } else { Trace::default() };
             let plan = (self.plan)(Plan::of(seed));
             match run_with(plan.clone(), trace, &self.services, &self.workloads) {
                 Ok(report) => {
                     calls += report.counts.calls;
-                    passed += Duration::from_millis(report.virtual_ms);
+                    virtual_time += Duration::from_millis(report.virtual_ms);
                 }
                 Err(why) => {
                     panic!("seed {seed}: {why}\n{plan:?}\nSet SEED={seed} to run only this seed and print its trace")
                 }
             }
         }
-        println!("{} seeds passed: {calls} calls in {} virtual seconds", to - from, passed.as_secs());
+        println!("{} seeds passed: {calls} calls in {} virtual seconds", to - from, virtual_time.as_secs());
     }
 }

@@ -10,7 +10,7 @@ pub type WorkloadFuture = Pin<Box<dyn Future<Output = Result<(), String>> + Send
 pub const INVARIANT: &str = "invariant";
 
 /// The default time after the last fault within which every call must be answered.
-const HEALED_MS: u64 = 10_000;
+const DEFAULT_WITHIN_MS: u64 = 10_000;
 
 /// A task that calls services during the faults and checks the replies. After the faults it checks the final state.
 #[derive(Clone)]
@@ -26,7 +26,7 @@ impl Workload {
     where
         F: Future<Output = Result<(), String>> + Send + 'static,
     {
-        Workload { name, run: std::sync::Arc::new(move |on| Box::pin(run(on))), within_ms: HEALED_MS }
+        Workload { name, run: std::sync::Arc::new(move |on| Box::pin(run(on))), within_ms: DEFAULT_WITHIN_MS }
     }
 
     /// Sets the time limit after the last fault, for a workload that must wait for a lease to expire.

@@ -40,7 +40,7 @@ pub struct Mode {
     /// Makes it as hard as possible to take a consistent snapshot for a backup: no proposal is held back, followers
     /// claim to lead, and the requests between nodes are delayed. Fewer snapshots succeed then, but those that do must
     /// still be correct.
-    pub unaided: bool,
+    pub adversarial: bool,
     pub mutant: Option<Mutant>,
 }
 
@@ -55,8 +55,8 @@ impl Mode {
         env: Arc<dyn Env>,
     ) -> Agent {
         let gate = |(group, entry): (&GroupId, &mut GroupEntry)| {
-            let gate = Gate::new(if self.unaided { Arc::new(Pretender(entry.clone())) } else { entry.handle.clone() });
-            if !self.unaided {
+            let gate = Gate::new(if self.adversarial { Arc::new(FakeLeader(entry.clone())) } else { entry.handle.clone() });
+            if !self.adversarial {
                 entry.handle = gate.clone();
             }
             (*group, (gate, entry.rows.clone()))
@@ -68,7 +68,7 @@ impl Mode {
             data_key: KEY,
             groups: groups.iter_mut().map(gate).collect(),
             meta,
-            host: Arc::new(SimulatedHost { peers, env, delay_ms_max: if self.unaided { 80 } else { 0 } }),
+            host: Arc::new(SimulatedHost { peers, env, delay_ms_max: if self.adversarial { 80 } else { 0 } }),
             snapshots: Snapshots::Copied,
             mutant: self.mutant,
         })
@@ -76,7 +76,7 @@ impl Mode {
 }
 
 /// Whether the agent answers this endpoint.
-pub fn answers(endpoint: &Endpoint) -> bool {
+pub fn is_agent_endpoint(endpoint: &Endpoint) -> bool {
     endpoint.service == actors::system::SERVICE && backup::api::endpoints().iter().any(|own| own.name == endpoint.name)
 }
 
@@ -114,9 +114,9 @@ impl Host for SimulatedHost {
 
 /// Makes every second replica claim to lead its group, so that a backup reads from leaders and followers on several
 /// nodes. The meta group's replicas never pretend, because backups are recorded on its leader.
-struct Pretender(GroupEntry);
+struct FakeLeader(GroupEntry);
 
-impl Group for Pretender {
+impl Group for FakeLeader {
     fn id(&self) -> GroupId {
         self.0.handle.id()
     }

@@ -16,7 +16,7 @@ use wire::Error;
 use wire::ids::{GroupId, Incarnation, NodeId};
 
 /// The longest time until a caller notices a broken connection.
-const NOTICED_MS: u64 = 1_500;
+const BREAK_DETECTION_MS_MAX: u64 = 1_500;
 /// How long a peer may be silent before it counts as unreachable, as in production (P22).
 const CUT_OFF_MS: u64 = 1_000;
 
@@ -24,8 +24,8 @@ impl World {
     /// Runs a machine's tasks up to the current time, and dispatches their output.
     pub(super) fn run_tasks(&mut self, machine: usize) -> Result<(), String> {
         let (now, wall_ns) = (self.now, self.wall_ns(machine));
-        let at = &mut self.machines[machine];
-        let Some(tasks) = at.life.as_mut().filter(|_| !at.paused).and_then(|life| life.tasks.as_mut()) else {
+        let host = &mut self.machines[machine];
+        let Some(tasks) = host.life.as_mut().filter(|_| !host.paused).and_then(|life| life.tasks.as_mut()) else {
             return Ok(());
         };
         tasks.run(now, wall_ns);
@@ -49,13 +49,13 @@ impl World {
                 self.pick_up(machine)?;
             }
         }
-        self.run_crowd()
+        self.run_workloads()
     }
 
     /// Updates the router's view of the cluster, as the node's membership logic would.
-    pub(super) fn stand(&mut self, machine: usize) {
-        let at = &self.machines[machine];
-        let Some(life) = &at.life else { return };
+    pub(super) fn update_cluster_view(&mut self, machine: usize) {
+        let host = &self.machines[machine];
+        let Some(life) = &host.life else { return };
         let Some(tasks) = &life.tasks else { return };
         *tasks.standing.cut_off.lock().unwrap_or_else(PoisonError::into_inner) = self.cut_off_groups(machine);
         tasks.standing.clock_off.store(!life.compared.standing.serves(), Ordering::Relaxed);
@@ -64,11 +64,11 @@ impl World {
 
     /// Returns the groups that a machine cannot use because it is in contact with too few nodes (P22).
     pub(super) fn cut_off_groups(&self, machine: usize) -> BTreeMap<GroupId, CutOff> {
-        let at = &self.machines[machine];
-        let (Some(me), Some(life), Some(meta)) = (at.node, &at.life, &at.meta) else { return BTreeMap::new() };
+        let host = &self.machines[machine];
+        let (Some(me), Some(life), Some(meta)) = (host.node, &host.life, &host.meta) else { return BTreeMap::new() };
         let hears = |node: NodeId| {
-            let there = self.book.get(&node).and_then(|there| life.member.heard.get(there));
-            node == me || there.is_some_and(|heard| self.now <= heard + CUT_OFF_MS * MS)
+            let last_seen = self.book.get(&node).and_then(|peer| life.member.heard.get(peer));
+            node == me || last_seen.is_some_and(|seen| self.now <= seen + CUT_OFF_MS * MS)
         };
         let contact = Contact {
             me,
@@ -86,12 +86,12 @@ impl World {
             return;
         };
         let (incarnation, services) = (Incarnation(self.machines[machine].lives), self.services.clone());
-        let Some(way) = self.crowd.as_ref().map(|crowd| crowd.way_out()) else { return };
+        let Some(outbound) = self.runner.as_ref().map(|runner| runner.outbound()) else { return };
         let (backups, archiver) = (self.backups, self.archiver.clone());
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         if let Some(tasks) = life.tasks.as_mut().filter(|tasks| !tasks.has_router()) {
             (tasks.backups, tasks.archiver) = (backups, archiver);
-            life.begin_router(node, incarnation, &meta, (services(), way));
+            life.begin_router(node, incarnation, &meta, (services(), outbound));
         }
     }
 
@@ -103,20 +103,20 @@ impl World {
         left: Duration,
         reply: tokio::sync::oneshot::Sender<PeerResponse>,
     ) {
-        let there = self.book.get(&to).copied().filter(|there| self.machines[*there].life.is_some());
-        let Some(there) = there else {
+        let peer = self.book.get(&to).copied().filter(|peer| self.machines[*peer].life.is_some());
+        let Some(peer) = peer else {
             // The send fails if the router has stopped waiting.
             let _ = reply.send(Err(PeerError::NotSent("connection refused".into())));
             return;
         };
         let life = self.machines[machine].lives;
-        let Some(tasks) = &mut self.living(machine).tasks else { return };
+        let Some(tasks) = &mut self.process_mut(machine).tasks else { return };
         tasks.calls += 1;
         let call = tasks.calls;
-        tasks.waiting.insert(call, (there, reply));
+        tasks.waiting.insert(call, (peer, reply));
         self.deliver_once(
             machine,
-            there,
+            peer,
             Arrival::Call { from: machine, life, call, body, left },
             (machine, life, call),
         );
@@ -130,7 +130,7 @@ impl World {
     fn deliver_once(&mut self, from: usize, to: usize, arrival: Arrival, (caller, life, call): Caller) {
         let cut = self.wires.is_cut(from, to, self.now) || self.faulty && self.rng.chance(self.plan.drop_pm);
         if cut || self.plan.calls_cut_ms.contains(&(self.now / MS)) {
-            let noticed = self.rng.below(NOTICED_MS * MS);
+            let noticed = self.rng.below(BREAK_DETECTION_MS_MAX * MS);
             return self.at(noticed, Event::Of(caller, life, Step::Broken(call)));
         }
         let delay = self.delay(self.plan.delay_us);
@@ -138,43 +138,43 @@ impl World {
     }
 
     /// Delivers the response to a router's call to another node.
-    pub(super) fn hear_peer(&mut self, machine: usize, life: u64, call: u64, said: PeerResponse) {
+    pub(super) fn handle_peer_response(&mut self, machine: usize, life: u64, call: u64, response: PeerResponse) {
         if self.machines[machine].lives != life {
             return;
         }
         let tasks = self.machines[machine].life.as_mut().and_then(|life| life.tasks.as_mut());
         if let Some((_, reply)) = tasks.and_then(|tasks| tasks.waiting.remove(&call)) {
             // The send fails if the router has stopped waiting.
-            let _ = reply.send(said);
+            let _ = reply.send(response);
         }
     }
 
     /// Fails the calls that wait for a process that has ended.
-    pub(super) fn hang_up(&mut self, machine: usize) {
+    pub(super) fn close_connections(&mut self, machine: usize) {
         let mut broken = Vec::new();
-        for (other, at) in self.machines.iter().enumerate() {
-            let Some(tasks) = at.life.as_ref().and_then(|life| life.tasks.as_ref()) else { continue };
-            let calls = tasks.waiting.iter().filter(|(_, (there, _))| *there == machine);
-            broken.extend(calls.map(|(call, _)| (other, at.lives, *call)));
+        for (other, host) in self.machines.iter().enumerate() {
+            let Some(tasks) = host.life.as_ref().and_then(|life| life.tasks.as_ref()) else { continue };
+            let calls = tasks.waiting.iter().filter(|(_, (peer, _))| *peer == machine);
+            broken.extend(calls.map(|(call, _)| (other, host.lives, *call)));
         }
         for (other, life, call) in broken {
             let noticed = self.rng.between(100, 50 * MS);
             self.at(noticed, Event::Of(other, life, Step::Broken(call)));
         }
-        self.crowd.iter_mut().for_each(|crowd| crowd.hang_up(machine));
+        self.runner.iter_mut().for_each(|runner| runner.close_connections(machine));
     }
 
-    fn answer_client(&mut self, machine: usize, visit: u64, what: ClientEvent) {
+    fn answer_client(&mut self, machine: usize, visit: u64, event: ClientEvent) {
         if self.faulty && self.rng.chance(self.plan.drop_pm) {
             // Both the client and the node notice that the connection broke.
-            self.crowd.iter_mut().for_each(|crowd| crowd.lose(visit));
+            self.runner.iter_mut().for_each(|runner| runner.forget_call(visit));
             return self.at(0, Event::Arrive(machine, Arrival::Left { visit }));
         }
         // The events of one call must reach the client in order.
-        let at = self.crowd.as_mut().map_or(0, |crowd| crowd.arrives(visit, self.now));
+        let at = self.runner.as_mut().map_or(0, |runner| runner.earliest_arrival(visit, self.now));
         let delay = self.delay(self.plan.delay_us);
         let at = at.max(self.now + delay);
-        self.crowd.iter_mut().for_each(|crowd| crowd.expects(visit, at));
-        self.at(at - self.now, Event::Back(visit, what));
+        self.runner.iter_mut().for_each(|runner| runner.set_last_arrival(visit, at));
+        self.at(at - self.now, Event::Back(visit, event));
     }
 }

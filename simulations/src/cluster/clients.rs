@@ -65,7 +65,7 @@ impl World {
         let group = self.clients[number].group;
         // Choose among all nodes that believe that they lead, including a deposed leader.
         let leading = |at: &usize| {
-            let life = self.machines[*at].life.as_ref().filter(|_| self.answers(*at))?;
+            let life = self.machines[*at].life.as_ref().filter(|_| self.can_serve(*at))?;
             Some((*at, life.handles[&group].leading()?))
         };
         let leaders: Vec<(usize, Term)> = (0..self.machines.len()).filter_map(|at| leading(&at)).collect();
@@ -73,7 +73,7 @@ impl World {
             let followers = self.rng.chance(300);
             let all: Vec<usize> = (0..self.machines.len()).filter(|at| self.machines[*at].life.is_some()).collect();
             let any = if followers { self.rng.pick(&all).copied() } else { self.rng.pick(&leaders).map(|(at, _)| *at) };
-            any.filter(|at| self.answers(*at)).into_iter().for_each(|at| self.read(number, at, group));
+            any.filter(|at| self.can_serve(*at)).into_iter().for_each(|at| self.read(number, at, group));
         } else if let Some((machine, term)) = self.rng.pick(&leaders).copied() {
             self.propose(number, machine, term)?;
         }
@@ -84,22 +84,22 @@ impl World {
     pub(super) fn read_through_leaders(&mut self) {
         for number in 0..self.clients.len() {
             let group = self.clients[number].group;
-            if let Some((leader, _)) = self.leader(group).filter(|(leader, _)| self.answers(*leader)) {
+            if let Some((leader, _)) = self.leader(group).filter(|(leader, _)| self.can_serve(*leader)) {
                 self.read(number, leader, group);
             }
         }
     }
 
     /// Returns whether a machine can serve requests from its own rows.
-    fn answers(&self, machine: usize) -> bool {
+    fn can_serve(&self, machine: usize) -> bool {
         !self.machines[machine].paused && !self.is_clock_off(machine)
     }
 
     fn propose(&mut self, number: usize, machine: usize, term: Term) -> Result<(), String> {
         let (life, group) = (self.machines[machine].lives, self.clients[number].group);
-        let fits = |view: &GroupView| (view.machine, view.life, view.term) == (machine, life, term);
-        if !self.clients[number].view.is_some_and(|view| fits(&view)) {
-            let Some(store) = self.living(machine).slots[&group].get() else { return Ok(()) };
+        let is_current = |view: &GroupView| (view.machine, view.life, view.term) == (machine, life, term);
+        if !self.clients[number].view.is_some_and(|view| is_current(&view)) {
+            let Some(store) = self.process_mut(machine).slots[&group].get() else { return Ok(()) };
             let mark = mark(&store, &writer(number)).map_err(|error| error.to_string())?;
             let floor_ns = mark.map_or(0, |mark| mark.now_ns);
             let view = GroupView { machine, life, term, epoch: self.epoch(), n: 0, floor_ns };
@@ -112,7 +112,7 @@ impl World {
             let view = *view;
             self.propose_one(number, view)?;
         }
-        self.plan_parts(machine);
+        self.schedule_components(machine);
         Ok(())
     }
 
@@ -124,7 +124,7 @@ impl World {
         let mut value = sent.to_be_bytes().to_vec();
         value.resize(8 + self.rng.below(self.plan.value_bytes_max) as usize, sent as u8);
         // As at a node's ingress, a full disk admits only writes that free space.
-        let disk_full = self.living(machine).ready_loop.room().refuses(group);
+        let disk_full = self.process_mut(machine).ready_loop.room().refuses(group);
         self.counts.no_rooms += u64::from(disk_full);
         let ops = match n {
             0 => vec![],
@@ -133,8 +133,8 @@ impl World {
         };
         let fence = Fence { writer: writer(number), epoch, n };
         let id: EntryId = (group, fence.writer.clone(), epoch, n);
-        let now_ns = self.hand_ns(machine)?.max(floor_ns);
-        let life = self.living(machine);
+        let now_ns = self.slewed_ns(machine)?.max(floor_ns);
+        let life = self.process_mut(machine);
         let settled = life.settled.clone();
         let done = Box::new(move |how| settled.put((id, how)));
         life.handles[&group].propose(term, Entry { fence, now_ns, ops }, done);
@@ -144,15 +144,15 @@ impl World {
     fn read(&mut self, number: usize, machine: usize, group: GroupId) {
         // A new group starts with index 1 already applied.
         let floor = self.checkers.reads.floor(group).max(Index(1));
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         let reads = life.reads.clone();
         let done = Box::new(move |answer: Result<(), _>| reads.put((number, floor, answer.is_ok())));
         life.handles[&group].read(done);
-        self.plan_parts(machine);
+        self.schedule_components(machine);
     }
 
     /// Handles the outcomes of the clients' proposals and reads, right after the step that produced them.
-    pub(super) fn hear_clients(&mut self, machine: usize) -> Result<(), String> {
+    pub(super) fn handle_client_outcomes(&mut self, machine: usize) -> Result<(), String> {
         while let Some((id, how)) = self.machines[machine].life.as_ref().and_then(|life| life.settled.take()) {
             self.checkers.settled(&id, how)?;
             self.trace.line(self.now, format_args!("{id:?} {how:?}"));
@@ -170,11 +170,11 @@ impl World {
                 client.view = None;
             }
         }
-        while let Some((number, floor, held)) = self.machines[machine].life.as_ref().and_then(|life| life.reads.take())
+        while let Some((number, floor, succeeded)) = self.machines[machine].life.as_ref().and_then(|life| life.reads.take())
         {
             let group = self.clients[number].group;
-            let slot = &self.living(machine).slots[&group];
-            let Some(store) = slot.get().filter(|_| held) else { continue };
+            let slot = &self.process_mut(machine).slots[&group];
+            let Some(store) = slot.get().filter(|_| succeeded) else { continue };
             let state = store.view(|rows| Ok(rows.state().clone())).map_err(|error| error.to_string())?;
             // The lowest index that a read may see decreases only when a forced removal rolls the group back, which may
             // happen while the read waits.

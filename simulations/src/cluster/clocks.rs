@@ -13,10 +13,10 @@ use std::time::Duration;
 use wire::ids::NodeId;
 
 /// The interval between clock comparisons, as in production.
-const ASK_MS: u64 = 1_000;
-const WITHIN_MS: u64 = 900;
+const COMPARE_INTERVAL_MS: u64 = 1_000;
+const REQUEST_TIMEOUT_MS: u64 = 900;
 const JUMP_MS: i64 = 100;
-const FAR_MS: i64 = 300_000;
+const LARGE_SKEW_MS: i64 = 300_000;
 /// An arbitrary time in 2023.
 const EPOCH_NS: i64 = 1_700_000_000_000_000_000;
 const DAY_MS: u64 = 86_400_000;
@@ -55,9 +55,9 @@ pub struct ClockComparison {
     wall: Wall,
     skew: Skew,
     /// The difference between the wall clock and the monotonic clock at the last comparison.
-    apart_ms: Option<i64>,
+    offset_ms: Option<i64>,
     /// The clock requests in flight, each with its target node and both local clocks when it was sent.
-    asked: BTreeMap<u64, (NodeId, i64, u64)>,
+    requests: BTreeMap<u64, (NodeId, i64, u64)>,
 }
 
 impl Default for ClockComparison {
@@ -67,8 +67,8 @@ impl Default for ClockComparison {
             agreed: None,
             wall: Wall::default(),
             skew: Skew::default(),
-            apart_ms: None,
-            asked: BTreeMap::new(),
+            offset_ms: None,
+            requests: BTreeMap::new(),
         }
     }
 }
@@ -79,21 +79,21 @@ impl World {
     }
 
     /// Returns the time of a machine's slewed clock, which gives calls their timestamps.
-    pub(super) fn hand_ns(&mut self, machine: usize) -> Result<i64, String> {
+    pub(super) fn slewed_ns(&mut self, machine: usize) -> Result<i64, String> {
         let (wall, at, now) = (self.wall_ns(machine), self.clock(), self.now as i64);
-        let told = self.living(machine).hand.move_to(wall, at).0;
+        let slewed = self.process_mut(machine).hand.move_to(wall, at).0;
         // A starting node trusts its wall clock. In all other cases the slewed clock must not exceed this limit.
-        let most = true_ns(0) + now * 1_050 + (500 + self.plan.clock_ms_max as i64) * MS_NS + now;
-        if told > most && !self.believed {
-            return Err(format!("the clock of machine {machine} jumped {} ms", (told - true_ns(self.now)) / MS_NS));
+        let limit = true_ns(0) + now * 1_050 + (500 + self.plan.clock_ms_max as i64) * MS_NS + now;
+        if slewed > limit && !self.started_ahead {
+            return Err(format!("the clock of machine {machine} jumped {} ms", (slewed - true_ns(self.now)) / MS_NS));
         }
-        Ok(told)
+        Ok(slewed)
     }
 
     /// Records whether a node starts with its clock ahead. The node uses that clock for leases of worker numbers,
     /// whether or not the other nodes agree with it.
-    pub(super) fn believes(&mut self, machine: usize) {
-        self.believed |= self.machines[machine].wall.ahead_ns > OFF_MS * MS_NS;
+    pub(super) fn record_start_clock(&mut self, machine: usize) {
+        self.started_ahead |= self.machines[machine].wall.ahead_ns > OFF_MS * MS_NS;
     }
 
     /// Sets a clock wrong, or corrects it if it is wrong. Only one clock is wrong at a time, because with two wrong
@@ -113,42 +113,42 @@ impl World {
     }
 
     /// Sends a clock request to every other node.
-    pub(super) fn compare(&mut self, machine: usize) {
-        self.later(machine, ASK_MS * MS, Step::Clocks);
+    pub(super) fn compare_clocks(&mut self, machine: usize) {
+        self.later(machine, COMPARE_INTERVAL_MS * MS, Step::Clocks);
         self.renew_lease(machine);
         let (wall, now, me) = (self.wall_ns(machine), self.now, self.row(machine).node);
-        let apart_ms = (wall - now as i64 * 1_000) / MS_NS;
+        let offset_ms = (wall - now as i64 * 1_000) / MS_NS;
         let others = self.others(machine);
-        self.living(machine).compared.wall = self.machines[machine].wall;
-        let compared = &mut self.living(machine).compared;
-        if compared.apart_ms.replace(apart_ms).is_some_and(|before| (apart_ms - before).abs() > JUMP_MS) {
+        self.process_mut(machine).compared.wall = self.machines[machine].wall;
+        let compared = &mut self.process_mut(machine).compared;
+        if compared.offset_ms.replace(offset_ms).is_some_and(|before| (offset_ms - before).abs() > JUMP_MS) {
             compared.skew.jumped();
         }
         for node in others.into_iter().filter(|node| *node != me) {
             let Some(to) = self.book.get(&node).copied() else { continue };
-            self.calls += 1;
-            let (call, life) = (self.calls, self.machines[machine].lives);
-            self.living(machine).compared.asked.insert(call, (node, wall, now));
+            self.clock_requests += 1;
+            let (call, life) = (self.clock_requests, self.machines[machine].lives);
+            self.process_mut(machine).compared.requests.insert(call, (node, wall, now));
             self.send(machine, to, Arrival::Ask { from: machine, life, call, ask: MetaRequest::Clock });
         }
-        match self.living(machine).compared.asked.is_empty() {
-            true => self.judge(machine),
-            false => self.later(machine, WITHIN_MS * MS, Step::Judge),
+        match self.process_mut(machine).compared.requests.is_empty() {
+            true => self.finish_clock_comparison(machine),
+            false => self.later(machine, REQUEST_TIMEOUT_MS * MS, Step::Judge),
         }
     }
 
-    pub(super) fn hear_clock(&mut self, machine: usize, call: u64, received: i64, answered: i64) {
+    pub(super) fn handle_clock_response(&mut self, machine: usize, call: u64, received: i64, answered: i64) {
         let (now, at) = (self.now, self.clock());
-        let compared = &mut self.living(machine).compared;
-        let Some((node, asked, since)) = compared.asked.remove(&call) else { return };
+        let compared = &mut self.process_mut(machine).compared;
+        let Some((node, asked, since)) = compared.requests.remove(&call) else { return };
         let away = Duration::from_micros(now - since);
         compared.skew.heard(node, Exchange { asked, received, answered, away }, at);
-        if compared.asked.is_empty() {
-            self.judge(machine);
+        if compared.requests.is_empty() {
+            self.finish_clock_comparison(machine);
         } else if compared.agreed.is_none() && compared.skew.has_match(at) {
-            self.weigh_clock(machine, false);
+            self.update_skew_status(machine, false);
         }
-        let lease = &mut self.living(machine).lease;
+        let lease = &mut self.process_mut(machine).lease;
         lease.answered(node, Duration::from_micros(since));
         if !lease.is_held(at) {
             self.renew_lease(machine);
@@ -156,44 +156,44 @@ impl World {
     }
 
     /// Evaluates the node's clock skew, once all other nodes have answered or the requests have timed out.
-    pub(super) fn judge(&mut self, machine: usize) {
-        let life = self.living(machine);
-        life.compared.asked.clear();
+    pub(super) fn finish_clock_comparison(&mut self, machine: usize) {
+        let life = self.process_mut(machine);
+        life.compared.requests.clear();
         let core = life.ready_loop.core();
         let alone = core.groups().filter_map(|group| core.view(group)).any(|view| view.conf.voters == [view.replica]);
-        self.weigh_clock(machine, alone);
+        self.update_skew_status(machine, alone);
     }
 
-    fn weigh_clock(&mut self, machine: usize, alone: bool) {
+    fn update_skew_status(&mut self, machine: usize, alone: bool) {
         if self.machines[machine].meta.is_none() {
             return;
         }
         let (others, at) = (self.others(machine), self.clock());
         // A sole voter has no other clock to compare with, so a large offset would make request ids expire early.
         // Clients have no guarantees across a jump of a day, so the offset is limited to one minute.
-        let has_none = self.crowd.is_some() && (alone || others.is_empty());
-        let compared = &mut self.living(machine).compared;
-        if has_none && compared.agreed.is_none() {
+        let has_no_reference = self.runner.is_some() && (alone || others.is_empty());
+        let compared = &mut self.process_mut(machine).compared;
+        if has_no_reference && compared.agreed.is_none() {
             compared.wall.ahead_ns = compared.wall.ahead_ns.clamp(-60_000 * MS_NS, 60_000 * MS_NS);
         }
-        let unheeded = self.plan.has(Mutant::ClockUnheeded);
-        let life = self.living(machine);
+        let ignores_skew = self.plan.has(Mutant::ClockUnheeded);
+        let life = self.process_mut(machine);
         life.compared.standing = life.compared.skew.status(&others, alone, at);
         life.compared.agreed = life.compared.agreed.or(life.compared.standing.serves().then_some(life.compared.wall));
-        let leaps = life.compared.agreed.is_some_and(|wall| wall.ahead_ns > OFF_MS * MS_NS);
+        let is_ahead = life.compared.agreed.is_some_and(|wall| wall.ahead_ns > OFF_MS * MS_NS);
         let off = matches!(life.compared.standing, SkewStatus::Off(_));
-        if life.ready_loop.yields().set(Exclusion::Clock, off && !unheeded) && off {
+        if life.ready_loop.yields().set(Exclusion::Clock, off && !ignores_skew) && off {
             self.counts.clock_offs += 1;
             self.trace.line(self.now, format_args!("machine {machine} yields: its clock is off"));
         }
-        self.crowd.iter().filter(|_| leaps).for_each(|crowd| crowd.leaps());
-        self.stand(machine);
+        self.runner.iter().filter(|_| is_ahead).for_each(|runner| runner.record_clock_jump());
+        self.update_cluster_view(machine);
     }
 
     fn others(&self, machine: usize) -> Vec<NodeId> {
-        let at = &self.machines[machine];
-        let rows = at.meta.iter().flat_map(|meta| &meta.nodes);
-        rows.map(|row| row.node).filter(|node| Some(*node) != at.node).collect()
+        let host = &self.machines[machine];
+        let rows = host.meta.iter().flat_map(|meta| &meta.nodes);
+        rows.map(|row| row.node).filter(|node| Some(*node) != host.node).collect()
     }
 
     /// Returns whether a node considers its clock off. Its router then serves nothing from the local rows.
@@ -236,15 +236,15 @@ impl World {
     /// and the two clocks are far apart, because it cannot know which clock is right.
     fn starts_far_off(&self, machine: usize, alive: &[usize]) -> bool {
         let is_new = self.machines[machine].life.as_ref().is_some_and(|life| life.compared.agreed.is_none());
-        let is_far = |other: &usize| (self.wall_ns(machine) - self.wall_ns(*other)).abs() > FAR_MS * MS_NS;
+        let is_far = |other: &usize| (self.wall_ns(machine) - self.wall_ns(*other)).abs() > LARGE_SKEW_MS * MS_NS;
         is_new && alive.len() == 2 && alive.iter().any(is_far)
     }
 
     pub fn set_clocks_right(&mut self) {
-        self.machines.iter_mut().for_each(|at| at.wall.ahead_ns = 0);
+        self.machines.iter_mut().for_each(|host| host.wall.ahead_ns = 0);
     }
 
     pub fn has_clock_off(&self) -> bool {
-        self.machines.iter().any(|at| at.wall.is_off())
+        self.machines.iter().any(|host| host.wall.is_off())
     }
 }

@@ -24,9 +24,9 @@ impl World {
     }
 
     fn is_joining(&self, machine: usize) -> bool {
-        let at = &self.machines[machine];
-        let (Some(meta), Some(life)) = (self.newest(), &at.life) else { return false };
-        let mut placed = meta.topology.placed.iter().filter(|placed| Some(placed.node) == at.node).peekable();
+        let host = &self.machines[machine];
+        let (Some(meta), Some(life)) = (self.newest_meta(), &host.life) else { return false };
+        let mut placed = meta.topology.placed.iter().filter(|placed| Some(placed.node) == host.node).peekable();
         // A node that has lost its disk is empty too, but its old replicas may still count as voters.
         self.has_all_disks()
             && placed.peek().is_some()
@@ -47,7 +47,7 @@ impl World {
     /// Requests the node's removal until it is gone. If no other node accepts replicas, all other nodes are returned to
     /// service.
     pub(super) fn remove_dead(&mut self, node: NodeId) {
-        let Some(meta) = self.newest().filter(|meta| !meta.removed.contains(&node)) else { return };
+        let Some(meta) = self.newest_meta().filter(|meta| !meta.removed.contains(&node)) else { return };
         let needs_others = meta.nodes.iter().all(|row| row.node == node || meta.duties.contains_key(&row.node));
         if (needs_others || meta.duties.get(&node) != Some(&DesiredState::Leave)) && self.has_all_disks() {
             let running: Vec<NodeId> = self.book.keys().copied().collect();

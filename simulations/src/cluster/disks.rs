@@ -44,7 +44,7 @@ impl World {
             self.counts.flipped_bits += 1;
             self.trace.line(self.now, format_args!("machine {machine}: bit {bit} of {file} flips"));
             let damaged = self.counts.damaged_logs;
-            self.examine(machine, down_us)?;
+            self.check_log(machine, down_us)?;
             // A crash can bring back a freed segment, which the log removes unread. In that case, flip another bit.
             let files = self.machines[machine].disk.list().map_err(|error| error.to_string())?;
             if self.counts.damaged_logs > damaged || files.contains(file) {
@@ -64,12 +64,12 @@ impl World {
         }
         self.counts.misdirected_reads += 1;
         self.trace.line(self.now, format_args!("machine {machine}: a read is misdirected"));
-        self.examine(machine, down_us)
+        self.check_log(machine, down_us)
     }
 
     /// Opens the log as `node::start` does: a damaged log is set aside together with the rows, and a log that opens is
     /// trusted. This happens immediately, so that later faults take the loss into account and leave a quorum.
-    fn examine(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
+    fn check_log(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
         let options = log_options(&self.plan, self.row(machine).node);
         let Err(error) = Log::open(Arc::new(self.machines[machine].disk.clone()), &options) else { return Ok(()) };
         let damage = error.damage().ok_or_else(|| format!("machine {machine} failed to restart: {error}"))?;
@@ -96,15 +96,15 @@ impl World {
 
     /// Makes the log's next fsync in this incarnation fail and drop an arbitrary part of its data.
     pub(super) fn fail_fsync(&mut self, machine: usize) {
-        let at = &mut self.machines[machine];
-        let Some(life) = &mut at.life else { return };
+        let host = &mut self.machines[machine];
+        let Some(life) = &mut host.life else { return };
         life.fsync_fails = true;
-        at.disk.plan(Rule { on: Op::Sync, file: "", skip: 0, fault: Fault::Eio });
+        host.disk.plan(Rule { on: Op::Sync, file: "", skip: 0, fault: Fault::Eio });
     }
 
     /// Ends and restarts the process (P18). This is a bug unless a disk failure was injected.
     pub(super) fn log_failed(&mut self, machine: usize, fatal: &Fatal) -> Result<(), String> {
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         if !(life.fsync_fails && life.writer.log().is_dead()) {
             return Err(format!("machine {machine} stopped unexpectedly: {fatal}"));
         }

@@ -17,7 +17,7 @@ impl World {
         self.recovery_mutant = Some(mutant);
     }
 
-    pub(super) fn lacks(&self, mutant: RecoveryMutant) -> bool {
+    pub(super) fn has_mutant(&self, mutant: RecoveryMutant) -> bool {
         self.recovery_mutant == Some(mutant)
     }
 
@@ -25,12 +25,12 @@ impl World {
         let Some(mut meta) = self.machines[machine].meta.clone() else {
             return;
         };
-        if self.lacks(RecoveryMutant::CountLearners) {
+        if self.has_mutant(RecoveryMutant::CountLearners) {
             Arc::make_mut(&mut meta).voters = None;
         }
         let (me, now) = (self.row(machine).node, self.clock());
-        let has_rule = !self.lacks(RecoveryMutant::NoLease);
-        let life = self.living(machine);
+        let has_rule = !self.has_mutant(RecoveryMutant::NoLease);
+        let life = self.process_mut(machine);
         let until = life.lease.renew(&meta, me, now).filter(|_| has_rule);
         if std::mem::replace(&mut life.active_until, until) != until {
             life.asks.put(LoopRequest::Input(Input::ActiveUntil(until)));
@@ -51,7 +51,7 @@ impl World {
         rebuild: Rebuild,
     ) -> Result<(), String> {
         let engine: Arc<dyn Engine> = self.machines[machine].engine.clone();
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         let tail = rebuild.from.and_then(|replica| life.ready_loop.core().tail(group, replica));
         let mut survivor = life.slots[&group].get().zip(tail).map(|(store, tail)| Survivor { store, tail });
         if survivor.is_some() != rebuild.from.is_some() || !life.member.rebuilt.insert(rebuild.into) {
@@ -59,15 +59,15 @@ impl World {
         }
         let (applied, tail) =
             survivor.as_ref().map_or((Index(0), vec![]), |it| (it.store.state().applied, it.tail.clone()));
-        if self.lacks(RecoveryMutant::DropTail) {
+        if self.has_mutant(RecoveryMutant::DropTail) {
             survivor.iter_mut().for_each(|survivor| survivor.tail.clear());
         }
-        let number = if self.lacks(RecoveryMutant::ReuseMessageNumbers) { 0 } else { rebuild.number };
+        let number = if self.has_mutant(RecoveryMutant::ReuseMessageNumbers) { 0 } else { rebuild.number };
         let built = runtime::rebuild(&engine, meta, group, Rebuild { number, ..rebuild }, survivor, 0);
         let (seed, store) = built.map_err(|fatal| format!("machine {machine} cannot rebuild {group}: {fatal}"))?;
         self.trace.line(self.now, format_args!("machine {machine} REBUILDS {group} as {}", rebuild.into));
         self.checkers.rebuilt(&seed, applied, &tail)?;
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         rebuild.from.into_iter().for_each(|replica| life.asks.put(LoopRequest::Destroy { group, replica }));
         life.asks.put(LoopRequest::Open { seed, store });
         Ok(())

@@ -9,14 +9,14 @@ use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
 
 /// How often a stopping node checks whether it may exit, as in production.
-const LOOK_MS: u64 = 10;
-const HAND_OVER_MS: u64 = 5_000;
-const UP_MS: u64 = 2_000;
-const LIVES_MS: u64 = 1_000;
+const EXIT_POLL_MS: u64 = 10;
+const TRANSFER_TIMEOUT_MS: u64 = 5_000;
+const UP_SILENCE_MS_MAX: u64 = 2_000;
+const TRANSFEREE_SILENCE_MS_MAX: u64 = 1_000;
 
 impl World {
     /// Fills the disk for a while.
-    pub(super) fn fill(&mut self, machine: usize) {
+    pub(super) fn fill_disk(&mut self, machine: usize) {
         let until = self.now + self.rng.between(500, self.plan.full_ms_max) * MS;
         let level = *self
             .rng
@@ -27,25 +27,25 @@ impl World {
     }
 
     /// Makes every write to the disk slower than a node tolerates, for a few seconds.
-    pub(super) fn slow_down(&mut self, machine: usize) {
+    pub(super) fn slow_down_disk(&mut self, machine: usize) {
         self.machines[machine].slow_until = self.now + self.rng.between(3_000, 7_000) * MS;
         self.trace.line(self.now, format_args!("machine {machine}: its disk is slow"));
     }
 
     /// Updates a node's disk pressure and leadership exclusions, as its disk monitor and its membership loop do in
     /// production.
-    pub(super) fn weigh(&mut self, machine: usize) {
+    pub(super) fn update_exclusions(&mut self, machine: usize) {
         let (now, me) = (self.now, self.row(machine).node);
-        let at = &mut self.machines[machine];
-        let (Some(life), Some(meta)) = (&mut at.life, at.meta.clone()) else { return };
-        at.full = at.full.filter(|(until, _)| *until > now);
-        let (level, free) = at.full.map_or((DiskLevel::Fine, u64::MAX), |(_, level)| (level, 4_000));
-        let (room, yields) = (life.ready_loop.room(), life.ready_loop.yields());
-        room.found(level, free);
-        if yields.set(Exclusion::Full, level >= DiskLevel::Full) && level >= DiskLevel::Full {
+        let host = &mut self.machines[machine];
+        let (Some(life), Some(meta)) = (&mut host.life, host.meta.clone()) else { return };
+        host.full = host.full.filter(|(until, _)| *until > now);
+        let (level, free) = host.full.map_or((DiskLevel::Fine, u64::MAX), |(_, level)| (level, 4_000));
+        let (disk_pressure, exclusions) = (life.ready_loop.room(), life.ready_loop.yields());
+        disk_pressure.found(level, free);
+        if exclusions.set(Exclusion::Full, level >= DiskLevel::Full) && level >= DiskLevel::Full {
             self.counts.fulls += 1;
         }
-        let is_slow = yields.list().contains(&Exclusion::Slow);
+        let is_slow = exclusions.list().contains(&Exclusion::Slow);
         if std::mem::replace(&mut life.member.was_slow, is_slow) != is_slow && is_slow {
             self.counts.slows += 1;
         }
@@ -55,10 +55,10 @@ impl World {
             false => full.remove(&me),
         };
         let up = |node: NodeId| {
-            let heard = self.book.get(&node).and_then(|there| life.member.heard.get(there));
-            node == me || heard.is_some_and(|heard| now <= heard + UP_MS * MS)
+            let heard = self.book.get(&node).and_then(|peer| life.member.heard.get(peer));
+            node == me || heard.is_some_and(|heard| now <= heard + UP_SILENCE_MS_MAX * MS)
         };
-        room.learn(full, &meta, up);
+        disk_pressure.learn(full, &meta, up);
     }
 
     /// Shuts a process down gracefully, transferring its leaderships first.
@@ -73,22 +73,22 @@ impl World {
 
     /// Ends a stopping process if its leaderships are transferred, cannot be transferred or have taken too long.
     /// Otherwise it checks again later.
-    pub(super) fn leave(&mut self, machine: usize) {
-        let life = self.living(machine);
+    pub(super) fn try_exit(&mut self, machine: usize) {
+        let life = self.process_mut(machine);
         let since = life.member.stopping.unwrap_or_default();
         let led = life.handles.iter().filter(|(_, handle)| handle.leading().is_some());
         let led: Vec<GroupId> = led.map(|(group, _)| *group).collect();
-        let elsewhere = |group: &GroupId| {
-            let here = life.slots[group].get().map(|store| store.replica());
-            here.is_none() || life.handles[group].leader().is_some_and(|leader| Some(leader) != here)
+        let has_other_leader = |group: &GroupId| {
+            let local = life.slots[group].get().map(|store| store.replica());
+            local.is_none() || life.handles[group].leader().is_some_and(|leader| Some(leader) != local)
         };
         let mut open = std::mem::take(&mut life.member.open);
         open.extend(led.iter().copied());
-        open.retain(|group| !elsewhere(group));
+        open.retain(|group| !has_other_leader(group));
         life.member.open = open.clone();
-        let heirs = open.iter().any(|group| self.has_heir(machine, *group));
-        if !open.is_empty() && heirs && self.now < since + HAND_OVER_MS * MS {
-            return self.later(machine, LOOK_MS * MS, Step::Leave);
+        let can_transfer = open.iter().any(|group| self.has_transferee(machine, *group));
+        if !open.is_empty() && can_transfer && self.now < since + TRANSFER_TIMEOUT_MS * MS {
+            return self.later(machine, EXIT_POLL_MS * MS, Step::Leave);
         }
         self.counts.stops += 1;
         self.counts.handed_over += u64::from(led.is_empty());
@@ -96,11 +96,11 @@ impl World {
         self.crash(machine, down);
     }
 
-    fn has_heir(&self, machine: usize, group: GroupId) -> bool {
-        let at = &self.machines[machine];
-        let (Some(meta), Some(life)) = (&at.meta, &at.life) else { return false };
-        let others = meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active && Some(p.node) != at.node);
+    fn has_transferee(&self, machine: usize, group: GroupId) -> bool {
+        let host = &self.machines[machine];
+        let (Some(meta), Some(life)) = (&host.meta, &host.life) else { return false };
+        let others = meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active && Some(p.node) != host.node);
         let mut heard = others.filter_map(|placed| life.member.heard.get(self.book.get(&placed.node)?));
-        heard.any(|heard| self.now < heard + LIVES_MS * MS)
+        heard.any(|heard| self.now < heard + TRANSFEREE_SILENCE_MS_MAX * MS)
     }
 }

@@ -45,10 +45,10 @@ const FAULTS: [Fault; 15] = [
 
 impl World {
     pub(super) fn start_faults(&mut self) {
-        FAULTS.into_iter().for_each(|fault| self.plan_fault(fault));
+        FAULTS.into_iter().for_each(|fault| self.schedule_fault(fault));
     }
 
-    fn plan_fault(&mut self, fault: Fault) {
+    fn schedule_fault(&mut self, fault: Fault) {
         let plan = &self.plan;
         let every_ms = match fault {
             Fault::Crash => plan.crash_every_ms,
@@ -73,11 +73,11 @@ impl World {
         }
     }
 
-    pub(super) fn strike(&mut self, fault: Fault) -> Result<(), String> {
+    pub(super) fn inject_fault(&mut self, fault: Fault) -> Result<(), String> {
         if !self.faulty {
             return Ok(());
         }
-        self.plan_fault(fault);
+        self.schedule_fault(fault);
         let machine = self.rng.below(self.machines.len() as u64) as usize;
         let down = self.rng.between(0, self.plan.down_ms_max) * MS;
         match fault {
@@ -90,7 +90,7 @@ impl World {
                 let us = self.rng.between(1000, self.plan.pause_ms_max) * MS;
                 self.pause(machine, us);
             }
-            Fault::Cut => self.cut_some(machine),
+            Fault::Cut => self.partition_randomly(machine),
             Fault::Move => {
                 let choice = self.rng.next();
                 self.counts.moves += u64::from(self.script(move |meta| move_one(meta, choice)));
@@ -107,8 +107,8 @@ impl World {
                 self.machines[machine].weight = self.rng.between(1, 4) as u32;
                 self.crash(machine, down);
             }
-            Fault::Full => self.fill(machine),
-            Fault::Slow => self.slow_down(machine),
+            Fault::Full => self.fill_disk(machine),
+            Fault::Slow => self.slow_down_disk(machine),
             Fault::Stop => self.stop(machine),
             Fault::Clock => self.set_clock(machine),
             Fault::Disk => self.break_disk(machine, down)?,
@@ -118,21 +118,21 @@ impl World {
 
     /// Partitions the network: one link in one or both directions, this machine from all others, or a group's leader
     /// from all others.
-    fn cut_some(&mut self, machine: usize) {
+    fn partition_randomly(&mut self, machine: usize) {
         let until = self.now + self.rng.between(self.plan.cut_ms_max / 4, self.plan.cut_ms_max) * MS;
         let (kind, other) = (self.rng.below(4), self.rng.below(self.machines.len() as u64) as usize);
         let group = GroupId(self.rng.below(u64::from(self.plan.groups) + 1));
-        let whom = match kind {
+        let victim = match kind {
             0 | 1 => machine,
             _ => self.leader(group).map_or(machine, |(at, _)| at),
         };
         self.counts.cuts += 1;
-        self.trace.line(self.now, format_args!("cut of kind {kind}: machine {whom}"));
-        for there in 0..self.machines.len() {
-            if there != whom && (kind > 0 || there == other) {
-                self.wires.cut(whom, there, until);
+        self.trace.line(self.now, format_args!("cut of kind {kind}: machine {victim}"));
+        for peer in 0..self.machines.len() {
+            if peer != victim && (kind > 0 || peer == other) {
+                self.wires.cut(victim, peer, until);
                 if kind != 2 {
-                    self.wires.cut(there, whom, until);
+                    self.wires.cut(peer, victim, until);
                 }
             }
         }
@@ -147,26 +147,26 @@ impl World {
 
     /// Returns whether no machine is recovering from the loss of its disk.
     pub(super) fn has_all_disks(&self) -> bool {
-        self.machines.iter().all(|at| at.floor.is_some())
+        self.machines.iter().all(|host| host.floor.is_some())
     }
 
     /// Returns whether every group keeps a quorum if this machine loses its disk. That requires all groups to be
     /// complete and no other loss to be in progress.
     pub fn may_lose(&self, machine: usize) -> bool {
         let Some(node) = self.machines[machine].node else { return false };
-        let Some(meta) = self.newest() else { return false };
-        let whole = |group: GroupId| {
+        let Some(meta) = self.newest_meta() else { return false };
+        let is_complete = |group: GroupId| {
             let mut placed: Vec<&Placement> = meta.topology.of(group).collect();
             placed.sort_by_key(|placed| placed.replica);
             let Some((_, view)) = self.leader(group) else { return false };
-            let here: Vec<ReplicaId> = placed.iter().map(|placed| placed.replica).collect();
+            let replicas: Vec<ReplicaId> = placed.iter().map(|placed| placed.replica).collect();
             let settled =
                 placed.iter().all(|placed| placed.stage == ReplicaStage::Active) && view.conf.learners.is_empty();
-            settled && view.conf.voters_outgoing.is_empty() && view.conf.voters == here
+            settled && view.conf.voters_outgoing.is_empty() && view.conf.voters == replicas
         };
         // A group effectively has two voters until the others have flushed the addition of the third. Plans without
         // disk faults skip this check, so that their traces stay the same.
-        let known = |group: GroupId| {
+        let has_flushed_voters = |group: GroupId| {
             let Some((_, view)) = self.leader(group) else { return false };
             let keeps = |replica: ReplicaId| self.checkers.history.keeps_voters(group, replica, &view.conf.voters);
             self.plan.disk_every_ms == 0
@@ -174,29 +174,29 @@ impl World {
         };
         let safe = |group: GroupId| {
             let mut placed = meta.topology.of(group);
-            !placed.any(|placed| placed.node == node) || (meta.topology.of(group).count() >= 3 && known(group))
+            !placed.any(|placed| placed.node == node) || (meta.topology.of(group).count() >= 3 && has_flushed_voters(group))
         };
-        nobody_else_goes(meta) && self.has_all_disks() && meta.topology.all().all(|group| whole(group) && safe(group))
+        no_node_is_leaving(meta) && self.has_all_disks() && meta.topology.all().all(|group| is_complete(group) && safe(group))
     }
 }
 
 /// Returns whether no node is being removed, and every drained node is already empty.
-fn nobody_else_goes(meta: &Meta) -> bool {
+fn no_node_is_leaving(meta: &Meta) -> bool {
     meta.duties.values().all(|duty| *duty == DesiredState::Drain)
         && !meta.topology.placed.iter().any(|placed| meta.duties.contains_key(&placed.node))
 }
 
 /// Moves one replica to a node that has no replica of its group, if there is such a node.
 pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
-    let works = |node: &NodeId| !meta.duties.contains_key(node);
-    let here = |placed: &&Placement| placed.stage == ReplicaStage::Active && works(&placed.node);
-    let here: Vec<Placement> = meta.topology.placed.iter().filter(here).copied().collect();
-    if here.is_empty() {
+    let is_in_service = |node: &NodeId| !meta.duties.contains_key(node);
+    let movable = |placed: &&Placement| placed.stage == ReplicaStage::Active && is_in_service(&placed.node);
+    let movable: Vec<Placement> = meta.topology.placed.iter().filter(movable).copied().collect();
+    if movable.is_empty() {
         return Err("every replica is leaving, or is on a node that is being drained or removed".into());
     }
-    let moved = here[(choice % here.len() as u64) as usize];
+    let moved = movable[(choice % movable.len() as u64) as usize];
     let free = |node: &NodeId| !meta.topology.of(moved.group).any(|placed| placed.node == *node);
-    let mut nodes: Vec<NodeId> = meta.nodes.iter().map(|row| row.node).filter(free).filter(works).collect();
+    let mut nodes: Vec<NodeId> = meta.nodes.iter().map(|row| row.node).filter(free).filter(is_in_service).collect();
     if nodes.is_empty() {
         return Err("every available node already has a replica of this group".into());
     }

@@ -18,7 +18,7 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 pub const HEALING_MS: u64 = 10_000;
 
 /// The virtual time within which a node whose clock is off must detect that and give up its leaderships.
-pub const CLOCKS_MS: u64 = 6_000;
+pub const SKEW_DETECTION_MS: u64 = 6_000;
 
 impl World {
     /// Stops the faults, waits for the cluster to recover, and runs the final checks.
@@ -27,17 +27,17 @@ impl World {
         self.wires.heal();
         self.trace.line(self.now, format_args!("faults stop"));
         (0..self.machines.len()).for_each(|machine| self.wake(machine));
-        for at in &mut self.machines {
-            (at.full, at.slow_until) = (None, 0);
+        for host in &mut self.machines {
+            (host.full, host.slow_until) = (None, 0);
         }
         // Every machine that is down restarts within the longest downtime of the plan.
         let down_ms = if self.plan.remove_every_ms > 0 { DOWN_MS_MAX } else { self.plan.down_ms_max };
-        let up = |world: &World| world.machines.iter().all(|at| at.life.is_some() || at.node.is_none() || at.removed);
+        let up = |world: &World| world.machines.iter().all(|host| host.life.is_some() || host.node.is_none() || host.removed);
         self.run_until(self.now + down_ms * MS + 100 * MS, up)?;
         if self.has_clock_off() {
-            self.run_until(self.now + CLOCKS_MS * MS, |world| world.unheeded().is_none())?;
+            self.run_until(self.now + SKEW_DETECTION_MS * MS, |world| world.unheeded().is_none())?;
             if let Some(why) = self.unheeded() {
-                return Err(format!("{CLOCKS_MS} ms after the last fault: {why}"));
+                return Err(format!("{SKEW_DETECTION_MS} ms after the last fault: {why}"));
             }
             self.trace.line(self.now, format_args!("clocks are set right"));
             self.set_clocks_right();
@@ -60,19 +60,19 @@ impl World {
                 self.unrest().unwrap_or_default()
             ));
         }
-        self.content()?;
+        self.finish_workloads()?;
         self.settle()
     }
 
     /// Runs until every workload has finished its checks. Fails if one exceeds its time limit.
-    fn content(&mut self) -> Result<(), String> {
-        let Some(crowd) = &self.crowd else { return Ok(()) };
-        crowd.rest();
+    fn finish_workloads(&mut self) -> Result<(), String> {
+        let Some(runner) = &self.runner else { return Ok(()) };
+        runner.end_faults();
         let healed = self.now;
-        let late = |world: &World| world.crowd.as_ref()?.late((world.now - healed) / MS);
-        let ended = |world: &World| world.crowd.as_ref().is_none_or(|crowd| crowd.is_content());
-        self.run_until(u64::MAX, |world| ended(world) || late(world).is_some())?;
-        match late(self) {
+        let overdue = |world: &World| world.runner.as_ref()?.overdue_workload((world.now - healed) / MS);
+        let ended = |world: &World| world.runner.as_ref().is_none_or(|runner| runner.is_finished());
+        self.run_until(u64::MAX, |world| ended(world) || overdue(world).is_some())?;
+        match overdue(self) {
             Some(name) => Err(format!("{name} is unfinished {} ms after the last fault", (self.now - healed) / MS)),
             None => Ok(()),
         }
@@ -80,25 +80,25 @@ impl World {
 
     /// Stops the clients, and checks that the cluster converges in time and that all replicas are equal.
     pub fn settle(&mut self) -> Result<(), String> {
-        self.ask_for_three()?;
+        self.request_three_replicas()?;
         self.stop_clients();
         self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
-        if self.unrest().is_some() && self.newest().is_some_and(|meta| meta.topology.replication != 3) {
+        if self.unrest().is_some() && self.newest_meta().is_some_and(|meta| meta.topology.replication != 3) {
             // The operator's last resize was still in progress.
-            self.ask_for_three()?;
+            self.request_three_replicas()?;
             self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
         }
         match self.unrest() {
-            None => self.all_is_equal(),
+            None => self.check_rows_match_model(),
             Some(why) => Err(format!("not converged {} ms after the last fault: {why}", 2 * HEALING_MS)),
         }
     }
 
-    fn ask_for_three(&mut self) -> Result<(), String> {
+    fn request_three_replicas(&mut self) -> Result<(), String> {
         // A change to meta that was in flight during a leader change may be lost, so it is repeated until it has taken
         // effect.
         let deadline = self.now + HEALING_MS * MS;
-        while self.now < deadline && self.newest().is_none_or(|meta| meta.topology.replication != 3) {
+        while self.now < deadline && self.newest_meta().is_none_or(|meta| meta.topology.replication != 3) {
             self.script(|meta| resize(meta, 3));
             let before = self.now;
             self.run_until(before + 300 * MS, |_| false)?;
@@ -107,8 +107,8 @@ impl World {
     }
 
     /// Returns the newest version of meta that any node has.
-    pub(super) fn newest(&self) -> Option<&Meta> {
-        self.machines.iter().filter_map(|at| at.meta.as_deref()).max_by_key(|meta| meta.version())
+    pub(super) fn newest_meta(&self) -> Option<&Meta> {
+        self.machines.iter().filter_map(|host| host.meta.as_deref()).max_by_key(|meta| meta.version())
     }
 
     /// Returns the machines that should be members of the cluster.
@@ -121,18 +121,18 @@ impl World {
     /// it.
     pub(super) fn is_stranded(&self, machine: &Machine) -> bool {
         let is_unaware = machine.meta.as_ref().is_some_and(|known| !known.removed.contains(&NodeId(1)));
-        let is_removed = self.newest().is_some_and(|newest| newest.removed.contains(&NodeId(1)));
+        let is_removed = self.newest_meta().is_some_and(|newest| newest.removed.contains(&NodeId(1)));
         machine.node == Some(NodeId(1)) && is_removed && is_unaware && self.knows_only_removed_nodes(machine)
     }
 
     pub(super) fn knows_only_removed_nodes(&self, machine: &Machine) -> bool {
-        let (Some(newest), Some(known)) = (self.newest(), &machine.meta) else { return false };
+        let (Some(newest), Some(known)) = (self.newest_meta(), &machine.meta) else { return false };
         known.nodes.iter().all(|row| newest.removed.contains(&row.node))
     }
 
     /// Returns a reason why the cluster has not converged yet, or `None` if it has.
     pub fn unrest(&self) -> Option<String> {
-        let newest = self.newest()?;
+        let newest = self.newest_meta()?;
         for (number, machine) in self.machines.iter().enumerate() {
             let life = machine.life.as_ref();
             if self.is_stranded(machine) {
@@ -171,26 +171,26 @@ impl World {
                 return Some(format!("machine {number} has outdated cluster metadata"));
             }
         }
-        newest.topology.all().find_map(|group| self.unrest_of(group))
+        newest.topology.all().find_map(|group| self.why_group_not_converged(group))
     }
 
-    fn unrest_of(&self, group: GroupId) -> Option<String> {
-        let meta = self.newest()?;
+    fn why_group_not_converged(&self, group: GroupId) -> Option<String> {
+        let meta = self.newest_meta()?;
         let Some((_, view)) = self.leader(group) else { return Some(format!("{group} has no leader")) };
         if let Some(leaving) = meta.topology.of(group).find(|placed| placed.stage == ReplicaStage::Leaving) {
             return Some(format!("{} of {group} is still leaving; {:?}", leaving.replica, view.conf));
         }
-        let mut here: Vec<ReplicaId> = meta.topology.of(group).map(|placed| placed.replica).collect();
-        here.sort_unstable();
-        let takes = meta.nodes.iter().filter(|row| !meta.duties.contains_key(&row.node)).count();
-        if here.len() != takes.min(3) {
-            return Some(format!("{group} has {} replicas on {takes} nodes", here.len()));
+        let mut replicas: Vec<ReplicaId> = meta.topology.of(group).map(|placed| placed.replica).collect();
+        replicas.sort_unstable();
+        let available = meta.nodes.iter().filter(|row| !meta.duties.contains_key(&row.node)).count();
+        if replicas.len() != available.min(3) {
+            return Some(format!("{group} has {} replicas on {available} nodes", replicas.len()));
         }
         if let Some(placed) = meta.topology.of(group).find(|placed| meta.duties.contains_key(&placed.node)) {
             return Some(format!("{} is being drained or removed, but still holds {}", placed.node, placed.replica));
         }
-        if view.conf.voters != here || !view.conf.learners.is_empty() || !view.conf.voters_outgoing.is_empty() {
-            return Some(format!("{group} has members {:?}, expected {here:?}; peers: {:?}", view.conf, view.peers));
+        if view.conf.voters != replicas || !view.conf.learners.is_empty() || !view.conf.voters_outgoing.is_empty() {
+            return Some(format!("{group} has members {:?}, expected {replicas:?}; peers: {:?}", view.conf, view.peers));
         }
         let model = self.checkers.history.model(group)?;
         for (number, machine) in self.members() {
@@ -210,10 +210,10 @@ impl World {
     }
 
     /// Checks that every replica's rows match the model that was computed from the log entries.
-    fn all_is_equal(&mut self) -> Result<(), String> {
+    fn check_rows_match_model(&mut self) -> Result<(), String> {
         let members: Vec<usize> = self.members().map(|(number, _)| number).collect();
         for machine in members {
-            for (group, slot) in self.living(machine).slots.clone().iter() {
+            for (group, slot) in self.process_mut(machine).slots.clone().iter() {
                 let Some(store) = slot.get() else { continue };
                 let hash = store.hash().map_err(|error| error.to_string())?;
                 self.checkers.hashes.has(*group, store.replica(), hash.index, hash)?;
@@ -221,11 +221,11 @@ impl World {
                 let rows = store.view(|rows| Ok(rows.scan(&from[..]..&to[..], Order::Ascending, usize::MAX)?));
                 let rows = rows.map_err(|error| error.to_string())?;
                 let model = self.checkers.history.model(*group).ok_or(format!("{group} has no applied entries"))?;
-                let should = model
+                let expected = model
                     .rows
                     .range(bytes::Bytes::from_static(&[ROW])..bytes::Bytes::from_static(&[ROW + 1]))
                     .map(|(k, v)| (k.clone(), v.clone()));
-                if rows != should.collect::<Vec<_>>() {
+                if rows != expected.collect::<Vec<_>>() {
                     return Err(format!("the rows of {} of {group} do not match its log entries", store.replica()));
                 }
             }

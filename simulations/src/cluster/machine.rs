@@ -74,65 +74,65 @@ impl Machine {
 impl World {
     /// Crashes the machine. A write in flight may be partly on disk, and unflushed state is partly lost.
     pub fn crash(&mut self, machine: usize, down_us: u64) {
-        let at = &mut self.machines[machine];
-        at.paused = false;
-        at.backlog.clear();
-        let Some(mut life) = at.life.take() else { return };
+        let host = &mut self.machines[machine];
+        host.paused = false;
+        host.backlog.clear();
+        let Some(mut life) = host.life.take() else { return };
         self.counts.crashes += 1;
         if let Some(jobs) = life.writing.take()
             && self.rng.chance(700)
         {
             // Crash during the write, or after it but before it is acknowledged.
-            at.disk.die_at(at.disk.calls() + self.rng.between(1, 6));
+            host.disk.die_at(host.disk.calls() + self.rng.between(1, 6));
             let _ = life.writer.write(jobs);
         }
         // `CrashMode::Sectors` is left out, because it causes damage, which the log's own tests cover.
-        let fate = *self
+        let crash_mode = *self
             .rng
             .pick(&[CrashMode::Kept, CrashMode::Lost, CrashMode::Pages, CrashMode::Pages])
             .unwrap_or(&CrashMode::Lost);
-        at.disk = at.disk.crash(fate);
-        at.engine = Arc::new(match self.rng.below(3) {
-            0 => at.engine.crash(),
-            _ => at.engine.crash_by(self.rng.next()),
+        host.disk = host.disk.crash(crash_mode);
+        host.engine = Arc::new(match self.rng.below(3) {
+            0 => host.engine.crash(),
+            _ => host.engine.crash_by(self.rng.next()),
         });
         drop(life);
-        self.hang_up(machine);
+        self.close_connections(machine);
         // Every third crash is a loss of power. The machine then stays silent instead of refusing connections, so the
         // other nodes get no report that it is down.
         if !self.counts.crashes.is_multiple_of(3) {
             self.report_down(machine);
         }
-        self.trace.line(self.now, format_args!("machine {machine} CRASHES {fate:?}, down for {} ms", down_us / MS));
+        self.trace.line(self.now, format_args!("machine {machine} CRASHES {crash_mode:?}, down for {} ms", down_us / MS));
         self.at(down_us, Event::Start(machine));
     }
 
     pub(super) fn restart(&mut self, machine: usize) -> Result<(), String> {
-        self.believes(machine);
+        self.record_start_clock(machine);
         let (now, plan, wall) = (self.clock(), &self.plan, self.wall_ns(machine));
-        let at = &mut self.machines[machine];
-        let Some(node) = at.node.filter(|_| at.life.is_none()) else { return Ok(()) };
-        at.lives += 1;
+        let host = &mut self.machines[machine];
+        let Some(node) = host.node.filter(|_| host.life.is_none()) else { return Ok(()) };
+        host.lives += 1;
         // As in production, a node without stored cluster metadata bootstraps a new cluster.
-        let founds = at.meta.is_none();
-        let life = NodeProcess::open(plan, node, at.lives, founds, (&at.disk, &at.engine), (now, wall));
-        let (seed, mutants) = (plan.seed ^ node.0 << 48 ^ at.lives << 32, Mutant::of_shards(plan.mutant));
+        let bootstraps = host.meta.is_none();
+        let life = NodeProcess::open(plan, node, host.lives, bootstraps, (&host.disk, &host.engine), (now, wall));
+        let (seed, mutants) = (plan.seed ^ node.0 << 48 ^ host.lives << 32, Mutant::of_shards(plan.mutant));
         let local_messages_max = crate::local_messages_max(plan.seed);
-        let tasks = self.crowd.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants, local_messages_max));
+        let tasks = self.runner.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants, local_messages_max));
         self.book.insert(node, machine);
-        let at = &mut self.machines[machine];
+        let host = &mut self.machines[machine];
         let life = life.map_err(|error: OpenFailure| format!("machine {machine} failed to restart: {error}"))?;
-        at.life = Some(NodeProcess { tasks, lease: NodeLease::new(at.evicted.clone(), now), ..life });
+        host.life = Some(NodeProcess { tasks, lease: NodeLease::new(host.evicted.clone(), now), ..life });
         self.renew_lease(machine);
         self.counts.lives += 1;
         self.trace
             .line(self.now, format_args!("machine {machine} starts as {node}, life {}", self.machines[machine].lives));
-        if let Some((group, _)) = self.living(machine).handles.iter().find(|(_, handle)| leads(handle)) {
+        if let Some((group, _)) = self.process_mut(machine).handles.iter().find(|(_, handle)| leads(handle)) {
             return Err(format!("the node leads {group} before its replica has recovered"));
         }
-        let beats = [(Step::Tick, 1), (Step::Flush, 7), (Step::Beat, 3), (Step::Report, 50), (Step::Register, 11)];
+        let steps = [(Step::Tick, 1), (Step::Flush, 7), (Step::Beat, 3), (Step::Report, 50), (Step::Register, 11)];
         let more = [(Step::Controller, 90), (Step::Clocks, 2), (Step::Lease, 20)];
-        for (step, ms) in beats.into_iter().chain(more) {
+        for (step, ms) in steps.into_iter().chain(more) {
             self.later(machine, ms * MS, step);
         }
         Ok(())
@@ -145,11 +145,11 @@ impl World {
     }
 
     pub(super) fn pause(&mut self, machine: usize, us: u64) {
-        let at = &mut self.machines[machine];
-        if at.life.is_none() || at.paused {
+        let host = &mut self.machines[machine];
+        if host.life.is_none() || host.paused {
             return;
         }
-        at.paused = true;
+        host.paused = true;
         self.counts.pauses += 1;
         self.trace.line(self.now, format_args!("machine {machine} stands still for {} ms", us / MS));
         self.at(us, Event::Wake(machine));
@@ -169,11 +169,11 @@ impl World {
         self.crash(machine, down_us);
         let old_ids = self.plan.has(Mutant::OldIds);
         let seed = self.rng.next();
-        let at = &mut self.machines[machine];
-        at.disk = MemoryDisk::new(seed);
-        at.disks += 1;
-        at.engine = Arc::new(Memory::new());
-        at.floor = at.floor.filter(|_| old_ids);
+        let host = &mut self.machines[machine];
+        host.disk = MemoryDisk::new(seed);
+        host.disks += 1;
+        host.engine = Arc::new(Memory::new());
+        host.floor = host.floor.filter(|_| old_ids);
         self.counts.wipes += 1;
         self.trace.line(self.now, format_args!("machine {machine} loses its disk"));
     }

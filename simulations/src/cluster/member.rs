@@ -18,12 +18,12 @@ use storage::replica::{Generation, ReplicaStore};
 use wire::ids::{GroupId, Incarnation, Index, NodeId, ReplicaId};
 
 /// The interval of the membership loop, as in production.
-const BEAT_MS: u64 = 100;
-const SWEEP_BEATS: u64 = 10;
+const RECONCILE_MS: u64 = 100;
+const SWEEP_EVERY_TICKS: u64 = 10;
 const REPORT_MS: u64 = 500;
 const REGISTER_MS: u64 = 300;
 /// A node that has been silent for longer than this is not asked for newer cluster metadata.
-const HEARD_MS: u64 = 1000;
+const SILENCE_MS_MAX: u64 = 1000;
 
 /// The membership state of a node's process, which is lost when the process ends.
 #[derive(Default)]
@@ -50,14 +50,14 @@ pub struct Membership {
     /// The first replicas of rebuilt groups that this process has created.
     pub rebuilt: BTreeSet<ReplicaId>,
     seen: Option<(ReplicaId, Generation, Index)>,
-    beats: u64,
+    ticks: u64,
 }
 
 impl World {
     /// Returns the registry row of this incarnation.
     pub(super) fn row(&self, machine: usize) -> NodeRow {
-        let at = &self.machines[machine];
-        let (node, incarnation) = (at.node.unwrap_or_default(), Incarnation(at.lives));
+        let host = &self.machines[machine];
+        let (node, incarnation) = (host.node.unwrap_or_default(), Incarnation(host.lives));
         let text = String::new;
         NodeRow {
             node,
@@ -66,14 +66,14 @@ impl World {
             http: text(),
             version: text(),
             zone: text(),
-            weight: at.weight,
+            weight: host.weight,
             services: Services::All,
             formats: wire::Formats::KNOWN,
         }
     }
 
     /// Returns the machine's replica of the meta group, if it has one.
-    pub(super) fn seat(&self, machine: usize) -> Option<ReplicaStore> {
+    pub(super) fn meta_replica(&self, machine: usize) -> Option<ReplicaStore> {
         self.machines[machine].life.as_ref()?.slots.get(&GroupId::META)?.get()
     }
 
@@ -82,70 +82,70 @@ impl World {
         life.is_some_and(|life| life.handles[&GroupId::META].leading().is_some())
     }
 
-    pub(super) fn beat(&mut self, machine: usize) -> Result<(), String> {
-        self.later(machine, BEAT_MS * MS, Step::Beat);
-        self.living(machine).member.beats += 1;
-        if self.living(machine).member.beats.is_multiple_of(SWEEP_BEATS) {
-            self.living(machine).receiver.sweep();
+    pub(super) fn reconcile_tick(&mut self, machine: usize) -> Result<(), String> {
+        self.later(machine, RECONCILE_MS * MS, Step::Beat);
+        self.process_mut(machine).member.ticks += 1;
+        if self.process_mut(machine).member.ticks.is_multiple_of(SWEEP_EVERY_TICKS) {
+            self.process_mut(machine).receiver.sweep();
         }
-        self.follow(machine)?;
+        self.refresh_meta(machine)?;
         let Some(meta) = self.machines[machine].meta.clone() else {
-            self.found(machine);
+            self.bootstrap_meta(machine);
             return Ok(());
         };
         if meta.removed.contains(&self.row(machine).node) {
-            self.end(machine);
+            self.exit_after_removal(machine);
             return Ok(());
         }
         if self.dies_while_joining(machine) {
             return Ok(());
         }
-        self.stand(machine);
+        self.update_cluster_view(machine);
         self.begin_router(machine);
-        self.weigh(machine);
-        self.place(machine, &meta)?;
-        let life = self.living(machine);
+        self.update_exclusions(machine);
+        self.reconcile_replicas(machine, &meta)?;
+        let life = self.process_mut(machine);
         if life.handles.values().any(|handle| handle.leading().is_some()) {
-            self.look(machine, false);
+            self.request_group_views(machine, false);
         }
         Ok(())
     }
 
     /// Keeps a node's copy of meta up to date, from its own meta replica or else from other nodes.
-    fn follow(&mut self, machine: usize) -> Result<(), String> {
-        let Some(store) = self.seat(machine) else {
-            if self.living(machine).member.beats.is_multiple_of(5) {
-                self.fetch(machine);
+    fn refresh_meta(&mut self, machine: usize) -> Result<(), String> {
+        let Some(store) = self.meta_replica(machine) else {
+            if self.process_mut(machine).member.ticks.is_multiple_of(5) {
+                self.fetch_meta(machine);
             }
             return Ok(());
         };
         let state = store.state();
         let now = Some((store.replica(), state.generation, state.applied));
-        let seen = &mut self.living(machine).member.seen;
+        let seen = &mut self.process_mut(machine).member.seen;
         if *seen != now {
             *seen = now;
             if let Ok(meta) = meta::read(&store) {
-                self.learn(machine, &meta)?;
+                self.adopt_meta(machine, &meta)?;
             }
         }
         Ok(())
     }
 
     /// Adopts newer cluster metadata. It is stored on disk first, because replicas are created according to it.
-    pub(super) fn learn(&mut self, machine: usize, meta: &Meta) -> Result<(), String> {
-        let at = &mut self.machines[machine];
-        if at.meta.as_ref().is_none_or(|known| meta.version() > known.version()) {
+    pub(super) fn adopt_meta(&mut self, machine: usize, meta: &Meta) -> Result<(), String> {
+        let host = &mut self.machines[machine];
+        if host.meta.as_ref().is_none_or(|known| meta.version() > known.version()) {
             let meta = Arc::new(meta.clone());
-            at.meta = Some(meta.clone());
-            at.life.iter().filter_map(|life| life.tasks.as_ref()).for_each(|tasks| tasks.learn(&meta));
+            host.meta = Some(meta.clone());
+            host.life.iter().filter_map(|life| life.tasks.as_ref()).for_each(|tasks| tasks.learn(&meta));
             self.checkers.ids.placed(&meta)?;
-            self.watch(&meta);
+            self.count_operator_changes(&meta);
             self.trace.line(self.now, format_args!("machine {machine} knows meta {}", meta.version()));
         }
         Ok(())
     }
 
-    fn fetch(&mut self, machine: usize) {
+    fn fetch_meta(&mut self, machine: usize) {
         let Some(meta) = self.machines[machine].meta.clone() else { return };
         let me = self.machines[machine].node;
         let holders = meta.topology.of(GroupId::META).map(|placed| placed.node);
@@ -153,7 +153,7 @@ impl World {
             holders.chain(meta.nodes.iter().map(|row| row.node)).filter(|n| Some(*n) != me).collect();
         let any = self.rng.pick(&others).copied();
         if let Some(node) = self.unknown_member(machine, &meta).or(self.join_address(machine)).or(any) {
-            self.ask(machine, node, MetaRequest::Get { newer_than: meta.version() });
+            self.send_meta_request(machine, node, MetaRequest::Get { newer_than: meta.version() });
         }
     }
 
@@ -162,21 +162,21 @@ impl World {
     /// are not simulated. The contact happens because every node sends clock requests to all nodes in its registry.
     fn unknown_member(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
         let heard = self.machines[machine].life.as_ref()?.member.heard.iter();
-        let heard = heard.filter(|(_, at)| self.now < **at + HEARD_MS * MS).map(|(there, _)| &self.machines[*there]);
-        let ahead = heard.filter(|there| there.meta.as_ref().is_some_and(|theirs| theirs.version() > meta.version()));
-        let ahead: Vec<NodeId> = ahead.filter_map(|there| there.node).collect();
+        let heard = heard.filter(|(_, at)| self.now < **at + SILENCE_MS_MAX * MS).map(|(peer, _)| &self.machines[*peer]);
+        let ahead = heard.filter(|peer| peer.meta.as_ref().is_some_and(|theirs| theirs.version() > meta.version()));
+        let ahead: Vec<NodeId> = ahead.filter_map(|peer| peer.node).collect();
         ahead.first().copied().filter(|_| ahead.iter().all(|node| meta.node(*node).is_none()))
     }
 
     /// Returns the node at this machine's `--join` address, which is assumed to always resolve to a member. The
     /// simulation uses the address only if the machine knows no other node to ask. The founder has no such address.
     fn join_address(&self, machine: usize) -> Option<NodeId> {
-        let at = &self.machines[machine];
-        let member = self.newest()?.nodes.first()?.node;
-        (at.node != Some(NodeId(1)) && self.knows_only_removed_nodes(at)).then_some(member)
+        let host = &self.machines[machine];
+        let member = self.newest_meta()?.nodes.first()?.node;
+        (host.node != Some(NodeId(1)) && self.knows_only_removed_nodes(host)).then_some(member)
     }
 
-    fn ask(&mut self, machine: usize, node: NodeId, ask: MetaRequest) {
+    fn send_meta_request(&mut self, machine: usize, node: NodeId, ask: MetaRequest) {
         if let Some(to) = self.book.get(&node).copied() {
             let life = self.machines[machine].lives;
             self.send(machine, to, Arrival::Ask { from: machine, life, call: 0, ask });
@@ -184,51 +184,51 @@ impl World {
     }
 
     /// Sends one request to the presumed meta leader.
-    pub(super) fn ask_leader(&mut self, machine: usize, ask: MetaRequest) {
+    pub(super) fn send_to_meta_leader(&mut self, machine: usize, ask: MetaRequest) {
         let Some(meta) = self.machines[machine].meta.clone() else { return };
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         let leader =
             life.handles[&GroupId::META].leader().and_then(|replica| meta.topology.node_of(GroupId::META, replica));
         let hint = life.member.hint.take();
         let holders: Vec<NodeId> = meta.topology.of(GroupId::META).map(|placed| placed.node).collect();
         let any = self.rng.pick(&holders).copied();
         if let Some(node) = hint.or(leader).or(any) {
-            self.ask(machine, node, ask);
+            self.send_meta_request(machine, node, ask);
         }
     }
 
-    fn look(&mut self, machine: usize, report: bool) {
+    fn request_group_views(&mut self, machine: usize, report: bool) {
         // Read meta's version before the groups' status, so that the status reflects this version or a newer one.
         let report = report.then(|| self.machines[machine].meta.as_ref().map_or(0, |meta| meta.version()));
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         let looks = life.looks.clone();
         life.asks.put(runtime::LoopRequest::Look { done: Box::new(move |views| looks.put((report, views))) });
     }
 
-    pub(super) fn hear_looks(&mut self, machine: usize) {
+    pub(super) fn handle_group_views(&mut self, machine: usize) {
         while let Some((report, views)) = self.machines[machine].life.as_ref().and_then(|life| life.looks.take()) {
             let Some(meta) = self.machines[machine].meta.clone() else { continue };
             if let Some(version) = report {
                 let node = self.row(machine).node;
-                let yields = self.living(machine).ready_loop.yields().list();
-                let incoming = self.living(machine).receiver.incoming();
+                let yields = self.process_mut(machine).ready_loop.yields().list();
+                let incoming = self.process_mut(machine).receiver.incoming();
                 let groups = views.into_iter().map(GroupReport::of).collect();
                 let report = Report { node, version, yields, groups, incoming };
-                self.ask_leader(machine, MetaRequest::Report(report));
+                self.send_to_meta_leader(machine, MetaRequest::Report(report));
             } else {
-                views.iter().filter(|view| view.role == Role::Leader).for_each(|view| self.tend(machine, &meta, view));
+                views.iter().filter(|view| view.role == Role::Leader).for_each(|view| self.reconcile_group(machine, &meta, view));
             }
         }
     }
 
     /// Takes the next step that brings a group led by this node closer to its placement in meta.
-    fn tend(&mut self, machine: usize, meta: &Meta, view: &GroupView) {
+    fn reconcile_group(&mut self, machine: usize, meta: &Meta, view: &GroupView) {
         let placed: Vec<Placement> = meta.topology.of(view.group).copied().collect();
         let group = view.group;
-        let leaver = self.leaver(meta, view).filter(|_| self.plan.has(Mutant::LeadDrained));
-        let life = self.living(machine);
+        let leaving_voter = self.leaving_voter(meta, view).filter(|_| self.plan.has(Mutant::LeadDrained));
+        let life = self.process_mut(machine);
         let next = reconciler::next(view, &placed, life.member.orders.get(&group).copied());
-        let ask = match leaver.map(MembershipAction::HandOver).or(next) {
+        let request = match leaving_voter.map(MembershipAction::HandOver).or(next) {
             None => return,
             Some(MembershipAction::HandOver(to)) => {
                 life.member.orders.remove(&group);
@@ -241,35 +241,35 @@ impl World {
                 runtime::LoopRequest::Change { group, change, done: Box::new(drop) }
             }
         };
-        self.living(machine).asks.put(ask);
+        self.process_mut(machine).asks.put(request);
     }
 
-    pub(super) fn report_beat(&mut self, machine: usize) -> Result<(), String> {
+    pub(super) fn report_tick(&mut self, machine: usize) -> Result<(), String> {
         self.later(machine, REPORT_MS * MS, Step::Report);
-        if std::mem::replace(&mut self.living(machine).member.unanswered, true) {
-            self.fetch(machine);
+        if std::mem::replace(&mut self.process_mut(machine).member.unanswered, true) {
+            self.fetch_meta(machine);
         }
-        if self.living(machine).member.registered {
-            self.look(machine, true);
+        if self.process_mut(machine).member.registered {
+            self.request_group_views(machine, true);
         }
         Ok(())
     }
 
     /// Reports this node's restart or lost disk to meta, until meta has recorded it.
-    pub(super) fn register_beat(&mut self, machine: usize) -> Result<(), String> {
-        if self.living(machine).member.registered {
+    pub(super) fn register_tick(&mut self, machine: usize) -> Result<(), String> {
+        if self.process_mut(machine).member.registered {
             return Ok(());
         }
         self.later(machine, REGISTER_MS * MS, Step::Register);
         let row = self.row(machine);
         let node = row.node;
         let lost = self.machines[machine].floor.is_none();
-        self.ask_leader(machine, if lost { MetaRequest::Lost(node) } else { MetaRequest::Register(row) });
+        self.send_to_meta_leader(machine, if lost { MetaRequest::Lost(node) } else { MetaRequest::Register(row) });
         Ok(())
     }
 
     /// Sends a join request to a random member, and repeats that until the machine has joined.
-    pub(super) fn ask_to_join(&mut self, machine: usize) {
+    pub(super) fn request_join(&mut self, machine: usize) {
         if self.machines[machine].node.is_some() {
             return;
         }
@@ -284,7 +284,7 @@ impl World {
         }
     }
 
-    pub(super) fn hear_answer(
+    pub(super) fn handle_meta_response(
         &mut self,
         machine: usize,
         life: u64,
@@ -296,7 +296,7 @@ impl World {
                 self.machines[machine].node = Some(node);
                 self.book.insert(node, machine);
                 self.counts.joins += 1;
-                self.learn(machine, &meta)?;
+                self.adopt_meta(machine, &meta)?;
                 self.at(1, Event::Start(machine));
             }
             return Ok(());
@@ -305,29 +305,29 @@ impl World {
             return Ok(());
         }
         match answer {
-            MetaResponse::Clock { received, answered } => self.hear_clock(machine, call, received, answered),
+            MetaResponse::Clock { received, answered } => self.handle_clock_response(machine, call, received, answered),
             MetaResponse::Registered(meta) => {
-                self.living(machine).member.registered = true;
-                self.learn(machine, &meta)?;
+                self.process_mut(machine).member.registered = true;
+                self.adopt_meta(machine, &meta)?;
             }
-            MetaResponse::Reported(orders) => {
-                let version = orders.version;
-                let member = &mut self.living(machine).member;
-                member.full = orders.full.into_iter().collect();
-                member.orders = orders.hand_over.into_iter().collect();
+            MetaResponse::Reported(directives) => {
+                let version = directives.version;
+                let member = &mut self.process_mut(machine).member;
+                member.full = directives.full.into_iter().collect();
+                member.orders = directives.hand_over.into_iter().collect();
                 member.unanswered = false;
                 if self.machines[machine].meta.as_ref().is_some_and(|meta| version > meta.version()) {
-                    self.fetch(machine);
+                    self.fetch_meta(machine);
                 }
             }
-            MetaResponse::Meta(Some(meta)) => self.learn(machine, &meta)?,
+            MetaResponse::Meta(Some(meta)) => self.adopt_meta(machine, &meta)?,
             MetaResponse::Lost { floor, meta } => {
                 // The floor (the lowest replica id that this disk may open) is stored before any replica is created.
                 self.machines[machine].floor.get_or_insert(floor);
-                self.learn(machine, &meta)?;
+                self.adopt_meta(machine, &meta)?;
             }
-            MetaResponse::Elsewhere(hint) => self.living(machine).member.hint = hint.map(|(node, _)| node),
-            MetaResponse::Refused(why) if why == desired_state::removed(self.row(machine).node) => self.end(machine),
+            MetaResponse::Elsewhere(hint) => self.process_mut(machine).member.hint = hint.map(|(node, _)| node),
+            MetaResponse::Refused(why) if why == desired_state::removed(self.row(machine).node) => self.exit_after_removal(machine),
             MetaResponse::Refused(why) => return Err(format!("a request of machine {machine} was refused: {why}")),
             _ => {}
         }

@@ -20,32 +20,32 @@ const CONTROLLER_MS: u64 = 500;
 /// Identifies a call by its machine, that machine's incarnation and the call's number.
 type Caller = (usize, u64, u64);
 
-type Amended = Result<(MetaResponse, Meta), MetaError>;
+type UpdateResult = Result<(MetaResponse, Meta), MetaError>;
 
 /// A change to meta that is in flight, and the caller that waits for it.
 pub struct Amending {
-    future: Pin<Box<dyn Future<Output = Amended>>>,
-    for_whom: Option<Caller>,
+    future: Pin<Box<dyn Future<Output = UpdateResult>>>,
+    caller: Option<Caller>,
 }
 
-/// A change to meta. `Answers` builds the response to its caller.
+/// A change to meta. `BuildResponse` builds the response to its caller.
 type Change = Box<dyn FnOnce(&mut Meta) -> Result<(), String>>;
-type Answers = Box<dyn FnOnce(&Meta) -> MetaResponse>;
+type BuildResponse = Box<dyn FnOnce(&Meta) -> MetaResponse>;
 
 impl World {
-    pub(super) fn serve(&mut self, machine: usize, who: Caller, ask: MetaRequest) -> Result<(), String> {
+    pub(super) fn serve_meta_request(&mut self, machine: usize, caller: Caller, request: MetaRequest) -> Result<(), String> {
         if self.machines[machine].life.is_none() {
             return Ok(());
         }
         let Some(meta) = self.machines[machine].meta.clone() else { return Ok(()) };
         let leads = self.leads_meta(machine);
-        let hears = self
-            .seat(machine)
-            .is_some_and(|store| accepts_reports(&self.living(machine).handles[&GroupId::META], &store));
+        let takes_reports = self
+            .meta_replica(machine)
+            .is_some_and(|store| accepts_reports(&self.process_mut(machine).handles[&GroupId::META], &store));
         let now = self.clock();
-        let from = self.machines[who.0].node.filter(|_| !self.plan.has(Mutant::LetInAgain)).unwrap_or_default();
-        let is_member = self.living(machine).lease.admit(from, &meta, now);
-        let answer = match ask {
+        let from = self.machines[caller.0].node.filter(|_| !self.plan.has(Mutant::LetInAgain)).unwrap_or_default();
+        let is_member = self.process_mut(machine).lease.admit(from, &meta, now);
+        let answer = match request {
             MetaRequest::Get { newer_than } => {
                 MetaResponse::Meta((meta.version() > newer_than).then(|| (*meta).clone()))
             }
@@ -53,36 +53,36 @@ impl World {
             MetaRequest::Clock => {
                 MetaResponse::Clock { received: self.wall_ns(machine), answered: self.wall_ns(machine) }
             }
-            _ if !leads && !hears => {
-                let leader = self.living(machine).handles[&GroupId::META].leader();
+            _ if !leads && !takes_reports => {
+                let leader = self.process_mut(machine).handles[&GroupId::META].leader();
                 let node = leader.and_then(|replica| meta.topology.node_of(GroupId::META, replica));
                 MetaResponse::Elsewhere(node.map(|node| (node, String::new())))
             }
             MetaRequest::Report(report) => {
-                let orders = self.living(machine).member.controller.record_report(report, &meta, now);
-                who_may_lead(&meta, &orders)?;
-                MetaResponse::Reported(orders)
+                let directives = self.process_mut(machine).member.controller.record_report(report, &meta, now);
+                who_may_lead(&meta, &directives)?;
+                MetaResponse::Reported(directives)
             }
             MetaRequest::Join(formats) => {
                 let change: Change = Box::new(move |meta| controller::join(meta, formats).map(drop));
-                let answers: Answers = Box::new(|meta| MetaResponse::Joined {
+                let build_response: BuildResponse = Box::new(|meta| MetaResponse::Joined {
                     cluster: ClusterId([7; 16]),
                     // The join has just allocated this id and incremented `next_node`.
                     node: wire::ids::NodeId(meta.topology.next_node.0 - 1),
                     meta: meta.clone(),
                     token: String::new(),
                 });
-                self.update(machine, Some(who), change, answers);
+                self.update_meta(machine, Some(caller), change, build_response);
                 return Ok(());
             }
             MetaRequest::Register(row) => {
-                let lets_in = self.plan.has(Mutant::LetInAgain);
+                let readmits = self.plan.has(Mutant::LetInAgain);
                 let change: Change = Box::new(move |meta| {
-                    meta.removed.retain(|node| !lets_in || *node != row.node);
+                    meta.removed.retain(|node| !readmits || *node != row.node);
                     controller::register(meta, row)?;
                     controller::plan(meta)
                 });
-                self.update(machine, Some(who), change, Box::new(|m| MetaResponse::Registered(m.clone())));
+                self.update_meta(machine, Some(caller), change, Box::new(|m| MetaResponse::Registered(m.clone())));
                 return Ok(());
             }
             MetaRequest::Lost(node) => {
@@ -93,38 +93,38 @@ impl World {
                         mine.filter(|p| p.stage == cluster::topology::ReplicaStage::Active).map(|p| p.replica).min();
                     MetaResponse::Lost { floor: here.unwrap_or(meta.topology.next_replica), meta: meta.clone() }
                 };
-                self.update(machine, Some(who), change, Box::new(floor));
+                self.update_meta(machine, Some(caller), change, Box::new(floor));
                 return Ok(());
             }
             _ => return Ok(()),
         };
-        self.answer(machine, who, answer);
+        self.send_meta_response(machine, caller, answer);
         Ok(())
     }
 
-    fn answer(&mut self, machine: usize, (to, life, call): Caller, answer: MetaResponse) {
+    fn send_meta_response(&mut self, machine: usize, (to, life, call): Caller, answer: MetaResponse) {
         self.send(machine, to, Arrival::Answer { from: machine, life, call, answer: Box::new(answer) });
     }
 
     /// Starts a change to meta, which succeeds only if this node leads the meta group.
-    pub(super) fn update(&mut self, machine: usize, for_whom: Option<Caller>, change: Change, answers: Answers) {
-        let Some(store) = self.seat(machine) else { return };
+    pub(super) fn update_meta(&mut self, machine: usize, caller: Option<Caller>, change: Change, build_response: BuildResponse) {
+        let Some(store) = self.meta_replica(machine) else { return };
         let (epoch, now_ns) = (self.epoch(), self.wall_ns(machine));
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         let handle = life.handles[&GroupId::META].clone();
         let future = Box::pin(async move {
             let ((), meta) = update(&handle, &store, epoch, now_ns, change).await?;
-            Ok((answers(&meta), meta))
+            Ok((build_response(&meta), meta))
         });
-        life.amends.push(Amending { future, for_whom });
+        life.amends.push(Amending { future, caller });
     }
 
     /// Writes the first version of meta on the founding node. No meta exists until this succeeds, so it is retried
     /// until then.
-    pub(super) fn found(&mut self, machine: usize) {
-        let Some(store) = self.seat(machine).filter(|_| machine == 0) else { return };
+    pub(super) fn bootstrap_meta(&mut self, machine: usize) {
+        let Some(store) = self.meta_replica(machine).filter(|_| machine == 0) else { return };
         let (epoch, now_ns, row, groups) = (self.epoch(), self.wall_ns(machine), self.row(machine), self.plan.groups);
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         if life.member.founding || life.handles[&GroupId::META].leading().is_none() {
             return;
         }
@@ -137,23 +137,23 @@ impl World {
                     .await?;
             Ok((MetaResponse::Meta(None), meta))
         });
-        life.amends.push(Amending { future, for_whom: None });
+        life.amends.push(Amending { future, caller: None });
     }
 
-    pub(super) fn hear_amends(&mut self, machine: usize) -> Result<(), String> {
+    pub(super) fn poll_meta_updates(&mut self, machine: usize) -> Result<(), String> {
         let Some(life) = &mut self.machines[machine].life else { return Ok(()) };
         let mut done = Vec::new();
-        for mut amending in std::mem::take(&mut life.amends) {
-            match amending.future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-                Poll::Pending => life.amends.push(amending),
-                Poll::Ready(ended) => done.push((amending.for_whom, ended)),
+        for mut pending in std::mem::take(&mut life.amends) {
+            match pending.future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+                Poll::Pending => life.amends.push(pending),
+                Poll::Ready(result) => done.push((pending.caller, result)),
             }
         }
-        for (for_whom, ended) in done {
-            let answer = match ended {
+        for (caller, result) in done {
+            let answer = match result {
                 Ok((answer, meta)) => {
                     // The leader already has the change in its rows, and would adopt it at its next tick at the latest.
-                    self.learn(machine, &meta)?;
+                    self.adopt_meta(machine, &meta)?;
                     answer
                 }
                 Err(MetaError::Refused(why)) => MetaResponse::Refused(why),
@@ -164,8 +164,8 @@ impl World {
                     MetaResponse::NotYet(error.to_string())
                 }
             };
-            if let Some(who) = for_whom {
-                self.answer(machine, who, answer);
+            if let Some(caller) = caller {
+                self.send_meta_response(machine, caller, answer);
             }
         }
         Ok(())
@@ -178,21 +178,21 @@ impl World {
             return Ok(());
         };
         let (now, replace_after) = (self.clock(), self.replace_after);
-        let mut observed = self.living(machine).member.controller.observe(&meta, now, replace_after);
-        observed.absent.retain(|_, _| !self.lacks(RecoveryMutant::IgnoreAbsence));
-        observed.cancelled.retain(|_, _| !self.lacks(RecoveryMutant::KeepDeadMoves));
-        let hasty = self.plan.has(Mutant::RetireAtOnce);
-        let turn = move |meta: &mut Meta| {
-            if hasty {
+        let mut observed = self.process_mut(machine).member.controller.observe(&meta, now, replace_after);
+        observed.absent.retain(|_, _| !self.has_mutant(RecoveryMutant::IgnoreAbsence));
+        observed.cancelled.retain(|_, _| !self.has_mutant(RecoveryMutant::KeepDeadMoves));
+        let retires_early = self.plan.has(Mutant::RetireAtOnce);
+        let round = move |meta: &mut Meta| {
+            if retires_early {
                 retire_at_once(meta);
             }
             observed.apply(meta)
         };
         let mut after = (*meta).clone();
-        let changed = turn(&mut after);
+        let changed = round(&mut after);
         if changed.is_ok() && after != *meta {
-            let change: Change = Box::new(turn);
-            self.update(machine, None, change, Box::new(|_| MetaResponse::Meta(None)));
+            let change: Change = Box::new(round);
+            self.update_meta(machine, None, change, Box::new(|_| MetaResponse::Meta(None)));
         }
         Ok(())
     }
@@ -201,10 +201,10 @@ impl World {
     pub fn script(&mut self, change: impl FnOnce(&mut Meta) -> Result<(), String> + 'static) -> bool {
         let leader = (0..self.machines.len()).find(|at| self.leads_meta(*at) && !self.machines[*at].paused);
         let Some(machine) = leader else { return false };
-        self.update(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
+        self.update_meta(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
         // Poll the future for the first time here, because no event on this node would do that.
-        self.hear_amends(machine).expect("starting a change violates no invariant");
-        self.plan_parts(machine);
+        self.poll_meta_updates(machine).expect("starting a change violates no invariant");
+        self.schedule_components(machine);
         true
     }
 
@@ -212,7 +212,7 @@ impl World {
     pub fn step_down(&mut self, machine: usize, group: GroupId) {
         if let Some(life) = &self.machines[machine].life {
             life.asks.put(cluster::runtime::LoopRequest::Input(Input::StepDown { group }));
-            self.plan_parts(machine);
+            self.schedule_components(machine);
         }
     }
 }

@@ -135,10 +135,10 @@ impl World {
                     reports.into_iter().for_each(|report| life.asks.put(LoopRequest::Input(report)));
                 }
             }
-            Arrival::Ask { from, life, call, ask } => self.serve(machine, (from, life, call), ask)?,
-            Arrival::Answer { life, call, answer, .. } => self.hear_answer(machine, life, call, *answer)?,
+            Arrival::Ask { from, life, call, ask } => self.serve_meta_request(machine, (from, life, call), ask)?,
+            Arrival::Answer { life, call, answer, .. } => self.handle_meta_response(machine, life, call, *answer)?,
             Arrival::Lease { from, life, asked } => self.serve_lease(machine, (from, life), asked)?,
-            Arrival::Leased { life, asked, number } => self.leased(machine, life, asked, number)?,
+            Arrival::Leased { life, asked, number } => self.handle_lease_grant(machine, life, asked, number)?,
             Arrival::Call { from, life, call, body, left } => {
                 let caller = self.machines[from].node;
                 let tasks = self.machines[machine].life.as_ref().and_then(|life| life.tasks.as_ref());
@@ -148,7 +148,7 @@ impl World {
                 }
             }
             Arrival::Answered { life, call, answer } => {
-                self.hear_peer(machine, life, call, answer.map_err(PeerError::Refused));
+                self.handle_peer_response(machine, life, call, answer.map_err(PeerError::Refused));
             }
             Arrival::Visit { visit, asked } => {
                 let life = self.machines[machine].life.as_mut();

@@ -15,19 +15,19 @@ pub const DOWN_MS_MAX: u64 = 5_000;
 impl World {
     /// Drains a node. If it is already being drained or removed, it is returned to service instead.
     pub(super) fn drain(&mut self, machine: usize) {
-        self.want(machine, DesiredState::Drain);
+        self.request_state(machine, DesiredState::Drain);
     }
 
     /// Requests a node's removal. Most removed nodes are down in practice, so this also crashes it half of the time.
     pub(super) fn remove(&mut self, machine: usize) {
-        self.want(machine, DesiredState::Leave);
+        self.request_state(machine, DesiredState::Leave);
         if self.rng.chance(500) {
             let down = self.rng.between(1_000, DOWN_MS_MAX) * MS;
             self.crash(machine, down);
         }
     }
 
-    fn want(&mut self, machine: usize, wanted: DesiredState) {
+    fn request_state(&mut self, machine: usize, wanted: DesiredState) {
         let force = self.rng.chance(500);
         // Shrinking a group while one of its disks is lost would amount to losing two replicas.
         let Some(node) = self.machines[machine].node.filter(|_| self.has_all_disks()) else { return };
@@ -39,14 +39,14 @@ impl World {
     }
 
     /// Returns another voter of the group whose node is being drained or removed.
-    pub(super) fn leaver(&self, meta: &Meta, view: &GroupView) -> Option<ReplicaId> {
+    pub(super) fn leaving_voter(&self, meta: &Meta, view: &GroupView) -> Option<ReplicaId> {
         let goes = |placed: &&Placement| meta.duties.contains_key(&placed.node) && view.conf.votes(placed.replica);
         meta.topology.of(view.group).find(goes).map(|placed| placed.replica).filter(|goes| *goes != view.replica)
     }
 
     /// Counts the operator's changes that have taken effect in this version of meta.
-    pub(super) fn watch(&mut self, meta: &Arc<Meta>) {
-        let before = self.watched.as_ref();
+    pub(super) fn count_operator_changes(&mut self, meta: &Arc<Meta>) {
+        let before = self.counted_meta.as_ref();
         if before.is_some_and(|before| before.version() >= meta.version()) {
             return;
         }
@@ -64,21 +64,21 @@ impl World {
             counts.drained += u64::from(!drained(before, row.node) && drained(meta, row.node));
         }
         counts.removes += before.map_or(0, |before| meta.removed.difference(&before.removed).count() as u64);
-        self.watched = Some(meta.clone());
+        self.counted_meta = Some(meta.clone());
     }
 
     /// Ends the process of a removed node. Some such machines are restarted unchanged, and some are reinstalled.
-    pub(super) fn end(&mut self, machine: usize) {
-        let at = &mut self.machines[machine];
-        if at.life.take().is_some_and(|life| life.fsync_fails) {
+    pub(super) fn exit_after_removal(&mut self, machine: usize) {
+        let host = &mut self.machines[machine];
+        if host.life.take().is_some_and(|life| life.fsync_fails) {
             // The injected fault was meant only for this incarnation.
-            at.disk = at.disk.crash(CrashMode::Kept);
+            host.disk = host.disk.crash(CrashMode::Kept);
         }
-        at.paused = false;
-        at.backlog.clear();
-        at.removed = true;
-        at.node.iter().for_each(|node| _ = self.book.remove(node));
-        self.hang_up(machine);
+        host.paused = false;
+        host.backlog.clear();
+        host.removed = true;
+        host.node.iter().for_each(|node| _ = self.book.remove(node));
+        self.close_connections(machine);
         self.trace.line(self.now, format_args!("machine {machine} ENDS: it was removed"));
         if !self.faulty {
             return;
@@ -86,9 +86,9 @@ impl World {
         match self.rng.below(3) {
             0 => self.at(1_500 * MS, Event::Start(machine)),
             1 => {
-                let (seed, at) = (self.rng.next(), &mut self.machines[machine]);
-                let (lives, disks, wall) = (at.lives, at.disks + 1, at.wall);
-                *at = Machine { lives, disks, wall, ..Machine::new(machine, seed) };
+                let (seed, host) = (self.rng.next(), &mut self.machines[machine]);
+                let (lives, disks, wall) = (host.lives, host.disks + 1, host.wall);
+                *host = Machine { lives, disks, wall, ..Machine::new(machine, seed) };
                 // Delay the join until all messages addressed to the node that previously ran on this machine have
                 // arrived.
                 self.at(1_500 * MS, Event::Join(machine));

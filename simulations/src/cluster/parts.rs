@@ -11,27 +11,27 @@ use std::collections::BTreeMap;
 use storage::state::Engine;
 use wire::ids::{GroupId, Index, ReplicaId};
 
-const ASKS_A_TURN: usize = 64;
+const REQUESTS_PER_TURN: usize = 64;
 /// The request bytes that one iteration of the ready loop accepts. As in production, this is a quarter of a log
 /// segment.
-const ASK_BYTES_A_TURN: usize = 16 << 10;
-const LOG_QUIET_MS: u64 = 200;
+const REQUEST_BYTES_PER_TURN: usize = 16 << 10;
+const LOG_IDLE_MS: u64 = 200;
 /// In worlds with services, the replicas' rows are compared only at multiples of this index.
 const HASHED_EVERY: u64 = 8;
 
 impl World {
-    pub(super) fn living(&mut self, machine: usize) -> &mut NodeProcess {
+    pub(super) fn process_mut(&mut self, machine: usize) -> &mut NodeProcess {
         self.machines[machine].life.as_mut().expect("steps run only while the node's process is running")
     }
 
-    pub(super) fn plan_parts(&mut self, machine: usize) {
+    pub(super) fn schedule_components(&mut self, machine: usize) {
         let Some(life) = &mut self.machines[machine].life else { return };
         if !life.turn_planned && !life.asks.is_empty() {
             life.turn_planned = true;
             let delay = self.delay(self.plan.turn_us);
             self.later(machine, delay, Step::Turn);
         }
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         if life.writing.is_none() && !life.log_queue.is_empty() {
             life.writing = Some(std::mem::take(&mut life.log_queue));
             let mut delay = self.delay(self.plan.sync_us);
@@ -43,7 +43,7 @@ impl World {
             }
             self.later(machine, delay, Step::Written);
         }
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         if life.applying.is_none() && !life.apply_queue.is_empty() {
             life.applying = Some(std::mem::take(&mut life.apply_queue));
             let delay = self.delay(self.plan.apply_us);
@@ -60,37 +60,37 @@ impl World {
     }
 
     pub(super) fn turn(&mut self, machine: usize) -> Result<(), String> {
-        let (now, hasty) = (self.clock(), self.plan.has(Mutant::AckBeforeSync));
-        let life = self.living(machine);
+        let (now, acks_early) = (self.clock(), self.plan.has(Mutant::AckBeforeSync));
+        let life = self.process_mut(machine);
         life.turn_planned = false;
-        let (mut asks, mut bytes) = (Vec::new(), 0);
-        while asks.len() < ASKS_A_TURN && bytes < ASK_BYTES_A_TURN {
-            let Some(ask) = life.asks.take() else { break };
-            bytes += ask.size_bytes();
-            asks.push(ask);
+        let (mut requests, mut bytes) = (Vec::new(), 0);
+        while requests.len() < REQUESTS_PER_TURN && bytes < REQUEST_BYTES_PER_TURN {
+            let Some(request) = life.asks.take() else { break };
+            bytes += request.size_bytes();
+            requests.push(request);
         }
         if now >= life.ready_loop.core().next_tick() {
-            asks.push(LoopRequest::Input(Input::Tick));
+            requests.push(LoopRequest::Input(Input::Tick));
         }
-        let jobs = life.ready_loop.turn(asks, now);
+        let jobs = life.ready_loop.turn(requests, now);
         let mut frames: BTreeMap<usize, Vec<Input>> = BTreeMap::new();
         for job in jobs {
             match job {
                 LoopJob::Log(job) => {
                     self.counts.purges +=
                         job.batch.appends.iter().filter(|append| append.purge.is_some()).count() as u64;
-                    let life = self.living(machine);
-                    if hasty {
+                    let life = self.process_mut(machine);
+                    if acks_early {
                         life.asks.put(LoopRequest::Input(Input::Synced(job.id)));
                     }
                     life.log_queue.push(job);
                 }
-                LoopJob::Apply(job) => self.living(machine).apply_queue.push(job),
+                LoopJob::Apply(job) => self.process_mut(machine).apply_queue.push(job),
                 LoopJob::Flush(_) => self.flush(machine)?,
                 LoopJob::Send { group, to, bytes } => {
                     let node = self.machines[machine].node_of(group, to);
-                    if let Some(there) = node.and_then(|node| self.book.get(&node)) {
-                        frames.entry(*there).or_default().push(Input::Message { group, to, bytes });
+                    if let Some(peer) = node.and_then(|node| self.book.get(&node)) {
+                        frames.entry(*peer).or_default().push(Input::Message { group, to, bytes });
                     }
                 }
                 LoopJob::Snapshot(job) => self.snapshot_job(machine, job)?,
@@ -99,13 +99,13 @@ impl World {
         for (to, frame) in frames {
             self.send(machine, to, Arrival::Frame { from: machine, messages: frame });
         }
-        match self.living(machine).ready_loop.core().rolled_back().cloned() {
+        match self.process_mut(machine).ready_loop.core().rolled_back().cloned() {
             Some(damage) => self.rolled_back(machine, &damage),
-            None => self.look_at_leaders(machine),
+            None => self.check_leaders(machine),
         }
     }
 
-    fn look_at_leaders(&mut self, machine: usize) -> Result<(), String> {
+    fn check_leaders(&mut self, machine: usize) -> Result<(), String> {
         let Some(life) = &self.machines[machine].life else { return Ok(()) };
         for (group, handle) in &life.handles {
             let Some(term) = handle.leading() else { continue };
@@ -122,32 +122,32 @@ impl World {
         Ok(())
     }
 
-    pub(super) fn written(&mut self, machine: usize) -> Result<(), String> {
-        let hasty = self.plan.has(Mutant::AckBeforeSync);
-        let life = self.living(machine);
+    pub(super) fn finish_write(&mut self, machine: usize) -> Result<(), String> {
+        let acks_early = self.plan.has(Mutant::AckBeforeSync);
+        let life = self.process_mut(machine);
         let jobs = life.writing.take().unwrap_or_default();
         let synced = match life.writer.write(jobs) {
             Ok(synced) => synced,
             Err(fatal) => return self.log_failed(machine, &fatal),
         };
-        for id in synced.into_iter().filter(|_| !hasty) {
+        for id in synced.into_iter().filter(|_| !acks_early) {
             life.asks.put(LoopRequest::Input(Input::Synced(id)));
         }
         if life.log_queue.is_empty() {
-            self.later(machine, LOG_QUIET_MS * MS, Step::Seal);
+            self.later(machine, LOG_IDLE_MS * MS, Step::Seal);
         }
         Ok(())
     }
 
-    pub(super) fn seal(&mut self, machine: usize) -> Result<(), String> {
-        let life = self.living(machine);
+    pub(super) fn write_idle_marker(&mut self, machine: usize) -> Result<(), String> {
+        let life = self.process_mut(machine);
         if life.writing.is_some() || !life.log_queue.is_empty() {
             return Ok(());
         }
         life.writer.rest().or_else(|fatal| self.log_failed(machine, &fatal))
     }
 
-    pub(super) fn applied(&mut self, machine: usize) -> Result<(), String> {
+    pub(super) fn finish_apply(&mut self, machine: usize) -> Result<(), String> {
         let life = self.machines[machine].life.as_mut().expect("steps run only while the node's process is running");
         let mut jobs = life.applying.take().unwrap_or_default();
         for job in &jobs {
@@ -177,7 +177,7 @@ impl World {
                 && let Some(store) = life.slots.get(group).and_then(|slot| slot.get())
                 && !self.checkers.history.is_superseded(*group, store.replica())
                 // Hashing reads every row, and services have many rows.
-                && (self.crowd.is_none() || store.state().applied.0.is_multiple_of(HASHED_EVERY))
+                && (self.runner.is_none() || store.state().applied.0.is_multiple_of(HASHED_EVERY))
             {
                 let hash = store.hash().map_err(|error| error.to_string())?;
                 self.checkers.hashes.has(*group, store.replica(), hash.index, hash)?;
@@ -188,19 +188,19 @@ impl World {
     }
 
     pub(super) fn flush(&mut self, machine: usize) -> Result<(), String> {
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         if life.flushing {
             return Ok(());
         }
         life.flushing = true;
-        let here = life.slots.iter().filter_map(|(group, slot)| Some((*group, slot.get()?)));
-        let applied = here.map(|(group, store)| (group, (store.replica(), store.state().applied))).collect();
+        let local = life.slots.iter().filter_map(|(group, slot)| Some((*group, slot.get()?)));
+        let applied = local.map(|(group, store)| (group, (store.replica(), store.state().applied))).collect();
         let delay = self.delay(self.plan.sync_us);
         self.later(machine, delay, Step::Flushed(applied));
         Ok(())
     }
 
-    pub(super) fn flushed(
+    pub(super) fn finish_flush(
         &mut self,
         machine: usize,
         applied: BTreeMap<GroupId, (ReplicaId, Index)>,
@@ -209,7 +209,7 @@ impl World {
         for (replica, index) in applied.values() {
             self.checkers.history.flushed(*replica, *index);
         }
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         life.flushing = false;
         for (group, (replica, index)) in applied {
             let still = life.slots.get(&group).and_then(|slot| slot.get()).is_some_and(|s| s.replica() == replica);

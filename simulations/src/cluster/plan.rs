@@ -149,30 +149,30 @@ impl Plan {
     /// out occur at their lowest rate.
     pub fn storm(seed: u64) -> Plan {
         let plan = Plan::of(seed);
-        let on = |drawn: u64, otherwise: u64| if drawn == 0 { otherwise } else { drawn };
+        let nonzero_or = |drawn: u64, otherwise: u64| if drawn == 0 { otherwise } else { drawn };
         Plan {
             nodes: plan.nodes.max(3),
             faulty_ms: 30_000,
-            drop_pm: on(plan.drop_pm, 1),
-            duplicate_pm: on(plan.duplicate_pm, 1),
-            late_pm: on(plan.late_pm, 1),
-            slow_sync_pm: on(plan.slow_sync_pm, 1),
-            break_chunk_pm: on(plan.break_chunk_pm, 1),
-            crash_every_ms: on(plan.crash_every_ms, 5_000),
-            power_every_ms: on(plan.power_every_ms, 12_000),
-            pause_every_ms: on(plan.pause_every_ms, 8_000),
-            cut_every_ms: on(plan.cut_every_ms, 4_000),
-            move_every_ms: on(plan.move_every_ms, 5_000),
-            resize_every_ms: on(plan.resize_every_ms, 9_000),
-            wipe_every_ms: on(plan.wipe_every_ms, 8_000),
-            drain_every_ms: on(plan.drain_every_ms, 6_000),
-            remove_every_ms: on(plan.remove_every_ms, 8_000),
-            weigh_every_ms: on(plan.weigh_every_ms, 9_000),
-            full_every_ms: on(plan.full_every_ms, 9_000),
-            slow_every_ms: on(plan.slow_every_ms, 9_000),
-            stop_every_ms: on(plan.stop_every_ms, 8_000),
-            clock_every_ms: on(plan.clock_every_ms, 9_000),
-            disk_every_ms: on(plan.disk_every_ms, 3_000),
+            drop_pm: nonzero_or(plan.drop_pm, 1),
+            duplicate_pm: nonzero_or(plan.duplicate_pm, 1),
+            late_pm: nonzero_or(plan.late_pm, 1),
+            slow_sync_pm: nonzero_or(plan.slow_sync_pm, 1),
+            break_chunk_pm: nonzero_or(plan.break_chunk_pm, 1),
+            crash_every_ms: nonzero_or(plan.crash_every_ms, 5_000),
+            power_every_ms: nonzero_or(plan.power_every_ms, 12_000),
+            pause_every_ms: nonzero_or(plan.pause_every_ms, 8_000),
+            cut_every_ms: nonzero_or(plan.cut_every_ms, 4_000),
+            move_every_ms: nonzero_or(plan.move_every_ms, 5_000),
+            resize_every_ms: nonzero_or(plan.resize_every_ms, 9_000),
+            wipe_every_ms: nonzero_or(plan.wipe_every_ms, 8_000),
+            drain_every_ms: nonzero_or(plan.drain_every_ms, 6_000),
+            remove_every_ms: nonzero_or(plan.remove_every_ms, 8_000),
+            weigh_every_ms: nonzero_or(plan.weigh_every_ms, 9_000),
+            full_every_ms: nonzero_or(plan.full_every_ms, 9_000),
+            slow_every_ms: nonzero_or(plan.slow_every_ms, 9_000),
+            stop_every_ms: nonzero_or(plan.stop_every_ms, 8_000),
+            clock_every_ms: nonzero_or(plan.clock_every_ms, 9_000),
+            disk_every_ms: nonzero_or(plan.disk_every_ms, 3_000),
             ..plan
         }
     }

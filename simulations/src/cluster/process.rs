@@ -84,7 +84,7 @@ impl NodeProcess {
         plan: &Plan,
         node: NodeId,
         number: u64,
-        founds: bool,
+        bootstraps: bool,
         (disk, engine): (&MemoryDisk, &Arc<Memory>),
         (now, wall_ns): (Duration, i64),
     ) -> Result<NodeProcess, OpenFailure> {
@@ -107,12 +107,12 @@ impl NodeProcess {
             mutants: Mutant::of_core(plan.mutant),
             ..Settings::default()
         };
-        let origin = if founds { Origin::Founded(plan.groups) } else { Origin::Joined(plan.groups) };
+        let origin = if bootstraps { Origin::Founded(plan.groups) } else { Origin::Joined(plan.groups) };
         let parts = RuntimeParts::open_as(origin, engine.clone(), log, recovered, settings, now)?;
         let asks: Arc<Queue<LoopRequest>> = Arc::default();
         let to_loop = asks.clone();
-        let send: SendRequest = Arc::new(move |ask| {
-            to_loop.put(ask);
+        let send: SendRequest = Arc::new(move |request| {
+            to_loop.put(request);
             None
         });
         let (handles, receiver) = (parts.handles(send.clone()), parts.receiver(send));

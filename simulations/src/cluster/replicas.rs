@@ -13,23 +13,23 @@ use storage::state::Engine;
 use wire::ids::{GroupId, ReplicaId};
 
 impl World {
-    pub(super) fn place(&mut self, machine: usize, meta: &Meta) -> Result<(), String> {
+    pub(super) fn reconcile_replicas(&mut self, machine: usize, meta: &Meta) -> Result<(), String> {
         let me = self.row(machine).node;
-        let hasty = self.plan.has(Mutant::DestroyAtOnce);
+        let destroys_early = self.plan.has(Mutant::DestroyAtOnce);
         for group in meta.topology.all() {
-            let here = self.living(machine).slots.get(&group).and_then(|slot| slot.get()).map(|store| store.replica());
-            let stays = |stage| !hasty || stage == ReplicaStage::Active;
+            let local = self.process_mut(machine).slots.get(&group).and_then(|slot| slot.get()).map(|store| store.replica());
+            let stays = |stage| !destroys_early || stage == ReplicaStage::Active;
             let mut mine = meta.topology.of(group).filter(|placed| placed.node == me && stays(placed.stage));
             let leaves = |replica| !mine.clone().any(|placed| placed.replica == replica);
             let rebuild = self.machines[machine].floor.and_then(|floor| rebuild_on(meta, group, me, floor));
-            if let Some(rebuild) = rebuild.filter(|rebuild| here.is_none() || here == rebuild.from) {
+            if let Some(rebuild) = rebuild.filter(|rebuild| local.is_none() || local == rebuild.from) {
                 self.rebuild(machine, meta, group, rebuild)?;
                 continue;
             }
-            match here {
-                Some(replica) if has_dropped(meta, group, replica) || hasty && leaves(replica) => {
+            match local {
+                Some(replica) if has_dropped(meta, group, replica) || destroys_early && leaves(replica) => {
                     self.trace.line(self.now, format_args!("machine {machine} destroys {replica} of {group}"));
-                    self.living(machine).asks.put(runtime::LoopRequest::Destroy { group, replica });
+                    self.process_mut(machine).asks.put(runtime::LoopRequest::Destroy { group, replica });
                 }
                 Some(_) => {}
                 None => {
@@ -46,15 +46,15 @@ impl World {
     }
 
     fn open_replica(&mut self, machine: usize, group: GroupId, replica: ReplicaId) -> Result<(), String> {
-        let at = &self.machines[machine];
-        let engine: Arc<dyn Engine> = at.engine.clone();
+        let host = &self.machines[machine];
+        let engine: Arc<dyn Engine> = host.engine.clone();
         match runtime::join(&engine, group, replica) {
             Ok((seed, store)) => {
                 if !self.plan.has(Mutant::OldIds) {
-                    self.checkers.ids.opened(replica, (machine, at.disks))?;
+                    self.checkers.ids.opened(replica, (machine, host.disks))?;
                 }
                 self.trace.line(self.now, format_args!("machine {machine} gets {replica} of {group}"));
-                self.living(machine).asks.put(runtime::LoopRequest::Open { seed, store });
+                self.process_mut(machine).asks.put(runtime::LoopRequest::Open { seed, store });
                 Ok(())
             }
             // Either an earlier round created the replica and the ready loop has not opened it yet, or it was

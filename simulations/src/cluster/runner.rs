@@ -19,9 +19,9 @@ pub struct WorkloadRunner {
     runtime: Runtime,
     at: u64,
     run_state: Arc<RunState>,
-    visitors: BTreeMap<u64, CallInFlight>,
-    visits: u64,
-    working: Vec<RunningWorkload>,
+    calls: BTreeMap<u64, CallInFlight>,
+    calls_made: u64,
+    running: Vec<RunningWorkload>,
 }
 
 /// A workload that has not ended.
@@ -50,93 +50,93 @@ impl WorkloadRunner {
                 task: runtime.spawn((workload.run)(run)),
             }
         };
-        let working = workloads.iter().map(begin).collect();
-        WorkloadRunner { runtime, at: 0, run_state, visitors: BTreeMap::new(), visits: 0, working }
+        let running = workloads.iter().map(begin).collect();
+        WorkloadRunner { runtime, at: 0, run_state, calls: BTreeMap::new(), calls_made: 0, running }
     }
 
     /// Signals that faults have stopped, so that the workloads finish and run their final checks.
-    pub fn rest(&self) {
+    pub fn end_faults(&self) {
         self.run_state.rest();
     }
 
     /// Returns the mock through which nodes reach external servers.
-    pub fn way_out(&self) -> MockOutbound {
+    pub fn outbound(&self) -> MockOutbound {
         MockOutbound(self.run_state.clone())
     }
 
     /// Records that a node's clock has jumped ahead. See [`Run::leapt`].
-    pub fn leaps(&self) {
+    pub fn record_clock_jump(&self) {
         self.run_state.leaps();
     }
 
     /// Returns whether every workload has ended.
-    pub fn is_content(&self) -> bool {
-        self.working.is_empty()
+    pub fn is_finished(&self) -> bool {
+        self.running.is_empty()
     }
 
     /// Returns the name of a workload that has exceeded its time limit, `healed_ms` after the last fault.
-    pub fn late(&self, healed_ms: u64) -> Option<&'static str> {
-        self.working.iter().find(|work| work.within_ms <= healed_ms).map(|work| work.name)
+    pub fn overdue_workload(&self, healed_ms: u64) -> Option<&'static str> {
+        self.running.iter().find(|work| work.within_ms <= healed_ms).map(|work| work.name)
     }
 
     /// Returns the earliest time at which a call's next event may arrive, so that its events stay in order.
-    pub fn arrives(&self, visit: u64, now: u64) -> u64 {
-        self.visitors.get(&visit).map_or(now, |visitor| visitor.last)
+    pub fn earliest_arrival(&self, visit: u64, now: u64) -> u64 {
+        self.calls.get(&visit).map_or(now, |call| call.last)
     }
 
-    pub fn expects(&mut self, visit: u64, at: u64) {
-        if let Some(visitor) = self.visitors.get_mut(&visit) {
-            visitor.last = at;
+    pub fn set_last_arrival(&mut self, visit: u64, at: u64) {
+        if let Some(call) = self.calls.get_mut(&visit) {
+            call.last = at;
         }
     }
 
     /// Forgets a call whose connection broke.
-    pub fn lose(&mut self, visit: u64) {
-        self.visitors.remove(&visit);
+    pub fn forget_call(&mut self, visit: u64) {
+        self.calls.remove(&visit);
     }
 
-    pub fn hang_up(&mut self, machine: usize) {
-        self.visitors.retain(|_, visitor| visitor.machine != machine);
+    pub fn close_connections(&mut self, machine: usize) {
+        self.calls.retain(|_, call| call.machine != machine);
     }
 }
 
 impl World {
     /// Runs the workloads up to the current time, and sends their new calls.
-    pub(super) fn run_crowd(&mut self) -> Result<(), String> {
-        let Some(crowd) = &mut self.crowd else { return Ok(()) };
-        drive(&crowd.runtime, Duration::from_micros(self.now - crowd.at));
-        crowd.at = self.now;
+    pub(super) fn run_workloads(&mut self) -> Result<(), String> {
+        let Some(runner) = &mut self.runner else { return Ok(()) };
+        drive(&runner.runtime, Duration::from_micros(self.now - runner.at));
+        runner.at = self.now;
         let mut ended = Vec::new();
-        for work in std::mem::take(&mut crowd.working) {
+        for work in std::mem::take(&mut runner.running) {
             match work.task.is_finished() {
-                true => ended.push((work.name, crowd.runtime.block_on(work.task))),
-                false => crowd.working.push(work),
+                true => ended.push((work.name, runner.runtime.block_on(work.task))),
+                false => runner.running.push(work),
             }
         }
-        for (name, how) in ended {
-            let how = how.map_err(|panic| format!("{name} panicked: {panic}"))?;
-            how.map_err(|why| format!("{name}: {why}"))?;
+        for (name, result) in ended {
+            let result = result.map_err(|panic| format!("{name} panicked: {panic}"))?;
+            result.map_err(|why| format!("{name}: {why}"))?;
             self.trace.line(self.now, format_args!("{name} is content"));
         }
-        if let Some(crowd) = &self.crowd {
-            crowd.run_state.works(crowd.working.iter().filter(|work| work.name != INVARIANT).count());
+        if let Some(runner) = &self.runner {
+            runner.run_state.works(runner.running.iter().filter(|work| work.name != INVARIANT).count());
         }
-        while let Some(visit) = self.crowd.as_ref().and_then(|crowd| crowd.run_state.take()) {
-            self.let_in(visit);
+        while let Some(visit) = self.runner.as_ref().and_then(|runner| runner.run_state.take()) {
+            self.send_client_call(visit);
         }
-        self.see_out();
+        self.cancel_abandoned_calls();
         Ok(())
     }
 
     /// Sends a client's call to a random node.
-    fn let_in(&mut self, PendingCall { asked, back }: PendingCall) {
+    fn send_client_call(&mut self, PendingCall { asked, back }: PendingCall) {
         let machine = self.rng.below(self.machines.len() as u64) as usize;
         let delay = self.delay(self.plan.delay_us);
         let lost = self.faulty && self.rng.chance(self.plan.drop_pm);
-        let Some(crowd) = &mut self.crowd else { return };
-        crowd.visits += 1;
+        let Some(runner) = &mut self.runner else { return };
+        runner.calls_made += 1;
         self.counts.calls += 1;
-        let visit = crowd.visits;
+        let visit = runner.calls_made;
         let entity = (asked.endpoint.key_of)(&asked.body);
         let line = format_args!(
             "client {} {} {entity:?} at machine {machine}, call {visit}",
@@ -146,39 +146,39 @@ impl World {
         self.trace.line(self.now, line);
         // If the call cannot be delivered, the client gets a connection error.
         if self.machines[machine].life.is_some() && !lost {
-            crowd.visitors.insert(visit, CallInFlight { machine, back, last: 0 });
+            runner.calls.insert(visit, CallInFlight { machine, back, last: 0 });
             self.at(delay, super::world::Event::Arrive(machine, Arrival::Visit { visit, asked }));
         }
     }
 
     /// Delivers a response or stream event to a client.
-    pub(super) fn back(&mut self, visit: u64, what: ClientEvent) -> Result<(), String> {
-        self.trace.line(self.now, format_args!("call {visit}: {}", show(&what)));
-        self.counts.streams += u64::from(matches!(what, ClientEvent::Live));
-        let Some(crowd) = &mut self.crowd else { return Ok(()) };
-        let over = matches!(what, ClientEvent::Reply(_) | ClientEvent::End | ClientEvent::Item(Err(_)));
-        let left = crowd.visitors.get(&visit).map(|visitor| visitor.back.send(what).is_err());
-        if over || left == Some(true) {
-            crowd.visitors.remove(&visit);
+    pub(super) fn deliver_to_client(&mut self, visit: u64, event: ClientEvent) -> Result<(), String> {
+        self.trace.line(self.now, format_args!("call {visit}: {}", show(&event)));
+        self.counts.streams += u64::from(matches!(event, ClientEvent::Live));
+        let Some(runner) = &mut self.runner else { return Ok(()) };
+        let is_last = matches!(event, ClientEvent::Reply(_) | ClientEvent::End | ClientEvent::Item(Err(_)));
+        let client_left = runner.calls.get(&visit).map(|call| call.back.send(event).is_err());
+        if is_last || client_left == Some(true) {
+            runner.calls.remove(&visit);
         }
-        self.run_crowd()
+        self.run_workloads()
     }
 
     /// Notifies the nodes of calls that their clients have abandoned.
-    fn see_out(&mut self) {
-        let Some(crowd) = &mut self.crowd else { return };
-        let gone = crowd.visitors.iter().filter(|(_, visitor)| visitor.back.is_closed());
-        let gone: Vec<(u64, usize)> = gone.map(|(visit, visitor)| (*visit, visitor.machine)).collect();
+    fn cancel_abandoned_calls(&mut self) {
+        let Some(runner) = &mut self.runner else { return };
+        let gone = runner.calls.iter().filter(|(_, call)| call.back.is_closed());
+        let gone: Vec<(u64, usize)> = gone.map(|(visit, call)| (*visit, call.machine)).collect();
         for (visit, machine) in gone {
-            self.crowd.iter_mut().for_each(|crowd| crowd.lose(visit));
+            self.runner.iter_mut().for_each(|runner| runner.forget_call(visit));
             self.at(MS, super::world::Event::Arrive(machine, Arrival::Left { visit }));
         }
     }
 }
 
 /// Formats a client event for the trace.
-fn show(what: &ClientEvent) -> String {
-    match what {
+fn show(event: &ClientEvent) -> String {
+    match event {
         ClientEvent::Reply(Ok(bytes)) => {
             format!("ok, {} bytes {:016x}", bytes.len(), crate::consensus::checksum(bytes))
         }

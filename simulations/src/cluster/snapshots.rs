@@ -41,15 +41,15 @@ impl Stream {
 
 enum ReceiverEvent {
     /// The receiver already has all chunks before this one.
-    Have(u64),
-    Wants,
+    StartsAt(u64),
+    NeedsChunk,
     Ended(Result<(), String>),
 }
 
 /// The receiving side of a transfer. Its thread runs in lockstep with the world.
 struct Incoming {
     feed: Option<mpsc::Sender<Bytes>>,
-    said: mpsc::Receiver<ReceiverEvent>,
+    events: mpsc::Receiver<ReceiverEvent>,
     thread: Option<JoinHandle<()>>,
     /// The chunk at which the receiver started or resumed.
     from: Option<u64>,
@@ -57,27 +57,27 @@ struct Incoming {
 
 impl Incoming {
     fn begin(receiver: Receiver, head: Bytes) -> Incoming {
-        let ((feed, chunks), (say, said)) = (mpsc::channel(), mpsc::channel());
+        let ((feed, chunks), (sender, events)) = (mpsc::channel(), mpsc::channel());
         let thread = std::thread::spawn(move || {
-            let (wants, has) = (say.clone(), say.clone());
-            let have = |next| drop(has.send(ReceiverEvent::Have(next)));
+            let (wants, has) = (sender.clone(), sender.clone());
+            let have = |next| drop(has.send(ReceiverEvent::StartsAt(next)));
             let next = || {
                 // The send fails only if the world has dropped the transfer.
-                wants.send(ReceiverEvent::Wants).ok()?;
+                wants.send(ReceiverEvent::NeedsChunk).ok()?;
                 chunks.recv().ok()
             };
             let ended = receiver.receive(&head, have, next).map_err(|error| error.to_string());
-            let _ = say.send(ReceiverEvent::Ended(ended));
+            let _ = sender.send(ReceiverEvent::Ended(ended));
         });
-        Incoming { feed: Some(feed), said, thread: Some(thread), from: None }
+        Incoming { feed: Some(feed), events, thread: Some(thread), from: None }
     }
 
     /// Waits for the receiver. Returns its result if it has ended, or `None` if it asks for another chunk.
     fn wait(&mut self) -> Option<Result<(), String>> {
         loop {
-            match self.said.recv() {
-                Ok(ReceiverEvent::Have(next)) => _ = self.from.get_or_insert(next),
-                Ok(ReceiverEvent::Wants) => return None,
+            match self.events.recv() {
+                Ok(ReceiverEvent::StartsAt(next)) => _ = self.from.get_or_insert(next),
+                Ok(ReceiverEvent::NeedsChunk) => return None,
                 Ok(ReceiverEvent::Ended(ended)) => return Some(ended),
                 Err(_) => return Some(Err("the receiver panicked".into())),
             }
@@ -98,7 +98,7 @@ impl Drop for Incoming {
 impl World {
     pub(super) fn snapshot_job(&mut self, machine: usize, job: SnapshotJob) -> Result<(), String> {
         let chunk_bytes = self.plan.chunk_bytes;
-        let life = self.living(machine);
+        let life = self.process_mut(machine);
         match job {
             SnapshotJob::Build { group, .. } => {
                 let Some(store) = life.slots.get(&group).and_then(|slot| slot.get()) else { return Ok(()) };
@@ -122,9 +122,9 @@ impl World {
             SnapshotJob::Stream { group, to, snapshot, message } => {
                 let held = life.held.get(&snapshot).cloned();
                 let node = self.machines[machine].node_of(group, to).and_then(|node| self.book.get(&node).copied());
-                let (Some(SnapshotData { name, chunks }), Some(there)) = (held, node) else {
+                let (Some(SnapshotData { name, chunks }), Some(peer)) = (held, node) else {
                     let ended = Input::SnapshotSent { group, to, ok: false };
-                    self.living(machine).asks.put(LoopRequest::Input(ended));
+                    self.process_mut(machine).asks.put(LoopRequest::Input(ended));
                     return Ok(());
                 };
                 let bytes = chunks.iter().map(|chunk| chunk.len() as u64).sum();
@@ -133,7 +133,7 @@ impl World {
                 let from = (machine, self.machines[machine].lives);
                 let stream = Stream {
                     from,
-                    to: (there, self.machines[there].lives),
+                    to: (peer, self.machines[peer].lives),
                     group,
                     replica: to,
                     head,
@@ -151,29 +151,29 @@ impl World {
         Ok(())
     }
 
-    pub(super) fn chunk(&mut self, number: u64) -> Result<(), String> {
+    pub(super) fn send_chunk(&mut self, number: u64) -> Result<(), String> {
         let Some(mut stream) = self.streams.remove(&number) else { return Ok(()) };
-        let lives = |(machine, life): (usize, u64)| {
-            let at = &self.machines[machine];
-            at.life.is_some() && at.lives == life
+        let is_running = |(machine, life): (usize, u64)| {
+            let host = &self.machines[machine];
+            host.life.is_some() && host.lives == life
         };
         let ((from, _), (to, _)) = (stream.from, stream.to);
         let cut = self.wires.is_cut(from, to, self.now) || self.wires.is_cut(to, from, self.now);
         let broken = self.faulty && self.rng.chance(self.plan.break_chunk_pm);
-        if !lives(stream.from) || !lives(stream.to) || cut || broken {
+        if !is_running(stream.from) || !is_running(stream.to) || cut || broken {
             self.counts.broken_snapshots += 1;
             return self.end_stream(stream, Err("broken off".into()));
         }
-        let (again, view) = (self.delay(self.plan.chunk_us), self.living(from).ready_loop.core().view(stream.group));
+        let (next_delay, view) = (self.delay(self.plan.chunk_us), self.process_mut(from).ready_loop.core().view(stream.group));
         // As in production, throttling stops once the log has reached its retention limit during the transfer.
         // Otherwise the next snapshot would be outdated by new writes too, before its transfer ends.
-        let again = if view.is_some_and(|view| view.pressure == 8) { self.plan.chunk_us.0 } else { again };
+        let next_delay = if view.is_some_and(|view| view.pressure == 8) { self.plan.chunk_us.0 } else { next_delay };
         if self.machines[from].paused || self.machines[to].paused {
             self.streams.insert(number, stream);
-            self.at(again.max(20_000), Event::Chunk(number));
+            self.at(next_delay.max(20_000), Event::Chunk(number));
             return Ok(());
         }
-        let receiver = self.living(to).receiver.clone();
+        let receiver = self.process_mut(to).receiver.clone();
         let head = stream.head.clone();
         let ended = match &mut stream.incoming {
             None => {
@@ -200,10 +200,10 @@ impl World {
             Some(ended) => self.end_stream(stream, ended)?,
             None => {
                 let (group, to) = (stream.group, stream.replica);
-                self.living(from).asks.put(LoopRequest::Input(Input::SnapshotMoved { group, to }));
-                self.plan_parts(from);
+                self.process_mut(from).asks.put(LoopRequest::Input(Input::SnapshotMoved { group, to }));
+                self.schedule_components(from);
                 self.streams.insert(number, stream);
-                self.at(again, Event::Chunk(number));
+                self.at(next_delay, Event::Chunk(number));
             }
         }
         self.pick_up(to)
@@ -217,7 +217,7 @@ impl World {
             && let Some(life) = &self.machines[from].life
         {
             life.asks.put(LoopRequest::Input(Input::SnapshotSent { group, to, ok: ended.is_ok() }));
-            self.plan_parts(from);
+            self.schedule_components(from);
         }
         Ok(())
     }

@@ -57,7 +57,7 @@ pub struct Tasks {
     runtime: Runtime,
     /// The time of the runtime's clock, in microseconds of world time.
     at: u64,
-    machine: Arc<VirtualEnv>,
+    env: Arc<VirtualEnv>,
     router: Arc<OnceLock<Router>>,
     /// Sends newer versions of meta to the router. It is `None` until the router has started.
     meta: Option<watch::Sender<Arc<Meta>>>,
@@ -66,7 +66,7 @@ pub struct Tasks {
     pub waiting: BTreeMap<u64, (usize, oneshot::Sender<PeerResponse>)>,
     pub calls: u64,
     pub standing: Arc<ClusterView>,
-    visits: BTreeMap<u64, AbortHandle>,
+    client_calls: BTreeMap<u64, AbortHandle>,
     pub(super) backups: Option<backups::Mode>,
     pub(super) archiver: Option<backups::ArchiveTask>,
     agent: Option<backup::cut::Agent>,
@@ -116,11 +116,11 @@ pub fn runtime() -> Runtime {
     builder.build().expect("building a single-threaded runtime cannot fail")
 }
 
-/// Advances the runtime's clock by `passed`, and runs all tasks that are ready.
-pub fn drive(runtime: &Runtime, passed: Duration) {
+/// Advances the runtime's clock by `elapsed`, and runs all tasks that are ready.
+pub fn drive(runtime: &Runtime, elapsed: Duration) {
     runtime.block_on(async {
-        if !passed.is_zero() {
-            tokio::time::advance(passed).await;
+        if !elapsed.is_zero() {
+            tokio::time::advance(elapsed).await;
         }
         // Timers that are due wake tasks, and those may set others that are due at once.
         tokio::task::yield_now().await;
@@ -134,14 +134,14 @@ impl Tasks {
         Tasks {
             runtime: runtime(),
             at: now,
-            machine: Arc::new(VirtualEnv { wall_ns: wall_ns.into(), seeds, mutants, local_messages_max }),
+            env: Arc::new(VirtualEnv { wall_ns: wall_ns.into(), seeds, mutants, local_messages_max }),
             router: Arc::default(),
             meta: None,
             out: Arc::default(),
             waiting: BTreeMap::new(),
             calls: 0,
             standing: Arc::default(),
-            visits: BTreeMap::new(),
+            client_calls: BTreeMap::new(),
             backups: None,
             archiver: None,
             agent: None,
@@ -160,7 +160,7 @@ impl Tasks {
 
     /// Advances the clock to `now`, and runs the tasks that are ready.
     pub fn run(&mut self, now: u64, wall_ns: i64) {
-        self.machine.wall_ns.store(wall_ns, Ordering::Relaxed);
+        self.env.wall_ns.store(wall_ns, Ordering::Relaxed);
         drive(&self.runtime, Duration::from_micros(now - self.at));
         self.at = now;
     }
@@ -172,7 +172,7 @@ impl Tasks {
     }
 
     /// Starts serving a call from another node's router.
-    pub fn remote(&self, from: NodeId, who: Caller, body: Bytes, left: Duration) {
+    pub fn remote(&self, from: NodeId, caller: Caller, body: Bytes, left: Duration) {
         let (router, agent, out) = (self.router.get().cloned(), self.agent.clone(), self.out.clone());
         self.runtime.spawn(async move {
             let answer = match (body.strip_prefix(backups::PREFIX), agent, router) {
@@ -180,45 +180,45 @@ impl Tasks {
                 (None, _, Some(router)) => router.remote(from, body.clone(), left).await,
                 _ => Err(starting()),
             };
-            out.put(TaskOutput::Answer { to: who, answer });
+            out.put(TaskOutput::Answer { to: caller, answer });
         });
     }
 
     /// Starts serving a client's call.
-    pub fn visit(&mut self, visit: u64, asked: ClientCall) {
+    pub fn visit(&mut self, visit: u64, client_call: ClientCall) {
         let (router, out) = (self.router.get().cloned(), self.out.clone());
-        let agent = self.agent.clone().filter(|_| backups::answers(&asked.endpoint));
-        let say = move |what| out.put(TaskOutput::Back { visit, what });
+        let agent = self.agent.clone().filter(|_| backups::is_agent_endpoint(&client_call.endpoint));
+        let send = move |what| out.put(TaskOutput::Back { visit, what });
         let task = self.runtime.spawn(async move {
-            let Some(router) = router else { return say(ClientEvent::Reply(Err(starting()))) };
-            let ClientCall { account, endpoint, request_id, body, left } = asked;
+            let Some(router) = router else { return send(ClientEvent::Reply(Err(starting()))) };
+            let ClientCall { account, endpoint, request_id, body, left } = client_call;
             let deadline = tokio::time::Instant::now().into_std() + left;
             if let Some(agent) = agent {
-                return say(ClientEvent::Reply(agent.answer(&endpoint, &body, deadline).await));
+                return send(ClientEvent::Reply(agent.answer(&endpoint, &body, deadline).await));
             }
             let trace = Default::default();
             let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false };
             let mut items = match router.call(call).await {
                 Ok(Answer::Items(items)) => items,
-                Ok(Answer::Reply(reply) | Answer::Stale(reply)) => return say(ClientEvent::Reply(Ok(reply))),
-                Err(error) => return say(ClientEvent::Reply(Err(error))),
+                Ok(Answer::Reply(reply) | Answer::Stale(reply)) => return send(ClientEvent::Reply(Ok(reply))),
+                Err(error) => return send(ClientEvent::Reply(Err(error))),
             };
             if let Err(error) = items.begun().await {
-                return say(ClientEvent::Reply(Err(error)));
+                return send(ClientEvent::Reply(Err(error)));
             }
-            say(ClientEvent::Live);
+            send(ClientEvent::Live);
             while let Some(item) = items.recv().await {
-                say(ClientEvent::Item(item));
+                send(ClientEvent::Item(item));
                 items.took(1);
             }
-            say(ClientEvent::End);
+            send(ClientEvent::End);
         });
-        self.visits.insert(visit, task.abort_handle());
+        self.client_calls.insert(visit, task.abort_handle());
     }
 
     /// Aborts a call whose client has closed its connection.
     pub fn leave(&mut self, visit: u64) {
-        if let Some(task) = self.visits.remove(&visit) {
+        if let Some(task) = self.client_calls.remove(&visit) {
             task.abort();
         }
     }
@@ -235,25 +235,25 @@ impl NodeProcess {
         node: NodeId,
         incarnation: Incarnation,
         meta: &Arc<Meta>,
-        (services, way): (Vec<sdk::Service>, MockOutbound),
+        (services, outbound): (Vec<sdk::Service>, MockOutbound),
     ) {
-        let room = self.ready_loop.room();
+        let disk_pressure = self.ready_loop.room();
         let Some(tasks) = &mut self.tasks else { return };
-        let seat = |(group, handle): (&GroupId, &cluster::runtime::GroupHandle)| {
+        let to_entry = |(group, handle): (&GroupId, &cluster::runtime::GroupHandle)| {
             (*group, GroupEntry { handle: Arc::new(handle.clone()), rows: self.slots[group].clone() })
         };
-        let mut groups = self.handles.iter().map(seat).collect();
+        let mut groups = self.handles.iter().map(to_entry).collect();
         let (sender, meta) = watch::channel(meta.clone());
         tasks.meta = Some(sender);
-        let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
-        let (standing, run_state) = (tasks.standing.clone(), way.0.clone());
-        let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing, run_state });
+        let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.env.clone());
+        let (cluster_view, run_state) = (tasks.standing.clone(), outbound.0.clone());
+        let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), disk_pressure, cluster_view, run_state });
         tasks.agent = tasks.backups.map(|mode| mode.agent(&mut groups, meta.clone(), peers.clone(), env.clone()));
         if let Some((archiver, agent)) = tasks.archiver.as_ref().zip(tasks.agent.clone()) {
             tasks.runtime.spawn(archiver(agent, self.handles[&GroupId::META].clone()));
         }
-        let resources = crate::guests::resources(way.0.clone(), Arc::downgrade(&slot), &services);
-        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(way), env, resources };
+        let resources = crate::guests::resources(outbound.0.clone(), Arc::downgrade(&slot), &services);
+        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(outbound), env, resources };
         tasks.runtime.spawn(async move {
             match Router::start(services, groups, meta, KEY, peers, me).await {
                 Ok(router) => drop(slot.set(router)),
@@ -267,8 +267,8 @@ impl NodeProcess {
 struct SimulatedPeers {
     me: NodeId,
     out: Arc<Queue<TaskOutput>>,
-    room: DiskPressure,
-    standing: Arc<ClusterView>,
+    disk_pressure: DiskPressure,
+    cluster_view: Arc<ClusterView>,
     run_state: Arc<RunState>,
 }
 
@@ -290,20 +290,20 @@ impl Peers for SimulatedPeers {
     }
 
     fn cut_off(&self, group: GroupId) -> Option<CutOff> {
-        self.standing.cut_off.lock().unwrap_or_else(PoisonError::into_inner).get(&group).copied()
+        self.cluster_view.cut_off.lock().unwrap_or_else(PoisonError::into_inner).get(&group).copied()
     }
 
     fn clock_off(&self) -> Option<Error> {
-        let off = self.standing.clock_off.load(Ordering::Relaxed);
+        let off = self.cluster_view.clock_off.load(Ordering::Relaxed);
         off.then(|| reasons::CLOCK_OFF.refuse("the clock of this node is off").retry_after_ms(1000))
     }
 
     fn clock_agreed(&self, _: i64) -> Option<i64> {
-        Some(self.standing.agreed_ns.load(Ordering::Relaxed)).filter(|ns| *ns != 0)
+        Some(self.cluster_view.agreed_ns.load(Ordering::Relaxed)).filter(|ns| *ns != 0)
     }
 
     fn disk_full(&self, group: GroupId) -> Option<Error> {
-        if !self.room.refuses(group) {
+        if !self.disk_pressure.refuses(group) {
             return None;
         }
         self.run_state.count_full_disk();

@@ -155,9 +155,9 @@ pub struct World {
     pub streams_made: u64,
     pub epochs: u64,
     pub clients: Vec<Client>,
-    /// The services that the nodes run. `crowd` holds the workloads that call them; without it a world has no routers.
+    /// The services that the nodes run. `runner` holds the workloads that call them; without it a world has no routers.
     pub(super) services: Services,
-    pub(super) crowd: Option<WorkloadRunner>,
+    pub(super) runner: Option<WorkloadRunner>,
     /// How nodes take part in backups, if they do.
     pub(super) backups: Option<super::backups::Mode>,
     pub(super) archiver: Option<super::backups::ArchiveTask>,
@@ -165,15 +165,15 @@ pub struct World {
     /// The holder of each worker number.
     pub(super) holders: BTreeMap<u16, Holder>,
     /// The number of clock requests sent so far.
-    pub(super) calls: u64,
+    pub(super) clock_requests: u64,
     /// Whether any node has started with its clock far ahead.
-    pub(super) believed: bool,
-    pub(super) watched: Option<Arc<Meta>>,
+    pub(super) started_ahead: bool,
+    pub(super) counted_meta: Option<Arc<Meta>>,
     pub counts: Counts,
     /// Whether faults are still being injected.
     pub faulty: bool,
     /// Whether the clients have stopped making calls.
-    resting: bool,
+    clients_stopped: bool,
     pub(super) recovery_mutant: Option<super::RecoveryMutant>,
     /// How long a node is down before its replicas are rebuilt on other nodes.
     pub(super) replace_after: Duration,
@@ -200,17 +200,17 @@ impl World {
             epochs: 0,
             clients: Vec::new(),
             services: Arc::new(Vec::new),
-            crowd: None,
+            runner: None,
             backups: None,
             archiver: None,
             checkers: Checkers::default(),
             holders: BTreeMap::new(),
-            calls: 0,
-            believed: false,
-            watched: None,
+            clock_requests: 0,
+            started_ahead: false,
+            counted_meta: None,
             counts: Counts::default(),
             faulty: plan.faulty_ms > 0,
-            resting: false,
+            clients_stopped: false,
             recovery_mutant: None,
             // In a third of the random runs, the delay is so short that nodes are replaced during the fault phase.
             replace_after: Duration::from_secs(if plan.faulty_ms > 0 && plan.seed % 3 == 1 { 3 } else { 600 }),
@@ -223,11 +223,11 @@ impl World {
     /// Sets the services that the nodes run, and the workloads that call them.
     pub fn populate(&mut self, services: Services, workloads: &[Workload]) {
         self.services = services;
-        self.crowd = Some(WorkloadRunner::new(self.plan.seed, workloads));
+        self.runner = Some(WorkloadRunner::new(self.plan.seed, workloads));
     }
 
     pub(super) fn stop_clients(&mut self) {
-        self.resting = true;
+        self.clients_stopped = true;
     }
 
     /// Starts the founder, and schedules the joins of the other nodes, the clients and the faults.
@@ -240,9 +240,9 @@ impl World {
         }
         for machine in 0..self.machines.len() {
             let (ms, ppm) = (self.plan.clock_ms_max as i64, self.plan.drift_ppm_max as i64);
-            let mut either = |most: i64| self.rng.below(2 * most as u64 + 1) as i64 - most;
+            let mut random_offset = |most: i64| self.rng.below(2 * most as u64 + 1) as i64 - most;
             self.machines[machine].wall =
-                Wall { ahead_ns: either(ms) * 1_000_000, drift_ppm: either(ppm), corrected_ns: 0 };
+                Wall { ahead_ns: random_offset(ms) * 1_000_000, drift_ppm: random_offset(ppm), corrected_ns: 0 };
         }
         self.start_clients();
         self.start_faults();
@@ -273,14 +273,14 @@ impl World {
         self.epochs
     }
 
-    /// Runs all events up to the time `until`, or stops earlier once `enough` returns true.
-    pub fn run_until(&mut self, until: u64, enough: impl Fn(&World) -> bool) -> Result<(), String> {
-        while !enough(self) {
+    /// Runs all events up to the time `until`, or stops earlier once `condition` returns true.
+    pub fn run_until(&mut self, until: u64, condition: impl Fn(&World) -> bool) -> Result<(), String> {
+        while !condition(self) {
             let next = self.queue.first_key_value().map_or(until, |((when, _), _)| (*when).min(until));
             // The timers of async tasks also fire between events.
-            let beat = (self.now / MS + 1) * MS;
-            if self.crowd.is_some() && beat <= next {
-                self.now = beat;
+            let next_millisecond = (self.now / MS + 1) * MS;
+            if self.runner.is_some() && next_millisecond <= next {
+                self.now = next_millisecond;
                 self.run_all_tasks()?;
                 continue;
             }
@@ -298,15 +298,15 @@ impl World {
     fn step(&mut self, event: Event) -> Result<(), String> {
         match event {
             Event::Start(machine) => self.restart(machine)?,
-            Event::Join(machine) => self.ask_to_join(machine),
+            Event::Join(machine) => self.request_join(machine),
             Event::Wake(machine) => self.wake(machine),
             Event::Of(machine, life, step) => {
-                let there = &mut self.machines[machine];
-                if there.life.is_none() || there.lives != life {
+                let host = &mut self.machines[machine];
+                if host.life.is_none() || host.lives != life {
                     return Ok(());
                 }
-                if there.paused {
-                    there.backlog.push(Event::Of(machine, life, step));
+                if host.paused {
+                    host.backlog.push(Event::Of(machine, life, step));
                     return Ok(());
                 }
                 let tasks = self.machines[machine].life.as_ref().and_then(|life| life.tasks.as_ref());
@@ -324,11 +324,11 @@ impl World {
                 self.arrive(machine, arrival)?;
                 self.pick_up(machine)?;
             }
-            Event::Chunk(stream) => self.chunk(stream)?,
-            Event::Client(_) if self.resting => {}
+            Event::Chunk(stream) => self.send_chunk(stream)?,
+            Event::Client(_) if self.clients_stopped => {}
             Event::Client(client) => self.client_step(client)?,
-            Event::Back(visit, what) => self.back(visit, what)?,
-            Event::Fault(fault) => self.strike(fault)?,
+            Event::Back(visit, event) => self.deliver_to_client(visit, event)?,
+            Event::Fault(fault) => self.inject_fault(fault)?,
             Event::RemoveDead(node) => self.remove_dead(node),
         }
         Ok(())
@@ -338,37 +338,37 @@ impl World {
         match step {
             Step::Turn => self.turn(machine),
             Step::Tick => self.tick_turn(machine),
-            Step::Written => self.written(machine),
-            Step::Applied => self.applied(machine),
+            Step::Written => self.finish_write(machine),
+            Step::Applied => self.finish_apply(machine),
             Step::Flush => {
                 self.later(machine, self.plan.flush_every_ms * MS, Step::Flush);
                 self.flush(machine)
             }
-            Step::Flushed(applied) => self.flushed(machine, applied),
-            Step::Seal => self.seal(machine),
-            Step::Beat => self.beat(machine),
-            Step::Report => self.report_beat(machine),
-            Step::Register => self.register_beat(machine),
+            Step::Flushed(applied) => self.finish_flush(machine, applied),
+            Step::Seal => self.write_idle_marker(machine),
+            Step::Beat => self.reconcile_tick(machine),
+            Step::Report => self.report_tick(machine),
+            Step::Register => self.register_tick(machine),
             Step::Controller => self.run_controller(machine),
             Step::Clocks => {
-                self.compare(machine);
+                self.compare_clocks(machine);
                 Ok(())
             }
             Step::Judge => {
-                self.judge(machine);
+                self.finish_clock_comparison(machine);
                 Ok(())
             }
             Step::Leave => {
-                self.leave(machine);
+                self.try_exit(machine);
                 Ok(())
             }
             Step::Lease => {
-                self.lease_beat(machine);
+                self.lease_tick(machine);
                 Ok(())
             }
             Step::Broken(call) => {
                 let lost = PeerError::Lost("the connection broke".into());
-                self.hear_peer(machine, self.machines[machine].lives, call, Err(lost));
+                self.handle_peer_response(machine, self.machines[machine].lives, call, Err(lost));
                 Ok(())
             }
         }
@@ -377,11 +377,11 @@ impl World {
     /// Dispatches the output of a process's last step.
     pub fn pick_up(&mut self, machine: usize) -> Result<(), String> {
         self.run_tasks(machine)?;
-        self.hear_looks(machine);
-        self.hear_amends(machine)?;
-        self.hear_leases(machine);
-        self.hear_clients(machine)?;
-        self.plan_parts(machine);
+        self.handle_group_views(machine);
+        self.poll_meta_updates(machine)?;
+        self.poll_leases(machine);
+        self.handle_client_outcomes(machine)?;
+        self.schedule_components(machine);
         Ok(())
     }
 }

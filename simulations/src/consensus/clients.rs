@@ -109,7 +109,7 @@ impl World {
             }
             ClientAction::Change => {
                 self.destroy_removed();
-                self.change_something(group);
+                self.change_membership(group);
             }
             ClientAction::Transfer => {
                 if let Some((node, view)) = self.leader(group)
@@ -240,7 +240,7 @@ impl World {
         replica
     }
 
-    fn change_something(&mut self, group: GroupId) {
+    fn change_membership(&mut self, group: GroupId) {
         let Some((node, view)) = self.leader(group) else { return };
         let conf = &view.conf;
         let (most, least) = if self.plan.kind == Kind::Growth { (3, 1) } else { (4, 1) };

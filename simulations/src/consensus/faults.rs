@@ -118,11 +118,11 @@ impl World {
 
     fn partition_randomly(&mut self, node: usize) {
         let until = self.now + self.rng.between(50, self.plan.cut_ms_max) * MS;
-        let how = self.rng.below(5);
+        let kind = self.rng.below(5);
         self.cuts += 1;
-        self.trace.line(self.now, format_args!("n{node} cut {how}"));
+        self.trace.line(self.now, format_args!("n{node} cut {kind}"));
         let others: Vec<usize> = (0..self.nodes.len()).filter(|other| *other != node).collect();
-        match how {
+        match kind {
             0 => others.iter().for_each(|other| self.network.cut(node, *other, until)),
             1 => others.iter().for_each(|other| self.network.cut(*other, node, until)),
             2 => {

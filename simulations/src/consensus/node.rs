@@ -150,7 +150,7 @@ impl Node {
 }
 
 /// Formats an effect as one line for the trace.
-pub fn brief(effect: &Effect) -> String {
+pub fn format_effect(effect: &Effect) -> String {
     use super::trace::checksum;
     match effect {
         Effect::Send { group, to, bytes } => {

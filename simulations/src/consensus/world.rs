@@ -4,7 +4,7 @@ use super::checkers::{Checkers, Violation};
 use super::clients::Clients;
 use super::disk::{State, StoredReplica};
 use super::network::Network;
-use super::node::{Item, Node, brief};
+use super::node::{Item, Node, format_effect};
 use super::plan::{Plan, Sabotage};
 use super::rng::Rng;
 use super::trace::Trace;
@@ -302,7 +302,7 @@ impl World {
     }
 
     fn execute_effect(&mut self, node: usize, effect: Effect) -> Result<(), Violation> {
-        self.trace.line(self.now, format_args!("n{node}   {}", brief(&effect)));
+        self.trace.line(self.now, format_args!("n{node}   {}", format_effect(&effect)));
         match effect {
             Effect::Send { group, to, bytes } => {
                 self.messages += 1;
@@ -433,7 +433,7 @@ impl World {
         let World { nodes, plan, now, .. } = self;
         nodes[node].start(node, *now, plan).map_err(|damage| format!("n{node} failed to start: {damage}"))?;
         let life = self.nodes[node].life;
-        let when = self.nodes[node].world_time(self.nodes[node].core.as_ref().expect("just started").next_tick());
+        let when = self.nodes[node].world_time(self.nodes[node].core.as_ref().expect("the node has just started").next_tick());
         self.at(when, Event::Wake { node, life });
         for group in self.nodes[node].places.keys().copied().collect::<Vec<_>>() {
             self.schedule_flush(node, group);

@@ -10,7 +10,7 @@ const ROW: u8 = 1;
 const DUE: u8 = 2;
 const SESSION: u8 = 3;
 const MESSAGE: u8 = 5;
-const CHAIN: u8 = 9;
+const SAGA: u8 = 9;
 const TIMER: u8 = 10;
 
 /// Returns the keys of all remaining rows that should have expired or been cleaned up.
@@ -18,12 +18,12 @@ pub fn leftovers(store: &ReplicaStore) -> Result<Vec<String>, String> {
     let mut left = Vec::new();
     let visited = store.view(|rows| {
         rows.visit_all(&mut |key, value| {
-            let ends = match key.first() {
-                Some(&(DUE | SESSION | MESSAGE | CHAIN | TIMER)) => true,
+            let is_temporary = match key.first() {
+                Some(&(DUE | SESSION | MESSAGE | SAGA | TIMER)) => true,
                 Some(&ROW) => Value::decode("any", value).is_ok_and(|value| value.due_ns != 0),
                 _ => false,
             };
-            if ends {
+            if is_temporary {
                 left.push(key.escape_ascii().to_string());
             }
             ControlFlow::Continue(())

@@ -29,7 +29,7 @@ pub struct History {
     /// The first replica of each rebuilt group. Earlier replicas no longer count.
     rebuilt: BTreeMap<GroupId, ReplicaId>,
     /// The index up to which the next rebuild of each group must keep the history.
-    kept: BTreeMap<GroupId, Index>,
+    required: BTreeMap<GroupId, Index>,
 }
 
 /// The expected rows of a group, computed from its entries alone.
@@ -75,8 +75,8 @@ impl History {
         let entry = Entry::decode(bytes.clone()).map_err(|error| error.to_string())?;
         let (writer, epoch, n) = (entry.fence.writer, entry.fence.epoch, entry.fence.n);
         let before = model.views.get(&writer).copied();
-        let fits = n == 0 || before.is_some_and(|(open, last, _)| (open, last) == (epoch, n - 1));
-        if !fits {
+        let passes_fence = n == 0 || before.is_some_and(|(open, last, _)| (open, last) == (epoch, n - 1));
+        if !passes_fence {
             return Ok(());
         }
         if let Some((_, _, then)) = before {
@@ -99,7 +99,7 @@ impl History {
 
     /// Records that a survivor of the group has applied its history up to `index`.
     pub fn must_keep(&mut self, group: GroupId, index: Index) {
-        self.kept.insert(group, index);
+        self.required.insert(group, index);
     }
 
     /// Replaces a group's history with its entries up to `applied`, followed by `tail`. Returns false if this rebuild
@@ -116,9 +116,9 @@ impl History {
             let what = if is_proposal { EntryPayload::Entry(entry.data.clone()) } else { EntryPayload::Nothing };
             entries.insert(entry.index, (entry.term, what));
         }
-        let kept = self.kept.remove(&group).unwrap_or_default();
-        if entries.get(&kept).map(|(term, _)| term) != self.entries.get(&(group, kept)).map(|(term, _)| term) {
-            return Err(format!("{group} is rebuilt without entry {kept}, which a survivor had applied"));
+        let required = self.required.remove(&group).unwrap_or_default();
+        if entries.get(&required).map(|(term, _)| term) != self.entries.get(&(group, required)).map(|(term, _)| term) {
+            return Err(format!("{group} is rebuilt without entry {required}, which a survivor had applied"));
         }
         let last = entries.keys().next_back().copied().unwrap_or(applied);
         if start.applied.0 != last.0 + 1 {

@@ -26,22 +26,22 @@ impl World {
         }
         let style = &self.clients[self.calls[call].client].style;
         let request_id = style.renewed(&self.calls[call].request_id);
-        let patience = self.delay(self.plan.patience_us);
-        let attempt = self.attempt(call, request_id, self.now + patience, None, false);
-        self.at(patience, Event::GiveUp(attempt));
+        let timeout = self.delay(self.plan.patience_us);
+        let attempt = self.attempt(call, request_id, self.now + timeout, None, false);
+        self.at(timeout, Event::GiveUp(attempt));
         if self.faulty && self.rng.chance(self.plan.lost_calls_pm) {
             return Ok(());
         }
-        let way = self.delay(self.plan.network_us);
-        self.at(way, Event::Deliver(attempt));
+        let delay = self.delay(self.plan.network_us);
+        self.at(delay, Event::Deliver(attempt));
         if self.faulty && self.calls[call].has_id() && self.rng.chance(self.plan.copies_pm) {
-            self.copy(call);
+            self.send_duplicate(call);
         }
         Ok(())
     }
 
     /// Sends a duplicate of the call, as a network that delivers it twice would.
-    fn copy(&mut self, call: usize) {
+    fn send_duplicate(&mut self, call: usize) {
         let late = self.rng.below(self.plan.copies_late_us_max);
         let request_id = self.clients[self.calls[call].client].style.renewed(&self.calls[call].request_id);
         let deadline = self.now + late + 1_000_000;
@@ -51,13 +51,13 @@ impl World {
     }
 
     /// Sends a different payload under the request id of a call that has run.
-    fn forge(&mut self, call: usize) {
+    fn send_forged(&mut self, call: usize) {
         let kind = Kind::Append;
         let (_, body) = kind.request("forged", u64::MAX - call as u64);
         let request_id = self.calls[call].request_id.clone();
         let forged = self.attempt(call, request_id, self.now + 1_000_000, Some(body), true);
-        let way = self.delay(self.plan.network_us);
-        self.at(way, Event::Deliver(forged));
+        let delay = self.delay(self.plan.network_us);
+        self.at(delay, Event::Deliver(forged));
     }
 
     pub(super) fn attempt(
@@ -111,27 +111,27 @@ impl World {
             disk_full: None,
             reply: ReplyTo::new(to),
         };
-        let inbox = self.living().inbox(shard);
+        let inbox = self.process_mut().inbox(shard);
         inbox.commands.put(command);
         let wake = self.delay(self.plan.wake_us);
         self.at(wake, Event::Wake(self.lives, shard));
         Ok(())
     }
 
-    pub(super) fn hear_answers(&mut self) -> Result<(), String> {
-        let mut heard: Vec<(u64, Option<Reply>)> = Vec::new();
+    pub(super) fn collect_replies(&mut self) -> Result<(), String> {
+        let mut replies: Vec<(u64, Option<Reply>)> = Vec::new();
         for (number, attempt) in &mut self.attempts {
             match attempt.from.try_recv() {
-                Ok(reply) => heard.push((*number, Some(reply))),
-                Err(TryRecvError::Closed) => heard.push((*number, None)),
+                Ok(reply) => replies.push((*number, Some(reply))),
+                Err(TryRecvError::Closed) => replies.push((*number, None)),
                 Err(TryRecvError::Empty) => {}
             }
         }
-        heard.into_iter().try_for_each(|(number, reply)| self.answered(number, reply))
+        replies.into_iter().try_for_each(|(number, reply)| self.handle_node_reply(number, reply))
     }
 
     /// Handles the node's reply to an attempt. `None` means that the node dropped the reply channel.
-    fn answered(&mut self, number: u64, reply: Option<Reply>) -> Result<(), String> {
+    fn handle_node_reply(&mut self, number: u64, reply: Option<Reply>) -> Result<(), String> {
         let Some(attempt) = self.attempts.remove(&number) else { return Ok(()) };
         let shown = reply.as_ref().map_or("nothing".into(), show);
         let token = self.calls[attempt.call].token;
@@ -160,28 +160,28 @@ impl World {
         }
         let lost = self.faulty && self.rng.chance(self.plan.lost_replies_pm);
         if attempt.ghost || lost {
-            call.unsure |= definite(&reply) != Some(Outcome::NotRun);
+            call.unsure |= known_outcome(&reply) != Some(Outcome::NotRun);
             if lost && !attempt.ghost {
                 call.unsure = true;
                 self.trace.line(self.now, format_args!("the reply to call {token} is lost"));
-                self.unheard(attempt.call);
+                self.handle_unknown_outcome(attempt.call);
             }
             return Ok(());
         }
-        self.heard(attempt.call, reply);
+        self.handle_client_reply(attempt.call, reply);
         Ok(())
     }
 
     /// Handles a reply that has reached the client.
-    fn heard(&mut self, number: usize, reply: Reply) {
+    fn handle_client_reply(&mut self, number: usize, reply: Reply) {
         let call = &mut self.calls[number];
-        match definite(&reply) {
-            Some(Outcome::Ran) => self.end(number, Done::Ran(reply)),
+        match known_outcome(&reply) {
+            Some(Outcome::Ran) => self.finish_call(number, Done::Ran(reply)),
             // This call panics whenever it runs, so it can have no other outcome.
-            Some(Outcome::NotRun) if call.kind == Kind::Explode => self.end(number, Done::NotRun),
+            Some(Outcome::NotRun) if call.kind == Kind::Explode => self.finish_call(number, Done::NotRun),
             Some(Outcome::NotRun) if !call.unsure && call.open == 0 => {
                 if !call.has_id() || self.faulty && self.rng.chance(300) {
-                    self.end(number, Done::NotRun);
+                    self.finish_call(number, Done::NotRun);
                 } else {
                     self.retry(number);
                 }
@@ -189,7 +189,7 @@ impl World {
             Some(_) => self.retry(number),
             None => {
                 call.unsure = true;
-                self.unheard(number);
+                self.handle_unknown_outcome(number);
             }
         }
     }
@@ -201,27 +201,27 @@ impl World {
         }
         let call = attempt.call;
         attempt.ghost = true;
-        let on_its_way = attempt.to.is_some();
+        let is_undelivered = attempt.to.is_some();
         self.calls[call].unsure = true;
         self.trace.line(self.now, format_args!("attempt {number} is given up"));
-        if on_its_way || self.rng.chance(500) {
+        if is_undelivered || self.rng.chance(500) {
             // The client closes the connection, before or after delivery. The node may notice that.
             self.attempts.remove(&number);
             self.calls[call].open -= 1;
         }
         if self.calls[call].done.is_none() {
-            self.unheard(call);
+            self.handle_unknown_outcome(call);
         }
         Ok(())
     }
 
     /// Handles a call whose outcome is unknown. It is retried under the same request id, and a command without an id is
     /// never retried.
-    fn unheard(&mut self, call: usize) {
+    fn handle_unknown_outcome(&mut self, call: usize) {
         if self.calls[call].has_id() || self.calls[call].kind.is_query() {
             self.retry(call);
         } else {
-            self.end(call, Done::Unknown);
+            self.finish_call(call, Done::Unknown);
         }
     }
 
@@ -232,7 +232,7 @@ impl World {
         self.at(pause, Event::Send(call));
     }
 
-    fn end(&mut self, number: usize, done: Done) {
+    fn finish_call(&mut self, number: usize, done: Done) {
         let call = &mut self.calls[number];
         let client = &mut self.clients[call.client];
         client.open -= 1;
@@ -252,15 +252,15 @@ impl World {
         call.done = Some(done);
         let caller = matches!(client.style, Style::Caller { .. });
         if ran && caller && self.faulty && self.calls[number].has_id() && self.rng.chance(50) {
-            self.forge(number);
+            self.send_forged(number);
         } else if ran && self.faulty && self.calls[number].has_id() && self.rng.chance(self.plan.copies_pm / 2) {
-            self.copy(number);
+            self.send_duplicate(number);
         }
     }
 }
 
 /// Returns an attempt's outcome according to its reply, or `None` if the outcome is unknown.
-pub fn definite(reply: &Reply) -> Option<Outcome> {
+pub fn known_outcome(reply: &Reply) -> Option<Outcome> {
     match reply {
         Ok(_) => Some(Outcome::Ran),
         Err(Error { outcome: Outcome::Unknown, .. }) => None,

@@ -49,41 +49,41 @@ impl Kind {
         let key = || entity.to_string();
         let (id, reference) = (key, || format!("r{token}"));
         match *self {
-            Kind::Append => made(probe::AppendRequest { entity: key(), token }),
-            Kind::Refuse => made(probe::RefuseRequest { entity: key(), token }),
-            Kind::Explode => made(probe::ExplodeRequest { entity: key(), token }),
-            Kind::Fill { rows, bytes } => made(probe::FillRequest { entity: key(), token, rows, bytes }),
-            Kind::Lend { ttl_ms } => made(probe::LendRequest { entity: key(), token, ttl_ms }),
-            Kind::Alarm { ms } => made(probe::AlarmRequest { entity: key(), token, ms }),
-            Kind::Peek => made(probe::PeekRequest { entity: key() }),
-            Kind::Look => made(probe::LookRequest { entity: key() }),
-            Kind::Count { by } => made(cache::IncrementRequest { key: key(), value: by }),
-            Kind::CountBack { by } => made(cache::DecrementRequest { key: key(), value: -by }),
-            Kind::ReadCount | Kind::Get => made(cache::GetRequest { key: key() }),
-            Kind::Set { ttl } => made(cache::SetRequest { key: key(), value: reference(), ttl, ..Default::default() }),
-            Kind::Delete => made(cache::DeleteRequest { key: key() }),
-            Kind::Create => made(wallet::CreateRequest { id: id(), ..Default::default() }),
-            Kind::Credit { amount } => made(wallet::CreditRequest {
+            Kind::Append => encoded(probe::AppendRequest { entity: key(), token }),
+            Kind::Refuse => encoded(probe::RefuseRequest { entity: key(), token }),
+            Kind::Explode => encoded(probe::ExplodeRequest { entity: key(), token }),
+            Kind::Fill { rows, bytes } => encoded(probe::FillRequest { entity: key(), token, rows, bytes }),
+            Kind::Lend { ttl_ms } => encoded(probe::LendRequest { entity: key(), token, ttl_ms }),
+            Kind::Alarm { ms } => encoded(probe::AlarmRequest { entity: key(), token, ms }),
+            Kind::Peek => encoded(probe::PeekRequest { entity: key() }),
+            Kind::Look => encoded(probe::LookRequest { entity: key() }),
+            Kind::Count { by } => encoded(cache::IncrementRequest { key: key(), value: by }),
+            Kind::CountBack { by } => encoded(cache::DecrementRequest { key: key(), value: -by }),
+            Kind::ReadCount | Kind::Get => encoded(cache::GetRequest { key: key() }),
+            Kind::Set { ttl } => encoded(cache::SetRequest { key: key(), value: reference(), ttl, ..Default::default() }),
+            Kind::Delete => encoded(cache::DeleteRequest { key: key() }),
+            Kind::Create => encoded(wallet::CreateRequest { id: id(), ..Default::default() }),
+            Kind::Credit { amount } => encoded(wallet::CreditRequest {
                 id: id(),
                 amount,
                 reference: reference(),
                 visible: true,
                 ..Default::default()
             }),
-            Kind::Debit { amount } => made(wallet::DebitRequest {
+            Kind::Debit { amount } => encoded(wallet::DebitRequest {
                 id: id(),
                 amount,
                 reference: reference(),
                 visible: true,
                 ..Default::default()
             }),
-            Kind::Balance => made(wallet::BalanceRequest { id: id() }),
+            Kind::Balance => encoded(wallet::BalanceRequest { id: id() }),
         }
     }
 }
 
-fn made<R: Request>(request: R) -> (Endpoint, Bytes) {
-    (Endpoint::of::<R>(), encode(&request).expect("a request is plain data").into())
+fn encoded<R: Request>(request: R) -> (Endpoint, Bytes) {
+    (Endpoint::of::<R>(), encode(&request).expect("encoding a request cannot fail").into())
 }
 
 /// The final outcome of a call, as its client knows it.

@@ -112,7 +112,7 @@ impl World {
             0..18 => (Kind::Append, entity),
             18..24 => (Kind::Refuse, entity),
             24..27 => (Kind::Explode, format!("x{}", self.rng.below(2))),
-            27..31 => (self.filling(), entity),
+            27..31 => (self.random_fill(), entity),
             31..34 => (Kind::Alarm { ms: self.rng.below(3000) }, entity),
             34..38 => (Kind::Lend { ttl_ms: self.rng.between(1, 3000) }, entity),
             38..44 => (Kind::Peek, entity),
@@ -128,7 +128,7 @@ impl World {
         }
     }
 
-    fn filling(&mut self) -> Kind {
+    fn random_fill(&mut self) -> Kind {
         let bytes = if self.rng.chance(100) { 20_000 } else { 200 };
         Kind::Fill { rows: self.rng.between(1, 12) as u32, bytes: self.rng.between(1, bytes) as u32 }
     }

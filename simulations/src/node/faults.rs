@@ -31,10 +31,10 @@ const WALL_OFF_MAX_NS: i64 = 11 * 3_600 * 1_000_000_000;
 
 impl World {
     pub(super) fn start_faults(&mut self) {
-        FAULTS.into_iter().for_each(|fault| self.plan_fault(fault));
+        FAULTS.into_iter().for_each(|fault| self.schedule_fault(fault));
     }
 
-    fn plan_fault(&mut self, fault: Fault) {
+    fn schedule_fault(&mut self, fault: Fault) {
         let plan = &self.plan;
         let every_ms = match fault {
             Fault::Crash => plan.crash_every_ms,
@@ -50,11 +50,11 @@ impl World {
         }
     }
 
-    pub(super) fn strike(&mut self, fault: Fault) -> Result<(), String> {
+    pub(super) fn inject_fault(&mut self, fault: Fault) -> Result<(), String> {
         if !self.faulty {
             return Ok(());
         }
-        self.plan_fault(fault);
+        self.schedule_fault(fault);
         if self.life.is_none() {
             return Ok(());
         }
@@ -63,10 +63,10 @@ impl World {
             Fault::StepDown => {
                 let group = GroupId(self.rng.below(u64::from(self.plan.groups) + 1));
                 self.trace.line(self.now, format_args!("{group} steps down"));
-                self.living().asks.put(LoopRequest::Input(Input::StepDown { group }));
+                self.process_mut().asks.put(LoopRequest::Input(Input::StepDown { group }));
             }
             Fault::DropShard => {
-                let shards: Vec<ShardId> = self.living().hosts.keys().copied().collect();
+                let shards: Vec<ShardId> = self.process_mut().hosts.keys().copied().collect();
                 if let Some(shard) = self.rng.pick(&shards).copied() {
                     self.drop_shard(shard);
                 }
@@ -85,7 +85,7 @@ impl World {
             }
             Fault::TurnAway => {
                 let some = self.rng.between(1, 3) as u32;
-                *self.living().turned_away.lock().expect("lock not poisoned") = some;
+                *self.process_mut().turned_away.lock().expect("lock not poisoned") = some;
             }
         }
         Ok(())
@@ -95,8 +95,8 @@ impl World {
     pub(super) fn drop_shard(&mut self, shard: ShardId) {
         self.counts.shards_dropped += 1;
         self.trace.line(self.now, format_args!("{shard:?} is dropped"));
-        self.living().hosts.remove(&shard);
-        if !Inbox::is_empty(&*self.living().inbox(shard)) {
+        self.process_mut().hosts.remove(&shard);
+        if !Inbox::is_empty(&*self.process_mut().inbox(shard)) {
             self.at(1, Event::Wake(self.lives, shard));
         }
     }

@@ -17,7 +17,7 @@ const HEALING_MS: u64 = 120_000;
 /// The virtual time within which all expired data must be swept.
 const SWEEPING_MS: u64 = 60_000;
 const DAY_US: u64 = 86_400_000_000;
-const LOOK_EVERY_MS: u64 = 300;
+const WALLET_CHECK_EVERY_MS: u64 = 300;
 
 impl World {
     /// Stops the faults, waits until every call is answered, and runs the final checks.
@@ -34,8 +34,8 @@ impl World {
         if let Some(call) = self.calls.iter().find(|call| call.done.is_none()) {
             return Err(format!("{} is not answered {HEALING_MS} ms after the last fault", call.names()));
         }
-        self.look_at_rows()?;
-        self.look_at_lines()?;
+        self.check_wallets()?;
+        self.check_histories()?;
         self.checkers.at_rest(&self.calls)?;
         // Move the wall clock forward first. If it was set far back, the groups' time would stand still during the day
         // that passes next.
@@ -47,38 +47,38 @@ impl World {
         }
         self.clocks.wall_off_ns += latest - self.clocks.wall_ns(self.now);
         // Advance the slewed clock too, as a router does when it starts and has read every high-water mark.
-        self.living().hand.not_before(wire::Rfc3339(latest));
+        self.process_mut().hand.not_before(wire::Rfc3339(latest));
         self.sleep(25 * DAY_US / 24);
         if self.plan.sweep_every_ms > 0 {
             self.sweep_until_clean()?;
             // A shard measures a session's idle time from when it first saw the session.
             self.sleep(DAY_US / 24 / 5);
             self.sweep_until_clean()?;
-            self.nothing_is_left()?;
-            self.look_at_alarms()?;
+            self.check_no_leftovers()?;
+            self.check_timers()?;
         }
         Ok(())
     }
 
     /// Checks that every timer whose call added its item fired once, that no other timer fired, and that none fired
     /// early.
-    fn look_at_alarms(&mut self) -> Result<(), String> {
+    fn check_timers(&mut self) -> Result<(), String> {
         let alarms = self.calls.iter().filter(|call| matches!(call.kind, Kind::Alarm { .. }));
-        let whose: BTreeSet<_> = alarms.map(|call| (call.account.clone(), call.entity.clone())).collect();
-        for (account, entity) in whose {
+        let entities: BTreeSet<_> = alarms.map(|call| (call.account.clone(), call.entity.clone())).collect();
+        for (account, entity) in entities {
             let now = self.moment().time;
             let group = self.group_of(&account, "probe", &entity);
-            let ask = RungRequest { entity: entity.to_string() };
-            let Alarms { items, rung } = self.read(group, &account, &entity, &ask, now)?;
+            let request = RungRequest { entity: entity.to_string() };
+            let Alarms { items, rung } = self.read(group, &account, &entity, &request, now)?;
             let call = |token: u64| self.calls.get(usize::try_from(token).ok()?.checked_sub(1)?);
             let is_alarm = |token: &u64| call(*token).is_some_and(|call| matches!(call.kind, Kind::Alarm { .. }));
             let set: BTreeSet<u64> = items.into_iter().filter(is_alarm).collect();
             if let Some((token, times, _)) = rung.iter().find(|(_, times, early)| *times != 1 || *early) {
                 return Err(format!("the timer of call {token} fired {times} times, or fired early: {rung:?}"));
             }
-            let rang: BTreeSet<u64> = rung.into_iter().map(|(token, ..)| token).collect();
-            if rang != set {
-                return Err(format!("{account} {entity}: the timers {set:?} were set, but {rang:?} fired"));
+            let fired: BTreeSet<u64> = rung.into_iter().map(|(token, ..)| token).collect();
+            if fired != set {
+                return Err(format!("{account} {entity}: the timers {set:?} were set, but {fired:?} fired"));
             }
         }
         Ok(())
@@ -92,8 +92,8 @@ impl World {
         Ok(())
     }
 
-    pub(super) fn nothing_is_left(&mut self) -> Result<(), String> {
-        for store in self.living().stores.clone().values() {
+    pub(super) fn check_no_leftovers(&mut self) -> Result<(), String> {
+        for store in self.process_mut().stores.clone().values() {
             let left = leftovers(store)?;
             if let Some(first) = left.first() {
                 return Err(format!("{} rows were not cleaned up after a day; the first is {first}", left.len()));
@@ -103,28 +103,28 @@ impl World {
     }
 
     /// Reads and checks the final history of every probe entity, as a query would.
-    fn look_at_lines(&mut self) -> Result<(), String> {
-        let mut whose: Vec<_> = self.calls.iter().filter(|call| call.endpoint.service == "probe").collect();
-        whose.sort_by_key(|call| (call.account.clone(), call.entity.clone()));
-        whose.dedup_by_key(|call| (call.account.clone(), call.entity.clone()));
-        let whose: Vec<_> = whose.into_iter().map(|call| (call.account.clone(), call.entity.clone())).collect();
-        for (account, entity) in whose {
+    fn check_histories(&mut self) -> Result<(), String> {
+        let mut entities: Vec<_> = self.calls.iter().filter(|call| call.endpoint.service == "probe").collect();
+        entities.sort_by_key(|call| (call.account.clone(), call.entity.clone()));
+        entities.dedup_by_key(|call| (call.account.clone(), call.entity.clone()));
+        let entities: Vec<_> = entities.into_iter().map(|call| (call.account.clone(), call.entity.clone())).collect();
+        for (account, entity) in entities {
             let client = self.add_client(account.clone(), super::clients::Style::Bare);
             let number = self.issue(client, Kind::Look, entity.clone());
             self.calls[number].done = Some(super::calls::Done::Unknown);
             let call = self.calls[number].clone();
             let group = self.group_of(&account, "probe", &entity);
             let now = self.group_time(group, "probe")?;
-            let reply = self.ask(group, &call.endpoint, &account, &entity, &call.body, now)?;
+            let reply = self.run_query(group, &call.endpoint, &account, &entity, &call.body, now)?;
             self.checkers.ran(number, &self.calls, &reply, Some(now.0), now.0)?;
         }
         Ok(())
     }
 
     /// Checks each wallet with two queries on the same view of the rows.
-    pub(super) fn look_at_rows(&mut self) -> Result<(), String> {
+    pub(super) fn check_wallets(&mut self) -> Result<(), String> {
         if self.faulty {
-            self.at(LOOK_EVERY_MS * MS, Event::Look);
+            self.at(WALLET_CHECK_EVERY_MS * MS, Event::Look);
         }
         if self.life.is_none() {
             return Ok(());
@@ -133,15 +133,15 @@ impl World {
         for account in ACCOUNTS.map(Arc::<str>::from) {
             for id in ["default", "w1"].map(Arc::<str>::from) {
                 let group = self.group_of(&account, "wallet", &id);
-                let ask = BalanceRequest { id: id.to_string() };
-                let balance: BalanceResponse = self.read(group, &account, &id, &ask, now)?;
+                let request = BalanceRequest { id: id.to_string() };
+                let balance: BalanceResponse = self.read(group, &account, &id, &request, now)?;
                 let mut entries = Vec::new();
-                let mut ask = TransactionsRequest { id: id.to_string(), limit: 1000, ..Default::default() };
+                let mut request = TransactionsRequest { id: id.to_string(), limit: 1000, ..Default::default() };
                 loop {
-                    let page: TransactionsResponse = self.read(group, &account, &id, &ask, now)?;
+                    let page: TransactionsResponse = self.read(group, &account, &id, &request, now)?;
                     entries.extend(page.transactions);
-                    ask.cursor = page.cursor;
-                    if ask.cursor.is_empty() {
+                    request.cursor = page.cursor;
+                    if request.cursor.is_empty() {
                         break;
                     }
                 }
@@ -160,7 +160,7 @@ impl World {
         now: sdk::Time,
     ) -> Result<R::Response, String> {
         let body = wire::endpoint::encode(request).map_err(|error| error.to_string())?;
-        let reply: Reply = self.ask(group, &Endpoint::of::<R>(), account, entity, &body, now)?;
+        let reply: Reply = self.run_query(group, &Endpoint::of::<R>(), account, entity, &body, now)?;
         let bytes = reply.map_err(|error| format!("a query failed: {error}"))?;
         wire::endpoint::decode(&bytes).map_err(|error| error.to_string())
     }

@@ -23,16 +23,16 @@ impl World {
         drop(life);
         // `CrashMode::Sectors` is left out. A partly written page is damage, which the log reports and its own tests
         // cover (P17).
-        let fates = [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages, CrashMode::Pages];
-        let fate = *self.rng.pick(&fates).unwrap_or(&CrashMode::Lost);
-        self.disk = self.disk.crash(fate);
+        let crash_modes = [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages, CrashMode::Pages];
+        let crash_mode = *self.rng.pick(&crash_modes).unwrap_or(&CrashMode::Lost);
+        self.disk = self.disk.crash(crash_mode);
         self.disk.set_capacity(None);
         self.engine = Arc::new(match self.rng.below(3) {
             0 => self.engine.crash(),
             _ => self.engine.crash_by(self.rng.next()),
         });
         let down = self.rng.between(0, self.plan.down_ms_max) * MS;
-        self.trace.line(self.now, format_args!("CRASH {fate:?}, down for {} ms", down / MS));
+        self.trace.line(self.now, format_args!("CRASH {crash_mode:?}, down for {} ms", down / MS));
         self.at(down, Event::Restart);
     }
 
@@ -48,9 +48,9 @@ impl World {
             match self.open_once() {
                 Ok(life) => {
                     self.life = Some(life);
-                    return self.begin_life();
+                    return self.start_incarnation();
                 }
-                Err(error) if left > 0 && is_of_this_fault(&error) => {
+                Err(error) if left > 0 && is_injected_fault(&error) => {
                     self.counts.failed_opens += 1;
                     self.trace.line(self.now, format_args!("open fails: {error}"));
                     self.disk = self.disk.crash(CrashMode::Pages);
@@ -68,12 +68,12 @@ impl World {
         NodeProcess::open(&self.plan, self.lives, &self.disk, &self.engine, since, wall)
     }
 
-    fn begin_life(&mut self) -> Result<(), String> {
+    fn start_incarnation(&mut self) -> Result<(), String> {
         let number = self.lives;
         self.counts.lives += 1;
-        let states = self.living().stores.values().map(|store| store.state().applied.0).collect::<Vec<_>>();
+        let states = self.process_mut().stores.values().map(|store| store.state().applied.0).collect::<Vec<_>>();
         self.trace.line(self.now, format_args!("life {number}, applied {states:?}"));
-        if let Some((group, handle)) = self.living().groups.iter().find(|(_, handle)| handle.leading().is_some()) {
+        if let Some((group, handle)) = self.process_mut().groups.iter().find(|(_, handle)| handle.leading().is_some()) {
             return Err(format!("the node leads {group} in {:?} before its replica has recovered", handle.leading()));
         }
         let clock = self.moment().time.0;
@@ -104,7 +104,7 @@ impl World {
 
 /// Returns whether an injected fault explains the error. A crash during opening looks like a failing disk. Any other
 /// error means that the node rejected its data, which must not happen.
-fn is_of_this_fault(error: &OpenError) -> bool {
+fn is_injected_fault(error: &OpenError) -> bool {
     match error {
         OpenError::Log(log) => {
             matches!(log, storage::log::OpenError::Io { .. } | storage::log::OpenError::Full { .. })

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use wire::ids::GroupId;
 
 /// The longest time after which the sender gives up on an unacknowledged batch.
-const GIVEN_UP_US: u64 = 200_000;
+const ACK_TIMEOUT_US: u64 = 200_000;
 
 /// The work that is queued for a shard.
 #[derive(Default)]
@@ -36,20 +36,20 @@ impl Inbox for ShardInbox {
 /// The outgoing message batches and their receivers' acknowledgements.
 #[derive(Default)]
 pub struct MessageQueues {
-    handed_in: Queue<(MessageBatch, u32, AckCallback)>,
-    said: Arc<Queue<(u64, Option<Ack>)>>,
+    outgoing: Queue<(MessageBatch, u32, AckCallback)>,
+    acks: Arc<Queue<(u64, Option<Ack>)>>,
 }
 
 /// The message batches in flight, by number. The sender of each gets its result once.
 #[derive(Default)]
 pub struct BatchesInFlight {
     batches: BTreeMap<u64, (MessageBatch, Option<AckCallback>)>,
-    made: u64,
+    last_id: u64,
 }
 
 impl OutboxRelay for MessageQueues {
     fn send(&self, batch: MessageBatch, tries: u32, done: AckCallback) {
-        self.handed_in.put((batch, tries, done));
+        self.outgoing.put((batch, tries, done));
     }
 
     fn launch(&self, _: Launch) {
@@ -62,14 +62,14 @@ impl OutboxRelay for MessageQueues {
 }
 
 impl World {
-    pub(super) fn plan_mail(&mut self) {
+    pub(super) fn schedule_messages(&mut self) {
         let number = self.lives;
-        while let Some((batch, tries, done)) = self.living().mail.handed_in.take() {
-            let under_way = &mut self.living().under_way;
-            under_way.made += 1;
-            let id = under_way.made;
-            under_way.batches.insert(id, (batch, Some(done)));
-            let rest = if tries > 0 { 1_000 * u64::from(tries.min(50)) } else { 0 };
+        while let Some((batch, tries, done)) = self.process_mut().mail.outgoing.take() {
+            let in_flight = &mut self.process_mut().under_way;
+            in_flight.last_id += 1;
+            let id = in_flight.last_id;
+            in_flight.batches.insert(id, (batch, Some(done)));
+            let backoff = if tries > 0 { 1_000 * u64::from(tries.min(50)) } else { 0 };
             let mut copies = 1;
             if self.faulty && self.rng.chance(self.plan.lost_calls_pm) {
                 copies = 0;
@@ -77,46 +77,46 @@ impl World {
                 copies = 2;
             }
             for copy in 0..copies {
-                let mut delay = rest + self.delay(self.plan.network_us);
+                let mut delay = backoff + self.delay(self.plan.network_us);
                 if copy > 0 {
                     delay += self.rng.below(self.plan.copies_late_us_max);
                 }
                 self.at(delay, Event::MessageBatch(number, id));
             }
-            self.at(rest + GIVEN_UP_US, Event::Said(number, id, None));
+            self.at(backoff + ACK_TIMEOUT_US, Event::Said(number, id, None));
         }
-        while let Some((id, receipt)) = self.living().mail.said.take() {
+        while let Some((id, ack)) = self.process_mut().mail.acks.take() {
             if self.faulty && self.rng.chance(self.plan.lost_replies_pm) {
                 continue;
             }
             let delay = self.delay(self.plan.network_us);
-            self.at(delay, Event::Said(number, id, receipt));
+            self.at(delay, Event::Said(number, id, ack));
         }
     }
 
     /// Delivers a message batch to its shard.
-    pub(super) fn batch(&mut self, id: u64) -> Result<(), String> {
-        let Some((batch, _)) = self.living().under_way.batches.get(&id) else { return Ok(()) };
+    pub(super) fn deliver_batch(&mut self, id: u64) -> Result<(), String> {
+        let Some((batch, _)) = self.process_mut().under_way.batches.get(&id) else { return Ok(()) };
         let batch = batch.clone();
         let Some(shard) = shard_of(&batch) else { return Err(format!("no shard for the batch to {:?}", batch.to)) };
         self.counts.parcels += 1;
         let line =
             format!("{:?} gets {} messages of {:?} from {}", batch.to, batch.messages.len(), batch.from, batch.first);
         self.trace.line(self.now, format_args!("{line}"));
-        let said = self.living().mail.said.clone();
-        let reply: AckCallback = Box::new(move |receipt| said.put((id, receipt)));
-        self.living().inbox(shard).batches.put(IncomingBatch { batch, disk_full: None, reply });
+        let acks = self.process_mut().mail.acks.clone();
+        let reply: AckCallback = Box::new(move |ack| acks.put((id, ack)));
+        self.process_mut().inbox(shard).batches.put(IncomingBatch { batch, disk_full: None, reply });
         let delay = self.delay(self.plan.wake_us);
         self.at(delay, Event::Wake(self.lives, shard));
         Ok(())
     }
 
     /// Delivers the result of a message batch to its sender.
-    pub(super) fn said(&mut self, id: u64, receipt: Option<Ack>) -> Result<(), String> {
-        let done = self.living().under_way.batches.get_mut(&id).and_then(|(_, done)| done.take());
+    pub(super) fn deliver_ack(&mut self, id: u64, ack: Option<Ack>) -> Result<(), String> {
+        let done = self.process_mut().under_way.batches.get_mut(&id).and_then(|(_, done)| done.take());
         if let Some(done) = done {
-            self.trace.line(self.now, format_args!("batch {id}: {receipt:?}"));
-            done(receipt);
+            self.trace.line(self.now, format_args!("batch {id}: {ack:?}"));
+            done(ack);
         }
         Ok(())
     }

@@ -91,7 +91,7 @@ impl Unfence {
         for (committed, _) in entries {
             let EntryPayload::Entry(bytes) = &committed.what else { continue };
             let Ok(mut entry) = Entry::decode(bytes.clone()) else { continue };
-            let shard = (leak(&entry.fence.writer), *group);
+            let shard = (static_service_name(&entry.fence.writer), *group);
             let stored = || cluster::runtime::mark(&stores[group], &entry.fence.writer).ok().flatten();
             let mark = self.marks.get(&shard).copied().or_else(|| stored().map(|mark| (mark.epoch, mark.n)));
             if entry.fence.n == 0 {
@@ -107,6 +107,6 @@ impl Unfence {
 }
 
 /// Returns a service's name as a static string, by looking it up among the few known names.
-fn leak(writer: &str) -> &'static str {
+fn static_service_name(writer: &str) -> &'static str {
     super::process::SERVICES.iter().copied().find(|name| *name == writer).unwrap_or("other")
 }

@@ -13,45 +13,45 @@ use wire::ids::{GroupId, Index};
 
 /// The most requests in one iteration of the ready loop. The limit works as in production, but is low enough for the
 /// simulation's small log segments.
-const ASKS_A_TURN: usize = 64;
-const ASK_BYTES_A_TURN: usize = 64 << 10;
+const REQUESTS_PER_TURN: usize = 64;
+const REQUEST_BYTES_PER_TURN: usize = 64 << 10;
 /// The log writes an idle marker after it has been idle for this long.
-const LOG_QUIET_MS: u64 = 200;
+const LOG_IDLE_MS: u64 = 200;
 
 impl World {
-    pub(super) fn living(&mut self) -> &mut NodeProcess {
+    pub(super) fn process_mut(&mut self) -> &mut NodeProcess {
         self.life.as_mut().expect("steps run only while the node's process is running")
     }
 
-    pub(super) fn plan_parts(&mut self) {
+    pub(super) fn schedule_components(&mut self) {
         if self.life.is_none() {
             return;
         }
         let number = self.lives;
-        self.plan_mail();
-        while let Some((shard, word)) = self.living().words.take() {
+        self.schedule_messages();
+        while let Some((shard, event)) = self.process_mut().words.take() {
             let delay = self.delay(self.plan.settle_us);
-            let at = (self.now + delay).max(self.living().settled_at.get(&shard).copied().unwrap_or(0));
-            self.living().settled_at.insert(shard, at);
-            self.at_moment(at, Event::Hear(number, shard, word));
+            let at = (self.now + delay).max(self.process_mut().settled_at.get(&shard).copied().unwrap_or(0));
+            self.process_mut().settled_at.insert(shard, at);
+            self.at_moment(at, Event::Hear(number, shard, event));
         }
-        if !self.living().turn_planned && !self.living().asks.is_empty() {
-            self.living().turn_planned = true;
+        if !self.process_mut().turn_planned && !self.process_mut().asks.is_empty() {
+            self.process_mut().turn_planned = true;
             let delay = self.delay(self.plan.turn_us);
             self.at(delay, Event::Turn(number));
         }
-        if self.living().writing.is_none() && !self.living().log_queue.is_empty() {
-            let jobs = std::mem::take(&mut self.living().log_queue);
-            self.living().writing = Some(jobs);
+        if self.process_mut().writing.is_none() && !self.process_mut().log_queue.is_empty() {
+            let jobs = std::mem::take(&mut self.process_mut().log_queue);
+            self.process_mut().writing = Some(jobs);
             let mut delay = self.delay(self.plan.sync_us);
             if self.faulty && self.rng.chance(self.plan.slow_sync_pm) {
                 delay += self.rng.below(self.plan.slow_sync_us_max);
             }
             self.at(delay, Event::Written(number));
         }
-        if self.living().applying.is_none() && !self.living().apply_queue.is_empty() {
-            let jobs = std::mem::take(&mut self.living().apply_queue);
-            self.living().applying = Some(jobs);
+        if self.process_mut().applying.is_none() && !self.process_mut().apply_queue.is_empty() {
+            let jobs = std::mem::take(&mut self.process_mut().apply_queue);
+            self.process_mut().applying = Some(jobs);
             let delay = self.delay(self.plan.apply_us);
             self.at(delay, Event::Applied(number));
         }
@@ -59,32 +59,32 @@ impl World {
 
     pub(super) fn tick_turn(&mut self) -> Result<(), String> {
         self.turn()?;
-        let next = self.living().ready_loop.core().next_tick().as_micros() as u64;
+        let next = self.process_mut().ready_loop.core().next_tick().as_micros() as u64;
         self.at_moment(next.max(self.now + 1), Event::TickTurn(self.lives));
         Ok(())
     }
 
     pub(super) fn turn(&mut self) -> Result<(), String> {
         let now = self.since_start();
-        let hasty = self.plan.has(Mutant::AckBeforeSync);
-        let life = self.living();
+        let acks_early = self.plan.has(Mutant::AckBeforeSync);
+        let life = self.process_mut();
         life.turn_planned = false;
-        let mut asks = Vec::new();
+        let mut requests = Vec::new();
         let mut bytes = 0;
-        while asks.len() < ASKS_A_TURN && bytes < ASK_BYTES_A_TURN {
-            let Some(ask) = life.asks.take() else { break };
-            bytes += ask.size_bytes();
-            asks.push(ask);
+        while requests.len() < REQUESTS_PER_TURN && bytes < REQUEST_BYTES_PER_TURN {
+            let Some(request) = life.asks.take() else { break };
+            bytes += request.size_bytes();
+            requests.push(request);
         }
         if now >= life.ready_loop.core().next_tick() {
-            asks.push(LoopRequest::Input(Input::Tick));
+            requests.push(LoopRequest::Input(Input::Tick));
         }
         let mut flush = false;
         let mut lines = Vec::new();
-        for job in life.ready_loop.turn(asks, now) {
+        for job in life.ready_loop.turn(requests, now) {
             match job {
                 LoopJob::Log(job) => {
-                    if hasty {
+                    if acks_early {
                         life.asks.put(LoopRequest::Input(Input::Synced(job.id)));
                     }
                     let entries: usize = job.batch.appends.iter().map(|append| append.entries.len()).sum();
@@ -101,14 +101,14 @@ impl World {
             self.counts.purges += purges as u64;
             self.trace.line(self.now, format_args!("batch {id}: {entries} entries, {purges} purges"));
         }
-        self.note_leading();
+        self.record_terms();
         if flush {
             self.at(1, Event::Flush(self.lives));
         }
         Ok(())
     }
 
-    fn note_leading(&mut self) {
+    fn record_terms(&mut self) {
         let Some(life) = &self.life else { return };
         let leading: Vec<_> =
             life.groups.iter().map(|(id, group)| (id.0, group.leading().map_or(0, |t| t.0))).collect();
@@ -118,25 +118,25 @@ impl World {
         }
     }
 
-    pub(super) fn written(&mut self) -> Result<(), String> {
-        let hasty = self.plan.has(Mutant::AckBeforeSync);
-        let life = self.living();
+    pub(super) fn finish_write(&mut self) -> Result<(), String> {
+        let acks_early = self.plan.has(Mutant::AckBeforeSync);
+        let life = self.process_mut();
         let jobs = life.writing.take().unwrap_or_default();
         let entries = jobs.len();
         match life.writer.write(jobs) {
-            Ok(ids) if hasty => drop(ids),
+            Ok(ids) if acks_early => drop(ids),
             Ok(ids) => ids.into_iter().for_each(|id| life.asks.put(LoopRequest::Input(Input::Synced(id)))),
             Err(fatal) => return self.fatal(fatal),
         }
         self.trace.line(self.now, format_args!("wrote {entries} batches"));
-        if self.living().log_queue.is_empty() {
-            self.at(LOG_QUIET_MS * MS, Event::Seal(self.lives));
+        if self.process_mut().log_queue.is_empty() {
+            self.at(LOG_IDLE_MS * MS, Event::Seal(self.lives));
         }
         Ok(())
     }
 
-    pub(super) fn seal(&mut self) -> Result<(), String> {
-        let life = self.living();
+    pub(super) fn write_idle_marker(&mut self) -> Result<(), String> {
+        let life = self.process_mut();
         if life.writing.is_some() || !life.log_queue.is_empty() {
             return Ok(());
         }
@@ -146,9 +146,9 @@ impl World {
         }
     }
 
-    pub(super) fn applied(&mut self) -> Result<(), String> {
+    pub(super) fn finish_apply(&mut self) -> Result<(), String> {
         let unfenced = self.plan.has(Mutant::NoFence);
-        let life = self.living();
+        let life = self.process_mut();
         let mut jobs = life.applying.take().unwrap_or_default();
         if unfenced {
             jobs.iter_mut().for_each(|job| life.unfence.rewrite(&life.stores, job));
@@ -166,22 +166,22 @@ impl World {
 
     pub(super) fn flush(&mut self) -> Result<(), String> {
         let (number, every) = (self.lives, self.plan.flush_every_ms);
-        if every > 0 && !self.living().flushing {
-            self.living().flushing = true;
-            let applied = self.living().stores.iter().map(|(id, store)| (*id, store.state().applied)).collect();
+        if every > 0 && !self.process_mut().flushing {
+            self.process_mut().flushing = true;
+            let applied = self.process_mut().stores.iter().map(|(id, store)| (*id, store.state().applied)).collect();
             let delay = self.delay(self.plan.sync_us);
             self.at(delay, Event::Flushed(number, applied));
         }
         Ok(())
     }
 
-    pub(super) fn flushed(&mut self, applied: BTreeMap<GroupId, Index>) -> Result<(), String> {
-        self.living().flushing = false;
+    pub(super) fn finish_flush(&mut self, applied: BTreeMap<GroupId, Index>) -> Result<(), String> {
+        self.process_mut().flushing = false;
         if let Err(error) = self.engine.flush() {
             return self.fatal(error.into());
         }
         self.trace.line(self.now, format_args!("flushed"));
-        let life = self.living();
+        let life = self.process_mut();
         for (group, index) in applied {
             life.asks.put(LoopRequest::Input(Input::Flushed { group, index }));
         }
@@ -189,15 +189,15 @@ impl World {
         Ok(())
     }
 
-    pub(super) fn hear(&mut self, shard: ShardId, word: ShardEvent) -> Result<(), String> {
-        if let ShardEvent::Ended(ProposalOutcome { how: Settled::NotRun, .. }) = word {
+    pub(super) fn deliver_shard_event(&mut self, shard: ShardId, event: ShardEvent) -> Result<(), String> {
+        if let ShardEvent::Ended(ProposalOutcome { how: Settled::NotRun, .. }) = event {
             self.counts.proposals_lost += 1;
         }
-        self.trace.line(self.now, format_args!("{shard:?} hears {word:?}"));
+        self.trace.line(self.now, format_args!("{shard:?} hears {event:?}"));
         let now = self.moment();
         // The events of a dropped shard reach its successor, which must ignore them.
-        if let Some(host) = self.living().hosts.get_mut(&shard) {
-            host.handle_events([word], now);
+        if let Some(host) = self.process_mut().hosts.get_mut(&shard) {
+            host.handle_events([event], now);
         }
         Ok(())
     }
@@ -205,14 +205,14 @@ impl World {
     pub(super) fn wake(&mut self, shard: ShardId) -> Result<(), String> {
         let now = self.moment();
         let plan = self.plan.clone();
-        self.living().host(&plan, shard).advance(now);
+        self.process_mut().host(&plan, shard).advance(now);
         Ok(())
     }
 
     pub(super) fn sweep(&mut self) -> Result<(), String> {
         let now = self.moment();
         let plan = self.plan.clone();
-        let life = self.living();
+        let life = self.process_mut();
         let shards: Vec<ShardId> = super::process::SERVICES
             .iter()
             .flat_map(|service| life.stores.keys().map(move |group| (*service, *group)))

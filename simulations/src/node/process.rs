@@ -129,8 +129,8 @@ impl NodeProcess {
         let send = sender(asks.clone(), turned_away.clone());
         let groups = parts.handles(send).into_iter().map(|(id, handle)| {
             let handle: Arc<dyn Group> = Arc::new(handle);
-            let hasty = plan.has(Mutant::ReplyBeforeApplied);
-            (id, if hasty { Arc::new(EarlyReplyGroup(handle)) as Arc<dyn Group> } else { handle })
+            let replies_early = plan.has(Mutant::ReplyBeforeApplied);
+            (id, if replies_early { Arc::new(EarlyReplyGroup(handle)) as Arc<dyn Group> } else { handle })
         });
         let groups = groups.collect();
         let mut hand = SlewedClock::new(wall_ns, now);
@@ -179,7 +179,7 @@ impl NodeProcess {
     pub fn host(&mut self, plan: &Plan, shard: ShardId) -> &mut ShardDriver {
         if !self.hosts.contains_key(&shard) {
             self.shards_made += 1;
-            let place = ShardConfig {
+            let config = ShardConfig {
                 service: Arc::new(service(shard.0)),
                 group: self.groups[&shard.1].clone(),
                 rows: cluster::runtime::ReplicaCell::of(self.stores[&shard.1].clone()),
@@ -189,10 +189,10 @@ impl NodeProcess {
                 public_url: "".into(),
                 key: [3; 32],
             };
-            let words = self.words.clone();
-            let post: EventCallback = Arc::new(move |word| words.put((shard, word)));
+            let events = self.words.clone();
+            let on_event: EventCallback = Arc::new(move |event| events.put((shard, event)));
             let random = StdRng::seed_from_u64(plan.seed ^ (self.number << 40) ^ (self.shards_made << 20));
-            let mut driver = ShardDriver::new(place, post, random)
+            let mut driver = ShardDriver::new(config, on_event, random)
                 .with_mutants(Mutant::of_shards(plan.mutant))
                 .with_local_messages_max(crate::local_messages_max(plan.seed));
             // For every second seed, some shards start with an older format than their previous instances may have
@@ -207,13 +207,13 @@ impl NodeProcess {
 
 /// Returns a sender that works like the production one, but can be made to reject requests as a stopping node does.
 fn sender(asks: Arc<Queue<LoopRequest>>, turned_away: Arc<Mutex<u32>>) -> SendRequest {
-    Arc::new(move |ask| {
+    Arc::new(move |request| {
         let mut left = turned_away.lock().unwrap_or_else(PoisonError::into_inner);
-        if *left > 0 && matches!(ask, LoopRequest::Propose { .. }) {
+        if *left > 0 && matches!(request, LoopRequest::Propose { .. }) {
             *left -= 1;
-            return Some(ask);
+            return Some(request);
         }
-        asks.put(ask);
+        asks.put(request);
         None
     })
 }

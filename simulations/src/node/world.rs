@@ -118,17 +118,17 @@ impl World {
     pub fn moment(&mut self) -> Now {
         let (wall, since) = (self.clocks.wall_ns(self.now), self.since_start());
         let instant = self.clocks.instant(self.now);
-        let honest = !self.plan.has(super::mutants::Mutant::WallClock);
+        let uses_slewed_clock = !self.plan.has(super::mutants::Mutant::WallClock);
         let time = match &mut self.life {
-            Some(life) if honest => life.hand.move_to(wall, since),
+            Some(life) if uses_slewed_clock => life.hand.move_to(wall, since),
             _ => wire::Rfc3339(wall),
         };
         Now { time, instant }
     }
 
-    /// Runs all events up to the time `until`, or stops earlier once `enough` returns true.
-    pub fn run_until(&mut self, until: u64, enough: impl Fn(&World) -> bool) -> Result<(), String> {
-        while !enough(self) {
+    /// Runs all events up to the time `until`, or stops earlier once `condition` returns true.
+    pub fn run_until(&mut self, until: u64, condition: impl Fn(&World) -> bool) -> Result<(), String> {
+        while !condition(self) {
             let Some(entry) = self.queue.first_entry().filter(|entry| entry.key().0 <= until) else {
                 self.now = until;
                 return Ok(());
@@ -136,7 +136,7 @@ impl World {
             let ((when, _), event) = entry.remove_entry();
             self.now = when;
             self.step(event)?;
-            self.pick_up()?;
+            self.dispatch_output()?;
         }
         Ok(())
     }
@@ -155,8 +155,8 @@ impl World {
             Event::Send(call) => self.send(call),
             Event::Deliver(attempt) => self.deliver(attempt),
             Event::GiveUp(attempt) => self.give_up(attempt),
-            Event::Look => self.look_at_rows(),
-            Event::Fault(fault) => self.strike(fault),
+            Event::Look => self.check_wallets(),
+            Event::Fault(fault) => self.inject_fault(fault),
             Event::Turn(life)
             | Event::TickTurn(life)
             | Event::Written(life)
@@ -175,14 +175,14 @@ impl World {
             }
             Event::Turn(_) => self.turn(),
             Event::TickTurn(_) => self.tick_turn(),
-            Event::Written(_) => self.written(),
-            Event::Applied(_) => self.applied(),
+            Event::Written(_) => self.finish_write(),
+            Event::Applied(_) => self.finish_apply(),
             Event::Flush(_) => self.flush(),
-            Event::Flushed(_, applied) => self.flushed(applied),
-            Event::Seal(_) => self.seal(),
-            Event::Hear(_, shard, word) => self.hear(shard, word),
-            Event::MessageBatch(_, id) => self.batch(id),
-            Event::Said(_, id, receipt) => self.said(id, receipt),
+            Event::Flushed(_, applied) => self.finish_flush(applied),
+            Event::Seal(_) => self.write_idle_marker(),
+            Event::Hear(_, shard, event) => self.deliver_shard_event(shard, event),
+            Event::MessageBatch(_, id) => self.deliver_batch(id),
+            Event::Said(_, id, ack) => self.deliver_ack(id, ack),
             Event::Wake(_, shard) => self.wake(shard),
             Event::Sweep(_) => self.sweep(),
         }
@@ -190,9 +190,9 @@ impl World {
 
     /// Dispatches the output of the last step: events to shards, requests to the consensus loop, jobs to the log writer
     /// and the applier, and replies to clients.
-    fn pick_up(&mut self) -> Result<(), String> {
-        self.plan_parts();
-        self.hear_reads()?;
-        self.hear_answers()
+    fn dispatch_output(&mut self) -> Result<(), String> {
+        self.schedule_components();
+        self.answer_finished_reads()?;
+        self.collect_replies()
     }
 }

@@ -28,17 +28,17 @@ fn decades(values: impl Iterator<Item = f64>) -> (i32, i32) {
 
 pub fn draw(title: &str, lines: &[Series]) -> String {
     let points = || lines.iter().flat_map(|line| &line.points);
-    let (across, up) = (decades(points().map(|(x, _)| *x)), decades(points().map(|(_, y)| *y)));
+    let (x_decades, y_decades) = (decades(points().map(|(x, _)| *x)), decades(points().map(|(_, y)| *y)));
     let place = |value: f64, (low, high): (i32, i32), from: f64, to: f64| {
         from + (value.log10() - f64::from(low)) / f64::from(high - low) * (to - from)
     };
-    let x = |value: f64| place(value, across, LEFT, RIGHT);
-    let y = |value: f64| place(value, up, BOTTOM, TOP);
+    let x = |value: f64| place(value, x_decades, LEFT, RIGHT);
+    let y = |value: f64| place(value, y_decades, BOTTOM, TOP);
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" font-family=\"sans-serif\" font-size=\"12\">\n\
          <rect width=\"{WIDTH}\" height=\"{HEIGHT}\" fill=\"#fff\"/>\n<text x=\"{LEFT}\" y=\"22\" font-size=\"15\">{title}</text>\n"
     );
-    for decade in up.0..=up.1 {
+    for decade in y_decades.0..=y_decades.1 {
         let at = y(10f64.powi(decade));
         let _ = writeln!(
             svg,
@@ -48,7 +48,7 @@ pub fn draw(title: &str, lines: &[Series]) -> String {
             short(decade)
         );
     }
-    for decade in across.0..=across.1 {
+    for decade in x_decades.0..=x_decades.1 {
         let at = x(10f64.powi(decade));
         let _ = writeln!(
             svg,

@@ -25,7 +25,7 @@ const MEASURED_PERIOD: Duration = Duration::from_secs(2);
 
 pub struct Gossip {
     /// The traffic that one node sends.
-    pub bytes_a_second: f64,
+    pub bytes_per_second: f64,
     /// The time until all nodes know of a node that has just started.
     pub spread_ms: u64,
 }
@@ -46,16 +46,16 @@ struct Net {
 
 struct SimulatedSocket {
     net: Net,
-    here: SocketAddr,
+    local_addr: SocketAddr,
     inbox: UnboundedReceiver<(SocketAddr, ChitchatMessage)>,
 }
 
 #[async_trait]
 impl Transport for Net {
-    async fn open(&self, here: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
+    async fn open(&self, local_addr: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
         let (sender, inbox) = unbounded_channel();
-        self.inboxes.lock().unwrap_or_else(PoisonError::into_inner).insert(here, sender);
-        Ok(Box::new(SimulatedSocket { net: self.clone(), here, inbox }))
+        self.inboxes.lock().unwrap_or_else(PoisonError::into_inner).insert(local_addr, sender);
+        Ok(Box::new(SimulatedSocket { net: self.clone(), local_addr, inbox }))
     }
 }
 
@@ -66,7 +66,7 @@ impl Socket for SimulatedSocket {
         let inboxes = self.net.inboxes.lock().unwrap_or_else(PoisonError::into_inner);
         // A message to a node that is gone is dropped.
         if let Some(inbox) = inboxes.get(&to) {
-            let _ = inbox.send((self.here, message));
+            let _ = inbox.send((self.local_addr, message));
         }
         Ok(())
     }
@@ -92,7 +92,7 @@ pub fn measure(nodes: usize) -> Gossip {
         all.push(start(&net, nodes).await);
         wait_until_all_know(&all, nodes + 1).await;
         let spread_ms = began.elapsed().as_millis() as u64;
-        Gossip { bytes_a_second: sent as f64 / MEASURED_PERIOD.as_secs_f64() / nodes as f64, spread_ms }
+        Gossip { bytes_per_second: sent as f64 / MEASURED_PERIOD.as_secs_f64() / nodes as f64, spread_ms }
     })
 }
 

@@ -27,7 +27,7 @@ pub fn run(folder: &Path) -> std::io::Result<()> {
         let placed = &placed[at];
         let (traffic, spread) = match gossiped.get(at) {
             Some(gossip) => {
-                (format!("{}/s", bytes(gossip.bytes_a_second)), format!("{:.1} s", gossip.spread_ms as f64 / 1000.0))
+                (format!("{}/s", bytes(gossip.bytes_per_second)), format!("{:.1} s", gossip.spread_ms as f64 / 1000.0))
             }
             None => ("—".into(), "—".into()),
         };
@@ -35,8 +35,8 @@ pub fn run(folder: &Path) -> std::io::Result<()> {
             "| {nodes} | {traffic} | {spread} | {} | {} | {}–{} | {} | {:.2} % | {:.1} ms |",
             bytes(gossip::digest_bytes(*nodes)),
             bytes(placed.meta_bytes as f64),
-            placed.least,
-            placed.most,
+            placed.replicas_min,
+            placed.replicas_max,
             placed.moved,
             placed.leaderless * 100.0,
             placed.plan_ms,
@@ -45,7 +45,7 @@ pub fn run(folder: &Path) -> std::io::Result<()> {
     let xs = |of: usize| NODES[..of].iter().map(|nodes| *nodes as f64);
     let line = |name, ys: Vec<f64>| Series { name, points: xs(ys.len()).zip(ys).collect() };
     std::fs::create_dir_all(folder)?;
-    let traffic = line("gossip a node, bytes/s", gossiped.iter().map(|gossip| gossip.bytes_a_second).collect());
+    let traffic = line("gossip a node, bytes/s", gossiped.iter().map(|gossip| gossip.bytes_per_second).collect());
     let topology = line("topology, bytes", placed.iter().map(|placed| placed.meta_bytes as f64).collect());
     let digest = line("a digest, bytes", NODES.iter().map(|nodes| gossip::digest_bytes(*nodes)).collect());
     let limit = line("the largest datagram", NODES.iter().map(|_| gossip::DATAGRAM).collect());
@@ -55,10 +55,10 @@ pub fn run(folder: &Path) -> std::io::Result<()> {
     std::fs::write(folder.join("time.svg"), chart::draw("Milliseconds, by nodes", &[plan, spread]))
 }
 
-fn bytes(many: f64) -> String {
-    match many {
-        many if many < 1e3 => format!("{many:.0} B"),
-        many if many < 1e6 => format!("{:.1} kB", many / 1e3),
-        many => format!("{:.1} MB", many / 1e6),
+fn bytes(count: f64) -> String {
+    match count {
+        count if count < 1e3 => format!("{count:.0} B"),
+        count if count < 1e6 => format!("{:.1} kB", count / 1e3),
+        count => format!("{:.1} MB", count / 1e6),
     }
 }

@@ -9,9 +9,9 @@ use wire::ids::{Incarnation, NodeId};
 
 /// The measurements for one cluster size, with the maximum number of groups.
 pub struct Placement {
-    /// The fewest replicas on any node. `most` is the highest number.
-    pub least: usize,
-    pub most: usize,
+    /// The fewest replicas on any node. `replicas_max` is the highest number.
+    pub replicas_min: usize,
+    pub replicas_max: usize,
     /// The number of replicas that move when one more node joins.
     pub moved: usize,
     /// The share of groups that the busiest node leads. These groups must wait for an election if that node dies.
@@ -29,7 +29,7 @@ pub fn measure(nodes: usize) -> Placement {
     settle(&mut meta);
     let mut held: BTreeMap<NodeId, usize> = meta.nodes.iter().map(|row| (row.node, 0)).collect();
     meta.topology.placed.iter().for_each(|placed| *held.entry(placed.node).or_default() += 1);
-    let (least, most) = (held.values().min().copied().unwrap_or(0), held.values().max().copied().unwrap_or(0));
+    let (replicas_min, replicas_max) = (held.values().min().copied().unwrap_or(0), held.values().max().copied().unwrap_or(0));
     let groups = usize::from(GROUPS_MAX) + 1;
     let meta_bytes = wire::codec::encode(&meta).map_or(0, |bytes| bytes.len());
     join(&mut meta);
@@ -40,7 +40,7 @@ pub fn measure(nodes: usize) -> Placement {
     // Leaders are spread evenly over the nodes that hold replicas.
     let holders = held.values().filter(|held| **held > 0).count().max(1);
     let leaderless = groups.div_ceil(holders) as f64 / groups as f64;
-    Placement { least, most, moved, leaderless, meta_bytes, plan_ms }
+    Placement { replicas_min, replicas_max, moved, leaderless, meta_bytes, plan_ms }
 }
 
 fn join(meta: &mut Meta) {

@@ -1,6 +1,6 @@
 //! Several accounts use the same key concurrently. None may read, overwrite or list another's row.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::Run;
 use futures::future::try_join_all;
 use services::cache::{GetRequest, ListKeysRequest, SetRequest};
@@ -16,15 +16,15 @@ pub async fn run(run: Run) -> Result<(), String> {
 async fn work(run: &Run, account: &str) -> Result<(), String> {
     let client = run.client(account);
     let set = |key: &str, value: &str| SetRequest { key: key.into(), value: value.into(), ..Default::default() };
-    sure("a write", client.call(set(account, "mine")).await)?;
+    must_succeed("a write", client.call(set(account, "mine")).await)?;
     for n in (0..u64::MAX).take_while(|n| *n == 0 || run.goes_on()) {
         let value = format!("{account}/{n}");
-        sure("a write", client.call(set(KEY, &value)).await)?;
+        must_succeed("a write", client.call(set(KEY, &value)).await)?;
         run.pause(600).await;
-        let found = sure("a read", client.call(GetRequest { key: KEY.into() }).await)?.value;
-        let keys = sure("a list", client.call(ListKeysRequest::default()).await)?.keys;
+        let found = must_succeed("a read", client.call(GetRequest { key: KEY.into() }).await)?.value;
+        let keys = must_succeed("a list", client.call(ListKeysRequest::default()).await)?.keys;
         if found != value || keys != [account, KEY] {
-            return broken(format!("{account} wrote {value:?}, reads {found:?} and lists {keys:?}"));
+            return violation(format!("{account} wrote {value:?}, reads {found:?} and lists {keys:?}"));
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 //! The total balance is preserved, every retry gets the same reply, each sender's messages arrive once and in order,
 //! and a message is never handled by code that is older than the last deploy before it.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::bank_class::{Account, CLASS, run_turn};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all, try_join4};
@@ -44,13 +44,13 @@ impl Bank {
     async fn deploy(&self) -> Result<(), String> {
         if self.has_workers {
             let request = DeployRequest::default().runtime("worker".into()).class(CLASS.into()).timeout(1);
-            return sure("a deploy", self.client.call(request).await).map(drop);
+            return must_succeed("a deploy", self.client.call(request).await).map(drop);
         }
         let version = self.deployed.load(Relaxed) + 1;
         loop {
             match self.client.call(DeployRequest::default().source(version.to_string())).await {
                 Err(error) if error.is(&BUSY) => {}
-                reply => return sure("a deploy", reply).map(|_| self.deployed.store(version, Relaxed)),
+                reply => return must_succeed("a deploy", reply).map(|_| self.deployed.store(version, Relaxed)),
             }
         }
     }
@@ -70,7 +70,7 @@ impl Bank {
             number += 1;
             let args = json!({"amount": DEPOSIT, "number": number, "deployed": self.deployed.load(Relaxed)});
             let request = SendRequest::default().class(CLASS.into()).key(key.into()).method("deposit".into());
-            sure("a deposit", self.client.call(request.args(Json(args))).await)?;
+            must_succeed("a deposit", self.client.call(request.args(Json(args))).await)?;
             self.run.pause(1500).await;
         }
         Ok(number * DEPOSIT)
@@ -86,21 +86,21 @@ impl Bank {
             let request = CallRequest::default().class(CLASS.into()).key(pick(&KEYS)).args(Json(args));
             let request = request.method(pick(&["transfer", "transfer", "transfer_later", "pay"]));
             let request = request.context(Context { request_id: id.clone(), ..Context::default() });
-            let (first, second) = try_join(self.answer(&id, &request), self.answer(&id, &request)).await?;
-            let third = self.answer(&id, &request).await?;
+            let (first, second) = try_join(self.call_until_answered(&id, &request), self.call_until_answered(&id, &request)).await?;
+            let third = self.call_until_answered(&id, &request).await?;
             if (first != second || first != third) && !self.run.leapt() {
-                return broken(format!("the call {id} was answered with {first:?}, {second:?} and {third:?}"));
+                return violation(format!("the call {id} was answered with {first:?}, {second:?} and {third:?}"));
             }
             self.run.pause(600).await;
         }
         Ok(())
     }
 
-    async fn answer(&self, id: &str, request: &CallRequest) -> Result<Result<CallResponse, Error>, String> {
+    async fn call_until_answered(&self, id: &str, request: &CallRequest) -> Result<Result<CallResponse, Error>, String> {
         loop {
             match self.client.try_once(id, Duration::from_secs(4), request.clone()).await {
                 Err(error) if !error.is_refusal() => self.run.pause(300).await,
-                Err(error) if error.reason != "insufficient" && !error.is(&CRASHED) => return sure(id, Err(error)),
+                Err(error) if error.reason != "insufficient" && !error.is(&CRASHED) => return must_succeed(id, Err(error)),
                 answer => return Ok(answer),
             }
         }
@@ -111,7 +111,7 @@ impl Bank {
     async fn work(&self) -> Result<(), String> {
         while !self.is_over.load(Relaxed) {
             let take = TakeRequest::default().class(CLASS.into()).wait(1);
-            for turn in sure("Take", self.client.call(take).await)?.turns {
+            for turn in must_succeed("Take", self.client.call(take).await)?.turns {
                 match if self.run.goes_on() { self.run.between(0, 30) } else { 2 } {
                     0 => continue,
                     1 => self.run.pause(6000).await,
@@ -119,7 +119,7 @@ impl Bank {
                 }
                 let (state, outcomes) = run_turn(&turn, 0, self.run.between(0, 1 << 40));
                 let commit = CommitRequest::default().class(turn.class).key(turn.key).revision(turn.revision);
-                sure("a commit", self.client.call(commit.state(state).outcomes(outcomes)).await)?;
+                must_succeed("a commit", self.client.call(commit.state(state).outcomes(outcomes)).await)?;
             }
         }
         Ok(())
@@ -138,7 +138,7 @@ impl Bank {
                 let found = match self.client.call(InspectRequest::default().class(CLASS.into()).key(key.into())).await
                 {
                     Err(error) if error.is(&NOT_FOUND) => InspectResponse::default(),
-                    found => sure("an inspection", found)?,
+                    found => must_succeed("an inspection", found)?,
                 };
                 let Actor { waiting, timers, calls, dead_letters, .. } = found.actor;
                 is_idle &= waiting + timers + calls + dead_letters == 0;
@@ -150,12 +150,12 @@ impl Bank {
                 sum += account.balance;
                 accounts.push(account);
             }
-            sum += sure("a balance", self.client.call(wallet::BalanceRequest::default()).await)?.balance;
+            sum += must_succeed("a balance", self.client.call(wallet::BalanceRequest::default()).await)?.balance;
             for account in &accounts {
                 // A replayed dead letter arrives out of order, so the order is checked only if none was replayed.
                 let out_of_order = account.out_of_order.as_ref().filter(|_| !has_replayed && is_idle);
                 if let Some(why) = account.old_code.as_ref().or(out_of_order) {
-                    return broken(why.clone());
+                    return violation(why.clone());
                 }
             }
             if is_idle && sum == deposited && accounts.iter().all(|account| account.unanswered == 0) {
@@ -164,7 +164,7 @@ impl Bank {
             // The sum may be too small because a message is still in transit. It may be too large because money moved
             // between the reads and was counted twice, so that is a violation only if the accounts stay unchanged.
             if is_idle && sum > deposited && self.stays_idle(&accounts).await? {
-                return broken(format!("{deposited} was deposited, but the bank holds {sum}"));
+                return violation(format!("{deposited} was deposited, but the bank holds {sum}"));
             }
             self.run.pause(2000).await;
         }
@@ -173,7 +173,7 @@ impl Bank {
     async fn stays_idle(&self, accounts: &[Account]) -> Result<bool, String> {
         for (key, account) in KEYS.iter().zip(accounts) {
             let request = InspectRequest::default().class(CLASS.into()).key(key.to_string());
-            if sure("an inspection", self.client.call(request).await)?.state.0 != json!(account) {
+            if must_succeed("an inspection", self.client.call(request).await)?.state.0 != json!(account) {
                 return Ok(false);
             }
         }
@@ -183,9 +183,9 @@ impl Bank {
     /// Replays the messages that carry money, and deletes those whose callers were told that they had failed.
     async fn settle_dead_letters(&self, key: &str) -> Result<(), String> {
         let list = DeadLettersRequest::default().class(CLASS.into()).key(key.into());
-        for DeadLetter { id, message, error, .. } in sure("a list", self.client.call(list).await)?.dead_letters {
+        for DeadLetter { id, message, error, .. } in must_succeed("a list", self.client.call(list).await)?.dead_letters {
             if error.reason != CRASHED.word {
-                return broken(format!("{} became a dead letter: {error:?}", message.method));
+                return violation(format!("{} became a dead letter: {error:?}", message.method));
             }
             let (class, key) = (CLASS.to_string(), key.to_string());
             let counts = match message.method.as_str() {
@@ -194,7 +194,7 @@ impl Bank {
                 }
                 _ => self.client.call(DeleteDeadLettersRequest::default().class(class).key(key).id(id)).await,
             };
-            sure("a dead letter", counts)?;
+            must_succeed("a dead letter", counts)?;
         }
         Ok(())
     }

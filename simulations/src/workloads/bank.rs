@@ -1,7 +1,7 @@
 //! Clients transfer money between wallets. Whatever fails, no money is created or lost, and each transfer has the
 //! outcome that its sender received (P10).
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
 use services::wallet::{
@@ -11,11 +11,11 @@ use services::wallet::{
 use std::collections::BTreeMap;
 
 const WALLETS: u64 = 4;
-const EACH: i64 = 100;
+const INITIAL_BALANCE: i64 = 100;
 const TELLERS: usize = 3;
 
 /// The id of a wallet that does not exist. Some transfers go to it, and must be refunded.
-pub(super) const ASTRAY: &str = "nobody";
+pub(super) const MISSING_WALLET: &str = "nobody";
 
 /// A transfer and the outcome that its sender received.
 struct SentTransfer {
@@ -23,24 +23,24 @@ struct SentTransfer {
     from: u64,
     to: u64,
     amount: i64,
-    told: TransferOutcome,
+    outcome: TransferOutcome,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum TransferOutcome {
     Done,
     /// The sender was debited and then refunded.
-    CameBack,
+    Refunded,
     Refused,
 }
 
 impl SentTransfer {
     /// Returns the amounts that this transfer adds to a wallet's statement, oldest first.
-    fn leaves_in(&self, wallet: u64) -> Vec<i64> {
-        match self.told {
+    fn entries_in(&self, wallet: u64) -> Vec<i64> {
+        match self.outcome {
             TransferOutcome::Done if self.from == wallet => vec![-self.amount],
             TransferOutcome::Done if self.to == wallet => vec![self.amount],
-            TransferOutcome::CameBack if self.from == wallet => vec![-self.amount, self.amount],
+            TransferOutcome::Refunded if self.from == wallet => vec![-self.amount, self.amount],
             _ => vec![],
         }
     }
@@ -54,9 +54,9 @@ pub async fn run(run: Run) -> Result<(), String> {
 pub async fn audited_by(run: Run, total: fn(&Sums) -> i128) -> Result<(), String> {
     let client = run.client(run.account());
     for wallet in 0..WALLETS {
-        sure("a wallet", client.call(CreateRequest { id: name(wallet), ..Default::default() }).await)?;
-        let credit = CreditRequest { id: name(wallet), amount: EACH, reference: "seed".into(), ..Default::default() };
-        sure("a credit", client.call(credit).await)?;
+        must_succeed("a wallet", client.call(CreateRequest { id: name(wallet), ..Default::default() }).await)?;
+        let credit = CreditRequest { id: name(wallet), amount: INITIAL_BALANCE, reference: "seed".into(), ..Default::default() };
+        must_succeed("a credit", client.call(credit).await)?;
     }
     let tellers = try_join_all((0..TELLERS).map(|teller| work(&run, teller)));
     let (sent, ()) = try_join(tellers, audit(&run, &client, total)).await?;
@@ -75,17 +75,17 @@ async fn work(run: &Run, teller: usize) -> Result<Vec<SentTransfer>, String> {
         let to = (from + run.between(1, WALLETS - 1)) % WALLETS;
         let amount = run.between(1, 40) as i64;
         let reference = format!("{teller}/{}", all.len());
-        let to_id = if run.between(0, 7) == 0 { ASTRAY.to_string() } else { name(to) };
-        let (from_id, astray) = (name(from), to_id == ASTRAY);
+        let to_id = if run.between(0, 7) == 0 { MISSING_WALLET.to_string() } else { name(to) };
+        let (from_id, is_to_missing) = (name(from), to_id == MISSING_WALLET);
         let transfer = TransferRequest { from_id, to_id, amount, reference: reference.clone(), ..Default::default() };
-        let told = match client.call(transfer).await {
-            Ok(_) if astray => return broken("money went to a wallet that does not exist".into()),
+        let outcome = match client.call(transfer).await {
+            Ok(_) if is_to_missing => return violation("money went to a wallet that does not exist".into()),
             Ok(_) => TransferOutcome::Done,
-            Err(error) if error.is(&INVALID_ACCOUNT) && astray => TransferOutcome::CameBack,
+            Err(error) if error.is(&INVALID_ACCOUNT) && is_to_missing => TransferOutcome::Refunded,
             Err(error) if error.is(&INSUFFICIENT_CREDIT) || error.is(&TOO_MANY_TRANSFERS) => TransferOutcome::Refused,
-            Err(error) => return broken(format!("a transfer was refused unexpectedly: {error}")),
+            Err(error) => return violation(format!("a transfer was refused unexpectedly: {error}")),
         };
-        all.push(SentTransfer { reference, from, to, amount, told });
+        all.push(SentTransfer { reference, from, to, amount, outcome });
         run.pause(150).await;
     }
     Ok(all)
@@ -102,8 +102,8 @@ async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(
         let wallets = try_join_all((0..WALLETS).map(read)).await?;
         let sums = services::wallet::reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice())));
         let sums = sums.map_err(|fault| fault.to_string())?;
-        if total(&sums) != i128::from(WALLETS as i64 * EACH) {
-            return broken(format!("an audit found a wrong total: {sums:?}"));
+        if total(&sums) != i128::from(WALLETS as i64 * INITIAL_BALANCE) {
+            return violation(format!("an audit found a wrong total: {sums:?}"));
         }
     }
     Ok(())
@@ -113,41 +113,41 @@ async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(
 async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String> {
     let mut total = 0;
     for wallet in 0..WALLETS {
-        let left = sent.iter().map(|transfer| (transfer.reference.as_str(), transfer.leaves_in(wallet)));
-        let mut due: BTreeMap<&str, Vec<i64>> = left.filter(|(_, left)| !left.is_empty()).collect();
-        let balance = sure("a balance", client.call(BalanceRequest { id: name(wallet) }).await)?.balance;
+        let left = sent.iter().map(|transfer| (transfer.reference.as_str(), transfer.entries_in(wallet)));
+        let mut unmatched: BTreeMap<&str, Vec<i64>> = left.filter(|(_, left)| !left.is_empty()).collect();
+        let balance = must_succeed("a balance", client.call(BalanceRequest { id: name(wallet) }).await)?.balance;
         let entries = entries(client, &name(wallet)).await?;
-        let mut entered: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
+        let mut found: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
         for Transaction { reference, amount, .. } in entries.iter().filter(|entry| entry.reference != "seed") {
-            entered.entry(reference).or_default().push(*amount);
+            found.entry(reference).or_default().push(*amount);
         }
-        for (reference, amounts) in entered {
-            let told = due.remove(reference).unwrap_or_default();
-            if told != amounts {
-                return broken(format!(
-                    "w{wallet} has entries of {amounts:?} for {reference}, but the replies imply {told:?}"
+        for (reference, amounts) in found {
+            let expected = unmatched.remove(reference).unwrap_or_default();
+            if expected != amounts {
+                return violation(format!(
+                    "w{wallet} has entries of {amounts:?} for {reference}, but the replies imply {expected:?}"
                 ));
             }
         }
-        if let Some((reference, amounts)) = due.first_key_value() {
-            return broken(format!("w{wallet} lacks the entries {amounts:?} that the reply to {reference} implies"));
+        if let Some((reference, amounts)) = unmatched.first_key_value() {
+            return violation(format!("w{wallet} lacks the entries {amounts:?} that the reply to {reference} implies"));
         }
         let sum: i64 = entries.iter().map(|entry| entry.amount).sum();
         if sum != balance || balance < 0 {
-            return broken(format!("w{wallet} has a balance of {balance}, but its entries add up to {sum}"));
+            return violation(format!("w{wallet} has a balance of {balance}, but its entries add up to {sum}"));
         }
         total += balance;
     }
-    if total == WALLETS as i64 * EACH { Ok(()) } else { broken(format!("the wallets' total changed to {total}")) }
+    if total == WALLETS as i64 * INITIAL_BALANCE { Ok(()) } else { violation(format!("the wallets' total changed to {total}")) }
 }
 
 pub(super) async fn entries(client: &Client, wallet: &str) -> Result<Vec<Transaction>, String> {
     let mut all = Vec::new();
     let mut cursor = String::new();
     loop {
-        let asked =
+        let request =
             TransactionsRequest { id: wallet.into(), limit: 100, cursor, include_hidden: true, ..Default::default() };
-        let page = sure("a statement", client.call(asked).await)?;
+        let page = must_succeed("a statement", client.call(request).await)?;
         all.extend(page.transactions);
         if page.cursor.is_empty() {
             return Ok(all);

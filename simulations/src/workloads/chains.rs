@@ -1,7 +1,7 @@
 //! Clients send numbers along branching chains of messages. Every number must arrive once, in order, and before its
 //! sender gets the reply. This holds whether the messages are delivered locally or through the outbox (P7, P9).
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::cluster::{Plan, Report, Services, run_with};
 use crate::consensus::Trace;
 use crate::run::Run;
@@ -91,10 +91,10 @@ async fn issue(run: &Run) -> std::result::Result<(), String> {
     while run.goes_on() {
         // Some chains have more messages than a shard delivers locally, so the rest goes through the outbox.
         let request = IssueRequest { entity: "start".into(), count: run.between(1, 12) };
-        let issued = sure("a chain", client.call(request).await)?;
-        let arrived = sure("a read", client.call(LookRequest { entity: "end".into() }).await)?;
+        let issued = must_succeed("a chain", client.call(request).await)?;
+        let arrived = must_succeed("a read", client.call(LookRequest { entity: "end".into() }).await)?;
         if arrived.misplaced > 0 || arrived.next < issued.next {
-            return broken(format!("{} numbers were confirmed, but the last entity has {arrived:?}", issued.next));
+            return violation(format!("{} numbers were confirmed, but the last entity has {arrived:?}", issued.next));
         }
         run.pause(100).await;
     }

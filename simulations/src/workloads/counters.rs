@@ -1,7 +1,7 @@
 //! Many clients increment the same counters. Every reply is a different number, no number is skipped, and no client
 //! sees a counter decrease.
 
-use super::{lock, sure};
+use super::{lock, must_succeed};
 use crate::oracle::Counter;
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
@@ -16,7 +16,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     let clients: Vec<Client> = (0..CLIENTS).map(|_| run.client(run.account())).collect();
     try_join_all(clients.iter().map(|client| count(&run, client, &counters))).await?;
     for (key, counter) in counters.iter().enumerate() {
-        raise(&clients[0], key, 0, counter).await?;
+        increment(&clients[0], key, 0, counter).await?;
         lock(counter).at_rest().map_err(|why| format!("k{key}: {why}"))?;
     }
     Ok(())
@@ -26,23 +26,23 @@ async fn count(run: &Run, client: &Client, counters: &[Mutex<Counter>]) -> Resul
     while run.goes_on() {
         let key = run.between(0, KEYS - 1) as usize;
         let by = if run.between(0, 2) == 0 { 0 } else { run.between(1, 9) as i64 };
-        raise(client, key, by, &counters[key]).await?;
+        increment(client, key, by, &counters[key]).await?;
         run.pause(80).await;
     }
     Ok(())
 }
 
 /// Increments a counter by `by`. An increment of 0 is a read.
-async fn raise(client: &Client, key: usize, by: i64, counter: &Mutex<Counter>) -> Result<(), String> {
+async fn increment(client: &Client, key: usize, by: i64, counter: &Mutex<Counter>) -> Result<(), String> {
     let floor = lock(counter).floor();
     let value = match by {
         0 => read(client, key).await?,
-        _ => sure("an increment", client.call(IncrementRequest { key: format!("k{key}"), value: by }).await)?.value,
+        _ => must_succeed("an increment", client.call(IncrementRequest { key: format!("k{key}"), value: by }).await)?.value,
     };
     lock(counter).told(value, by, floor).map_err(|why| format!("k{key}: {why}"))
 }
 
 async fn read(client: &Client, key: usize) -> Result<i64, String> {
-    let value = sure("a read", client.call(GetRequest { key: format!("k{key}") }).await)?.value;
+    let value = must_succeed("a read", client.call(GetRequest { key: format!("k{key}") }).await)?.value;
     if value.is_empty() { Ok(0) } else { value.parse().map_err(|_| format!("k{key} is {value:?}")) }
 }

@@ -1,7 +1,7 @@
 //! Several clients edit the same note, list, contact and comment. No update is lost or applied twice, and the change
 //! feed delivers each update of the note once and in order, although connections break.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
 use services::{comments, contact, lists, notes};
@@ -70,20 +70,20 @@ impl Record {
 
 pub async fn run(run: Run) -> Result<(), String> {
     let client = run.client(run.account());
-    let (id, records) = sure("a new record", create(&client).await)?;
+    let (id, records) = must_succeed("a new record", create(&client).await)?;
     let editing = async {
-        let told = try_join_all((0..EDITORS).map(|editor| edit(&run, editor, &records))).await?.concat();
+        let acknowledged = try_join_all((0..EDITORS).map(|editor| edit(&run, editor, &records))).await?.concat();
         for (at, record) in records.iter().enumerate() {
-            let (text, _) = sure("a read", record.read(&client).await)?;
-            let mut has: Vec<&str> = text.split_whitespace().collect();
-            let mut added: Vec<&str> = told.iter().filter(|(to, _)| *to == at).map(|(_, word)| word.as_str()).collect();
-            has.sort_unstable();
+            let (text, _) = must_succeed("a read", record.read(&client).await)?;
+            let mut found: Vec<&str> = text.split_whitespace().collect();
+            let mut added: Vec<&str> = acknowledged.iter().filter(|(to, _)| *to == at).map(|(_, word)| word.as_str()).collect();
+            found.sort_unstable();
             added.sort_unstable();
-            if has != added {
-                return broken(format!("{record:?} has the words {has:?}, expected {added:?}"));
+            if found != added {
+                return violation(format!("{record:?} has the words {found:?}, expected {added:?}"));
             }
         }
-        sure("a delete", client.call(notes::DeleteRequest { id }).await)
+        must_succeed("a delete", client.call(notes::DeleteRequest { id }).await)
     };
     try_join(editing, follow(&run, &client)).await.map(drop)
 }
@@ -104,7 +104,7 @@ async fn edit(run: &Run, editor: usize, records: &[Record; 4]) -> Result<Vec<(us
         let (at, word) = (run.between(0, 3) as usize, format!("{editor}.{}", added.len()));
         match records[at].add(run, &client, &word).await {
             Err(error) if error.is(&notes::STALE_VERSION) => {}
-            answer => added.push(sure("an edit", answer).map(|()| (at, word))?),
+            answer => added.push(must_succeed("an edit", answer).map(|()| (at, word))?),
         }
     }
     Ok(added)
@@ -118,14 +118,14 @@ async fn follow(run: &Run, client: &Client) -> Result<(), String> {
     loop {
         let mut frames = match client.follow(notes::EventsRequest { id: String::new(), after: after.clone() }).await {
             Err(error) if is_over(&error) => return Ok(()),
-            frames => sure("a stream", frames)?,
+            frames => must_succeed("a stream", frames)?,
         };
         while let Some(frame) = frames.next().await.filter(|frame| !frame.as_ref().is_err_and(is_over)) {
-            let notes::EventsResponse { event, note, position } = sure("the next change", frame)?;
+            let notes::EventsResponse { event, note, position } = must_succeed("the next change", frame)?;
             match (event.as_str(), note.version - version) {
                 ("delete", 0) => return Ok(()),
                 ("create" | "update", 1) => (after, version) = (position, note.version),
-                _ => return broken(format!("the {event} of version {} came after version {version}", note.version)),
+                _ => return violation(format!("the {event} of version {} came after version {version}", note.version)),
             }
         }
     }

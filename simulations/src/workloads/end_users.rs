@@ -2,7 +2,7 @@
 //! effect once, a retry must return the first reply, and no user may read or change another user's record. The table is
 //! split after one record, so that the rules are also checked across groups.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
@@ -32,24 +32,24 @@ impl User<'_> {
     ) -> Result<R::Response, String> {
         let (first, retry) = (self.call(id, request.clone()).await, self.call(id, request).await);
         if first != retry {
-            return broken(format!("{id} of {} returned {first:?} and then {retry:?}", self.user.id));
+            return violation(format!("{id} of {} returned {first:?} and then {retry:?}", self.user.id));
         }
-        sure(id, first)
+        must_succeed(id, first)
     }
 }
 
 pub async fn run(run: Run) -> Result<(), String> {
     let (client, db) = (run.client(run.account()), service());
-    sure(
+    must_succeed(
         "a table",
         client.call(ConfigureTableRequest { table: TABLE.into(), split_rows: 1, ..Default::default() }).await,
     )?;
     let own = || "owner == $user".to_string();
     let rules = SetRulesRequest::default().table(TABLE.into()).read(own()).create(own()).update(own()).delete(own());
-    sure("the rules", client.call(rules).await)?;
+    must_succeed("the rules", client.call(rules).await)?;
     for name in USERS {
         let first = CreateRequest { table: TABLE.into(), id: name.into(), record: record(name, 0) };
-        sure("a record", client.call(first).await)?;
+        must_succeed("a record", client.call(first).await)?;
     }
     let user =
         |name: &str| User { client: run.client(run.account()), db: &db, user: EndUser::default().id(name.into()) };
@@ -72,12 +72,12 @@ async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
         me.write(&format!("update-{n}"), update(name)).await?;
         let stolen = me.call(&format!("steal-{n}"), update(other)).await;
         if !stolen.as_ref().is_err_and(|error| error.is(&NOT_ALLOWED)) {
-            return broken(format!("{name} changed the record of {other}: {stolen:?}"));
+            return violation(format!("{name} changed the record of {other}: {stolen:?}"));
         }
-        let page = sure("a read", me.call(&format!("read-{n}"), ReadV2Request::default().table(table())).await)?;
+        let page = must_succeed("a read", me.call(&format!("read-{n}"), ReadV2Request::default().table(table())).await)?;
         let is_current = |found: &JsonObject| found.0["owner"] == name && found.0["n"] == n;
         if page.records.len() != 2 || !page.records.iter().all(is_current) {
-            return broken(format!("round {n}: {name} expected their two current records, but got {:?}", page.records));
+            return violation(format!("round {n}: {name} expected their two current records, but got {:?}", page.records));
         }
         me.write(&format!("delete-{n}"), DeleteRequest { table: table(), id: created, if_version: 0 }).await?;
         run.pause(600).await;

@@ -1,7 +1,7 @@
 //! A client reads a feed while others write to it and connections break. It resumes after its last event, and must
 //! receive every event once and in order.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::{Client, Run};
 use futures::future::{join, try_join_all};
 use services::event::{ConsumeRequest, ConsumeResponse, PublishRequest};
@@ -26,13 +26,13 @@ pub async fn run(run: Run) -> Result<(), String> {
     let (last, read) = (last?, read?);
     let published = published.into_inner().unwrap_or_else(PoisonError::into_inner);
     if read.last().map(|(.., id)| id) != Some(&last) {
-        return broken("the event that was published last was not read last".into());
+        return violation("the event that was published last was not read last".into());
     }
     for (writer, ids) in published.iter().enumerate() {
         let of = read.iter().filter(|(by, ..)| *by == writer as u64);
         let (numbers, read): (Vec<u64>, Vec<&String>) = of.map(|(_, n, id)| (*n, id)).unzip();
         if !numbers.iter().copied().eq(0..numbers.len() as u64) || !read.into_iter().eq(ids) {
-            return broken(format!("writer {writer} published {} events, but the reader got {numbers:?}", ids.len()));
+            return violation(format!("writer {writer} published {} events, but the reader got {numbers:?}", ids.len()));
         }
     }
     Ok(())
@@ -54,7 +54,7 @@ async fn publish(client: &Client, writer: u64, n: u64) -> Result<String, String>
     let fields = [("writer", writer), ("n", n)].map(|(name, value)| (name.to_string(), value.into()));
     let message = JsonObject(fields.into_iter().collect());
     let event = PublishRequest { topic: TOPIC.into(), message, ..Default::default() };
-    Ok(sure("an event", client.call(event).await)?.id)
+    Ok(must_succeed("an event", client.call(event).await)?.id)
 }
 
 /// Reads the events after `after`, up to the final one. Returns the writer, number and id of each.
@@ -62,11 +62,11 @@ async fn read(client: &Client, mut after: String) -> Result<Vec<(u64, u64, Strin
     let mut read = Vec::new();
     loop {
         let from = ConsumeRequest { topic: TOPIC.into(), after: after.clone(), ..Default::default() };
-        let mut events = sure("a stream", client.follow(from).await)?;
+        let mut events = must_succeed("a stream", client.follow(from).await)?;
         while let Some(event) = events.next().await {
-            let ConsumeResponse { id, message, gap, .. } = sure("the next event", event)?;
+            let ConsumeResponse { id, message, gap, .. } = must_succeed("the next event", event)?;
             if gap {
-                return broken(format!("events are missing after {after}"));
+                return violation(format!("events are missing after {after}"));
             }
             let number = |name: &str| message.0.get(name).and_then(|value| value.as_u64()).unwrap_or(u64::MAX);
             let (writer, n) = (number("writer"), number("n"));

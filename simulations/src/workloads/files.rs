@@ -1,7 +1,7 @@
 //! Clients overwrite files while others read them. Every read returns a complete version that is no older than one seen
 //! before.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::Run;
 use futures::future::try_join;
 use services::file::{ReadRequest, Record, SaveRequest};
@@ -18,8 +18,8 @@ pub async fn run(run: Run) -> Result<(), String> {
     let saved = AtomicU64::new(0);
     put(&run, content(0)).await?;
     try_join(write(&run, &saved), read(&run, &saved)).await?;
-    let last = look(&run, saved.load(Ordering::Relaxed)).await?;
-    if last == saved.load(Ordering::Relaxed) { Ok(()) } else { broken(format!("version {last} was never saved")) }
+    let last = read_version(&run, saved.load(Ordering::Relaxed)).await?;
+    if last == saved.load(Ordering::Relaxed) { Ok(()) } else { violation(format!("version {last} was never saved")) }
 }
 
 /// Saves a few files of two pieces each. Each is read while it replaces the previous one, and again afterwards.
@@ -29,11 +29,11 @@ pub async fn pieces(run: Run) -> Result<(), String> {
     for n in (1..4).take_while(|_| run.goes_on()) {
         let ((), meanwhile) = try_join(put(&run, large(n)), get(&run)).await?;
         if meanwhile != large(n - 1) && meanwhile != large(n) {
-            return broken(format!("a read during the save of version {n} returned neither it nor the previous one"));
+            return violation(format!("a read during the save of version {n} returned neither it nor the previous one"));
         }
         run.pause(4000).await;
         if get(&run).await? != large(n) {
-            return broken(format!("version {n} was saved, but a read returned different content"));
+            return violation(format!("version {n} was saved, but a read returned different content"));
         }
     }
     Ok(())
@@ -51,7 +51,7 @@ async fn write(run: &Run, saved: &AtomicU64) -> Result<(), String> {
 
 async fn read(run: &Run, saved: &AtomicU64) -> Result<(), String> {
     while run.goes_on() {
-        look(run, saved.load(Ordering::Relaxed)).await?;
+        read_version(run, saved.load(Ordering::Relaxed)).await?;
         run.pause(400).await;
     }
     Ok(())
@@ -64,21 +64,21 @@ fn content(n: u64) -> String {
 
 async fn put(run: &Run, content: String) -> Result<(), String> {
     let file = Record { project: PROJECT.into(), path: PATH.into(), content, ..Default::default() };
-    sure("a file", run.client(run.account()).call(SaveRequest { file, ..Default::default() }).await).map(drop)
+    must_succeed("a file", run.client(run.account()).call(SaveRequest { file, ..Default::default() }).await).map(drop)
 }
 
 async fn get(run: &Run) -> Result<String, String> {
     let client = run.client(run.account());
     let read = client.call(ReadRequest { project: PROJECT.into(), path: PATH.into() }).await;
-    Ok(sure("a read", read)?.file.content)
+    Ok(must_succeed("a read", read)?.file.content)
 }
 
 /// Reads the file and returns its version. The file must be complete and no older than `floor`.
-async fn look(run: &Run, floor: u64) -> Result<u64, String> {
+async fn read_version(run: &Run, floor: u64) -> Result<u64, String> {
     let found = get(run).await?;
     let n = found.split(' ').next().and_then(|word| word.parse().ok()).unwrap_or(u64::MAX);
     if n == u64::MAX || found != content(n) {
-        return broken(format!("a file of {} bytes is corrupt: it begins with {:.20}", found.len(), found));
+        return violation(format!("a file of {} bytes is corrupt: it begins with {:.20}", found.len(), found));
     }
-    if n < floor { broken(format!("read version {n} after version {floor} was saved")) } else { Ok(n) }
+    if n < floor { violation(format!("read version {n} after version {floor} was saved")) } else { Ok(n) }
 }

@@ -2,7 +2,7 @@
 //! attempted, and all successful attempts return the same response. The exception is a response that was returned while
 //! a disk was full, because it may not have been stored.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::guests::{COUNT, PAY};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join3};
@@ -17,14 +17,14 @@ const BALANCE: i64 = 10_000;
 pub async fn run(run: Run) -> Result<(), String> {
     let client = run.client(run.account());
     let credit = wallet::CreditRequest { amount: BALANCE, reference: "seed".into(), ..Default::default() };
-    sure("a credit", client.call(credit).await)?;
-    sure(
+    must_succeed("a credit", client.call(credit).await)?;
+    must_succeed(
         "a write",
         client.call(cache::SetRequest { key: COUNT.into(), value: "0".into(), ..Default::default() }).await,
     )?;
     for (name, topic) in [(PAY, TOPIC), (COUNT, "")] {
         let deploy = DeployRequest::default().name(name.into()).runtime("js".into()).source(name.into());
-        sure("a deploy", client.call(deploy.topic(topic.into()).context(context(name))).await)?;
+        must_succeed("a deploy", client.call(deploy.topic(topic.into()).context(context(name))).await)?;
     }
     let (called, published, ()) = try_join3(pay(&run, &client), publish(&run, &client), count(&run, &client)).await?;
     let mut orders = [called, published].concat();
@@ -32,7 +32,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     loop {
         let paid = paid_orders(&client).await?;
         if let Some(twice) = paid.windows(2).find(|pair| pair[0] == pair[1]) {
-            return broken(format!("the order {} was paid twice", twice[0]));
+            return violation(format!("the order {} was paid twice", twice[0]));
         }
         // Events may still be waiting for a retry. If an order is never paid, the workload exceeds its time limit.
         if paid == orders || run.leapt() {
@@ -59,7 +59,7 @@ async fn invoke(run: &Run, client: &Client, name: &str, order: &str) -> Result<O
         match client.call(request.clone()).await {
             Err(error) if error.detail.contains("cache.Set #1 with a different body") => return Ok(None),
             Err(error) if error.is(&FAILED) => run.pause(200).await,
-            reply => return Ok(Some(sure("an invocation", reply)?.response)),
+            reply => return Ok(Some(must_succeed("an invocation", reply)?.response)),
         }
     }
 }
@@ -75,7 +75,7 @@ async fn pay(run: &Run, client: &Client) -> Result<Vec<String>, String> {
         let is_stored = run.full_disks() == full_disks;
         let third = attempt().await?;
         if is_stored && (first != second || first != third) {
-            return broken(format!("{order} was answered with {first:?}, {second:?} and {third:?}"));
+            return violation(format!("{order} was answered with {first:?}, {second:?} and {third:?}"));
         }
         orders.push(order);
         run.pause(600).await;
@@ -88,7 +88,7 @@ async fn publish(run: &Run, client: &Client) -> Result<Vec<String>, String> {
     while run.goes_on() || orders.is_empty() {
         let order = format!("event {}", orders.len());
         let event = event::PublishRequest { topic: TOPIC.into(), message: order_request(&order), key: String::new() };
-        sure("an event", client.call(event).await)?;
+        must_succeed("an event", client.call(event).await)?;
         orders.push(order);
         run.pause(2000).await;
     }
@@ -104,11 +104,11 @@ async fn count(run: &Run, client: &Client) -> Result<(), String> {
         let first = invoke(run, client, COUNT, &order).await?;
         let is_stored = run.full_disks() == full_disks;
         if first.is_some() && invoke(run, client, COUNT, &order).await? != first && is_stored {
-            return broken(format!("the retry of {order} did not return {first:?}"));
+            return violation(format!("the retry of {order} did not return {first:?}"));
         }
-        let counted = sure("a read", client.call(cache::GetRequest { key: COUNT.into() }).await)?.value;
+        let counted = must_succeed("a read", client.call(cache::GetRequest { key: COUNT.into() }).await)?.value;
         if counted != n.to_string() {
-            return broken(format!("after {n} invocations the counter is {counted}"));
+            return violation(format!("after {n} invocations the counter is {counted}"));
         }
         run.pause(600).await;
     }
@@ -120,7 +120,7 @@ async fn paid_orders(client: &Client) -> Result<Vec<String>, String> {
     let (mut paid, mut cursor) = (vec![], String::new());
     loop {
         let request = wallet::TransactionsRequest { limit: 100, cursor, include_hidden: true, ..Default::default() };
-        let page = sure("a statement", client.call(request).await)?;
+        let page = must_succeed("a statement", client.call(request).await)?;
         paid.extend(page.transactions.into_iter().filter(|entry| entry.amount < 0).map(|entry| entry.reference));
         if page.cursor.is_empty() {
             paid.sort();

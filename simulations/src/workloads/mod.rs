@@ -128,11 +128,11 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// Returns the error for a violated guarantee.
-fn broken<T>(why: String) -> Result<T, String> {
+fn violation<T>(why: String) -> Result<T, String> {
     Err(why)
 }
 
 /// Turns the error of a call that must succeed into a violation. `what` names the call in the message.
-fn sure<T>(what: &str, answer: Result<T, wire::Error>) -> Result<T, String> {
+fn must_succeed<T>(what: &str, answer: Result<T, wire::Error>) -> Result<T, String> {
     answer.map_err(|error| format!("a call that must succeed was refused ({what}): {error}"))
 }

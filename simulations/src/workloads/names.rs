@@ -1,7 +1,7 @@
 //! Users compete for a few usernames and email addresses (P11). No name ever belongs to two users, a rejected call
 //! changes nothing, and at the end no name is reserved without an owner.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
 use services::user::*;
@@ -22,8 +22,8 @@ pub async fn run(run: Run) -> Result<(), String> {
     let racing = try_join_all((0..CLIENTS).map(|n| race(&run, format!("racer-{n}"), &held)));
     try_join(racing, change_password(&run)).await?;
     let client = run.client(run.account());
-    let heirs = (0..NAMES).map(|n| client.call(sign_up("", names(n, n))));
-    sure("a sign-up with a free name", try_join_all(heirs).await).map(drop)
+    let sign_ups = (0..NAMES).map(|n| client.call(sign_up("", names(n, n))));
+    must_succeed("a sign-up with a free name", try_join_all(sign_ups).await).map(drop)
 }
 
 fn names(username: u64, email: u64) -> Names {
@@ -40,8 +40,8 @@ async fn race(run: &Run, id: String, held: &Mutex<BTreeSet<String>>) -> Result<(
     let held = || held.lock().unwrap_or_else(PoisonError::into_inner);
     let (client, mut own) = (run.client(run.account()), None::<Names>);
     while run.goes_on() || own.is_some() {
-        let leaves = own.is_some() && (!run.goes_on() || run.between(0, 2) == 0);
-        let wanted = (!leaves).then(|| names(run.between(0, NAMES - 1), run.between(0, NAMES - 1)));
+        let deletes = own.is_some() && (!run.goes_on() || run.between(0, 2) == 0);
+        let wanted = (!deletes).then(|| names(run.between(0, NAMES - 1), run.between(0, NAMES - 1)));
         held().retain(|name| own.as_ref().is_none_or(|own| !own.contains(name)));
         let answer = match wanted.clone() {
             None => client.call(DeleteRequest { id: id.clone() }).await.map(drop),
@@ -51,34 +51,34 @@ async fn race(run: &Run, id: String, held: &Mutex<BTreeSet<String>>) -> Result<(
             }
         };
         if !answer.as_ref().is_err_and(|error| error.is(&EMAIL_TAKEN) || error.is(&USERNAME_TAKEN)) {
-            sure("a claim", answer)?;
+            must_succeed("a claim", answer)?;
             own = wanted;
         }
         if let Some(name) = own.iter().flatten().find(|name| !held().insert(name.to_string())) {
-            return broken(format!("{name} belongs to both {id} and another user"));
+            return violation(format!("{name} belongs to both {id} and another user"));
         }
-        compare(&client, &id, &own).await?;
+        check_lookups(&client, &id, &own).await?;
         run.pause(600).await;
     }
     Ok(())
 }
 
 /// Checks that every lookup of the user matches the changes that were acknowledged to its client.
-async fn compare(client: &Client, id: &str, own: &Option<Names>) -> Result<(), String> {
-    let ways = match own.clone() {
+async fn check_lookups(client: &Client, id: &str, own: &Option<Names>) -> Result<(), String> {
+    let lookups = match own.clone() {
         None => vec![ReadRequest { id: id.into(), ..Default::default() }],
         Some([username, email]) => {
             vec![ReadRequest { username, ..Default::default() }, ReadRequest { email, ..Default::default() }]
         }
     };
-    for way in ways {
-        let found = match client.call(way.clone()).await {
+    for lookup in lookups {
+        let found = match client.call(lookup.clone()).await {
             Err(error) if error.is(&NOT_FOUND) => None,
-            answer => Some(sure("a read", answer)?.account),
+            answer => Some(must_succeed("a read", answer)?.account),
         };
         let found = found.map(|user| (user.id, [user.username, user.email]));
         if found != own.clone().map(|own| (id.to_string(), own)) {
-            return broken(format!("{id} should have the names {own:?}, but the lookup {way:?} found {found:?}"));
+            return violation(format!("{id} should have the names {own:?}, but the lookup {lookup:?} found {found:?}"));
         }
     }
     Ok(())
@@ -93,11 +93,11 @@ async fn change_password(run: &Run) -> Result<(), String> {
     let create =
         CreateRequest { username: username.clone(), email, password: old_password.clone(), ..Default::default() };
     run.pause(3000).await;
-    let user_id = sure("a sign-up", client.call(create).await)?.account.id;
+    let user_id = must_succeed("a sign-up", client.call(create).await)?.account.id;
     run.pause(3000).await;
-    sure(
+    must_succeed(
         "a new password",
         client.call(UpdatePasswordRequest { user_id, old_password, new_password, confirm_password }).await,
     )?;
-    sure("a login", client.call(LoginRequest { username, password, ..Default::default() }).await).map(drop)
+    must_succeed("a login", client.call(LoginRequest { username, password, ..Default::default() }).await).map(drop)
 }

@@ -1,7 +1,7 @@
 //! A call races with a request for its outcome (P6). Once the request id is fenced, the answer is final: a `done` call
 //! took effect once, and a `not_seen` call never runs, however late a copy arrives.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::probe::{AppendRequest, LookRequest};
 use crate::run::{Client, Run};
 use actors::system::outcome::OutcomeRequest;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use wire::Outcome;
 
 const ENTITY: &str = "e";
-const TRY: Duration = Duration::from_millis(500);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub async fn run(run: Run) -> Result<(), String> {
     let (client, mut done) = (run.client(run.account()), Vec::new());
@@ -20,8 +20,8 @@ pub async fn run(run: Run) -> Result<(), String> {
         }
         run.pause(600).await;
     }
-    let items = sure("Look", client.call(LookRequest { entity: ENTITY.into() }).await)?.items;
-    if items == done { Ok(()) } else { broken(format!("{done:?} were reported as done, but {items:?} ran")) }
+    let items = must_succeed("Look", client.call(LookRequest { entity: ENTITY.into() }).await)?.items;
+    if items == done { Ok(()) } else { violation(format!("{done:?} were reported as done, but {items:?} ran")) }
 }
 
 /// Runs one race, and returns whether the call was reported as done.
@@ -29,18 +29,18 @@ async fn race(run: &Run, client: &Client, token: u64) -> Result<bool, String> {
     let id = token.to_string();
     let append = || async {
         run.pause(20).await;
-        let answer = client.try_once(&id, TRY, AppendRequest { entity: ENTITY.into(), token }).await;
+        let answer = client.try_once(&id, ATTEMPT_TIMEOUT, AppendRequest { entity: ENTITY.into(), token }).await;
         answer.map(drop).map_err(|error| error.outcome)
     };
     let fence = async {
         run.pause(20).await;
         client.call(OutcomeRequest { id: id.clone(), fence: true, service: "probe".into() }).await
     };
-    let (first, told) = join(append(), fence).await;
-    let (told, late) = (sure("an outcome", told)?, append().await);
-    match told.state.as_str() {
+    let (first, outcome) = join(append(), fence).await;
+    let (outcome, late) = (must_succeed("an outcome", outcome)?, append().await);
+    match outcome.state.as_str() {
         "done" if first != Err(Outcome::NotRun) => Ok(true),
         "not_seen" if first.is_err() && late.is_err() => Ok(false),
-        state => broken(format!("call {token} is {state}, but it got {first:?} and a late duplicate {late:?}")),
+        state => violation(format!("call {token} is {state}, but it got {first:?} and a late duplicate {late:?}")),
     }
 }

@@ -1,7 +1,7 @@
 //! Many clients write the same values. Each write gets a version, each version has one value, and versions never
 //! decrease.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use services::cache::{GetRequest, SetRequest};
@@ -20,13 +20,13 @@ impl Register {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).last_key_value().map_or(0, |(version, _)| *version)
     }
 
-    fn told(&self, version: i64, value: &str, floor: i64) -> Result<(), String> {
+    fn check_reply(&self, version: i64, value: &str, floor: i64) -> Result<(), String> {
         let mut versions = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let known = versions.entry(version).or_insert_with(|| value.to_string());
         if known != value {
-            return broken(format!("version {version} is {value:?}, but an earlier reply gave {known:?}"));
+            return violation(format!("version {version} is {value:?}, but an earlier reply gave {known:?}"));
         }
-        if version < floor { broken(format!("the version fell from {floor} to {version}")) } else { Ok(()) }
+        if version < floor { violation(format!("the version fell from {floor} to {version}")) } else { Ok(()) }
     }
 }
 
@@ -37,10 +37,10 @@ pub async fn run(run: Run) -> Result<(), String> {
     try_join_all(working).await?;
     for (key, register) in registers.iter().enumerate() {
         let newest = register.newest();
-        let found = sure("a read", clients[0].call(GetRequest { key: format!("k{key}") }).await)?;
-        register.told(found.version, &found.value, newest)?;
+        let found = must_succeed("a read", clients[0].call(GetRequest { key: format!("k{key}") }).await)?;
+        register.check_reply(found.version, &found.value, newest)?;
         if found.version > newest {
-            return broken(format!("k{key} has version {}, which nobody wrote", found.version));
+            return violation(format!("k{key} has version {}, which nobody wrote", found.version));
         }
     }
     Ok(())
@@ -56,10 +56,10 @@ async fn work(run: &Run, name: usize, client: &Client, registers: &[Register]) -
             written += 1;
             let value = format!("{name}/{written}");
             let set = client.call(SetRequest { key, value: value.clone(), ..SetRequest::default() }).await;
-            register.told(sure("a write", set)?.version, &value, floor + 1)?;
+            register.check_reply(must_succeed("a write", set)?.version, &value, floor + 1)?;
         } else {
-            let found = sure("a read", client.call(GetRequest { key }).await)?;
-            register.told(found.version, &found.value, floor)?;
+            let found = must_succeed("a read", client.call(GetRequest { key }).await)?;
+            register.check_reply(found.version, &found.value, floor)?;
         }
         run.pause(80).await;
     }

@@ -1,7 +1,7 @@
 //! Checks that a search on any node, immediately after a write, finds the records that contain a word and none that no
 //! longer do.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::Run;
 use sdk::Json;
 use services::search::{DeleteRequest, IndexRequest, SearchRequest};
@@ -15,19 +15,19 @@ pub async fn run(run: Run) -> Result<(), String> {
         let (id, word) = (run.between(0, 5).to_string(), format!("w{}", run.between(0, 2)));
         let before = words.remove(&id);
         if before.as_ref() == Some(&word) {
-            sure("a delete", client.call(DeleteRequest { index: INDEX.into(), id }).await)?;
+            must_succeed("a delete", client.call(DeleteRequest { index: INDEX.into(), id }).await)?;
         } else {
             let data = [("text".into(), Json(format!("with {word}").into()))].into();
             let request = IndexRequest { index: INDEX.into(), id: id.clone(), data, replace: before.is_some() };
-            sure("a record", client.call(request).await)?;
+            must_succeed("a record", client.call(request).await)?;
             words.insert(id, word.clone());
         }
         for word in before.into_iter().chain([word]) {
             let request =
                 SearchRequest { index: INDEX.into(), query: format!("text == '{word}'"), ..Default::default() };
-            let found = sure("a search", client.call(request).await)?.records;
+            let found = must_succeed("a search", client.call(request).await)?.records;
             if !found.iter().map(|record| &record.id).eq(words.keys().filter(|id| words[*id] == word)) {
-                return broken(format!("the search for {word} found {found:?}, but the records are {words:?}"));
+                return violation(format!("the search for {word} found {found:?}, but the records are {words:?}"));
             }
         }
         run.pause(500).await;

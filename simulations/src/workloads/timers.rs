@@ -1,6 +1,6 @@
 //! Checks that the timers of acknowledged calls fire once and never early, and that no other timer fires.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::probe::{AlarmRequest, RungRequest};
 use crate::run::Run;
 use std::time::Duration;
@@ -16,21 +16,21 @@ pub async fn run(run: Run) -> Result<(), String> {
     while run.goes_on() {
         set += 1;
         let ms = run.between(0, AHEAD_MS);
-        sure("a timer", client.call(AlarmRequest { entity: ENTITY.into(), token: set, ms }).await)?;
+        must_succeed("a timer", client.call(AlarmRequest { entity: ENTITY.into(), token: set, ms }).await)?;
         run.pause(300).await;
     }
-    let (mut rung, mut items) = (0, 0);
+    let (mut fired, mut items) = (0, 0);
     for _ in 0..TRIES {
-        let alarms = sure("a read", client.call(RungRequest { entity: ENTITY.into() }).await)?;
+        let alarms = must_succeed("a read", client.call(RungRequest { entity: ENTITY.into() }).await)?;
         if let Some(wrong) = alarms.rung.iter().find(|(_, times, early)| *times != 1 || *early) {
-            return broken(format!("a timer fired early or more than once (token, times, early): {wrong:?}"));
+            return violation(format!("a timer fired early or more than once (token, times, early): {wrong:?}"));
         }
         if alarms.rung.len() as u64 == set {
             return Ok(());
         }
         // tidy: sleep because the last timer is not due yet
         tokio::time::sleep(Duration::from_millis(200)).await;
-        (rung, items) = (alarms.rung.len(), alarms.items.len());
+        (fired, items) = (alarms.rung.len(), alarms.items.len());
     }
-    broken(format!("{set} timers were set, but {rung} fired; the entity has {items} items"))
+    violation(format!("{set} timers were set, but {fired} fired; the entity has {items} items"))
 }

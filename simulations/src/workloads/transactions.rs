@@ -5,7 +5,7 @@
 //! read in the cluster. One client is an end user, whose writes must be allowed by the access rules at that point in
 //! the order.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
@@ -56,20 +56,20 @@ pub(super) async fn run_with_checks(run: Run, sends_checks: bool) -> Result<(), 
         "rooms": {"rules": {"read": "true", "create": "id in $open", "update": "id in $open"}, "indexes": [{"fields": ["n"]}]},
         "clock": {"rules": {"read": "true", "create": "true", "update": "true"}},
     }});
-    sure("the schema", client.call(typed::<SetSchemaRequest>(schema)).await)?;
+    must_succeed("the schema", client.call(typed::<SetSchemaRequest>(schema)).await)?;
     let clients = (0..CLIENTS).map(|number| work(&run, number == 0, sends_checks));
     let mut history: Vec<Committed> = try_join_all(clients).await?.into_iter().flatten().collect();
-    history.sort_by_key(|one| one.position);
+    history.sort_by_key(|transaction| transaction.position);
     let model = replay(&history)?;
     for (table, id) in TABLES.into_iter().flat_map(|table| IDS.map(|id| (table, id))) {
         let (found, _) = read(&client, table, Read::Record(id)).await?;
         if found != expected(&model, table, Read::Record(id)) {
-            return broken(format!("{table} ends with {id} = {found:?}, but a serial replay gives {model:?}"));
+            return violation(format!("{table} ends with {id} = {found:?}, but a serial replay gives {model:?}"));
         }
     }
     let (commits, _) = read(&client, "app/clock", Read::Record("commits")).await?;
     if commits != [history.len() as u64] {
-        return broken(format!("{} transactions were acknowledged, but {commits:?} took effect", history.len()));
+        return violation(format!("{} transactions were acknowledged, but {commits:?} took effect", history.len()));
     }
     Ok(())
 }
@@ -113,7 +113,7 @@ async fn work(run: &Run, is_end_user: bool, sends_checks: bool) -> Result<Vec<Co
             false => client.call(request).await,
         };
         if !reply.as_ref().is_err_and(|error| error.is(&CONFLICT) || (is_end_user && error.is(&NOT_ALLOWED))) {
-            let position = sure("a transaction", reply)?.versions[0];
+            let position = must_succeed("a transaction", reply)?.versions[0];
             history.push(Committed { position, began, ended: Instant::now(), is_end_user, reads, writes });
         }
         run.pause(500).await;
@@ -130,11 +130,11 @@ async fn read(client: &Client, table: &str, what: Read) -> Result<(Vec<u64>, Val
         Read::Page => json!({"table": table, "orderBy": "n", "limit": 2}),
     };
     if let Read::Count = what {
-        let count = sure("a count", client.call(typed::<CountV2Request>(check.clone())).await)?.count;
+        let count = must_succeed("a count", client.call(typed::<CountV2Request>(check.clone())).await)?.count;
         check["count"] = count.into();
         return Ok((vec![count as u64], check));
     }
-    let page = sure("a read", client.call(typed::<ReadV2Request>(check.clone())).await)?;
+    let page = must_succeed("a read", client.call(typed::<ReadV2Request>(check.clone())).await)?;
     match what {
         Read::Record(_) => check["version"] = page.versions.first().copied().unwrap_or(0).into(),
         _ => check["versions"] = page.versions.into(),
@@ -155,16 +155,16 @@ fn expected(model: &Model, table: &'static str, what: Read) -> Vec<u64> {
 /// Runs the transactions one after another, and returns the final state.
 fn replay(history: &[Committed]) -> Result<Model, String> {
     let mut model = Model::new();
-    for (at, one) in history.iter().enumerate() {
-        if let Some(earlier) = history[..at].iter().find(|earlier| one.ended < earlier.began) {
-            return broken(format!("{one:?} ended before {earlier:?} began, but is ordered after it"));
+    for (at, transaction) in history.iter().enumerate() {
+        if let Some(earlier) = history[..at].iter().find(|earlier| transaction.ended < earlier.began) {
+            return violation(format!("{transaction:?} ended before {earlier:?} began, but is ordered after it"));
         }
-        if one.reads.iter().any(|(table, what, found)| *found != expected(&model, table, *what)) {
-            return broken(format!("the history is not serializable: {one:?} committed on {model:?}"));
+        if transaction.reads.iter().any(|(table, what, found)| *found != expected(&model, table, *what)) {
+            return violation(format!("the history is not serializable: {transaction:?} committed on {model:?}"));
         }
-        for &(table, id, n) in &one.writes {
-            if one.is_end_user && model.get(&(TABLES[0], id)).is_none_or(|n| *n < 50) {
-                return broken(format!("no rule allowed {one:?} on {model:?}"));
+        for &(table, id, n) in &transaction.writes {
+            if transaction.is_end_user && model.get(&(TABLES[0], id)).is_none_or(|n| *n < 50) {
+                return violation(format!("no rule allowed {transaction:?} on {model:?}"));
             }
             match n {
                 Some(n) => model.insert((table, id), n),

@@ -1,7 +1,7 @@
 //! Checkout workflows that are signalled, cancelled, retried and redeployed (P38). Every run ends, no wallet is charged
 //! twice, the carrier receives each order at most once, and a run's recorded steps match the effects that occurred.
 
-use super::{broken, sure};
+use super::{violation, must_succeed};
 use crate::checkout::{NAME, PRICE, carrier};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
@@ -34,7 +34,7 @@ async fn deploy(client: &Client, version: u64) -> Result<(), String> {
     loop {
         match client.call(DeployRequest::default().source(version.to_string())).await {
             Err(error) if error.is(&workflow::BUSY) => {}
-            reply => return sure("a deploy", reply).map(drop),
+            reply => return must_succeed("a deploy", reply).map(drop),
         }
     }
 }
@@ -46,17 +46,17 @@ async fn buy(run: &Run, client: &Client, customer: &str) -> Result<Vec<String>, 
         let id = format!("{customer}{}", orders.len());
         // Put a request id into the context. Only then does the service keep the result for as long as retries need it.
         let context = || Context { request_id: id.clone(), ..Context::default() };
-        sure("a wallet", client.call(wallet::CreateRequest { id: id.clone(), ..Default::default() }).await)?;
+        must_succeed("a wallet", client.call(wallet::CreateRequest { id: id.clone(), ..Default::default() }).await)?;
         let start = StartRequest::default().name(NAME.into()).id(id.clone()).context(context());
-        let begin = || async { sure("a start", client.call(start.clone()).await) };
+        let begin = || async { must_succeed("a start", client.call(start.clone()).await) };
         let (first, second) = try_join(begin(), begin()).await?;
         if first.started == second.started && !run.leapt() {
-            return broken(format!("two calls to start {id} were answered with {first:?} and {second:?}"));
+            return violation(format!("two calls to start {id} were answered with {first:?} and {second:?}"));
         }
         run.pause(300).await;
         let credit =
             wallet::CreditRequest { id: id.clone(), amount: CREDIT, reference: id.clone(), ..Default::default() };
-        sure("a credit", client.call(credit).await)?;
+        must_succeed("a credit", client.call(credit).await)?;
         approve(client, &id).await?;
         run.pause(1500).await;
         if run.between(0, 4) == 0 {
@@ -77,7 +77,7 @@ async fn approve(client: &Client, id: &str) -> Result<(), String> {
 fn unless_finished<T>(what: &str, reply: sdk::Result<T>) -> Result<(), String> {
     match reply {
         Err(error) if error.is(&workflow::RUN_FINISHED) => Ok(()),
-        reply => sure(what, reply).map(drop),
+        reply => must_succeed(what, reply).map(drop),
     }
 }
 
@@ -85,12 +85,12 @@ fn unless_finished<T>(what: &str, reply: sdk::Result<T>) -> Result<(), String> {
 /// workload exceed its time limit.
 async fn finish(run: &Run, client: &Client, id: &str) -> Result<Option<StatusResponse>, String> {
     while !run.leapt() {
-        let found = sure("a status", client.call(StatusRequest::default().name(NAME.into()).id(id.into())).await)?;
+        let found = must_succeed("a status", client.call(StatusRequest::default().name(NAME.into()).id(id.into())).await)?;
         let has = |name: &str, statuses: &[&str]| {
             found.steps.iter().any(|step| step.name.starts_with(name) && statuses.contains(&step.status.as_str()))
         };
         if found.status == "failed" && !has("ship", &["failed", "unknown"]) {
-            sure("a retry", client.call(RetryRequest::default().name(NAME.into()).id(id.into())).await)?;
+            must_succeed("a retry", client.call(RetryRequest::default().name(NAME.into()).id(id.into())).await)?;
             // The run may have failed before the first signal, which was then refused.
             approve(client, id).await?;
         } else if found.status != "running" && !has("", &["running"]) {
@@ -103,17 +103,17 @@ async fn finish(run: &Run, client: &Client, id: &str) -> Result<Option<StatusRes
 
 async fn audit(run: &Run, client: &Client, ended: StatusResponse) -> Result<(), String> {
     let balance = wallet::BalanceRequest { id: ended.id.clone() };
-    let charges = (CREDIT - sure("a balance", client.call(balance).await)?.balance) / PRICE;
-    let parcels = run.outbound_requests().iter().filter(|request| request.url == carrier(&ended.id)).count() as i64;
-    for (name, effects) in [("charge", charges), ("ship", parcels)] {
+    let charges = (CREDIT - must_succeed("a balance", client.call(balance).await)?.balance) / PRICE;
+    let shipments = run.outbound_requests().iter().filter(|request| request.url == carrier(&ended.id)).count() as i64;
+    for (name, effects) in [("charge", charges), ("ship", shipments)] {
         let allowed = match ended.steps.iter().find(|step| step.name == name) {
             Some(step) if step.status == "completed" => 1..=1,
-            _ if ended.status == "completed" => return broken(format!("a run completed without {name}: {ended:?}")),
+            _ if ended.status == "completed" => return violation(format!("a run completed without {name}: {ended:?}")),
             Some(step) if step.attempts > 0 => 0..=1,
             _ => 0..=0,
         };
         if !allowed.contains(&effects) {
-            return broken(format!("the step {name} took effect {effects} times: {ended:?}"));
+            return violation(format!("the step {name} took effect {effects} times: {ended:?}"));
         }
     }
     Ok(())

@@ -3,7 +3,7 @@
 
 use super::backups::{Record, TELLERS, audit_rows, open_wallets, rows_of, services, text, transfer};
 use super::directed::{cut_off, until};
-use super::lost_nodes::{Operator, holders, kill, pass, quorum_of};
+use super::lost_nodes::{Operator, holders, kill, run_for_ms, quorum_of};
 use crate::cluster::backups::{Mode, SECRET};
 use crate::cluster::clients::ROW;
 use crate::cluster::clocks::true_ns;
@@ -49,7 +49,7 @@ struct Shared {
     /// Samples of how many transfers each teller had acknowledged, with the time in microseconds since the world began.
     samples: Mutex<Vec<(u64, [usize; TELLERS])>>,
     /// Whether the wallets exist, so that archiving may begin.
-    is_on: AtomicBool,
+    is_enabled: AtomicBool,
     is_down: AtomicBool,
     /// Requests an extra backup while the log is being archived.
     is_backup_due: AtomicBool,
@@ -101,15 +101,15 @@ async fn wait_for(condition: impl Fn() -> bool) {
 
 /// While the node leads the meta group, archives the log and takes the backups that the archive needs, as a real node
 /// does.
-async fn duty(agent: Agent, meta_group: GroupHandle, shared: Arc<Shared>) {
-    let is_on_duty = || meta_group.leading().is_some() && shared.is_on.load(Ordering::Relaxed);
+async fn run_archiver(agent: Agent, meta_group: GroupHandle, shared: Arc<Shared>) {
+    let should_archive = || meta_group.leading().is_some() && shared.is_enabled.load(Ordering::Relaxed);
     loop {
-        wait_for(is_on_duty).await;
+        wait_for(should_archive).await;
         shared.archivers.lock().unwrap().insert(agent.node());
         let store: Arc<dyn Store> = shared.clone();
         let open: OpenStore = Box::new(move || Box::pin(std::future::ready(Ok(store.clone()))));
         let archiver = Archiver::new(agent.clone(), EVERY, open);
-        select(pin!(join(archiver.run(|| ()), back_up(&agent, &shared))), pin!(wait_for(|| !is_on_duty()))).await;
+        select(pin!(join(archiver.run(|| ()), back_up(&agent, &shared))), pin!(wait_for(|| !should_archive()))).await;
     }
 }
 
@@ -131,7 +131,7 @@ async fn back_up(agent: &Agent, shared: &Shared) {
 async fn bank(run: Run, shared: Arc<Shared>) -> Result<(), String> {
     let began = Instant::now();
     open_wallets(&run).await?;
-    shared.is_on.store(true, Ordering::Relaxed);
+    shared.is_enabled.store(true, Ordering::Relaxed);
     let sample = async {
         while run.goes_on() {
             let acknowledged = *shared.bank.acknowledged.lock().unwrap();
@@ -153,8 +153,8 @@ impl Archived {
         let plan = Plan { clients: 1, window_bytes_max: 20_000, chunk_bytes: 64_000, clock_every_ms: 0, ..plan };
         let (mut world, shared) = (World::new(plan, Trace::default()), Arc::new(Shared::default()));
         let (for_nodes, for_bank) = (shared.clone(), shared.clone());
-        world.backups = Some(Mode { unaided: false, mutant });
-        world.archiver = Some(Arc::new(move |agent, meta_group| Box::pin(duty(agent, meta_group, for_nodes.clone()))));
+        world.backups = Some(Mode { adversarial: false, mutant });
+        world.archiver = Some(Arc::new(move |agent, meta_group| Box::pin(run_archiver(agent, meta_group, for_nodes.clone()))));
         world.populate(services(), &[Workload::new("bank", move |run| bank(run, for_bank.clone())).within_ms(30_000)]);
         world.start();
         Archived { world, shared }
@@ -165,9 +165,9 @@ impl Archived {
         let plan = Plan { groups: 4, think_us: (20_000, 80_000), clock_ms_max: 150, ..Plan::calm(seed, nodes) };
         let mut archived = Archived::start(plan, mutant);
         let is_placed =
-            |world: &World| world.newest().is_some_and(|it| (it.nodes.len(), it.topology.placed.len()) == (nodes, 15));
+            |world: &World| world.newest_meta().is_some_and(|it| (it.nodes.len(), it.topology.placed.len()) == (nodes, 15));
         until(&mut archived.world, is_placed);
-        pass(&mut archived.world, 3_000)?;
+        run_for_ms(&mut archived.world, 3_000)?;
         Ok(archived)
     }
 
@@ -180,11 +180,11 @@ impl Archived {
         self.shared.is_down.store(true, Ordering::Relaxed);
         for second in 0..seconds {
             let before = self.acknowledged();
-            pass(&mut self.world, 1_000)?;
+            run_for_ms(&mut self.world, 1_000)?;
             assert!(self.acknowledged() >= before + 5, "the transfers stalled in second {second} of an outage");
         }
         self.shared.is_down.store(false, Ordering::Relaxed);
-        pass(&mut self.world, 3_000)
+        run_for_ms(&mut self.world, 3_000)
     }
 
     /// Restores the backup that `route` starts from, replays the archived log up to the route's restore point, and
@@ -220,7 +220,7 @@ impl Archived {
     /// Lets the cluster converge, checks every restore point, and returns the time ranges that can be restored.
     fn finish(mut self) -> Result<Vec<Range>, String> {
         self.world.heal()?;
-        pass(&mut self.world, 6_000)?;
+        run_for_ms(&mut self.world, 6_000)?;
         let (store, plan) = (&self.shared.files, &self.world.plan);
         let (backups, catalog) = (block_on(read::readable(store)), block_on(Catalog::list(store, "")));
         let (backups, catalog) = (backups.map_err(text)?, catalog.map_err(text)?);
@@ -243,8 +243,8 @@ impl Archived {
         let data =
             |rows: Rows| rows.into_iter().filter(|(key, _)| [SERVICE_ROW, ROW].contains(&key[0])).collect::<Rows>();
         for (group, restored) in (1..).map(GroupId).zip(newest) {
-            let mut lives = self.world.machines.iter().filter_map(|machine| machine.life.as_ref());
-            let live = lives.find_map(|life| life.slots[&group].get()).expect("the group has a replica");
+            let mut processes = self.world.machines.iter().filter_map(|machine| machine.life.as_ref());
+            let live = processes.find_map(|life| life.slots[&group].get()).expect("the group has a replica");
             if data(restored) != data(all_rows(&live)?) {
                 return Err(format!("the newest restore point differs from the live rows of {group}"));
             }
@@ -258,12 +258,12 @@ fn all_rows(store: &ReplicaStore) -> Result<Rows, String> {
 }
 
 /// The clocks differ, the node that archives crashes, and the store is down briefly.
-fn handed_over(seed: u64, mutant: Option<Mutant>) -> Result<Vec<Range>, String> {
+fn archiver_crash(seed: u64, mutant: Option<Mutant>) -> Result<Vec<Range>, String> {
     let mut archived = Archived::calm(seed, 3, mutant)?;
     archived.outage(1)?;
     let (archiver, _) = archived.world.leader(GroupId::META).ok_or("meta has no leader")?;
     archived.world.crash(archiver, 2_000 * MS);
-    pass(&mut archived.world, 4_000)?;
+    run_for_ms(&mut archived.world, 4_000)?;
     archived.finish()
 }
 
@@ -285,25 +285,25 @@ fn deposed_leader(seed: u64, mutant: Option<Mutant>) -> Result<Vec<Range>, Strin
                 world.wires.cut(leader, follower, world.now + 4_000 * MS);
                 world.wires.cut(follower, leader, world.now + 4_000 * MS);
             }
-            pass(world, 5_000)?;
+            run_for_ms(world, 5_000)?;
         }
     }
     archived.finish()
 }
 
 /// A group is rebuilt from a replica that lacks archived entries. The transfers end first, so that no money is lost.
-fn rebuilt(seed: u64, mutant: Option<Mutant>) -> Result<Vec<Range>, String> {
+fn group_rebuild(seed: u64, mutant: Option<Mutant>) -> Result<Vec<Range>, String> {
     let mut archived = Archived::calm(seed, 5, mutant)?;
     archived.shared.bank.is_closed.store(true, Ordering::Relaxed);
     let world = &mut archived.world;
-    pass(world, 1_500)?;
-    let (lost, heir) = quorum_of(world, GroupId(1 + seed % 4));
-    cut_off(world, heir, 4_100);
-    pass(world, 4_000)?;
+    run_for_ms(world, 1_500)?;
+    let (lost, survivor) = quorum_of(world, GroupId(1 + seed % 4));
+    cut_off(world, survivor, 4_100);
+    run_for_ms(world, 4_000)?;
     kill(world, lost);
     Operator { lost }.finish(world)?;
     lost.into_iter().for_each(|machine| world.machines[machine].removed = true);
-    pass(world, 6_000)?;
+    run_for_ms(world, 6_000)?;
     archived.finish()
 }
 
@@ -314,7 +314,7 @@ fn random_faults(seed: u64) -> Result<Vec<Range>, String> {
     for second in 0..12 {
         archived.shared.is_down.store(archived.world.rng.chance(150), Ordering::Relaxed);
         archived.shared.is_backup_due.store(second % 4 == 3, Ordering::Relaxed);
-        pass(&mut archived.world, 1_000)?;
+        run_for_ms(&mut archived.world, 1_000)?;
     }
     archived.shared.is_down.store(false, Ordering::Relaxed);
     archived.finish()
@@ -339,7 +339,7 @@ fn every_restore_point_can_be_restored_under_random_faults() {
 
 #[test]
 fn the_archive_has_no_gap_after_a_short_store_outage_and_a_crash_of_the_archiver() {
-    assert!(ranges(|seed| handed_over(seed, None)).iter().all(|ranges| matches!(ranges[..], [points] if points >= 8)));
+    assert!(ranges(|seed| archiver_crash(seed, None)).iter().all(|ranges| matches!(ranges[..], [points] if points >= 8)));
 }
 
 #[test]
@@ -363,7 +363,7 @@ fn the_entries_of_a_deposed_leader_are_not_archived() {
 #[test]
 fn rebuilding_a_group_begins_a_new_archive_chain() {
     assert!(
-        ranges(|seed| rebuilt(seed, None))
+        ranges(|seed| group_rebuild(seed, None))
             .iter()
             .all(|ranges| matches!(ranges[..], [old, .., new] if old.min(new) >= 2))
     );
@@ -375,11 +375,11 @@ fn setting_clocks_back_begins_a_new_archive_chain_which_the_next_archiver_contin
     let mut archived = Archived::calm(0, 3, None)?;
     let world = &mut archived.world;
     world.machines.iter_mut().for_each(|machine| machine.wall.corrected_ns = 86_400 * SECOND_NS);
-    pass(world, 5_000)?;
+    run_for_ms(world, 5_000)?;
     let (archiver, _) = world.leader(GroupId::META).ok_or("meta has no leader")?;
     let crashed_ns = world.wall_ns(archiver);
     world.crash(archiver, 2_000 * MS);
-    pass(world, 7_000)?;
+    run_for_ms(world, 7_000)?;
     let (now_ns, store) = (world.wall_ns(archiver), &archived.shared.files);
     let backups = block_on(read::readable(store)).map_err(text)?;
     let catalog = block_on(Catalog::list(store, "")).map_err(text)?;
@@ -391,33 +391,33 @@ fn setting_clocks_back_begins_a_new_archive_chain_which_the_next_archiver_contin
 
 #[cfg(feature = "long-tests")]
 mod mutants {
-    use super::{Archived, Mutant, Range, deposed_leader, long_outage, rebuilt};
+    use super::{Archived, Mutant, Range, deposed_leader, long_outage, group_rebuild};
     use crate::hunt;
 
     /// Searches for a seed whose failure begins with one of `causes`. That seed must pass without the mutant.
-    fn found(mutant: Mutant, scenario: fn(u64, Option<Mutant>) -> Result<Vec<Range>, String>, causes: &[&str]) {
+    fn assert_detected(mutant: Mutant, scenario: fn(u64, Option<Mutant>) -> Result<Vec<Range>, String>, causes: &[&str]) {
         let is_detected = |why: &String| causes.iter().any(|cause| why.starts_with(cause));
-        let seed = hunt::found(mutant, 40, |seed| scenario(seed, Some(mutant)).err().filter(is_detected));
+        let seed = hunt::find_failing_seed(mutant, 40, |seed| scenario(seed, Some(mutant)).err().filter(is_detected));
         scenario(seed, None).expect("the seed passes without the mutant");
     }
 
     #[test]
     fn detects_a_restore_point_that_selects_entries_by_timestamp() {
-        found(Mutant::StopByClock, |seed, mutant| Archived::calm(seed, 3, mutant)?.finish(), &["point"]);
+        assert_detected(Mutant::StopByClock, |seed, mutant| Archived::calm(seed, 3, mutant)?.finish(), &["point"]);
     }
 
     #[test]
     fn detects_uncommitted_entries_in_the_archive() {
-        found(Mutant::ArchiveUncommitted, deposed_leader, &["point", "replay"]);
+        assert_detected(Mutant::ArchiveUncommitted, deposed_leader, &["point", "replay"]);
     }
 
     #[test]
     fn detects_an_archive_chain_with_a_gap() {
-        found(Mutant::AcceptGap, long_outage, &["point", "replay"]);
+        assert_detected(Mutant::AcceptGap, long_outage, &["point", "replay"]);
     }
 
     #[test]
     fn detects_an_archive_chain_that_continues_across_a_group_rebuild() {
-        found(Mutant::ChainAcrossRebuild, rebuilt, &["point", "replay"]);
+        assert_detected(Mutant::ChainAcrossRebuild, group_rebuild, &["point", "replay"]);
     }
 }

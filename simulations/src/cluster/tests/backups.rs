@@ -22,11 +22,11 @@ use storage::state::{Batch, Op};
 use wire::ids::GroupId;
 
 const WALLETS: u64 = 6;
-const EACH: i64 = 100_000;
+const INITIAL_BALANCE: i64 = 100_000;
 pub(super) const TELLERS: usize = 2;
 const ACCOUNT: &str = "bank";
 /// The virtual time in which a restored cluster must have delivered its messages.
-const AT_REST_MS: u64 = 20_000;
+const DELIVERY_LIMIT_MS: u64 = 20_000;
 
 /// What the clients have observed during a run.
 #[derive(Default)]
@@ -60,7 +60,7 @@ pub(super) async fn open_wallets(run: &Run) -> Result<(), String> {
     let client = run.client(ACCOUNT);
     let open = async |id: String| {
         client.call(CreateRequest { id: id.clone(), ..Default::default() }).await?;
-        client.call(CreditRequest { id, amount: EACH, reference: "seed".into(), ..Default::default() }).await
+        client.call(CreditRequest { id, amount: INITIAL_BALANCE, reference: "seed".into(), ..Default::default() }).await
     };
     join_all((0..WALLETS).map(wallet).map(open)).await.into_iter().try_for_each(|opened| opened.map(drop)).map_err(text)
 }
@@ -94,7 +94,7 @@ async fn back_up(run: &Run, record: &Record) -> Result<(), String> {
     for number in (0..).take_while(|_| run.goes_on()) {
         let options = backup::create::Options { name: format!("{number:04}"), ..Default::default() };
         let before = *record.acknowledged.lock().unwrap();
-        // With `Mode::unaided`, a backup may never get a consistent snapshot while the world recovers, because the
+        // With `Mode::adversarial`, a backup may never get a consistent snapshot while the world recovers, because the
         // world's clients then write all the time.
         let run_ends = async {
             while run.goes_on() {
@@ -126,7 +126,7 @@ async fn audit(run: Run, acknowledged: [usize; TELLERS]) -> Result<(), String> {
             run.pause(200).await;
             continue;
         }
-        if !sums.at_rest() || sums.balances != i128::from(WALLETS as i64 * EACH) {
+        if !sums.at_rest() || sums.balances != i128::from(WALLETS as i64 * INITIAL_BALANCE) {
             return Err(format!("the money does not add up: {sums:?}"));
         }
         let references: BTreeSet<_> = wallets.iter().flat_map(|(_, all)| all).map(|entry| &entry.reference).collect();
@@ -157,13 +157,13 @@ pub(super) fn audit_rows(
     world.start();
     world.run_until(MS, |world| world.machines[0].life.is_some())?;
     for (group, rows) in (1..).zip(groups) {
-        let replica = world.living(0).slots[&GroupId(group)].get().expect("the founder has every group");
+        let replica = world.process_mut(0).slots[&GroupId(group)].get().expect("the founder has every group");
         let prefix = keys::rows_prefix(replica.replica(), replica.state().generation);
         let ops = rows.into_iter().map(|(key, value)| Op::Put { key: keys::row(&prefix, &key), value }).collect();
         replica.engine().write(Batch { ops }).map_err(text)?;
     }
-    let is_done = |world: &World| world.crowd.as_ref().is_some_and(|crowd| crowd.is_content());
-    world.run_until(AT_REST_MS * MS, is_done)?;
+    let is_done = |world: &World| world.runner.as_ref().is_some_and(|runner| runner.is_finished());
+    world.run_until(DELIVERY_LIMIT_MS * MS, is_done)?;
     if is_done(&world) { Ok(()) } else { Err("a transfer stays in flight for ever".into()) }
 }
 
@@ -174,8 +174,8 @@ fn run(plan: Plan, mode: Mode) -> Result<usize, String> {
     let record = Arc::new(Record::default());
     let shared = record.clone();
     let workload = Workload::new("bank", move |run| bank(run, shared.clone())).within_ms(30_000);
-    // The world's own clients write slowly during the faults, because with `Mode::unaided` a consistent snapshot needs
-    // a short period without writes.
+    // The world's own clients write slowly during the faults, because with `Mode::adversarial` a consistent snapshot
+    // needs a short period without writes.
     let mut world = World::new(Plan { think_us: (200_000, 600_000), ..plan.clone() }, Trace::default());
     world.backups = Some(mode);
     world.populate(services(), &[workload]);
@@ -194,11 +194,11 @@ fn run(plan: Plan, mode: Mode) -> Result<usize, String> {
 }
 
 /// Checks that the backups of a few seeds can be restored. `BACKUP_SEEDS=100` runs more seeds.
-fn holds(unaided: bool) {
+fn assert_backups_restore(adversarial: bool) {
     let usual = if cfg!(feature = "long-tests") { 40 } else { 2 };
     let seeds = std::env::var("BACKUP_SEEDS").map_or(usual, |seeds| seeds.parse().expect("invalid seed count"));
     let run =
-        |seed| run(Plan::of(seed), Mode { unaided, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        |seed| run(Plan::of(seed), Mode { adversarial, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let restored: usize = (0..seeds).map(run).sum();
     println!("{restored} backups of {seeds} seeds were restored");
     assert!(restored as u64 >= seeds, "only {restored} backups succeeded");
@@ -206,12 +206,12 @@ fn holds(unaided: bool) {
 
 #[test]
 fn every_successful_backup_can_be_restored() {
-    holds(false);
+    assert_backups_restore(false);
 }
 
 #[test]
 fn a_backup_is_consistent_without_pausing_writes_and_when_taken_on_followers() {
-    holds(true);
+    assert_backups_restore(true);
 }
 
 #[cfg(feature = "long-tests")]
@@ -222,12 +222,12 @@ mod mutants {
 
     /// Searches for a seed that detects the mutant. The only fault is late messages, so that followers lag. The seed
     /// must pass without the mutant.
-    fn found(mutant: Mutant) {
+    fn assert_detected(mutant: Mutant) {
         let run = |seed, mutant| {
             let plan = Plan { late_pm: [300, 0][seed as usize % 2], late_us_max: 200_000, ..Plan::calm(seed, 3) };
-            run(plan, Mode { unaided: true, mutant })
+            run(plan, Mode { adversarial: true, mutant })
         };
-        let seed = hunt::found(mutant, 100, |seed| {
+        let seed = hunt::find_failing_seed(mutant, 100, |seed| {
             run(seed, Some(mutant)).err().filter(|why| why.starts_with("restored backup"))
         });
         run(seed, None).expect("the seed passes without the mutant");
@@ -235,16 +235,16 @@ mod mutants {
 
     #[test]
     fn detects_a_backup_snapshot_that_is_accepted_although_a_group_advanced_meanwhile() {
-        found(Mutant::IgnoreMoves);
+        assert_detected(Mutant::IgnoreMoves);
     }
 
     #[test]
     fn detects_a_snapshot_that_is_confirmed_without_a_linearizable_read() {
-        found(Mutant::ConfirmLocally);
+        assert_detected(Mutant::ConfirmLocally);
     }
 
     #[test]
     fn detects_a_snapshot_that_is_confirmed_before_all_groups_are_pinned() {
-        found(Mutant::ConfirmEarly);
+        assert_detected(Mutant::ConfirmEarly);
     }
 }

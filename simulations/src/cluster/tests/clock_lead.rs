@@ -13,7 +13,7 @@ const SECOND_NS: i64 = 1_000_000_000;
 const HOUR_NS: i64 = 3600 * SECOND_NS;
 /// How far the nodes' times may differ while they are ahead of the wall clock. A node's clock may run three seconds
 /// past the last time that was recorded in a log, and this limit allows one more heartbeat interval.
-const APART_MAX_NS: i64 = 4 * SECOND_NS;
+const SKEW_MAX_NS: i64 = 4 * SECOND_NS;
 
 /// Checks that time never runs much faster than real time, in whichever group and on whichever node it is read.
 async fn time_never_jumps(run: Run) -> Result<(), String> {
@@ -24,7 +24,7 @@ async fn time_never_jumps(run: Run) -> Result<(), String> {
         let now_ns = client.call(AppendRequest { entity, token: 1 }).await.map_err(|e| e.to_string())?.now_ns;
         for (then, then_ns) in &earlier {
             let gained_ns = now_ns - then_ns - then.elapsed().as_nanos() as i64;
-            if gained_ns > APART_MAX_NS {
+            if gained_ns > SKEW_MAX_NS {
                 return Err(format!("the time jumped by {} ms", gained_ns / 1_000_000));
             }
         }
@@ -58,7 +58,7 @@ async fn time_moves_on(run: Run) -> Result<(), String> {
     }
 }
 
-fn correct(plan: Plan, ahead_ns: i64, mut workloads: Vec<Workload>) -> Result<(), String> {
+fn correct_clocks(plan: Plan, ahead_ns: i64, mut workloads: Vec<Workload>) -> Result<(), String> {
     workloads.push(Workload::new("jumps", time_never_jumps));
     workloads.push(Workload::new("moves", time_moves_on).within_ms(60_000));
     let plan = Plan { clock_every_ms: 0, chunk_bytes: 64 * plan.chunk_bytes, ..plan };
@@ -86,7 +86,7 @@ fn p13_time_moves_on_after_clocks_that_were_hours_days_or_years_ahead_are_correc
     for (seed, nodes) in (0..).zip([1, 2, 3, 5]) {
         for hours in [2, 3 * 24, 10 * 365 * 24] {
             let plan = Plan { groups: 2, clients: 1, think_us: (100_000, 400_000), ..Plan::calm(seed, nodes) };
-            correct(plan, hours * HOUR_NS, vec![]).unwrap_or_else(|why| panic!("{nodes} nodes, {hours} hours: {why}"));
+            correct_clocks(plan, hours * HOUR_NS, vec![]).unwrap_or_else(|why| panic!("{nodes} nodes, {hours} hours: {why}"));
         }
     }
 }
@@ -96,6 +96,6 @@ fn p13_services_keep_their_guarantees_when_all_clocks_are_corrected_under_faults
     for seed in 0..if cfg!(feature = "long-tests") { 20 } else { 2 } {
         let is_wanted = |workload: &Workload| ["bank", "counters", "jobs", "timers"].contains(&workload.name);
         let workloads = crate::workloads::all().into_iter().filter(is_wanted).collect();
-        correct(Plan::of(seed), 24 * HOUR_NS, workloads).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        correct_clocks(Plan::of(seed), 24 * HOUR_NS, workloads).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }

@@ -9,14 +9,14 @@ use wire::ids::GroupId;
 
 const GROUP: GroupId = GroupId(1);
 /// The time to detect a wrong clock: one second until the next comparison, plus the leadership transfer.
-const NOTICED_MS: u64 = 2_000;
+const DETECTION_MS: u64 = 2_000;
 
 fn leads(world: &World, machine: usize) -> bool {
     let life = world.machines[machine].life.as_ref().expect("the node is up");
     life.handles.values().any(|handle| handle.leading().is_some())
 }
 
-fn standing(world: &World, machine: usize) -> SkewStatus {
+fn skew_status(world: &World, machine: usize) -> SkewStatus {
     world.machines[machine].life.as_ref().expect("the node is up").compared.standing
 }
 
@@ -26,11 +26,11 @@ fn a_node_with_a_wrong_clock_stops_leading_in_two_seconds_and_serves_once_correc
         let mut world = settled(Plan::calm(seed, 3));
         let (off, _) = world.leader(GROUP).expect("the group has a leader");
         world.machines[off].wall.ahead_ns += ahead_ms * 1_000_000;
-        world.run_until(world.now + NOTICED_MS * MS, |_| false).expect("no checker fails");
-        assert!(matches!(standing(&world, off), SkewStatus::Off(_)), "{ahead_ms} ms: {:?}", standing(&world, off));
-        assert!(!leads(&world, off), "seed {seed}: the node with the wrong clock still leads after {NOTICED_MS} ms");
+        world.run_until(world.now + DETECTION_MS * MS, |_| false).expect("no checker fails");
+        assert!(matches!(skew_status(&world, off), SkewStatus::Off(_)), "a clock offset of {ahead_ms} ms must be detected, but the status is {:?}", skew_status(&world, off));
+        assert!(!leads(&world, off), "seed {seed}: the node with the wrong clock still leads after {DETECTION_MS} ms");
         let others: Vec<usize> = (0..3).filter(|at| *at != off).collect();
-        assert!(others.iter().all(|at| standing(&world, *at) == SkewStatus::Fine), "the other clocks must be fine");
+        assert!(others.iter().all(|at| skew_status(&world, *at) == SkewStatus::Fine), "the other nodes must consider their clocks correct");
         until(&mut world, |world| world.leader(GROUP).is_some_and(|(at, view)| at != off && view.serving));
         world.set_clocks_right();
         until(&mut world, |world| world.unrest().is_none());
@@ -47,7 +47,7 @@ fn two_nodes_cannot_tell_whose_clock_is_wrong_and_keep_serving() {
         let mut world = settled(Plan::calm(seed, 2));
         world.machines[0].wall.ahead_ns += 60_000_000_000;
         world.run_until(world.now + 5_000 * MS, |_| false).expect("no checker fails");
-        assert!((0..2).all(|at| matches!(standing(&world, at), SkewStatus::Unclear(_))));
+        assert!((0..2).all(|at| matches!(skew_status(&world, at), SkewStatus::Unclear(_))));
         assert!(world.leader(GROUP).is_some_and(|(_, view)| view.serving), "the group must keep serving");
         world.set_clocks_right();
         world.heal().expect("the cluster recovers");
@@ -63,8 +63,8 @@ fn clock_drift_is_tolerated_until_it_exceeds_the_limit() {
     world.machines[fast].wall.drift_ppm = 50_000;
     world.machines[fast].wall.ahead_ns -= (since as i64) * 50;
     world.run_until(since + 9_000 * MS, |_| false).expect("no checker fails");
-    assert_eq!(standing(&world, fast), SkewStatus::Fine, "a drift of less than half a second must be tolerated");
-    until(&mut world, |world| matches!(standing(world, fast), SkewStatus::Off(_)));
+    assert_eq!(skew_status(&world, fast), SkewStatus::Fine, "a drift of less than half a second must be tolerated");
+    until(&mut world, |world| matches!(skew_status(world, fast), SkewStatus::Off(_)));
     let took_ms = (world.now - since) / MS;
     assert!((10_000..=19_000).contains(&took_ms), "the drift was detected after {took_ms} ms");
 }

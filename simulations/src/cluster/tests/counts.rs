@@ -11,7 +11,7 @@ fn random_runs_produce_every_kind_of_event_often_enough() {
     let runs: Vec<Counts> =
         (0..SEEDS).map(|seed| run(Plan::of(seed), Trace::default()).expect("the seed passes").counts).collect();
     let sum = |of: fn(&Counts) -> u64| runs.iter().map(of).sum::<u64>();
-    let met = [
+    let events = [
         ("drains", sum(|c| c.drains), 23),
         ("drained", sum(|c| c.drained), 18),
         ("undrains", sum(|c| c.undrains), 5),
@@ -26,7 +26,7 @@ fn random_runs_produce_every_kind_of_event_often_enough() {
         ("wrong clocks that were detected", sum(|c| c.clock_offs), 8),
         ("leases of worker numbers", sum(|c| c.leases), 300),
     ];
-    let seldom: Vec<_> = met.iter().filter(|(_, times, least)| times < least).collect();
-    assert!(seldom.is_empty(), "too rare in {SEEDS} seeds (event, count, minimum): {seldom:?}; all events: {met:?}");
-    println!("in {SEEDS} seeds (event, count, minimum): {met:?}");
+    let too_rare: Vec<_> = events.iter().filter(|(_, times, least)| times < least).collect();
+    assert!(too_rare.is_empty(), "too rare in {SEEDS} seeds (event, count, minimum): {too_rare:?}; all events: {events:?}");
+    println!("in {SEEDS} seeds (event, count, minimum): {events:?}");
 }

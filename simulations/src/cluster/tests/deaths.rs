@@ -21,16 +21,16 @@ fn cluster(seed: u64, nodes: usize) -> World {
     settled(Plan { groups: 3, clients: 1, think_us: (60_000, 240_000), snapshot_max_ms: 3_000, ..plan })
 }
 
-fn pass(world: &mut World, ms: u64) -> Result<(), String> {
+fn run_for_ms(world: &mut World, ms: u64) -> Result<(), String> {
     world.run_until(world.now + ms * MS, |_| false)
 }
 
 fn meta(world: &World) -> &Meta {
-    world.newest().expect("the cluster exists")
+    world.newest_meta().expect("the cluster exists")
 }
 
 /// The delays after a join, in milliseconds, at which to inject a fault. They cover every step of the replica moves.
-fn moments() -> impl Iterator<Item = u64> {
+fn fault_delays_ms() -> impl Iterator<Item = u64> {
     (0..3_000).step_by(if cfg!(feature = "long-tests") { 50 } else { 500 })
 }
 
@@ -47,7 +47,7 @@ fn join(world: &mut World, count: usize) {
 
 /// Returns the groups that acknowledge writes after the leases have had time to end.
 fn serving(world: &mut World) -> Result<BTreeSet<GroupId>, String> {
-    pass(world, LEASES_END_MS)?;
+    run_for_ms(world, LEASES_END_MS)?;
     world.clients.iter_mut().for_each(|client| client.healed = (0, 0));
     world.run_until(world.now + 6_000 * MS, |world| world.clients.iter().all(|client| client.healed.0 > 0))?;
     Ok(world.clients.iter().filter(|client| client.healed.0 > 0).map(|client| client.group).collect())
@@ -62,7 +62,7 @@ fn two_of_three_nodes_keep_serving_when_the_replacement_of_the_third_dies() {
         until(&mut world, |world| meta(world).absent.contains_key(&third));
         join(&mut world, 1);
         world.remove_dead(third);
-        pass(&mut world, ms)?;
+        run_for_ms(&mut world, ms)?;
         let fourth = world.die(3);
         if serving(&mut world)?.len() < 4 {
             return Err("a group with a quorum has stopped".into());
@@ -71,7 +71,7 @@ fn two_of_three_nodes_keep_serving_when_the_replacement_of_the_third_dies() {
         world.remove_dead(fourth);
         world.heal()
     };
-    moments().for_each(|ms| scenario(ms, None).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
+    fault_delays_ms().for_each(|ms| scenario(ms, None).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
     assert!(scenario(50, Some(RecoveryMutant::CountLearners)).is_err_and(|why| why.contains("has stopped")));
 }
 
@@ -82,14 +82,14 @@ fn a_node_that_dies_while_it_joins_is_removed_and_no_group_loses_a_voter() {
         mutant.into_iter().for_each(|mutant| world.remove_rule(mutant));
         let before = meta(&world).topology.placed.clone();
         join(&mut world, 1);
-        pass(&mut world, ms)?;
+        run_for_ms(&mut world, ms)?;
         let fourth = world.die(3);
         world.remove_dead(fourth);
         world.heal()?;
         assert!(ms > 0 || meta(&world).topology.placed == before, "a replica that never left was copied again");
         Ok::<_, String>(())
     };
-    moments().for_each(|ms| scenario(ms, None).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
+    fault_delays_ms().for_each(|ms| scenario(ms, None).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
     assert!(scenario(0, Some(RecoveryMutant::KeepDeadMoves)).is_err_and(|why| why.contains("was not removed")));
 }
 
@@ -111,12 +111,12 @@ fn groups_with_a_quorum_keep_serving_after_a_learner_and_the_meta_quorum_are_los
 /// Returns the groups that the nodes on `side` would rebuild if an operator removed the others by force.
 fn rebuilt_by(world: &World, side: &[usize]) -> BTreeSet<GroupId> {
     let survey = |machine: &usize| {
-        let (at, node) = (&world.machines[*machine], world.row(*machine).node);
-        let (life, meta) = (at.life.as_ref()?, Meta::clone(at.meta.as_ref()?));
+        let (host, node) = (&world.machines[*machine], world.row(*machine).node);
+        let (life, meta) = (host.life.as_ref()?, Meta::clone(host.meta.as_ref()?));
         let core = life.ready_loop.core();
         Some(Survey {
             report: Report { node, version: meta.version(), yields: vec![], groups: vec![], incoming: vec![] },
-            floor: at.floor?,
+            floor: host.floor?,
             holdings: core.groups().filter_map(|group| Holding::of(&core.view(group)?)).collect(),
             silence: BTreeMap::new(),
             evicted: BTreeSet::new(),
@@ -134,16 +134,16 @@ fn rebuilt_by(world: &World, side: &[usize]) -> BTreeSet<GroupId> {
 fn a_partition_during_a_join_never_lets_one_side_rebuild_a_group_that_the_other_leads() {
     let pairs = (0..5).flat_map(|first| (first + 1..5).map(move |second| vec![first, second]));
     let mut rebuilds = 0;
-    for (ms, pair) in moments().chain([4_000, 5_000, 6_000, 7_000]).zip(pairs.cycle()) {
+    for (ms, pair) in fault_delays_ms().chain([4_000, 5_000, 6_000, 7_000]).zip(pairs.cycle()) {
         let mut world = cluster(ms, 3);
         join(&mut world, 2);
-        pass(&mut world, ms).expect("no checker fails");
+        run_for_ms(&mut world, ms).expect("no checker fails");
         let rest: Vec<usize> = (0..5).filter(|machine| !pair.contains(machine)).collect();
         for (one, other) in pair.iter().flat_map(|one| rest.iter().map(move |other| (*one, *other))) {
             world.wires.cut(one, other, u64::MAX);
             world.wires.cut(other, one, u64::MAX);
         }
-        pass(&mut world, LEASES_END_MS).expect("no checker fails");
+        run_for_ms(&mut world, LEASES_END_MS).expect("no checker fails");
         for group in [&pair, &rest].into_iter().flat_map(|side| rebuilt_by(&world, side)) {
             assert!(
                 world.leader(group).is_none(),
@@ -164,7 +164,7 @@ fn the_cluster_recovers_when_joining_nodes_die_at_random() {
         world.death_pm = 200;
         world.start();
         let faulty_ms = world.plan.faulty_ms;
-        pass(&mut world, faulty_ms).and_then(|()| world.heal()).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        run_for_ms(&mut world, faulty_ms).and_then(|()| world.heal()).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         world.deaths
     };
     assert!((0..seeds).map(run).sum::<u64>() >= seeds / 2);

@@ -9,7 +9,7 @@ use std::panic::catch_unwind;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
 const GROUP: GroupId = GroupId(1);
-const LONG: u64 = 20_000 * MS;
+const WAIT_LIMIT_US: u64 = 20_000 * MS;
 
 /// Returns a world with this plan whose cluster has formed and converged.
 pub(super) fn settled(plan: Plan) -> World {
@@ -20,26 +20,26 @@ pub(super) fn settled(plan: Plan) -> World {
     world
 }
 
-pub(super) fn until(world: &mut World, enough: impl Fn(&World) -> bool) {
-    world.run_until(world.now + LONG, &enough).expect("no checker fails");
-    assert!(enough(world), "the awaited condition never became true; not converged because: {:?}", world.unrest());
+pub(super) fn until(world: &mut World, condition: impl Fn(&World) -> bool) {
+    world.run_until(world.now + WAIT_LIMIT_US, &condition).expect("no checker fails");
+    assert!(condition(world), "the awaited condition never became true; not converged because: {:?}", world.unrest());
 }
 
 /// Returns the group's replica on a node, according to the placement in meta.
-fn on(world: &World, node: u64) -> Option<ReplicaId> {
-    let meta = world.machines.iter().filter_map(|at| at.meta.as_ref()).max_by_key(|meta| meta.version())?;
+fn placed_replica(world: &World, node: u64) -> Option<ReplicaId> {
+    let meta = world.machines.iter().filter_map(|host| host.meta.as_ref()).max_by_key(|meta| meta.version())?;
     let here = meta.topology.of(GROUP).find(|p| p.node == NodeId(node) && p.stage == ReplicaStage::Active);
     here.map(|placed| placed.replica)
 }
 
 /// Moves a replica as an operator would, as soon as the meta group has a leader.
-fn moves(world: &mut World, replica: ReplicaId, to: u64) {
+fn move_replica(world: &mut World, replica: ReplicaId, to: u64) {
     until(world, |world| (0..world.machines.len()).any(|at| world.leads_meta(at)));
     assert!(world.script(move |meta| move_to(meta, replica, NodeId(to))));
-    until(world, |world| on(world, to).is_some());
+    until(world, |world| placed_replica(world, to).is_some());
 }
 
-fn has(world: &World, machine: usize) -> Option<ReplicaId> {
+fn local_replica(world: &World, machine: usize) -> Option<ReplicaId> {
     Some(world.machines[machine].life.as_ref()?.slots[&GROUP].get()?.replica())
 }
 
@@ -55,17 +55,17 @@ pub(super) fn cut_off(world: &mut World, machine: usize, ms: u64) {
 fn a_replica_that_moves_back_gets_a_new_id_and_survives_a_partition_while_catching_up() {
     for seed in 0..5 {
         let mut world = settled(Plan { chunk_us: (2_000, 9_000), chunk_bytes: 60, ..Plan::calm(seed, 4) });
-        let free = (1..=4).find(|node| on(&world, *node).is_none()).expect("one of four nodes has no replica");
+        let free = (1..=4).find(|node| placed_replica(&world, *node).is_none()).expect("one of four nodes has no replica");
         let home = (2..=4).find(|node| *node != free).expect("a node other than the founder has a replica");
-        let old = on(&world, home).expect("the replica is placed");
-        moves(&mut world, old, free);
-        until(&mut world, |world| on(world, free).is_some() && has(world, home as usize - 1).is_none());
-        let there = on(&world, free).expect("the replica is placed");
-        moves(&mut world, there, home);
+        let old = placed_replica(&world, home).expect("the replica is placed");
+        move_replica(&mut world, old, free);
+        until(&mut world, |world| placed_replica(world, free).is_some() && local_replica(world, home as usize - 1).is_none());
+        let there = placed_replica(&world, free).expect("the replica is placed");
+        move_replica(&mut world, there, home);
         let machine = home as usize - 1;
-        until(&mut world, |world| has(world, machine).is_some() && !world.streams.is_empty());
+        until(&mut world, |world| local_replica(world, machine).is_some() && !world.streams.is_empty());
         world.run_until(world.now + 15 * MS, |_| false).expect("no checker fails");
-        assert_ne!(has(&world, machine), Some(old), "a replica id must not be reused");
+        assert_ne!(local_replica(&world, machine), Some(old), "a replica id must not be reused");
         cut_off(&mut world, machine, 2_500);
         world.run_until(world.now + 1_000 * MS, |_| false).expect("no checker fails");
         world.crash(machine, 10 * MS);
@@ -161,12 +161,12 @@ fn a_replica_recovers_from_a_crash_between_snapshot_install_and_log_reset() {
 /// Erases one disk of a converged cluster, and checks that its replica is replaced under a new id.
 fn lose_a_disk(plan: Plan) -> Result<(), String> {
     let mut world = settled(plan);
-    let old = on(&world, 2).expect("the replica is placed");
+    let old = placed_replica(&world, 2).expect("the replica is placed");
     assert!(world.may_lose(1));
     world.wipe(1, 50 * MS);
     world.run_until(world.now + 5_000 * MS, |_| false)?;
     world.heal()?;
-    match on(&world, 2) {
+    match placed_replica(&world, 2) {
         Some(new) if new != old => Ok(()),
         still => Err(format!("expected a new replica in place of the lost {old}, but found {still:?}")),
     }

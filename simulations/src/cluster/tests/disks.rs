@@ -4,7 +4,7 @@ use super::directed::{settled, until};
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
 
-fn is_replaced(fault: fn(&mut World, usize, u64) -> Result<(), String>) {
+fn assert_replicas_replaced(fault: fn(&mut World, usize, u64) -> Result<(), String>) {
     for seed in 0..3 {
         let (mut world, machine) = (settled(Plan::calm(seed, 3)), seed as usize);
         assert!(world.may_lose(machine));
@@ -12,19 +12,19 @@ fn is_replaced(fault: fn(&mut World, usize, u64) -> Result<(), String>) {
         assert_eq!(world.counts.damaged_logs, 1, "seed {seed}: the damaged log must fail to open");
         world.heal().expect("the cluster recovers");
         let (node, floor) = (world.row(machine).node, world.machines[machine].floor.expect("the loss is recorded"));
-        let placed = &world.newest().expect("the cluster exists").topology.placed;
+        let placed = &world.newest_meta().expect("the cluster exists").topology.placed;
         assert!(floor.0 > 0 && placed.iter().all(|placed| placed.node != node || placed.replica >= floor));
     }
 }
 
 #[test]
 fn a_flipped_bit_in_a_synced_record_is_detected_and_the_replicas_are_replaced() {
-    is_replaced(World::flip_bit);
+    assert_replicas_replaced(World::flip_bit);
 }
 
 #[test]
 fn a_misdirected_read_is_detected_and_the_replicas_are_replaced() {
-    is_replaced(World::misdirect_read);
+    assert_replicas_replaced(World::misdirect_read);
 }
 
 #[test]

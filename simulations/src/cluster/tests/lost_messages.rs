@@ -1,7 +1,7 @@
 //! Checks that messages between groups flow again after a group was rebuilt without its last writes (P29).
 
 use super::directed::{cut_off, until};
-use super::lost_nodes::{Operator, kill, pass, plan, quorum_of};
+use super::lost_nodes::{Operator, kill, run_for_ms, plan, quorum_of};
 use crate::cluster::{RecoveryMutant, Services, World};
 use crate::consensus::Trace;
 use crate::run::Run;
@@ -54,12 +54,12 @@ fn messages_flow_again_after_a_group_has_lost_its_last_writes() {
         let services: Services = Arc::new(|| vec![services::wallet::service()]);
         world.populate(services, &[Workload::new("transfers", transfers)]);
         world.start();
-        until(&mut world, |world| world.counts.joins == 4 && world.newest().is_some_and(is_placed_evenly));
-        pass(&mut world, 4_000)?;
+        until(&mut world, |world| world.counts.joins == 4 && world.newest_meta().is_some_and(is_placed_evenly));
+        run_for_ms(&mut world, 4_000)?;
         // The survivor misses the last two seconds, in which its group sends and receives messages.
-        let (lost, heir) = quorum_of(&world, GroupId(1));
-        cut_off(&mut world, heir, 2_000);
-        pass(&mut world, 2_000)?;
+        let (lost, survivor) = quorum_of(&world, GroupId(1));
+        cut_off(&mut world, survivor, 2_000);
+        run_for_ms(&mut world, 2_000)?;
         kill(&mut world, lost);
         let operator = Operator { lost };
         operator.finish(&mut world)?;

@@ -1,7 +1,7 @@
 //! Tests a forced node removal with transfers in flight, and the audit that follows it (P31).
 
 use super::directed::{cut_off, until};
-use super::lost_nodes::{Operator, kill, pass, plan, quorum_of};
+use super::lost_nodes::{Operator, kill, run_for_ms, plan, quorum_of};
 use crate::cluster::world::MS;
 use crate::cluster::{Services, World};
 use crate::consensus::Trace;
@@ -37,30 +37,30 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
     world.populate(services, &[bank.within_ms(20_000)]);
     world.start();
     let is_placed =
-        |world: &World| world.newest().is_some_and(|it| (it.nodes.len(), it.topology.placed.len()) == (5, 15));
+        |world: &World| world.newest_meta().is_some_and(|it| (it.nodes.len(), it.topology.placed.len()) == (5, 15));
     until(&mut world, |world| world.counts.joins == 4 && is_placed(world));
-    pass(&mut world, 3_000)?;
+    run_for_ms(&mut world, 3_000)?;
 
     let group = GroupId(1 + seed % 4);
-    let (lost, heir) = quorum_of(&world, group);
-    until(&mut world, |world| sagas(world, heir, group) > 0);
-    cut_off(&mut world, heir, 2_000);
-    pass(&mut world, 700)?;
+    let (lost, survivor) = quorum_of(&world, group);
+    until(&mut world, |world| sagas(world, survivor, group) > 0);
+    cut_off(&mut world, survivor, 2_000);
+    run_for_ms(&mut world, 700)?;
     // Other groups may lose their quorum too, and be rolled back to a later point.
-    let other = (0..5).find(|machine| *machine != heir && !lost.contains(machine)).expect("a fourth machine exists");
+    let other = (0..5).find(|machine| *machine != survivor && !lost.contains(machine)).expect("a fourth machine exists");
     cut_off(&mut world, other, 700);
-    pass(&mut world, 700)?;
+    run_for_ms(&mut world, 700)?;
     kill(&mut world, lost);
     Operator { lost }.finish(&mut world)?;
     lost.into_iter().for_each(|machine| world.machines[machine].removed = true);
 
     // Transfers continue during the audit. For every second seed, the audit is interrupted.
     let ms = world.rng.below(1_200);
-    pass(&mut world, ms)?;
+    run_for_ms(&mut world, ms)?;
     if let Some((auditor, _)) = world.leader(GroupId(1)).filter(|_| seed % 2 == 1) {
         world.crash(auditor, 50 * MS);
     }
-    pass(&mut world, 2_000)?;
+    run_for_ms(&mut world, 2_000)?;
     world.heal()?;
     let left: usize = (0..5)
         .flat_map(|machine| (1..=4).map(move |group| (machine, GroupId(group))))
@@ -79,7 +79,7 @@ fn all_money_is_present_or_reported_lost_after_a_forced_removal() {
     let seeds: Vec<u64> = if cfg!(feature = "long-tests") { (0..60).collect() } else { vec![0, 2, 4, 5] };
     let run = |seed| lose_writes(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let losses: Vec<Loss> = seeds.into_iter().flat_map(run).collect();
-    for words in ["is finished now", "was refunded", "was credited again", "was reversed", "too much", "messages"] {
-        assert!(losses.iter().any(|loss| loss.what.contains(words)), "no loss mentions {words:?}: {losses:#?}");
+    for expected in ["is finished now", "was refunded", "was credited again", "was reversed", "too much", "messages"] {
+        assert!(losses.iter().any(|loss| loss.what.contains(expected)), "no loss mentions {expected:?}: {losses:#?}");
     }
 }

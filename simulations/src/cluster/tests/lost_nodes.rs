@@ -22,13 +22,13 @@ fn pairs() -> impl Iterator<Item = Pair> {
     (0..5).flat_map(|first| (first + 1..5).map(move |second| [first, second]))
 }
 
-pub(super) fn pass(world: &mut World, ms: u64) -> Result<(), String> {
+pub(super) fn run_for_ms(world: &mut World, ms: u64) -> Result<(), String> {
     world.run_until(world.now + ms * MS, |_| false)
 }
 
 /// The machines that hold a group.
 pub(super) fn holders(world: &World, group: GroupId) -> Vec<usize> {
-    world.newest().expect("the cluster exists").topology.of(group).map(|placed| world.book[&placed.node]).collect()
+    world.newest_meta().expect("the cluster exists").topology.of(group).map(|placed| world.book[&placed.node]).collect()
 }
 
 /// Returns the group's leader and a follower, and the third machine that holds it.
@@ -63,12 +63,12 @@ impl Operator {
 
     fn survey(&self, world: &World) -> (Meta, Vec<Survey>) {
         let survey = |machine: usize| {
-            let (at, node) = (&world.machines[machine], world.row(machine).node);
-            let (life, meta) = (at.life.as_ref().expect("up"), Meta::clone(at.meta.as_ref().expect("joined")));
+            let (host, node) = (&world.machines[machine], world.row(machine).node);
+            let (life, meta) = (host.life.as_ref().expect("a survivor is running"), Meta::clone(host.meta.as_ref().expect("a survivor has joined")));
             let core = life.ready_loop.core();
             Survey {
                 report: Report { node, version: meta.version(), yields: vec![], groups: vec![], incoming: vec![] },
-                floor: at.floor.expect("no disk is lost"),
+                floor: host.floor.expect("no disk is lost"),
                 holdings: core.groups().filter_map(|group| Holding::of(&core.view(group)?)).collect(),
                 silence: meta.nodes.iter().map(|row| (row.node, life.lease.silence(row.node, world.clock()))).collect(),
                 evicted: life.lease.evicted().clone(),
@@ -84,7 +84,7 @@ impl Operator {
     fn prepare(&self, world: &mut World) -> Result<Option<(Eviction, Meta)>, String> {
         let named: BTreeSet<NodeId> = self.lost.iter().map(|machine| world.row(*machine).node).collect();
         for _ in 0..400 {
-            pass(world, 100)?;
+            run_for_ms(world, 100)?;
             let (meta, surveys) = self.survey(world);
             let planned = match eviction::plan(&meta, &named, &surveys) {
                 Ok(Some(planned)) => planned,
@@ -93,17 +93,17 @@ impl Operator {
                 Err(_) if surveys.len() < 3 => continue,
                 Err(why) => return Err(why),
             };
-            let allowed = if world.lacks(RecoveryMutant::EvictAtOnce) { SILENCE } else { Duration::ZERO };
+            let allowed = if world.has_mutant(RecoveryMutant::EvictAtOnce) { SILENCE } else { Duration::ZERO };
             if surveys.iter().any(|survey| survey.wait_for(&planned.lost) > allowed) {
                 continue;
             }
             for machine in self.survivors(world) {
-                if !world.lacks(RecoveryMutant::ForgetEviction) {
+                if !world.has_mutant(RecoveryMutant::ForgetEviction) {
                     world.machines[machine].evicted.extend(&planned.lost);
                 }
-                world.living(machine).lease.evict(&planned.lost);
+                world.process_mut(machine).lease.evict(&planned.lost);
                 world.renew_lease(machine);
-                pass(world, 1)?;
+                run_for_ms(world, 1)?;
             }
             let (meta, surveys) = self.survey(world);
             if planned.is_confirmed_by(&meta, &surveys) {
@@ -115,10 +115,10 @@ impl Operator {
 
     fn apply(&self, world: &mut World, (mut planned, meta): (Eviction, Meta)) -> Result<(), String> {
         for (group, source) in &mut planned.rebuilt {
-            let lives = self.survivors(world).into_iter().filter_map(|machine| world.machines[machine].life.as_ref());
-            let held = lives.filter_map(|life| Some(life.slots[group].get()?.state().applied)).max();
+            let processes = self.survivors(world).into_iter().filter_map(|machine| world.machines[machine].life.as_ref());
+            let held = processes.filter_map(|life| Some(life.slots[group].get()?.state().applied)).max();
             world.checkers.history.must_keep(*group, held.unwrap_or_default());
-            if world.lacks(RecoveryMutant::AnySurvivor) {
+            if world.has_mutant(RecoveryMutant::AnySurvivor) {
                 let mut others = meta.topology.of(*group).filter(|placed| !planned.lost.contains(&placed.node));
                 if let Some(other) = others.find(|placed| placed.node != source.node) {
                     (source.node, source.replica) = (other.node, Some(other.replica));
@@ -126,7 +126,7 @@ impl Operator {
             }
         }
         match planned.rebuilt.get(&GroupId::META) {
-            Some(source) => world.learn(world.book[&source.node], &planned.next_meta(&meta)?)?,
+            Some(source) => world.adopt_meta(world.book[&source.node], &planned.next_meta(&meta)?)?,
             None => _ = world.script(move |meta| planned.apply(meta)),
         }
         Ok(())
@@ -157,38 +157,38 @@ impl Operator {
     }
 
     /// Restarts the lost nodes, first connected only to each other and then to the survivors. They must then exit.
-    fn let_them_return(&self, world: &mut World) -> Result<(), String> {
+    fn restart_lost_nodes(&self, world: &mut World) -> Result<(), String> {
         isolate(world, &self.lost, 4_000);
         self.lost.into_iter().for_each(|machine| world.at(0, Event::Start(machine)));
-        pass(world, 4_000)?;
+        run_for_ms(world, 4_000)?;
         world.wires.heal();
         until(world, |world| self.lost.iter().all(|machine| world.machines[*machine].removed));
         world.heal()
     }
 }
 
-fn assert_found(mutant: RecoveryMutant, words: &str, scenario: impl Fn(&mut World) -> Result<(), String>, plan: Plan) {
+fn assert_detected(mutant: RecoveryMutant, expected: &str, scenario: impl Fn(&mut World) -> Result<(), String>, plan: Plan) {
     scenario(&mut settled(plan.clone())).expect("the scenario passes with the rule");
     let mut world = settled(plan);
     world.remove_rule(mutant);
     let violation = scenario(&mut world).expect_err("the scenario must fail without the rule");
-    assert!(violation.contains(words), "{mutant:?}: {violation}");
+    assert!(violation.contains(expected), "{mutant:?}: {violation}");
 }
 
 #[test]
 fn survivors_keep_their_data_whichever_two_of_five_nodes_are_lost() {
-    let mut of_meta = 0;
+    let mut meta_rebuilds = 0;
     for lost in pairs() {
         let (mut world, operator) = (settled(plan(0)), Operator { lost });
         let is_stuck = |group: &GroupId| lost.iter().all(|machine| holders(&world, *group).contains(machine));
         let stuck: Vec<GroupId> = (0..=4).map(GroupId).filter(is_stuck).collect();
         kill(&mut world, lost);
         operator.finish(&mut world).unwrap_or_else(|why| panic!("{lost:?}: {why}"));
-        operator.let_them_return(&mut world).unwrap_or_else(|why| panic!("{lost:?}: {why}"));
-        assert_eq!(world.newest().expect("founded").rebuilds.keys().copied().collect::<Vec<_>>(), stuck, "{lost:?}");
-        of_meta += usize::from(stuck.contains(&GroupId::META));
+        operator.restart_lost_nodes(&mut world).unwrap_or_else(|why| panic!("{lost:?}: {why}"));
+        assert_eq!(world.newest_meta().expect("the cluster exists").rebuilds.keys().copied().collect::<Vec<_>>(), stuck, "{lost:?}");
+        meta_rebuilds += usize::from(stuck.contains(&GroupId::META));
     }
-    assert_eq!(of_meta, 3);
+    assert_eq!(meta_rebuilds, 3);
 }
 
 #[test]
@@ -201,7 +201,7 @@ fn forced_removal_succeeds_if_nodes_are_lost_during_moves_and_survivors_crash() 
             world.script(move |meta| crate::cluster::faults::move_one(meta, choice));
             let (ms, lagging) = (world.rng.below(500), world.rng.below(5) as usize);
             cut_off(&mut world, lagging, ms);
-            pass(&mut world, ms)?;
+            run_for_ms(&mut world, ms)?;
             kill(&mut world, lost);
             if let Some(prepared) = operator.prepare(&mut world)? {
                 if world.rng.chance(800) {
@@ -214,7 +214,7 @@ fn forced_removal_succeeds_if_nodes_are_lost_during_moves_and_survivors_crash() 
                 operator.survivors(&world).into_iter().for_each(|machine| world.crash(machine, 50 * MS));
             }
             operator.finish(&mut world)?;
-            operator.let_them_return(&mut world)
+            operator.restart_lost_nodes(&mut world)
         };
         run().unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
@@ -225,44 +225,44 @@ fn partitioned(world: &mut World) -> Result<(), String> {
     let operator = Operator { lost: quorum_of(world, GroupId::META).0 };
     isolate(world, &operator.lost, FOR_EVER_MS);
     operator.finish(world)?;
-    operator.let_them_return(world)
+    operator.restart_lost_nodes(world)
 }
 
 #[test]
 fn nodes_that_were_only_cut_off_have_stopped_before_their_groups_are_rebuilt() {
-    assert_found(RecoveryMutant::NoLease, "after its group was rebuilt", partitioned, plan(1));
-    assert_found(RecoveryMutant::EvictAtOnce, "after its group was rebuilt", partitioned, plan(2));
+    assert_detected(RecoveryMutant::NoLease, "after its group was rebuilt", partitioned, plan(1));
+    assert_detected(RecoveryMutant::EvictAtOnce, "after its group was rebuilt", partitioned, plan(2));
 }
 
 #[test]
 fn a_survivor_that_restarts_among_the_evicted_nodes_still_refuses_them() {
     let scenario = |world: &mut World| {
-        let (lost, heir) = quorum_of(world, GroupId::META);
-        let (operator, torn) = (Operator { lost }, (0..5).find(|at| !lost.contains(at) && *at != heir).expect("five"));
+        let (lost, survivor) = quorum_of(world, GroupId::META);
+        let (operator, restarted) = (Operator { lost }, (0..5).find(|at| !lost.contains(at) && *at != survivor).expect("a fourth machine exists"));
         isolate(world, &lost, FOR_EVER_MS);
         let prepared = operator.prepare(world)?.ok_or("expected an eviction, because meta has lost its quorum")?;
-        world.crash(torn, 10 * MS);
+        world.crash(restarted, 10 * MS);
         world.wires.heal();
-        isolate(world, &[lost[0], lost[1], torn], 5_000);
+        isolate(world, &[lost[0], lost[1], restarted], 5_000);
         operator.apply(world, prepared)?;
-        pass(world, 5_000)?;
+        run_for_ms(world, 5_000)?;
         operator.finish(world)?;
-        operator.let_them_return(world)
+        operator.restart_lost_nodes(world)
     };
-    assert_found(RecoveryMutant::ForgetEviction, "after its group was rebuilt", scenario, plan(3));
+    assert_detected(RecoveryMutant::ForgetEviction, "after its group was rebuilt", scenario, plan(3));
 }
 
 #[test]
 fn entries_that_the_survivor_had_not_applied_are_kept() {
     let scenario = |world: &mut World| {
-        let (lost, heir) = quorum_of(world, GroupId(1));
-        let view = |world: &World| world.machines[heir].life.as_ref()?.ready_loop.core().view(GroupId(1));
+        let (lost, survivor) = quorum_of(world, GroupId(1));
+        let view = |world: &World| world.machines[survivor].life.as_ref()?.ready_loop.core().view(GroupId(1));
         until(world, |world| view(world).is_some_and(|view| view.last > view.commit));
         isolate(world, &lost, 1_000);
         kill(world, lost);
         Operator { lost }.finish(world)
     };
-    assert_found(RecoveryMutant::DropTail, "its survivor's log ends", scenario, plan(4));
+    assert_detected(RecoveryMutant::DropTail, "its survivor's log ends", scenario, plan(4));
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn a_group_is_rebuilt_from_the_survivor_with_the_newest_log() {
         let (group, (lost, voter)) = (GroupId(1), quorum_of(world, GroupId(1)));
         let learner = (0..5).find(|machine| !holders(world, group).contains(machine)).expect("a free machine exists");
         let (from, to) = (world.row(voter).node, world.row(learner).node);
-        let replica = world.newest().and_then(|meta| meta.topology.of(group).find(|it| it.node == from).copied());
+        let replica = world.newest_meta().and_then(|meta| meta.topology.of(group).find(|it| it.node == from).copied());
         let replica = replica.expect("the replica is placed").replica;
         lost.into_iter().for_each(|machine| world.wires.cut(machine, voter, world.now + 5_000 * MS));
         until(world, |world| (0..5).any(|machine| world.leads_meta(machine)));
@@ -282,7 +282,7 @@ fn a_group_is_rebuilt_from_the_survivor_with_the_newest_log() {
         kill(world, lost);
         let operator = Operator { lost };
         operator.finish(world)?;
-        operator.let_them_return(world)
+        operator.restart_lost_nodes(world)
     };
-    assert_found(RecoveryMutant::AnySurvivor, "a survivor had applied", scenario, plan(5));
+    assert_detected(RecoveryMutant::AnySurvivor, "a survivor had applied", scenario, plan(5));
 }

@@ -21,30 +21,30 @@ struct Backup {
 
 impl Backup {
     fn of(world: &World, machine: usize) -> Backup {
-        let at = &world.machines[machine];
+        let host = &world.machines[machine];
         Backup {
             machine,
-            disk: at.disk.copy().crash(CrashMode::Kept),
-            engine: at.engine.crash(),
-            meta: at.meta.clone(),
+            disk: host.disk.copy().crash(CrashMode::Kept),
+            engine: host.engine.crash(),
+            meta: host.meta.clone(),
         }
     }
 
-    fn put_back(self, world: &mut World, down_ms: u64) {
+    fn restore(self, world: &mut World, down_ms: u64) {
         world.crash(self.machine, down_ms * MS);
-        let at = &mut world.machines[self.machine];
-        (at.disk, at.engine, at.meta, at.put_back) = (self.disk, Arc::new(self.engine), self.meta, true);
+        let host = &mut world.machines[self.machine];
+        (host.disk, host.engine, host.meta, host.put_back) = (self.disk, Arc::new(self.engine), self.meta, true);
     }
 }
 
-fn pass(world: &mut World, ms: u64) {
+fn run_for_ms(world: &mut World, ms: u64) {
     world.run_until(world.now + ms * MS, |_| false).expect("no checker fails");
 }
 
 /// Returns a cluster of three nodes with stable leaders, and its machines with the group's leader first.
-fn three(seed: u64) -> (World, [usize; 3]) {
+fn three_nodes(seed: u64) -> (World, [usize; 3]) {
     let mut world = settled(Plan::calm(seed, 3));
-    pass(&mut world, 5_000);
+    run_for_ms(&mut world, 5_000);
     let (leader, _) = world.leader(GROUP).expect("the group has a leader");
     (world, [0, 1, 2].map(|next| (leader + next) % 3))
 }
@@ -53,16 +53,16 @@ fn three(seed: u64) -> (World, [usize; 3]) {
 fn a_follower_restored_from_an_old_copy_is_detected_and_replaced_if_the_leader_is_unchanged() {
     let mut replaced = 0;
     for seed in 0..20 {
-        let (mut world, machines) = three(seed);
+        let (mut world, machines) = three_nodes(seed);
         let backup = Backup::of(&world, machines[1 + seed as usize % 2]);
         // Depending on the seed, the backup misses anything from a few entries to more than the leader's log retains.
-        pass(&mut world, 200 + seed * 200);
+        run_for_ms(&mut world, 200 + seed * 200);
         let term = |world: &World| world.leader(GROUP).map(|(_, view)| view.term);
         let (before, down_ms) = (term(&world), seed % 5 * 700);
         // Cut the node off from the leader, which could otherwise refill its log before the first heartbeat.
         world.wires.cut(backup.machine, machines[0], world.now + (down_ms + 300) * MS);
-        backup.put_back(&mut world, down_ms);
-        pass(&mut world, down_ms + 300);
+        backup.restore(&mut world, down_ms);
+        run_for_ms(&mut world, down_ms + 300);
         // While the node is down, the placement controller may rebalance the leaders.
         assert!(
             world.counts.wipes == 1 || term(&world) != before,
@@ -78,11 +78,11 @@ fn a_follower_restored_from_an_old_copy_is_detected_and_replaced_if_the_leader_i
 #[test]
 fn a_restored_node_that_returns_at_once_is_replaced_or_catches_up_without_loss() {
     for seed in 5..15 {
-        let (mut world, [_, old, _]) = three(seed);
+        let (mut world, [_, old, _]) = three_nodes(seed);
         let backup = Backup::of(&world, old);
-        pass(&mut world, 200 + seed * 200);
-        backup.put_back(&mut world, 0);
-        pass(&mut world, 300);
+        run_for_ms(&mut world, 200 + seed * 200);
+        backup.restore(&mut world, 0);
+        run_for_ms(&mut world, 300);
         world.heal().expect("the cluster recovers");
     }
 }
@@ -90,12 +90,12 @@ fn a_restored_node_that_returns_at_once_is_replaced_or_catches_up_without_loss()
 #[test]
 fn under_newly_elected_leaders_a_restored_node_catches_up_like_a_lagging_one() {
     for seed in 0..10 {
-        let (mut world, [old, others @ ..]) = three(seed);
+        let (mut world, [old, others @ ..]) = three_nodes(seed);
         let backup = Backup::of(&world, old);
-        pass(&mut world, 200 + seed * 400);
-        backup.put_back(&mut world, 6_000);
+        run_for_ms(&mut world, 200 + seed * 400);
+        backup.restore(&mut world, 6_000);
         others.into_iter().for_each(|machine| world.crash(machine, MS));
-        pass(&mut world, 6_500);
+        run_for_ms(&mut world, 6_500);
         world.heal().expect("nothing is lost");
         assert_eq!(world.counts.wipes, 0);
     }
@@ -104,12 +104,12 @@ fn under_newly_elected_leaders_a_restored_node_catches_up_like_a_lagging_one() {
 /// This shows a known limitation: no running node knows of the lost writes. Only the checkers detect the loss.
 #[test]
 fn a_quorum_of_a_restored_and_a_lagging_node_loses_acknowledged_writes() {
-    let (mut world, [leader, old, lags]) = three(0);
+    let (mut world, [leader, old, lagging]) = three_nodes(0);
     let backup = Backup::of(&world, old);
-    cut_off(&mut world, lags, 2_000);
-    pass(&mut world, 1_900);
+    cut_off(&mut world, lagging, 2_000);
+    run_for_ms(&mut world, 1_900);
     world.crash(leader, 60_000 * MS);
-    backup.put_back(&mut world, 1);
+    backup.restore(&mut world, 1);
     let why = world.run_until(world.now + 10_000 * MS, |_| false).expect_err("the histories must diverge");
     assert!(why.contains("another applied"), "{why}");
 }
@@ -117,13 +117,13 @@ fn a_quorum_of_a_restored_and_a_lagging_node_loses_acknowledged_writes() {
 #[test]
 fn meta_rejects_a_data_directory_that_is_two_incarnations_old() {
     let mut world = settled(Plan::calm(0, 3));
-    let mut put_back: NodeRow = world.row(1);
-    put_back.incarnation.0 += 1;
+    let mut old_row: NodeRow = world.row(1);
+    old_row.incarnation.0 += 1;
     for _ in 0..2 {
         world.crash(1, MS);
         until(&mut world, |world| world.machines[1].life.as_ref().is_some_and(|life| life.member.registered));
     }
-    let mut meta = world.newest().expect("the cluster exists").clone();
-    let why = controller::register(&mut meta, put_back).expect_err("the registration must be refused");
+    let mut meta = world.newest_meta().expect("the cluster exists").clone();
+    let why = controller::register(&mut meta, old_row).expect_err("the registration must be refused");
     assert!(why.contains("old backup"), "{why}");
 }

@@ -12,12 +12,12 @@ use wire::ids::NodeId;
 
 const FOR_EVER_US: u64 = 1_000_000 * MS;
 
-fn three(seed: u64) -> World {
+fn three_nodes(seed: u64) -> World {
     settled(Plan { groups: 4, clients: 1, chunk_bytes: 4_000, think_us: (20_000, 80_000), ..Plan::calm(seed, 3) })
 }
 
 fn meta(world: &World) -> &Meta {
-    world.newest().expect("the cluster exists")
+    world.newest_meta().expect("the cluster exists")
 }
 
 fn leaving(world: &World) -> BTreeSet<NodeId> {
@@ -28,7 +28,7 @@ fn leaving(world: &World) -> BTreeSet<NodeId> {
 #[test]
 fn all_three_disks_are_replaced_one_after_another() {
     for seed in 0..3 {
-        let mut world = three(seed);
+        let mut world = three_nodes(seed);
         for machine in 0..3 {
             let old = world.row(machine).node;
             world.crash(machine, FOR_EVER_US);
@@ -60,7 +60,7 @@ fn kill_and_add(world: &mut World) -> BTreeSet<NodeId> {
 
 #[test]
 fn a_dead_node_is_replaced_after_the_delay_and_no_running_node_gives_up_a_replica() {
-    let mut world = three(1);
+    let mut world = three_nodes(1);
     world.replace_after = Duration::from_secs(15);
     let (dead, holds) = (world.row(2).node, |meta: &Meta, node| meta.topology.placed.iter().any(|it| it.node == node));
     assert_eq!(kill_and_add(&mut world), BTreeSet::new());
@@ -73,7 +73,7 @@ fn a_dead_node_is_replaced_after_the_delay_and_no_running_node_gives_up_a_replic
     until(&mut world, |world| holds(meta(world), dead));
     world.heal().expect("the cluster recovers");
 
-    let mut world = three(1);
+    let mut world = three_nodes(1);
     world.remove_rule(RecoveryMutant::IgnoreAbsence);
-    assert!(kill_and_add(&mut world).iter().any(|node| *node != dead), "the mutant moves replicas off running nodes");
+    assert!(kill_and_add(&mut world).iter().any(|node| *node != dead), "the mutant must move replicas off running nodes");
 }

@@ -14,7 +14,7 @@ fn leads(world: &World, machine: usize) -> bool {
     life.is_some_and(|life| life.handles.values().any(|handle| handle.leading().is_some()))
 }
 
-fn last(world: &World, machine: usize) -> u64 {
+fn last_index(world: &World, machine: usize) -> u64 {
     let life = world.machines[machine].life.as_ref().expect("the node is up");
     life.ready_loop.core().view(GROUP).expect("the node has a replica").last.0
 }
@@ -27,10 +27,10 @@ fn a_node_with_a_full_disk_stops_leading_and_appending_while_the_other_two_conti
         world.machines[full].full = Some((u64::MAX, DiskLevel::Full));
         until(&mut world, |world| !leads(world, full));
         world.run_until(world.now + 1_000 * MS, |_| false).expect("no checker fails");
-        let (before, acknowledged, refused) = (last(&world, full), world.counts.acknowledged, world.counts.no_rooms);
+        let (before, acknowledged, refused) = (last_index(&world, full), world.counts.acknowledged, world.counts.no_rooms);
         world.run_until(world.now + 3_000 * MS, |_| false).expect("no checker fails");
         assert!(!leads(&world, full), "the node with the full disk must not lead");
-        assert_eq!(last(&world, full), before, "the log on the full disk must not grow");
+        assert_eq!(last_index(&world, full), before, "the log on the full disk must not grow");
         assert!(world.counts.acknowledged > acknowledged + 50, "the other nodes must keep accepting writes");
         assert_eq!(world.counts.no_rooms, refused, "no write may be refused for lack of space");
         world.heal().expect("the node catches up once its disk has space");

@@ -16,9 +16,9 @@ fn assert_detects(
     if let Err(why) = run_scenario(plan.clone(), scenario) {
         panic!("the scenario fails even with all rules: {why}");
     }
-    let wrong = without(plan.clone());
-    if wrong.mutant.is_none() || cfg!(feature = "mutants") {
-        assert!(run_scenario(wrong, scenario).is_err(), "no checker detected that the rule is missing");
+    let mutated = without(plan.clone());
+    if mutated.mutant.is_none() || cfg!(feature = "mutants") {
+        assert!(run_scenario(mutated, scenario).is_err(), "no checker detected that the rule is missing");
     }
 }
 
@@ -105,8 +105,8 @@ fn detects_a_demoted_leader_that_serves_reads_without_a_quorum() {
     for seed in 0..20 {
         let plan = Plan { leader_may_leave: true, ..quiet(seed, Kind::Growth) };
         run_scenario(plan.clone(), scenario).expect("the demoted leader steps down by itself");
-        let wrong = run_scenario(plan.with_mutant(Mutant::NonVoterLeads), scenario);
-        found += usize::from(wrong.is_err_and(|why| why.contains("stale read")));
+        let mutated = run_scenario(plan.with_mutant(Mutant::NonVoterLeads), scenario);
+        found += usize::from(mutated.is_err_and(|why| why.contains("stale read")));
     }
     assert!(found > 0 || cfg!(not(feature = "mutants")), "none of 20 seeds found a stale read");
 }
@@ -222,35 +222,35 @@ fn a_forgotten_vote_elects_two_leaders_in_one_term() {
     let scenario = |world: &mut World| {
         world.lead(0)?;
         world.run_for_ms(1_500)?;
-        let (term, far) = (world.view(0, GROUP).map(|view| view.term), world.in_ms(60_000));
+        let (term, far_future) = (world.view(0, GROUP).map(|view| view.term), world.in_ms(60_000));
         // Node 1 requests votes in the next term, and node 0 never learns of that term.
-        world.network.cut(1, 0, far);
+        world.network.cut(1, 0, far_future);
         let to = world.replica(1);
         world.input(0, Input::Transfer { group: GROUP, to });
         while world.view(1, GROUP).map(|view| view.term) == term {
             world.run_until(world.now + 10_000)?;
         }
-        world.isolate(0, far);
+        world.isolate(0, far_future);
         world.input(0, Input::StepDown { group: GROUP });
         while world.view(2, GROUP).map(|view| view.term) == term || !world.log_is_idle(2) {
             world.run_until(world.now + 10_000)?;
         }
         // Node 2 has durably voted. Its reply is in transit, and node 1 will become an isolated leader.
         world.run_until(world.now + 100_000)?;
-        world.isolate(1, far);
+        world.isolate(1, far_future);
         world.run_for_ms(10)?;
         world.crash(2);
         world.restart(2)?;
         world.run_for_ms(1_250)?;
         world.network.heal();
-        world.isolate(1, far);
+        world.isolate(1, far_future);
         world.run_for_ms(4_000)
     };
     let mut found = 0;
     for seed in 0..30 {
         run_scenario(quiet(seed, Kind::Three), scenario).expect("the scenario passes if the vote is kept");
-        let wrong = run_scenario(quiet(seed, Kind::Three).with_sabotage(Sabotage::ForgetVote), scenario);
-        found += usize::from(wrong.is_err_and(|why| why.contains("election safety")));
+        let mutated = run_scenario(quiet(seed, Kind::Three).with_sabotage(Sabotage::ForgetVote), scenario);
+        found += usize::from(mutated.is_err_and(|why| why.contains("election safety")));
     }
     assert!(found > 0, "none of 30 seeds elected two leaders in one term");
     println!("detected in {found} of 30 seeds");

@@ -55,7 +55,7 @@ impl World {
     }
 
     /// Runs `steps`, and fails unless the term rose by exactly `elections`.
-    fn holds_elections(
+    fn expect_elections(
         &mut self,
         elections: u64,
         steps: impl FnOnce(&mut World) -> Result<(), Violation>,
@@ -78,7 +78,7 @@ impl World {
 fn a_killed_leader_is_replaced_in_one_term() {
     for kind in [Kind::Three, Kind::Five] {
         assert_detects(Mutant::CampaignTogether, kind, |world| {
-            world.holds_elections(1, |world| {
+            world.expect_elections(1, |world| {
                 world.kill(0);
                 world.serves_within(150)
             })
@@ -130,7 +130,7 @@ fn an_election_with_a_split_vote_is_retried_before_the_election_timeout() {
 fn an_election_on_slow_disks_is_not_interrupted() {
     assert_detects(Mutant::InterruptElections, Kind::Three, |world| {
         world.plan.sync_us = (130_000, 140_000);
-        world.holds_elections(1, |world| {
+        world.expect_elections(1, |world| {
             world.kill(0);
             world.serves_within(1_200)
         })
@@ -155,7 +155,7 @@ fn a_replica_without_a_quorum_falls_back_to_its_election_timeout() {
 #[test]
 fn resets_and_a_slow_leader_cause_no_election() {
     assert_detects(Mutant::DownWithoutRefusal, Kind::Three, |world| {
-        world.holds_elections(0, |world| {
+        world.expect_elections(0, |world| {
             for round in 0..6 {
                 world.writes(0, 100)?;
                 match round % 2 {
@@ -175,7 +175,7 @@ fn resets_and_a_slow_leader_cause_no_election() {
 #[test]
 fn a_leader_that_can_only_dial_out_causes_no_election() {
     assert_detects(Mutant::DownDespiteInbound, Kind::Three, |world| {
-        world.holds_elections(0, |world| {
+        world.expect_elections(0, |world| {
             let one_way = FailedDial { is_refused: true, has_inbound: true };
             [1, 2].into_iter().for_each(|node| world.dial_fails(node, 0, one_way, world.in_ms(5)));
             Ok(())
@@ -188,7 +188,7 @@ fn a_leader_that_can_only_dial_out_causes_no_election() {
 #[test]
 fn a_flapping_follower_causes_no_election() {
     assert_detects(Mutant::SkipPreVote, Kind::Three, |world| {
-        world.holds_elections(0, |world| {
+        world.expect_elections(0, |world| {
             for _ in 0..6 {
                 let until = world.now + world.rng.between(10, 1_500) * MS;
                 world.network.cut(0, 2, until);
@@ -208,7 +208,7 @@ fn a_flapping_follower_causes_no_election() {
 #[test]
 fn wrong_reports_at_different_times_that_the_leader_is_down_cause_no_election() {
     assert_detects(Mutant::CampaignDespiteLeader, Kind::Three, |world| {
-        world.holds_elections(0, |world| {
+        world.expect_elections(0, |world| {
             for node in [1, 2, 1, 2] {
                 world.dial_fails(node, 0, REFUSED, world.now);
                 world.run_for_ms(320)?;
@@ -224,7 +224,7 @@ fn a_rolling_restart_causes_no_further_election() {
     assert_detects(Mutant::ForgetAnyLeader, Kind::Five, |world| {
         for node in 0..2 {
             world.lead(node + 1)?;
-            world.holds_elections(0, |world| {
+            world.expect_elections(0, |world| {
                 world.kill(node);
                 world.run_for_ms(500)?;
                 world.restart(node)

@@ -23,14 +23,14 @@ fn assert_finds_stale_read(
         if let Err(why) = run_scenario(plan(seed), scenario) {
             panic!("seed {seed} fails even with all rules: {why}");
         }
-        let wrong = without(plan(seed));
-        if wrong.mutant.is_none() || cfg!(feature = "mutants") {
-            found += u64::from(run_scenario(wrong, scenario).is_err_and(|why| why.contains("stale read")));
+        let mutated = without(plan(seed));
+        if mutated.mutant.is_none() || cfg!(feature = "mutants") {
+            found += u64::from(run_scenario(mutated, scenario).is_err_and(|why| why.contains("stale read")));
         }
     }
-    let silent = cfg!(not(feature = "mutants")) && without(plan(0)).mutant.is_some();
+    let mutant_is_disabled = cfg!(not(feature = "mutants")) && without(plan(0)).mutant.is_some();
     println!("stale reads in {found} of {SEEDS} seeds");
-    assert!(silent || found > 0, "no seed found a stale read without the rule");
+    assert!(mutant_is_disabled || found > 0, "no seed found a stale read without the rule");
 }
 
 impl World {

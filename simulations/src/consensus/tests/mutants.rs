@@ -13,20 +13,20 @@ enum RemovedRule {
 
 /// A mutant, and the kind of run that must detect it. The search tries seeds from 0 upwards.
 struct MutantSearch {
-    wrong: RemovedRule,
+    removed_rule: RemovedRule,
     kind: Kind,
     /// The most seeds that the search may take.
     within: u64,
     /// Adjusts the plan to make the bug more likely.
-    tuned: fn(Plan) -> Plan,
+    adjust_plan: fn(Plan) -> Plan,
 }
 
 const fn core(mutant: Mutant, kind: Kind, within: u64) -> MutantSearch {
-    MutantSearch { wrong: RemovedRule::Core(mutant), kind, within, tuned: unchanged }
+    MutantSearch { removed_rule: RemovedRule::Core(mutant), kind, within, adjust_plan: unchanged }
 }
 
 const fn driver(sabotage: Sabotage, kind: Kind, within: u64) -> MutantSearch {
-    MutantSearch { wrong: RemovedRule::Driver(sabotage), kind, within, tuned: unchanged }
+    MutantSearch { removed_rule: RemovedRule::Driver(sabotage), kind, within, adjust_plan: unchanged }
 }
 
 fn unchanged(plan: Plan) -> Plan {
@@ -34,13 +34,13 @@ fn unchanged(plan: Plan) -> Plan {
 }
 
 /// Makes snapshot installations slow and frequent.
-fn long_flips(plan: Plan) -> Plan {
+fn slow_installs(plan: Plan) -> Plan {
     Plan { flip_us_max: 3_000_000, window_bytes_max: 3_000, crash_every_ms: 1_500, down_ms_max: 2_000, ..plan }
 }
 
-/// Works like `long_flips` but without readers, so that only a crash can expose the bug.
-fn unread_flips(plan: Plan) -> Plan {
-    Plan { read_every_us: 0, ..long_flips(plan) }
+/// Works like `slow_installs` but without readers, so that only a crash can expose the bug.
+fn slow_installs_without_reads(plan: Plan) -> Plan {
+    Plan { read_every_us: 0, ..slow_installs(plan) }
 }
 
 /// Delays the replies to reads, so that they reach replicas that have restarted in the meantime.
@@ -66,50 +66,50 @@ const HUNTS: &[MutantSearch] = &[
     core(Mutant::AckBeforeSync, Kind::Three, 150),
     core(Mutant::MessagesBeforeSync, Kind::Three, 150),
     core(Mutant::EmptyShortcut, Kind::Three, 300),
-    MutantSearch { tuned: long_flips, ..core(Mutant::TickInstalling, Kind::Three, 300) },
+    MutantSearch { adjust_plan: slow_installs, ..core(Mutant::TickInstalling, Kind::Three, 300) },
     core(Mutant::NoSnapshotDeadline, Kind::Three, 750),
     core(Mutant::PurgeToApplied, Kind::Three, 300),
     core(Mutant::BatchAppend, Kind::Three, 150),
     core(Mutant::NonVoterLeads, Kind::Membership, 150),
-    MutantSearch { tuned: late_reads, ..core(Mutant::RepeatedContexts, Kind::Three, 5000) },
+    MutantSearch { adjust_plan: late_reads, ..core(Mutant::RepeatedContexts, Kind::Three, 5000) },
     core(Mutant::LeaseTooLong, Kind::Leases, 1500),
-    MutantSearch { tuned: quick_changes, ..driver(Sabotage::ForgetCommit, Kind::Membership, 3000) },
+    MutantSearch { adjust_plan: quick_changes, ..driver(Sabotage::ForgetCommit, Kind::Membership, 3000) },
     driver(Sabotage::ReuseIds, Kind::Three, 100),
-    MutantSearch { tuned: quick_changes, ..driver(Sabotage::NewerConf, Kind::Membership, 1500) },
+    MutantSearch { adjust_plan: quick_changes, ..driver(Sabotage::NewerConf, Kind::Membership, 1500) },
     driver(Sabotage::StaleTail, Kind::Three, 750),
     driver(Sabotage::StopRemoved, Kind::Growth, 750),
-    MutantSearch { tuned: unread_flips, ..driver(Sabotage::ResetBeforeFlip, Kind::Three, 300) },
+    MutantSearch { adjust_plan: slow_installs_without_reads, ..driver(Sabotage::ResetBeforeFlip, Kind::Three, 300) },
 ];
 
 impl MutantSearch {
     fn name(&self) -> String {
-        match self.wrong {
+        match self.removed_rule {
             RemovedRule::Core(mutant) => format!("{mutant:?}"),
             RemovedRule::Driver(sabotage) => format!("{sabotage:?}"),
         }
     }
 
     fn plan(&self, seed: u64) -> Plan {
-        (self.tuned)(Plan::of_kind(seed, self.kind))
+        (self.adjust_plan)(Plan::of_kind(seed, self.kind))
     }
 
-    fn wrong_plan(&self, seed: u64) -> Plan {
-        match self.wrong {
+    fn mutated_plan(&self, seed: u64) -> Plan {
+        match self.removed_rule {
             RemovedRule::Core(mutant) => self.plan(seed).with_mutant(mutant),
             RemovedRule::Driver(sabotage) => self.plan(seed).with_sabotage(sabotage),
         }
     }
 
-    /// Returns how many seeds detect the mutant, and the first such seed with its violation. Unless `to_the_end` is
+    /// Returns how many seeds detect the mutant, and the first such seed with its violation. Unless `all_seeds` is
     /// set, it stops at the first.
-    fn search(&self, to_the_end: bool) -> (u64, Option<(u64, String)>) {
+    fn search(&self, all_seeds: bool) -> (u64, Option<(u64, String)>) {
         let mut first = None;
         let mut found = 0;
         for seed in 0..self.within {
-            if let Err(why) = run(self.wrong_plan(seed), Trace::default()) {
+            if let Err(why) = run(self.mutated_plan(seed), Trace::default()) {
                 found += 1;
                 first.get_or_insert((seed, why));
-                if !to_the_end {
+                if !all_seeds {
                     break;
                 }
             }

@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 pub struct Counters(BTreeMap<EntityKey, Counter>);
 
 impl Counters {
-    pub fn floor(&self, whose: &EntityKey) -> u64 {
-        self.0.get(whose).map_or(0, |counter| counter.floor() as u64)
+    pub fn floor(&self, key: &EntityKey) -> u64 {
+        self.0.get(key).map_or(0, |counter| counter.floor() as u64)
     }
 
     pub fn ran(&mut self, call: &Call, reply: &Reply) -> Result<(), String> {
@@ -22,11 +22,11 @@ impl Counters {
 
     pub fn at_rest(&self, calls: &[Call]) -> Result<(), String> {
         let counts = |call: &&Call| matches!(call.kind, Kind::Count { by } | Kind::CountBack { by } if by > 0);
-        let denied = |call: &&Call| call.reply.is_some() && !matches!(call.done, Some(Done::Ran(_)));
-        if let Some(call) = calls.iter().filter(counts).find(denied) {
+        let is_unreported = |call: &&Call| call.reply.is_some() && !matches!(call.done, Some(Done::Ran(_)));
+        if let Some(call) = calls.iter().filter(counts).find(is_unreported) {
             return Err(format!("{} changed the counter, but its client was not told that it ran", call.names()));
         }
-        self.0.iter().try_for_each(|(whose, counter)| counter.at_rest().map_err(|why| format!("{whose:?}: {why}")))
+        self.0.iter().try_for_each(|(key, counter)| counter.at_rest().map_err(|why| format!("{key:?}: {why}")))
     }
 }
 

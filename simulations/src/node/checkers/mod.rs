@@ -33,10 +33,10 @@ pub struct Checkers {
 impl Checkers {
     /// Returns the entity's newest position that any client has seen. A later call must not see an older one.
     pub fn floor(&self, account: &Arc<str>, entity: &Arc<str>, kind: &Kind) -> u64 {
-        let whose = (account.clone(), entity.clone());
+        let key = (account.clone(), entity.clone());
         match kind {
-            Kind::Count { .. } | Kind::CountBack { .. } | Kind::ReadCount => self.counters.floor(&whose),
-            _ => self.lines.floor(&whose),
+            Kind::Count { .. } | Kind::CountBack { .. } | Kind::ReadCount => self.counters.floor(&key),
+            _ => self.lines.floor(&key),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Checks P5. A call under one request id takes effect once and always gets the same reply, even if that reply is an
 //! error.
 
-use crate::node::answers::definite;
+use crate::node::answers::known_outcome;
 use crate::node::calls::{Call, Done, Kind, Reply};
 use crate::node::report::Counts;
 use std::collections::BTreeSet;
@@ -34,7 +34,7 @@ impl Once {
             let late = error.outcome == Outcome::Unknown && !waits;
             return if late { Ok(false) } else { Err(format!("{}: {error}", call.names())) };
         }
-        if definite(reply) != Some(Outcome::Ran) {
+        if known_outcome(reply) != Some(Outcome::Ran) {
             return Ok(false);
         }
         if call.kind == Kind::Explode {
@@ -58,7 +58,7 @@ impl Once {
 
     /// Checks a reply that arrives after the client has finished the call.
     pub fn after_the_end(&self, call: &Call, reply: &Reply) -> Result<(), String> {
-        if call.done == Some(Done::NotRun) && definite(reply) == Some(Outcome::Ran) {
+        if call.done == Some(Done::NotRun) && known_outcome(reply) == Some(Outcome::Ran) {
             return Err(format!("{} was reported as not run, but later returned {reply:?}", call.names()));
         }
         Ok(())

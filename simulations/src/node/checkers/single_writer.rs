@@ -24,21 +24,21 @@ impl SingleWriter {
         if call.done.is_some() {
             return Ok(());
         }
-        let whose = (call.account.clone(), call.entity.clone());
+        let key = (call.account.clone(), call.entity.clone());
         match call.kind {
             Kind::Set { ttl } => {
                 let end = |clock: i64| clock.saturating_add(ttl * SECOND_NS);
                 let due = (ttl > 0).then(|| (end(call.clock_low), end(clock_high)));
-                self.keys.insert(whose, ExpectedValue { value: format!("r{}", call.token), due });
+                self.keys.insert(key, ExpectedValue { value: format!("r{}", call.token), due });
                 reply.as_ref().map(drop).map_err(|error| format!("refused: {error}"))
             }
             Kind::Delete => {
-                self.keys.remove(&whose);
+                self.keys.remove(&key);
                 Ok(())
             }
             _ => {
                 let GetResponse { value, .. } = decoded(reply)?;
-                let (held, at) = (self.keys.get(&whose), read_at.unwrap_or_default());
+                let (held, at) = (self.keys.get(&key), read_at.unwrap_or_default());
                 let must = held.filter(|held| held.due.is_none_or(|(low, _)| at < low));
                 let may = held.filter(|held| held.due.is_none_or(|(_, high)| at < high));
                 match (must, may) {

@@ -57,17 +57,17 @@ fn p15_one_sweep_deletes_all_expired_rows_in_small_batches_and_calls_run_in_betw
         (0..2000).map(|n| scenario.begin(client, Kind::Lend { ttl_ms: 1 }, &format!("e{n}"))).collect();
     calls.into_iter().for_each(|call| drop(scenario.end(call)));
     scenario.run_ms(10);
-    assert_eq!(scenario.ending_rows(), 2 * 2000, "each call must leave a row and an expiry index entry");
+    assert_eq!(scenario.leftover_rows(), 2 * 2000, "each call must leave a row and an expiry index entry");
     scenario.world.plan.sweep_every_ms = 3_600_000;
     scenario.world.at(0, Event::Sweep(scenario.world.lives));
     scenario.add(client, Kind::Append, "e");
-    let mut before = scenario.ending_rows();
+    let mut before = scenario.leftover_rows();
     assert!(before > 2000, "the call must not wait for most of the sweep");
     let until = scenario.world.now + 500 * MS;
     while before > 0 {
         assert!(scenario.world.now < until, "{before} expired rows were not swept in time");
         scenario.world.run_until(scenario.world.now + 10, |_| false).expect("no checker fails");
-        let left = scenario.ending_rows();
+        let left = scenario.leftover_rows();
         assert!(before - left <= 2 * 256, "one sweep entry deleted too many rows: {}", before - left);
         before = left;
     }
@@ -81,13 +81,13 @@ fn p15_sessions_expire_ten_minutes_after_their_last_call_even_on_an_idle_shard()
         let calls: Vec<usize> = (0..10).map(|_| scenario.begin(client, Kind::Append, "e")).collect();
         calls.into_iter().for_each(|call| drop(scenario.end(call)));
     }
-    assert!(scenario.ending_rows() > 256);
+    assert!(scenario.leftover_rows() > 256);
     // No call reaches the shard after this restart, so it must find the expired sessions by itself.
     scenario.restart();
     scenario.run_ms(2_000);
     scenario.world.sleep(11 * 60_000 * MS);
     scenario.run_ms(10_000);
-    assert_eq!(scenario.ending_rows(), 0);
+    assert_eq!(scenario.leftover_rows(), 0);
 }
 
 #[test]
@@ -109,6 +109,6 @@ fn p18_the_log_purges_only_entries_whose_state_is_flushed() {
     for _ in 0..3 {
         scenario.restart();
         assert_eq!(scenario.look("alice", "e").len, 240);
-        assert!(scenario.world.living().stores[&PROBE.1].state().applied.0 > 100);
+        assert!(scenario.world.process_mut().stores[&PROBE.1].state().applied.0 > 100);
     }
 }

@@ -28,8 +28,8 @@ fn p2_an_entity_that_panics_repeatedly_is_quarantined_without_affecting_others()
     }
     let call = scenario.begin(client, Kind::Append, "bad");
     let id = scenario.world.calls[call].request_id.clone();
-    let rests = scenario.arrive(call, id, None).unwrap_err();
-    assert!(rests.is(&reasons::OVERLOADED) && rests.retry_after_ms > 0, "{rests:?}");
+    let error = scenario.deliver_copy(call, id, None).unwrap_err();
+    assert!(error.is(&reasons::OVERLOADED) && error.retry_after_ms > 0, "{error:?}");
     assert_eq!(scenario.add(client, Kind::Append, "good").len, 1);
     let other = scenario.bare("alic");
     assert_eq!(scenario.add(other, Kind::Append, "bad").len, 1);

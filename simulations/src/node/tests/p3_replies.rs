@@ -20,7 +20,7 @@ fn p3_no_command_is_answered_before_the_fsync_even_if_it_fails_or_only_reads() {
     let client = scenario.bare("alice");
     let calls = [Kind::Append, Kind::Refuse, Kind::Peek].map(|kind| scenario.begin(client, kind, "e"));
     scenario.run_ms(400);
-    assert!(calls.iter().all(|call| scenario.world.calls[*call].done.is_none()), "answered before the fsync");
+    assert!(calls.iter().all(|call| scenario.world.calls[*call].done.is_none()), "no command may be answered before the fsync");
     // P4: the query is answered, from committed rows.
     assert_eq!(scenario.look("alice", "e").len, 1);
     let [added, refused, peeked] = calls.map(|call| scenario.end(call));
@@ -39,20 +39,20 @@ fn p3_writes_lost_in_a_crash_were_never_acknowledged() {
     scenario.run_ms(300);
     scenario.crash(CrashMode::Lost);
     assert!(calls.iter().all(|call| scenario.world.calls[*call].done == Some(Done::Unknown)));
-    scenario.serve();
+    scenario.wait_until_serving();
     assert_eq!(scenario.look("alice", "e").len, 1);
 }
 
 #[test]
 fn p3_acknowledged_writes_survive_every_crash() {
-    for fate in [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages] {
+    for crash_mode in [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages] {
         let mut scenario = Scenario::new();
         let client = scenario.session("alice");
         for len in 1..=20 {
             assert_eq!(scenario.add(client, Kind::Append, "e").len, len);
-            scenario.crash(fate);
-            scenario.serve();
-            assert_eq!(scenario.look("alice", "e").len, len, "{fate:?}");
+            scenario.crash(crash_mode);
+            scenario.wait_until_serving();
+            assert_eq!(scenario.look("alice", "e").len, len, "{crash_mode:?}");
         }
     }
 }

@@ -21,7 +21,7 @@ fn p5_a_duplicate_waits_for_the_uncommitted_first_attempt() {
     let call = scenario.begin(client, Kind::Append, "e");
     scenario.run_ms(5);
     let id = scenario.world.calls[call].request_id.clone();
-    let mut second = scenario.arriving(call, id, None);
+    let mut second = scenario.begin_copy(call, id, None);
     scenario.run_ms(20);
     assert!(second.try_recv().is_err(), "the duplicate was answered before the first attempt was on disk");
     let Done::Ran(first) = scenario.end(call) else { panic!("the call must run") };
@@ -41,7 +41,7 @@ fn p5_a_different_payload_under_the_same_id_gets_422_before_and_after_the_commit
         // A session's request id is valid as long as the client waits for the call. The copied id states that the
         // client is still waiting.
         for body in [body_of(Kind::Append, "e", 99), body_of(Kind::Append, "e", 98)] {
-            let error = scenario.arrive(call, id.clone(), body).unwrap_err();
+            let error = scenario.deliver_copy(call, id.clone(), body).unwrap_err();
             assert!(error.is(&reasons::ID_REUSED) && error.code == 422, "{error:?}");
             // The first payload arrives during the fsync, and the second after the commit.
             scenario.run_ms(1_000);
@@ -60,13 +60,13 @@ fn p5_a_late_duplicate_below_the_sessions_low_water_mark_does_not_run() {
     for _ in 0..3 {
         scenario.add(client, Kind::Append, "e");
     }
-    let error = scenario.arrive(first, old_id.clone(), None).unwrap_err();
+    let error = scenario.deliver_copy(first, old_id.clone(), None).unwrap_err();
     // The outcome must be unknown, so that no caller concludes that the call never ran.
     assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Unknown, "{error:?}");
     scenario.restart();
-    assert!(scenario.arrive(first, old_id, None).unwrap_err().is(&reasons::ID_REUSED), "also after a restart");
+    assert!(scenario.deliver_copy(first, old_id, None).unwrap_err().is(&reasons::ID_REUSED), "the late duplicate must also be rejected after a restart");
     assert_eq!(scenario.look("alice", "e").len, 4);
-    let rows = scenario.ending_rows();
+    let rows = scenario.leftover_rows();
     assert!(rows <= 2, "{rows} rows are kept, although the session needs only its last reply");
 }
 
@@ -78,9 +78,9 @@ fn p5_a_sessions_reply_survives_a_restart_and_a_dropped_shard() {
     let Done::Ran(first) = scenario.end(call) else { panic!("the call must run") };
     let id = scenario.world.calls[call].request_id.clone();
     scenario.restart();
-    assert_eq!(digest_of(&scenario.arrive(call, id.clone(), None)), digest_of(&first));
+    assert_eq!(digest_of(&scenario.deliver_copy(call, id.clone(), None)), digest_of(&first));
     scenario.world.drop_shard(PROBE);
-    assert_eq!(digest_of(&scenario.arrive(call, id, None)), digest_of(&first));
+    assert_eq!(digest_of(&scenario.deliver_copy(call, id, None)), digest_of(&first));
     assert_eq!(scenario.look("alice", "e").len, 1);
 }
 
@@ -94,7 +94,7 @@ fn p5_a_retry_of_a_rejected_call_gets_the_same_error() {
     scenario.add(client, Kind::Append, "e");
     scenario.restart();
     // The error's text is the same too, and still describes the state at the first attempt.
-    assert_eq!(scenario.arrive(call, id, None), first);
+    assert_eq!(scenario.deliver_copy(call, id, None), first);
 }
 
 #[test]
@@ -105,13 +105,13 @@ fn p5_a_callers_id_survives_a_restart_and_expires_after_24_hours() {
     let Done::Ran(first) = scenario.end(call) else { panic!("the call must run") };
     let id = scenario.world.calls[call].request_id.clone();
     scenario.restart();
-    assert_eq!(digest_of(&scenario.arrive(call, id.clone(), None)), digest_of(&first));
+    assert_eq!(digest_of(&scenario.deliver_copy(call, id.clone(), None)), digest_of(&first));
     scenario.world.sleep(24 * HOUR_US - 60_000_000);
-    assert_eq!(digest_of(&scenario.arrive(call, id.clone(), None)), digest_of(&first), "the id expired too early");
+    assert_eq!(digest_of(&scenario.deliver_copy(call, id.clone(), None)), digest_of(&first), "the id expired too early");
     scenario.world.sleep(60_000_000);
     scenario.run_ms(3_000);
-    assert_eq!(scenario.ending_rows(), 0, "the expired id must be swept");
-    assert_ne!(digest_of(&scenario.arrive(call, id, None)), digest_of(&first), "an expired id must run again");
+    assert_eq!(scenario.leftover_rows(), 0, "the expired id must be swept");
+    assert_ne!(digest_of(&scenario.deliver_copy(call, id, None)), digest_of(&first), "a call whose id has expired must run again");
 }
 
 #[test]
@@ -126,7 +126,7 @@ fn p5_request_ids_are_scoped_by_account_endpoint_and_entity() {
     scenario.end(theirs);
     for (client, kind, entity) in [(alic, Kind::Append, "e"), (alice, Kind::Peek, "e"), (alice, Kind::Append, "f")] {
         let call = scenario.begin(client, kind, entity);
-        assert!(scenario.arrive(call, same.clone(), None).is_ok());
+        assert!(scenario.deliver_copy(call, same.clone(), None).is_ok());
     }
     assert!(matches!(same, RequestId::Caller(_)));
 }

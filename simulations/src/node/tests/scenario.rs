@@ -30,11 +30,11 @@ impl Scenario {
     pub fn with(plan: Plan) -> Scenario {
         let mut scenario = Scenario { world: World::new(plan, Trace::default()) };
         scenario.world.at(0, Event::Restart);
-        scenario.serve();
+        scenario.wait_until_serving();
         scenario
     }
 
-    pub fn serve(&mut self) {
+    pub fn wait_until_serving(&mut self) {
         let until = self.world.now + 10_000 * MS;
         let serves = |world: &World| {
             world.life.as_ref().is_some_and(|life| life.groups.values().all(|group| group.leading().is_some()))
@@ -77,7 +77,7 @@ impl Scenario {
         let call = self.begin(client, kind, entity);
         match self.end(call) {
             Done::Ran(Ok(bytes)) => wire::endpoint::decode(&bytes).unwrap(),
-            other => panic!("{other:?}"),
+            other => panic!("the call must succeed, but ended as {other:?}"),
         }
     }
 
@@ -87,13 +87,13 @@ impl Scenario {
         let call = self.begin(client, Kind::Look, entity);
         match self.end(call) {
             Done::Ran(Ok(bytes)) => wire::endpoint::decode(&bytes).unwrap(),
-            other => panic!("{other:?}"),
+            other => panic!("the call must succeed, but ended as {other:?}"),
         }
     }
 
     /// Delivers another copy of the call now, optionally with a different body, and returns its reply.
-    pub fn arrive(&mut self, call: usize, request_id: RequestId, body: Option<bytes::Bytes>) -> Reply {
-        let mut arrived = self.arriving(call, request_id, body);
+    pub fn deliver_copy(&mut self, call: usize, request_id: RequestId, body: Option<bytes::Bytes>) -> Reply {
+        let mut arrived = self.begin_copy(call, request_id, body);
         let until = self.world.now + 5_000 * MS;
         while self.world.now < until {
             if let Ok(reply) = arrived.try_recv() {
@@ -101,11 +101,11 @@ impl Scenario {
             }
             self.world.run_until(self.world.now + 10, |_| false).unwrap();
         }
-        panic!("no answer in five seconds");
+        panic!("the copy of the call was not answered within five seconds");
     }
 
-    /// Like `arrive`, but returns without waiting for the reply.
-    pub fn arriving(
+    /// Like `deliver_copy`, but returns without waiting for the reply.
+    pub fn begin_copy(
         &mut self,
         call: usize,
         request_id: RequestId,
@@ -120,10 +120,10 @@ impl Scenario {
         self.world.attempts.remove(&number).expect("the attempt was just delivered").from
     }
 
-    /// Crashes and restarts the machine. Call `serve` to wait until it is serving again.
-    pub fn crash(&mut self, fate: CrashMode) {
+    /// Crashes and restarts the machine. Call `wait_until_serving` to wait until it is serving again.
+    pub fn crash(&mut self, crash_mode: CrashMode) {
         self.world.life = None;
-        self.world.disk = self.world.disk.crash(fate);
+        self.world.disk = self.world.disk.crash(crash_mode);
         self.world.engine = Arc::new(self.world.engine.crash());
         self.world.at(MS, Event::Restart);
         self.run_ms(2);
@@ -131,12 +131,12 @@ impl Scenario {
 
     pub fn restart(&mut self) {
         self.crash(CrashMode::Lost);
-        self.serve();
+        self.wait_until_serving();
     }
 
     /// Returns the number of remaining rows that should eventually expire or be cleaned up.
-    pub fn ending_rows(&mut self) -> usize {
-        let store = self.world.living().stores[&PROBE.1].clone();
+    pub fn leftover_rows(&mut self) -> usize {
+        let store = self.world.process_mut().stores[&PROBE.1].clone();
         leftovers(&store).unwrap().len()
     }
 }

@@ -14,7 +14,7 @@ fn random_seeds_pass_and_produce_every_kind_of_event() {
         });
         all += report.counts;
     }
-    let met = [
+    let events = [
         all.crashes,
         all.failed_opens,
         all.fatals,
@@ -31,5 +31,5 @@ fn random_seeds_pass_and_produce_every_kind_of_event() {
         all.panics,
         all.queries,
     ];
-    assert!(met.iter().all(|count| *count > SEEDS / 8), "{all:?}");
+    assert!(events.iter().all(|count| *count > SEEDS / 8), "every kind of event must occur often enough: {all:?}");
 }
