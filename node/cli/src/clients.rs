@@ -77,7 +77,7 @@ pub fn run(asked: &Write) -> Result<(), Failure> {
 }
 
 fn unpack(folder: &Path) -> std::io::Result<()> {
-    let document = sdk::describe::openapi::openapi(&linked::services(), node_server::VERSION).to_string();
+    let document = sdk::describe::openapi::openapi(linked::services(), node_server::VERSION).to_string();
     for (path, content) in SOURCES.iter().chain(&[("openapi.json", document.as_str())]) {
         let path = folder.join(path);
         std::fs::create_dir_all(path.parent().unwrap_or(folder))?;

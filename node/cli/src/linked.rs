@@ -32,8 +32,10 @@ pub fn register(linked: Linked) {
     let _ = LINKED.set(linked);
 }
 
-pub fn services() -> Vec<Service> {
-    (linked().services)()
+/// Returns all services. They are built on first use, which is most of the work of a short command.
+pub fn services() -> &'static [Service] {
+    static SERVICES: OnceLock<Vec<Service>> = OnceLock::new();
+    SERVICES.get_or_init(linked().services)
 }
 
 pub fn services_with_mail(mail: Mail) -> Vec<Service> {

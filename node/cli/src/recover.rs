@@ -31,7 +31,7 @@ pub fn run(asked: &Recover) -> Result<(), Failure> {
                 return Ok(());
             }
             let spinner = Spinner::start("building the new data directory");
-            let (done, losses) = plan.carry_out_for(&crate::linked::services()).map_err(refused)?;
+            let (done, losses) = plan.carry_out_for(crate::linked::services()).map_err(refused)?;
             drop(spinner);
             if !losses.is_empty() {
                 output::line(&damage(&losses));

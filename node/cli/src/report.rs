@@ -23,7 +23,7 @@ impl Failure {
     fn lines(&self, format: Format, token: Option<&str>) -> Vec<String> {
         let hint = match self {
             Failure::Call(Error::Answered(error)) => {
-                node_server::hint::register(&crate::linked::services());
+                node_server::hint::register(crate::linked::services());
                 node_server::hint::hint(error, token)
             }
             _ => None,

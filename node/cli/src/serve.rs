@@ -89,15 +89,15 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
 
 /// Parses `--services`, which is empty for all services, `none`, or a list of service names.
 fn services(said: &[String]) -> Result<Services, Failure> {
-    let known: Vec<&str> = crate::linked::services().iter().map(|service| service.name()).collect();
     match said {
         [] => Ok(Services::All),
         [none] if none == "none" => Ok(Services::Only(BTreeSet::new())),
-        names => names.iter().map(|name| service(name, &known)).collect::<Result<_, _>>().map(Services::Only),
+        names => names.iter().map(|name| service(name)).collect::<Result<_, _>>().map(Services::Only),
     }
 }
 
-fn service(said: &str, known: &[&str]) -> Result<String, Failure> {
+fn service(said: &str) -> Result<String, Failure> {
+    let known: Vec<&str> = crate::linked::services().iter().map(|service| service.name()).collect();
     let name = said.trim().to_lowercase();
     if known.contains(&name.as_str()) {
         return Ok(name);

@@ -355,7 +355,7 @@ pub fn size(text: &str) -> Result<u64, String> {
 }
 
 fn mcp_scope(scope: &str) -> Result<String, String> {
-    node_server::ingress::http::mcp::parse_scope(scope, &crate::linked::services())
+    node_server::ingress::http::mcp::parse_scope(scope, crate::linked::services())
 }
 
 #[cfg(test)]

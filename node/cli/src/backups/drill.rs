@@ -128,7 +128,9 @@ impl Checker {
         let entry = |service: Arc<sdk::Service>| {
             (service.name().to_string(), (service.clone(), AccountData::new(service, LOCAL, &[0; 32])))
         };
-        Checker(crate::linked::services().into_iter().chain([accounts::service()]).map(Arc::new).map(entry).collect())
+        Checker(
+            crate::linked::services().iter().cloned().chain([accounts::service()]).map(Arc::new).map(entry).collect(),
+        )
     }
 
     /// The runtime's own rows have no declared type. Reading them has verified their checksums.

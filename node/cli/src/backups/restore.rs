@@ -68,8 +68,7 @@ impl Origin {
     }
 
     async fn restore_regrouped(&self, data: &Path, groups: Option<u16>) -> Result<Restored, Failure> {
-        let services = groups.map(|_| crate::linked::services()).unwrap_or_default();
-        let regroup = groups.map(|groups| Regroup { groups, services: &services });
+        let regroup = groups.map(|groups| Regroup { groups, services: crate::linked::services() });
         let (store, secrets) = (self.source.open()?, inspect::secrets(&self.secret_file)?);
         let wanted =
             Wanted { name: self.name.clone(), cluster: self.cluster.clone().unwrap_or_default(), at_ns: self.at };

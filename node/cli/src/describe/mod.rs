@@ -41,13 +41,11 @@ pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -
 /// can suggest the closest name.
 pub fn linked_for(name: &str) -> Vec<Described> {
     let all = crate::linked::services();
-    described(
-        all.iter().find(|service| service.name().eq_ignore_ascii_case(name)).map_or(&all[..], std::slice::from_ref),
-    )
+    described(all.iter().find(|service| service.name().eq_ignore_ascii_case(name)).map_or(all, std::slice::from_ref))
 }
 
 async fn catalogue(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
-    if target.is_told() { of_node(target).await } else { Ok(described(&crate::linked::services())) }
+    if target.is_told() { of_node(target).await } else { Ok(described(crate::linked::services())) }
 }
 
 /// Fetches the catalogue from the node.

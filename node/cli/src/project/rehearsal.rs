@@ -6,11 +6,12 @@
 use super::api::{Api, Backend};
 use super::secrets::Secrets;
 use crate::env::env;
+use crate::linked::services;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use node_server::ingress::{Catalogue, check_for_code};
+use sdk::Sandbox;
 use sdk::fetch::{Fetch, Fetched};
-use sdk::{Sandbox, Service};
 use serde_json::{Value, json};
 use service_support_guest::engine::{self, Engine, Host, HostCall, HostReply, Invocation, Language, Program, Report};
 use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
@@ -25,8 +26,7 @@ use wire::{Error, Reason};
 const NEIGHBOURS: [&str; 2] = ["db", "event"];
 const OFFLINE: Reason = Reason::forbidden("offline");
 
-pub static SERVICES: LazyLock<Vec<Service>> = LazyLock::new(crate::linked::services);
-static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new(&SERVICES));
+static CATALOGUE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new(services()));
 
 /// Refuses unless the scopes `wanted` exist, and the scopes `held` allow them.
 pub fn check_scopes(held: &[String], wanted: &[String]) -> Result<(), Error> {
@@ -37,7 +37,7 @@ pub fn check_scopes(held: &[String], wanted: &[String]) -> Result<(), Error> {
 pub fn start(runtime: &Arc<Runtime>, scopes: &[String], secrets: &Secrets) -> Api {
     let gateway = SharedGateway(Arc::new(Pusher { scopes: scopes.into(), secrets: secrets.clone() }));
     let real = cache_folder().and_then(|folder| crate::linked::engine(&folder));
-    let mut sandboxes: BTreeMap<_, _> = SERVICES.iter().map(|one| (one.name(), Sandbox::new(one.clone()))).collect();
+    let mut sandboxes: BTreeMap<_, _> = services().iter().map(|one| (one.name(), Sandbox::new(one.clone()))).collect();
     let neighbours: Vec<Sandbox> = NEIGHBOURS.iter().filter_map(|name| sandboxes.get(name).cloned()).collect();
     for (name, sandbox) in sandboxes.iter_mut().filter(|(name, _)| !NEIGHBOURS.contains(name)) {
         let checker = Checker { real: real.clone(), runtime: runtime.handle().clone(), is_app: *name == "app" };

@@ -3,8 +3,8 @@
 use super::entries::Entries;
 use super::file::File;
 use super::kinds::ALL;
-use super::rehearsal::SERVICES;
 use super::*;
+use crate::linked::services;
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -39,7 +39,8 @@ const DATA: [&str; 3] = ["cache.Set", "cache.SetMany", "secret.Set"];
 fn the_project_file_covers_every_configuration_endpoint() {
     let covered: Vec<&str> = ALL.iter().flat_map(|kind| kind.endpoints).copied().collect();
     let mut placeless = std::collections::BTreeSet::new();
-    for endpoint in SERVICES.iter().flat_map(|service| service.endpoints()).filter(|one| !one.internal && !one.reads) {
+    for endpoint in services().iter().flat_map(|service| service.endpoints()).filter(|one| !one.internal && !one.reads)
+    {
         let (service, name) = (endpoint.service, endpoint.public_name());
         let id = format!("{service}.{name}");
         let is_set_up = match NOT_SET_UP.iter().find(|(known, _)| *known == service) {
@@ -52,7 +53,7 @@ fn the_project_file_covers_every_configuration_endpoint() {
     for kind in ALL {
         assert!(NOT_SET_UP.iter().any(|(service, _)| *service == kind.service()), "list the service of {}", kind.id);
         for (service, name) in kind.endpoints.iter().filter_map(|endpoint| endpoint.split_once('.')) {
-            let exists = SERVICES.iter().any(|one| one.name() == service && one.versions(name).is_some());
+            let exists = services().iter().any(|one| one.name() == service && one.versions(name).is_some());
             assert!(exists, "{service}.{name} does not exist");
         }
     }
@@ -134,7 +135,7 @@ fn a_folder_of_any_name_gives_a_valid_project() {
 
 #[test]
 fn a_paused_schedule_stays_paused_if_its_replacement_fails_at_first() {
-    let used = SERVICES.iter().filter(|one| ["cron", "secret"].contains(&one.name()));
+    let used = services().iter().filter(|one| ["cron", "secret"].contains(&one.name()));
     let sandboxes = used.map(|one| (one.name(), sdk::Sandbox::new(one.clone()))).collect();
     let account = api::Api { runtime: api::runtime().unwrap(), backend: api::Backend::Rehearsal(sandboxes) };
     let apply = |interval: &str| {

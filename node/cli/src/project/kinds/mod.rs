@@ -15,7 +15,6 @@ mod workflows;
 
 use super::api::Api;
 use super::notes::{Note, digest};
-use super::rehearsal::SERVICES;
 use super::{Object, Result};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -262,7 +261,7 @@ fn fields_of(endpoint: &str, except: &[&str], more: &[&str]) -> Vec<String> {
 fn request_fields(endpoint: &str) -> Vec<sdk::describe::Field> {
     static DESCRIBED: std::sync::LazyLock<Vec<sdk::describe::Described>> = std::sync::LazyLock::new(|| {
         let is_used = |service: &&sdk::Service| ALL.iter().any(|kind| kind.service() == service.name());
-        sdk::describe::describe(&SERVICES.iter().filter(is_used).cloned().collect::<Vec<_>>())
+        sdk::describe::describe(&crate::linked::services().iter().filter(is_used).cloned().collect::<Vec<_>>())
     });
     let (service, name) = endpoint.split_once('.').unwrap_or_default();
     let mut endpoints = DESCRIBED.iter().filter(|one| one.name == service).flat_map(|one| &one.endpoints);
