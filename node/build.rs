@@ -1,5 +1,5 @@
-//! Records the commit for `commons version`. Also adds linker flags that make the release binary smaller, if this machine's
-//! linker and C library support them.
+//! Records the commit for `commons version`. Also adds linker flags that make the release binary smaller and the development
+//! binary start faster, if this machine's linker and C library support them.
 
 #[path = "src/commit.rs"]
 mod commit;
@@ -8,8 +8,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The first flag merges functions with identical code, of which generics produce many (lld). The second packs
-/// relocations (glibc 2.36).
-const FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
+/// relocations (glibc 2.36). Development builds omit both, because linking is most of a build after an edit.
+const RELEASE_FLAGS: &[&str] = &["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
+
+/// Links at a fixed address. Otherwise the loader would relocate 900,000 pointers whenever a test or script runs a
+/// command. The release binary keeps its randomised address.
+const DEVELOPMENT_FLAGS: &[&str] = &["-no-pie"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=build.rs");
@@ -18,12 +22,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     for input in commit.inputs {
         println!("cargo::rerun-if-changed={}", input.display());
     }
-    // The flags slow down linking, which is most of a development build after an edit.
-    if std::env::var("PROFILE")? != "release" {
-        return Ok(());
-    }
+    let is_release = std::env::var("PROFILE")? == "release";
     println!("cargo::rerun-if-env-changed=ROCKSDB_LIB_DIR");
-    if std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
+    if is_release && std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
         println!("cargo::warning=this build links the development copy of RocksDB; ship `cargo xtask build` instead");
     }
     // The test link below proves nothing when cross-compiling, or when the Rust flags select another linker.
@@ -35,7 +36,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let (rustc, out) = (std::env::var("RUSTC")?, PathBuf::from(std::env::var("OUT_DIR")?));
     std::fs::write(out.join("probe.rs"), "fn main() {}")?;
     let works = |command: &mut Command| command.current_dir(&out).output().is_ok_and(|ended| ended.status.success());
-    for flag in FLAGS {
+    for flag in if is_release { RELEASE_FLAGS } else { DEVELOPMENT_FLAGS } {
         if works(Command::new(&rustc).args(["probe.rs", &format!("-Clink-arg={flag}")]))
             && works(&mut Command::new(out.join("probe")))
         {
