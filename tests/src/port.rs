@@ -8,8 +8,8 @@ use std::fs::{self, File, OpenOptions};
 use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 
 /// These ports are below Linux's ephemeral range. Otherwise an outgoing connection could take a node's port while the
-/// node restarts.
-const RANGE: std::ops::Range<u16> = 12_000..32_000;
+/// node restarts. They are also below the fixed ports of `tests/released/check.py`, which runs at the same time.
+const RANGE: std::ops::Range<u16> = 12_000..26_000;
 const TRIES: usize = 200;
 
 /// A reserved port. The reservation is held for as long as its node may be restarted.

@@ -9,7 +9,7 @@ const [address, token, folder, ...more] = process.argv.slice(2);
 
 /** Runs `test(page, refusals)`. Chromium logs each answer of 400 or more: `refusals` are patterns of "CODE URL" that the test provokes. */
 async function withPage(test) {
-  const executablePath = process.env.CHROMIUM || execSync("command -v chromium", { encoding: "utf8" }).trim();
+  const executablePath = process.env.CHROMIUM || execSync("command -v chromium-headless-shell || command -v chromium", { encoding: "utf8" }).trim();
   const browser = await chromium.launch({ executablePath, args: ["--disable-gpu"] });
   const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, permissions: ["clipboard-read", "clipboard-write"] });
   const [errors, refusals] = [[], []];

@@ -69,8 +69,8 @@ const STEPS: &[Step] = &[
     ("prune", Level::Fast, prune::stale),
 ];
 
-/// The steps that run one after another in parallel with Schemathesis, which uses only one processor.
-const BESIDE_SCHEMATHESIS: [&str; 5] = ["tests", "doc-tests", "released", "simulate", "chaos"];
+/// The steps that run one after another in parallel with the step `tests`. Alone, each would leave a processor idle.
+const BESIDE_TESTS: [&str; 5] = ["schemathesis", "doc-tests", "released", "simulate", "chaos"];
 
 /// How a step ended, as a line of the summary.
 struct Outcome {
@@ -88,11 +88,11 @@ pub fn run(args: &[String]) -> Result<()> {
     let (started, selected) = (Instant::now(), select(args)?);
     let has = |wanted: &str| selected.iter().any(|(name, ..)| *name == wanted);
     let (beside, in_order): (Vec<&Step>, Vec<&Step>) =
-        selected.iter().copied().partition(|(name, ..)| has("schemathesis") && BESIDE_SCHEMATHESIS.contains(name));
+        selected.iter().copied().partition(|(name, ..)| has("tests") && BESIDE_TESTS.contains(name));
     let mut outcomes = Vec::new();
     for (name, level, step) in in_order {
         match *name {
-            "schemathesis" if !beside.is_empty() => outcomes.extend(run_together(name, &beside)),
+            "tests" => outcomes.extend(run_together(name, *step, &beside)),
             _ if *level == Level::Full && has("prune") => outcomes.push(measure(name, || prune::after(*step))),
             _ => outcomes.push(measure(name, step)),
         }
@@ -120,12 +120,13 @@ fn measure(name: &'static str, step: impl FnOnce() -> Result<()>) -> Outcome {
     Outcome { name, line, failed }
 }
 
-/// Runs the step `name` on another thread with its output captured, while the steps in `beside` run one after another.
-fn run_together(name: &'static str, beside: &[&Step]) -> Vec<Outcome> {
+/// Runs a step, while another thread runs the steps in `beside` one after another with their output captured.
+fn run_together(name: &'static str, step: fn() -> Result<()>, beside: &[&Step]) -> Vec<Outcome> {
     std::thread::scope(|scope| {
-        let quiet = scope.spawn(|| measure(name, || run_quietly(name)));
-        let mut outcomes: Vec<_> = beside.iter().map(|(name, _, step)| measure(name, step)).collect();
-        outcomes.push(quiet.join().expect("a step returns an error instead of panicking"));
+        let run_beside = |(name, ..): &&Step| measure(name, || run_quietly(name));
+        let quiet = scope.spawn(move || beside.iter().map(run_beside).collect::<Vec<_>>());
+        let mut outcomes = vec![measure(name, step)];
+        outcomes.extend(quiet.join().expect("a step returns an error instead of panicking"));
         outcomes
     })
 }
