@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock as Lock};
 use std::time::{Duration, Instant};
 use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLock};
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 
 /// The HTTP listeners of running nodes. Each is read-locked during a call, and write-locked while its node is down.
 #[derive(Clone, Default)]
@@ -44,7 +44,7 @@ impl LiveNodes {
 pub struct SteadyLoad {
     stop: Arc<AtomicBool>,
     clients: JoinSet<Result<ClientStats>>,
-    begun: usize,
+    handles: Vec<AbortHandle>,
 }
 
 /// A client's own counter as of its last reply, and the latency of each call.
@@ -59,17 +59,17 @@ impl SteadyLoad {
     /// request id. Otherwise most writes have none.
     pub fn start(rust: Vec<Client>, live_nodes: &LiveNodes, ids: bool) -> SteadyLoad {
         let (stop, mut clients) = (Arc::<AtomicBool>::default(), JoinSet::new());
+        let mut handles = vec![];
         for (number, client) in rust.into_iter().enumerate() {
-            clients.spawn(over_rust(client, number, ids, stop.clone()));
-            clients.spawn(over_http(live_nodes.clone(), number, ids, stop.clone()));
+            handles.push(clients.spawn(over_rust(client, number, ids, stop.clone())));
+            handles.push(clients.spawn(over_http(live_nodes.clone(), number, ids, stop.clone())));
         }
-        let begun = clients.len();
-        SteadyLoad { stop, clients, begun }
+        SteadyLoad { stop, clients, handles }
     }
 
     /// Returns whether a client has ended because one of its calls failed.
-    pub fn failed(&mut self) -> bool {
-        self.clients.len() < self.begun
+    pub fn failed(&self) -> bool {
+        self.handles.iter().any(AbortHandle::is_finished)
     }
 
     /// Stops the clients and prints the latencies. Fails if any call of any client failed.

@@ -107,6 +107,8 @@ async fn without_a_quorum_writes_fail_and_stale_reads_are_available_on_request()
     ensure!(refused.code == 503 && refused.header("commons-outcome") == Some("not_run"), "{}", refused.text());
     let read = http.call("/v1/cache/Get", &json!({"key": "k0"})).await?;
     ensure!(read.code == 503, "expected 503 for a read without a quorum: {}", read.text());
+    let stale = http.send("POST", "/v1/cache/Get", &[("Commons-Stale-Ok", "true")], br#"{"key": "k0"}"#).await?;
+    ensure!(stale.code == 200 && stale.header("commons-stale") == Some("true"), "{}: {}", stale.code, stale.text());
     ensure!(http.get("/readyz").await?.code == 503, "a node without a quorum must not be ready");
     cluster.nodes[1].restart().await?;
     check_counts(&cluster, 0, 1).await?;
@@ -145,9 +147,15 @@ async fn foreign_and_duplicate_nodes_are_rejected_with_a_reason() -> Result<()> 
     let exit = foreign_node.ended(TIMEOUT).await?;
     ensure!(exit.code() == Some(1) && exit.stderr.contains("wrong secret"), "{}: {}", exit.status, exit.stderr);
     // A node without a secret.
-    let mut without_secret = Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string()).spawn()?;
+    let mut without_secret =
+        Setup::new(Verb::Start)?.arg("--join").arg(cluster.nodes[0].listen().to_string()).spawn()?;
     let exit = without_secret.ended(TIMEOUT).await?;
-    ensure!(exit.code() == Some(1) && exit.stderr.contains("there is no secret in"), "{}: {}", exit.status, exit.stderr);
+    ensure!(
+        exit.code() == Some(1) && exit.stderr.contains("there is no secret in"),
+        "{}: {}",
+        exit.status,
+        exit.stderr
+    );
     // A copy of a data directory, started while the original node is running.
     let copy = Setup::new(Verb::Start)?;
     let data = copy.folder().join("copied");

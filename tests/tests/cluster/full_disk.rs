@@ -4,9 +4,11 @@
 //! notice and pass.
 
 use anyhow::{Context, Result, ensure};
+use rand::Rng;
 use rand::distr::{Alphanumeric, SampleString};
 use serde_json::{Value, json};
 use std::path::PathBuf;
+use std::sync::LazyLock;
 use std::time::Duration;
 use tests::cluster::{Cluster, Size};
 use tests::faults::Namespace;
@@ -46,8 +48,10 @@ impl SmallDisk {
     }
 }
 
+/// Returns a value that does not compress. It is cut from one random text, because generating it is slow in a test build.
 fn blob(n: usize) -> String {
-    format!("{n} {}", Alphanumeric.sample_string(&mut rand::rng(), BLOB))
+    static TEXT: LazyLock<String> = LazyLock::new(|| Alphanumeric.sample_string(&mut rand::rng(), 64 * BLOB));
+    format!("{n} {}", &TEXT[rand::rng().random_range(0..63 * BLOB)..][..BLOB])
 }
 
 async fn set(http: &Http, key: &str, value: &str) -> Result<Reply> {

@@ -3,8 +3,8 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::time::{Duration, Instant};
-use tests::cluster::{OperatorReply, Cluster, Size};
-use tests::load::steady::{self, SteadyLoad, LiveNodes};
+use tests::cluster::{Cluster, OperatorReply, Size};
+use tests::load::steady::{self, LiveNodes, SteadyLoad};
 use tests::wait;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -52,7 +52,7 @@ async fn a_cluster_grows_and_shrinks_and_no_call_fails() -> Result<()> {
     for _ in 0..CLIENTS {
         clients.push(cluster.client(0).await?);
     }
-    let mut load = SteadyLoad::start(clients, &live_nodes, true);
+    let load = SteadyLoad::start(clients, &live_nodes, true);
     // Set GROWING_ROUNDS=10 for a longer manual run.
     let rounds = std::env::var("GROWING_ROUNDS").ok().and_then(|value| value.parse().ok()).unwrap_or(1);
     for round in 0..rounds {

@@ -5,7 +5,7 @@ use serde_json::json;
 use services::cache;
 use std::time::{Duration, Instant};
 use tests::cluster::{Cluster, Size};
-use tests::load::steady::{self, SteadyLoad, LiveNodes};
+use tests::load::steady::{self, LiveNodes, SteadyLoad};
 use tests::{Setup, Verb, wait};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -39,7 +39,7 @@ async fn all_nodes_are_restarted_and_no_call_fails() -> Result<()> {
     for number in 0..CLIENTS {
         clients.push(cluster.client(number).await?);
     }
-    let mut load = SteadyLoad::start(clients, &live_nodes, false);
+    let load = SteadyLoad::start(clients, &live_nodes, false);
     // Set ROLLING_ROUNDS=10 for a longer manual run.
     let rounds = std::env::var("ROLLING_ROUNDS").ok().and_then(|value| value.parse().ok()).unwrap_or(ROUNDS);
     for round in 0..rounds {
@@ -82,7 +82,10 @@ async fn a_single_node_stops_promptly_and_keeps_its_acknowledged_writes() -> Res
     let stored = node.caller().call("/v1/cache/Get", &json!({"key": "n"})).await?.done()?;
     let stored: i64 = stored["value"].as_str().unwrap_or_default().parse()?;
     // The last increment may have taken effect although its reply was lost.
-    ensure!(stored == counted || stored == counted + 1, "{counted} increments were acknowledged, but the count is {stored}");
+    ensure!(
+        stored == counted || stored == counted + 1,
+        "{counted} increments were acknowledged, but the count is {stored}"
+    );
     node.check_no_panic()
 }
 

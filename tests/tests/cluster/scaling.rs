@@ -22,11 +22,15 @@ async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_a
     for number in 0..3 {
         let http = cluster.http(number);
         let describe = |what: &str| format!("{what} through node {}", number + 1);
-        http.call("/v1/id/Generate", &json!({"type": "snowflake"})).await?.done().with_context(|| describe("id.Generate"))?;
+        http.call("/v1/id/Generate", &json!({"type": "snowflake"}))
+            .await?
+            .done()
+            .with_context(|| describe("id.Generate"))?;
         http.call("/v1/time/Now", &json!({})).await?.done().with_context(|| describe("time.Now"))?;
         http.call("/v1/password/Generate", &json!({})).await?.done().with_context(|| describe("password.Generate"))?;
         http.call("/v1/cache/Increment", &json!({"key": "k", "value": 1})).await?.done()?;
-        let keys = http.call("/v1/cache/ListKeys", &json!({})).await?.done().with_context(|| describe("cache.ListKeys"))?;
+        let keys =
+            http.call("/v1/cache/ListKeys", &json!({})).await?.done().with_context(|| describe("cache.ListKeys"))?;
         ensure!(keys["keys"] == json!(["k"]), "{keys}");
         let body = json!({"name": "Ada", "messages": 3});
         let items = http.call("/v1/helloworld/Stream", &body).await?;
@@ -42,8 +46,16 @@ async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_a
     ensure!((services(0), services(1), services(2)) == (json!("all"), json!([]), json!(["cache"])), "{status}");
     // All nodes still hold replicas, whichever services they run.
     ensure!(status["nodes"].as_array().context("no nodes")?.iter().all(|node| node["replicas"] == 5), "{status}");
-    // Kill the only node that runs the service.
+    // Without the only node that runs `time`, its calls fail, and `cache` keeps working.
     cluster.nodes[0].kill()?;
+    let http = cluster.http(1);
+    tests::wait::until("cache to answer and time to be unavailable", TIMEOUT, || async {
+        let keys = http.call("/v1/cache/ListKeys", &json!({})).await?;
+        let now = http.call("/v1/time/Now", &json!({})).await?;
+        ensure!(now.code != 200, "time answered although no running node offers it");
+        Ok((keys.code == 200 && now.code == 503).then_some(()))
+    })
+    .await?;
     let setup = Setup::new(Verb::Start)?.arg("--services").arg("cahce").spawn();
     let exit = setup?.ended(MINUTE).await?;
     ensure!(exit.code() == Some(2) && exit.stderr.contains("did you mean cache?"), "{}: {}", exit.status, exit.stderr);

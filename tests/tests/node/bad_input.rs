@@ -1,12 +1,12 @@
 //! Sends invalid requests to every endpoint, over HTTP and RPC. Each must get a typed error that names the field and
 //! the rule, without a panic or a write.
 //!
-//! The endpoints come from `commons services`, so a new one is covered automatically.
+//! The endpoints come from the node's catalogue, so a new one is covered automatically.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use services::{cache, file, url, wallet};
-use tests::cli::commons;
+use std::time::Duration;
 use tests::http::Reply;
 use tests::{Node, Setup, Verb};
 
@@ -29,11 +29,12 @@ impl Endpoint {
     }
 }
 
-fn endpoints() -> Result<Vec<Endpoint>> {
+async fn endpoints(node: &Node) -> Result<Vec<Endpoint>> {
+    let catalogue =
+        node.client().await?.with_deadline(Duration::from_secs(60)).call_json("_", "Services", &json!({})).await?;
     let mut all = vec![];
-    for service in commons(["services", "--output", "json"])?.json()?.as_array().context("expected a JSON list")? {
-        let service = service["name"].as_str().context("the service has no name")?.to_string();
-        let described = commons(["describe", &service, "--output", "json"])?.json()?;
+    for described in catalogue.as_array().context("expected a JSON list")? {
+        let service = described["name"].as_str().context("the service has no name")?.to_string();
         for endpoint in described["endpoints"].as_array().context("the service has no list of endpoints")? {
             let fields = endpoint["request"]["properties"].as_object().cloned().unwrap_or_default();
             let is_record = |schema: &Value| {
@@ -62,7 +63,7 @@ fn endpoints() -> Result<Vec<Endpoint>> {
             all.push(Endpoint { service: service.clone(), name, fields, text_bytes_max: (8 << 20).max(2 * binary) });
         }
     }
-    ensure!(all.len() >= 17, "expected at least 17 endpoints, found {}", all.len());
+    ensure!(all.len() >= 600, "expected at least 600 endpoints, found {}", all.len());
     Ok(all)
 }
 
@@ -178,7 +179,7 @@ async fn invalid_fields_are_rejected_over_http() -> Result<()> {
     let node = node_with_started_shards().await?;
     let before = state(&node).await?;
     let http = node.caller();
-    for endpoint in endpoints()? {
+    for endpoint in endpoints(&node).await? {
         let path = endpoint.path();
         for (field, kind) in &endpoint.fields {
             let wrong = wrong_values(kind);
@@ -215,13 +216,14 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
         (b"\"text\"", 400, "bad_body", "JSON object"),
         (b"null", 400, "bad_body", "JSON object"),
     ];
-    for endpoint in endpoints()? {
+    for endpoint in endpoints(&node).await? {
         let path = endpoint.path();
         let large = format!(r#"{{"id": "{}"}}"#, "x".repeat(endpoint.text_bytes_max));
         let large = (large.as_bytes(), 413, "too_large", "MiB");
         for (body, code, reason, word) in rows.into_iter().chain([large]) {
             let shown = String::from_utf8_lossy(&body[..body.len().min(40)]).into_owned();
-            let error = assert_rejected(&http.send("POST", &path, &[], body).await?, &format!("{path} {shown}"), code, reason)?;
+            let error =
+                assert_rejected(&http.send("POST", &path, &[], body).await?, &format!("{path} {shown}"), code, reason)?;
             check_detail_contains(&error, &[word])?;
             assert_eq!(error["id"], json!(endpoint.id()), "{path} {shown}");
         }
@@ -269,7 +271,7 @@ async fn invalid_bodies_are_rejected_over_http() -> Result<()> {
 async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<()> {
     let node = node_with_started_shards().await?;
     let http = node.caller();
-    for endpoint in endpoints()? {
+    for endpoint in endpoints(&node).await? {
         let path = endpoint.path();
         let mut before = state(&node).await?;
         // These streams accept an empty request and never end, so only open them.
@@ -329,7 +331,7 @@ async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
         ensure!(answer.outcome == client::Outcome::NotRun, "{what}: {answer:?}");
         anyhow::Ok(answer)
     };
-    for endpoint in endpoints()? {
+    for endpoint in endpoints(&node).await? {
         let Endpoint { service, name, fields, text_bytes_max } = &endpoint;
         for (field, kind) in fields {
             for (value, word) in wrong_values(kind) {
