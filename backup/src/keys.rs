@@ -28,7 +28,9 @@ impl Keys {
         let root = hkdf::Salt::new(hkdf::HKDF_SHA256, b"commons backup, version 1").extract(secret.text().as_bytes());
         let derive = |label: &[u8]| {
             let mut key = [0; 32];
-            root.expand(&[label], hkdf::HKDF_SHA256).and_then(|bytes| bytes.fill(&mut key)).expect("32 bytes are within HKDF's output limit");
+            root.expand(&[label], hkdf::HKDF_SHA256)
+                .and_then(|bytes| bytes.fill(&mut key))
+                .expect("32 bytes are within HKDF's output limit");
             key
         };
         Keys {

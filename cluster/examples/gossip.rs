@@ -46,7 +46,8 @@ fn node_main(node: u64, incarnation: u64, secret: &str, seeds: &str) {
         },
         bind: ([127, 0, 0, 1], 0).into(),
         advertise: None,
-        keyring: Keyring::new(Secret::parse(secret).expect("the secret should be valid")).expect("the keyring should accept the secret"),
+        keyring: Keyring::new(Secret::parse(secret).expect("the secret should be valid"))
+            .expect("the keyring should accept the secret"),
         seeds: Arc::new(move || seeds.clone()),
     })
     .expect("gossip should start");

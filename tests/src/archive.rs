@@ -2,7 +2,7 @@
 //!
 //! In the end all nodes are killed. The newest restore point, and one from after each kill, are restored and audited.
 
-use crate::backups::{Acknowledged, TIMEOUT, TELLERS, THREE, audit, open_wallets, run_cli, transfer};
+use crate::backups::{Acknowledged, TELLERS, THREE, TIMEOUT, audit, open_wallets, run_cli, transfer};
 use crate::cluster::Cluster;
 use crate::place::TempDir;
 use crate::{Setup, Verb, cli, wait};
@@ -47,7 +47,8 @@ pub async fn under_kills(kills: usize) -> Result<()> {
     cluster.settled(TIMEOUT).await?;
     let (nodes, acknowledged) = (cluster.http_clients(0), Acknowledged::default());
     open_wallets(&nodes).await?;
-    let [store, secret] = [temp_dir.path().into(), cluster.nodes[0].path("secret")].map(|path| path.display().to_string());
+    let [store, secret] =
+        [temp_dir.path().into(), cluster.nodes[0].path("secret")].map(|path| path.display().to_string());
     for (key, value) in [("backup.archive_every", "1s"), ("backup.to", store.as_str())] {
         let set = run_cli(&cluster.nodes[0], &["config", "set", key, value])?;
         ensure!(set.code == Some(0), "{set:?}");

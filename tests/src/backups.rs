@@ -53,7 +53,8 @@ pub async fn under_faults(wanted: usize) -> Result<()> {
     cluster.settled(TIMEOUT).await?;
     let (nodes, mut random) = (cluster.http_clients(0), StdRng::seed_from_u64(seed));
     open_wallets(&nodes).await?;
-    let (store, ca, secret) = (temp_dir.path().join("backups"), temp_dir.path().join("ca"), cluster.nodes[0].path("secret"));
+    let (store, ca, secret) =
+        (temp_dir.path().join("backups"), temp_dir.path().join("ca"), cluster.nodes[0].path("secret"));
     std::fs::write(&ca, cli::commons(["secret", "ca", "--data", &cluster.nodes[0].data().to_string_lossy()])?.out)?;
     let acknowledged = Acknowledged::default();
     let counts = || acknowledged.each_ref().map(|count| count.load(Ordering::SeqCst));
@@ -113,7 +114,8 @@ pub(crate) async fn open_wallets(nodes: &[Http]) -> Result<()> {
     for wallet in 0..WALLETS {
         let id = format!("w{wallet}");
         call(nodes, "/v1/wallet/Create", &json!({"id": id}), &format!("create-{id}")).await?;
-        call(nodes, "/v1/wallet/Credit", &json!({"id": id, "amount": INITIAL_BALANCE, "reference": "start"}), &id).await?;
+        call(nodes, "/v1/wallet/Credit", &json!({"id": id, "amount": INITIAL_BALANCE, "reference": "start"}), &id)
+            .await?;
     }
     Ok(())
 }

@@ -61,7 +61,8 @@ impl ComputePool {
     pub(crate) async fn run(&self, service: &'static str, account: &Arc<str>, work: Work) -> Result<()> {
         let permit = self.enter(service, account)?;
         // Acquire the account's own permit first, so that one account's long queue does not delay other accounts.
-        let account_thread = permit.account_threads.clone().acquire_owned().await.expect("the semaphore is never closed");
+        let account_thread =
+            permit.account_threads.clone().acquire_owned().await.expect("the semaphore is never closed");
         let thread = tokio::select! {
             biased;
             own = permit.service_thread.clone().acquire_owned() => own,

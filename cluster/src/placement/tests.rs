@@ -207,7 +207,10 @@ fn a_node_that_comes_back_gets_its_share_of_leaders_and_no_other_leader_changes(
     let plan = place(&specs, &groups(17), 3, &Plan::new());
     let even = leaders(&plan, &BTreeMap::new(), &BTreeSet::new());
     let down = leaders(&plan, &even, &BTreeSet::from([NodeId(2)]));
-    assert!(even.iter().all(|(group, leader)| *leader == NodeId(2) || down[group] == *leader), "the other nodes must keep their leaderships");
+    assert!(
+        even.iter().all(|(group, leader)| *leader == NodeId(2) || down[group] == *leader),
+        "the other nodes must keep their leaderships"
+    );
     assert!(down.values().all(|leader| *leader != NodeId(2)));
     let back = leaders(&plan, &down, &BTreeSet::new());
     let changed: Vec<_> = back.iter().filter(|(group, leader)| down[group] != **leader).collect();

@@ -73,7 +73,8 @@ fn an_interrupted_rebuild_is_not_opened_at_startup_and_can_be_resumed() {
     let (old, recovered) = (parts.stores[&group].clone(), storage::log::Recovered::default());
     let engine = old.engine().clone();
     let opened = || {
-        let stores = super::open::open_stores(&engine, &recovered, super::Origin::Joined(1)).expect("the stores should open");
+        let stores =
+            super::open::open_stores(&engine, &recovered, super::Origin::Joined(1)).expect("the stores should open");
         let (store, conf) = &stores[&group];
         super::open::seed(group, store, conf.clone(), &recovered).expect("the seed should need no log").replica
     };
@@ -86,7 +87,11 @@ fn an_interrupted_rebuild_is_not_opened_at_startup_and_can_be_resumed() {
         let survivor = Some(super::Survivor { store: old.clone(), tail: Vec::new() });
         let (seed, _) =
             super::rebuild(&engine, &crate::meta::tests::founded(1), group, rebuild, survivor, 0).expect("done");
-        assert_eq!((seed.state.applied.0, opened()), (2, old.replica()), "the survivor must be opened even if a complete copy exists");
+        assert_eq!(
+            (seed.state.applied.0, opened()),
+            (2, old.replica()),
+            "the survivor must be opened even if a complete copy exists"
+        );
     }
     old.destroy().expect("destroyed");
     assert_eq!(opened(), into);

@@ -184,7 +184,7 @@ api_types! {
     pub struct Chapter {
         /// The number of the chapter.
         pub id: i32,
-        /// The full number, such as `1.00`.
+        /// The chapter's number as sunnah.com writes it, with decimals, such as `1.00`.
         pub key: String,
         /// The number of the book.
         pub book: i32,
@@ -200,7 +200,7 @@ api_types! {
         pub id: i32,
         /// The number of its chapter.
         pub chapter: i32,
-        /// The full number of its chapter.
+        /// The `key` of its chapter.
         pub chapter_key: String,
         /// The chapter's title in English.
         pub chapter_title: String,

@@ -98,7 +98,10 @@ fn calls(described: &[Described]) -> String {
 
 /// Returns a raw string literal with as many `#` characters as the text needs.
 fn raw(text: &str) -> String {
-    let fence = (1..).map(|n| "#".repeat(n)).find(|fence| !text.contains(&format!("\"{fence}"))).expect("the search is unbounded");
+    let fence = (1..)
+        .map(|n| "#".repeat(n))
+        .find(|fence| !text.contains(&format!("\"{fence}")))
+        .expect("the search is unbounded");
     format!("r{fence}\"{text}\"{fence}")
 }
 

@@ -55,7 +55,8 @@ impl Mode {
         env: Arc<dyn Env>,
     ) -> Agent {
         let gate = |(group, entry): (&GroupId, &mut GroupEntry)| {
-            let gate = Gate::new(if self.adversarial { Arc::new(FakeLeader(entry.clone())) } else { entry.handle.clone() });
+            let gate =
+                Gate::new(if self.adversarial { Arc::new(FakeLeader(entry.clone())) } else { entry.handle.clone() });
             if !self.adversarial {
                 entry.handle = gate.clone();
             }

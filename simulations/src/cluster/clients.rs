@@ -170,7 +170,8 @@ impl World {
                 client.view = None;
             }
         }
-        while let Some((number, floor, succeeded)) = self.machines[machine].life.as_ref().and_then(|life| life.reads.take())
+        while let Some((number, floor, succeeded)) =
+            self.machines[machine].life.as_ref().and_then(|life| life.reads.take())
         {
             let group = self.clients[number].group;
             let slot = &self.process_mut(machine).slots[&group];

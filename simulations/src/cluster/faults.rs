@@ -174,9 +174,12 @@ impl World {
         };
         let safe = |group: GroupId| {
             let mut placed = meta.topology.of(group);
-            !placed.any(|placed| placed.node == node) || (meta.topology.of(group).count() >= 3 && has_flushed_voters(group))
+            !placed.any(|placed| placed.node == node)
+                || (meta.topology.of(group).count() >= 3 && has_flushed_voters(group))
         };
-        no_node_is_leaving(meta) && self.has_all_disks() && meta.topology.all().all(|group| is_complete(group) && safe(group))
+        no_node_is_leaving(meta)
+            && self.has_all_disks()
+            && meta.topology.all().all(|group| is_complete(group) && safe(group))
     }
 }
 

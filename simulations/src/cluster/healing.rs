@@ -32,7 +32,9 @@ impl World {
         }
         // Every machine that is down restarts within the longest downtime of the plan.
         let down_ms = if self.plan.remove_every_ms > 0 { DOWN_MS_MAX } else { self.plan.down_ms_max };
-        let up = |world: &World| world.machines.iter().all(|host| host.life.is_some() || host.node.is_none() || host.removed);
+        let up = |world: &World| {
+            world.machines.iter().all(|host| host.life.is_some() || host.node.is_none() || host.removed)
+        };
         self.run_until(self.now + down_ms * MS + 100 * MS, up)?;
         if self.has_clock_off() {
             self.run_until(self.now + SKEW_DETECTION_MS * MS, |world| world.unheeded().is_none())?;
@@ -190,7 +192,10 @@ impl World {
             return Some(format!("{} is being drained or removed, but still holds {}", placed.node, placed.replica));
         }
         if view.conf.voters != replicas || !view.conf.learners.is_empty() || !view.conf.voters_outgoing.is_empty() {
-            return Some(format!("{group} has members {:?}, expected {replicas:?}; peers: {:?}", view.conf, view.peers));
+            return Some(format!(
+                "{group} has members {:?}, expected {replicas:?}; peers: {:?}",
+                view.conf, view.peers
+            ));
         }
         let model = self.checkers.history.model(group)?;
         for (number, machine) in self.members() {

@@ -76,7 +76,13 @@ impl World {
     }
 
     /// Checks that no two incarnations hold the same worker number.
-    pub(super) fn handle_lease_grant(&mut self, machine: usize, life: u64, asked: u64, number: u16) -> Result<(), String> {
+    pub(super) fn handle_lease_grant(
+        &mut self,
+        machine: usize,
+        life: u64,
+        asked: u64,
+        number: u16,
+    ) -> Result<(), String> {
         let is_running = |(machine, life): (usize, u64)| {
             let host = &self.machines[machine];
             host.life.is_some() && host.lives == life

@@ -103,7 +103,8 @@ impl World {
         if !self.counts.crashes.is_multiple_of(3) {
             self.report_down(machine);
         }
-        self.trace.line(self.now, format_args!("machine {machine} CRASHES {crash_mode:?}, down for {} ms", down_us / MS));
+        self.trace
+            .line(self.now, format_args!("machine {machine} CRASHES {crash_mode:?}, down for {} ms", down_us / MS));
         self.at(down_us, Event::Start(machine));
     }
 

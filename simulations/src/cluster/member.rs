@@ -162,7 +162,8 @@ impl World {
     /// are not simulated. The contact happens because every node sends clock requests to all nodes in its registry.
     fn unknown_member(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
         let heard = self.machines[machine].life.as_ref()?.member.heard.iter();
-        let heard = heard.filter(|(_, at)| self.now < **at + SILENCE_MS_MAX * MS).map(|(peer, _)| &self.machines[*peer]);
+        let heard =
+            heard.filter(|(_, at)| self.now < **at + SILENCE_MS_MAX * MS).map(|(peer, _)| &self.machines[*peer]);
         let ahead = heard.filter(|peer| peer.meta.as_ref().is_some_and(|theirs| theirs.version() > meta.version()));
         let ahead: Vec<NodeId> = ahead.filter_map(|peer| peer.node).collect();
         ahead.first().copied().filter(|_| ahead.iter().all(|node| meta.node(*node).is_none()))
@@ -216,7 +217,10 @@ impl World {
                 let report = Report { node, version, yields, groups, incoming };
                 self.send_to_meta_leader(machine, MetaRequest::Report(report));
             } else {
-                views.iter().filter(|view| view.role == Role::Leader).for_each(|view| self.reconcile_group(machine, &meta, view));
+                views
+                    .iter()
+                    .filter(|view| view.role == Role::Leader)
+                    .for_each(|view| self.reconcile_group(machine, &meta, view));
             }
         }
     }
@@ -327,7 +331,9 @@ impl World {
                 self.adopt_meta(machine, &meta)?;
             }
             MetaResponse::Elsewhere(hint) => self.process_mut(machine).member.hint = hint.map(|(node, _)| node),
-            MetaResponse::Refused(why) if why == desired_state::removed(self.row(machine).node) => self.exit_after_removal(machine),
+            MetaResponse::Refused(why) if why == desired_state::removed(self.row(machine).node) => {
+                self.exit_after_removal(machine)
+            }
             MetaResponse::Refused(why) => return Err(format!("a request of machine {machine} was refused: {why}")),
             _ => {}
         }

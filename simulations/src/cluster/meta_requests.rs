@@ -33,7 +33,12 @@ type Change = Box<dyn FnOnce(&mut Meta) -> Result<(), String>>;
 type BuildResponse = Box<dyn FnOnce(&Meta) -> MetaResponse>;
 
 impl World {
-    pub(super) fn serve_meta_request(&mut self, machine: usize, caller: Caller, request: MetaRequest) -> Result<(), String> {
+    pub(super) fn serve_meta_request(
+        &mut self,
+        machine: usize,
+        caller: Caller,
+        request: MetaRequest,
+    ) -> Result<(), String> {
         if self.machines[machine].life.is_none() {
             return Ok(());
         }
@@ -107,7 +112,13 @@ impl World {
     }
 
     /// Starts a change to meta, which succeeds only if this node leads the meta group.
-    pub(super) fn update_meta(&mut self, machine: usize, caller: Option<Caller>, change: Change, build_response: BuildResponse) {
+    pub(super) fn update_meta(
+        &mut self,
+        machine: usize,
+        caller: Option<Caller>,
+        change: Change,
+        build_response: BuildResponse,
+    ) {
         let Some(store) = self.meta_replica(machine) else { return };
         let (epoch, now_ns) = (self.epoch(), self.wall_ns(machine));
         let life = self.process_mut(machine);

@@ -17,7 +17,8 @@ impl World {
         let me = self.row(machine).node;
         let destroys_early = self.plan.has(Mutant::DestroyAtOnce);
         for group in meta.topology.all() {
-            let local = self.process_mut(machine).slots.get(&group).and_then(|slot| slot.get()).map(|store| store.replica());
+            let local =
+                self.process_mut(machine).slots.get(&group).and_then(|slot| slot.get()).map(|store| store.replica());
             let stays = |stage| !destroys_early || stage == ReplicaStage::Active;
             let mut mine = meta.topology.of(group).filter(|placed| placed.node == me && stays(placed.stage));
             let leaves = |replica| !mine.clone().any(|placed| placed.replica == replica);

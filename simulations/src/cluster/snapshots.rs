@@ -164,7 +164,8 @@ impl World {
             self.counts.broken_snapshots += 1;
             return self.end_stream(stream, Err("broken off".into()));
         }
-        let (next_delay, view) = (self.delay(self.plan.chunk_us), self.process_mut(from).ready_loop.core().view(stream.group));
+        let (next_delay, view) =
+            (self.delay(self.plan.chunk_us), self.process_mut(from).ready_loop.core().view(stream.group));
         // As in production, throttling stops once the log has reached its retention limit during the transfer.
         // Otherwise the next snapshot would be outdated by new writes too, before its transfer ends.
         let next_delay = if view.is_some_and(|view| view.pressure == 8) { self.plan.chunk_us.0 } else { next_delay };

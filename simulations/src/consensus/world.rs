@@ -433,7 +433,8 @@ impl World {
         let World { nodes, plan, now, .. } = self;
         nodes[node].start(node, *now, plan).map_err(|damage| format!("n{node} failed to start: {damage}"))?;
         let life = self.nodes[node].life;
-        let when = self.nodes[node].world_time(self.nodes[node].core.as_ref().expect("the node has just started").next_tick());
+        let when =
+            self.nodes[node].world_time(self.nodes[node].core.as_ref().expect("the node has just started").next_tick());
         self.at(when, Event::Wake { node, life });
         for group in self.nodes[node].places.keys().copied().collect::<Vec<_>>() {
             self.schedule_flush(node, group);

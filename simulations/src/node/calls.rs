@@ -60,7 +60,9 @@ impl Kind {
             Kind::Count { by } => encoded(cache::IncrementRequest { key: key(), value: by }),
             Kind::CountBack { by } => encoded(cache::DecrementRequest { key: key(), value: -by }),
             Kind::ReadCount | Kind::Get => encoded(cache::GetRequest { key: key() }),
-            Kind::Set { ttl } => encoded(cache::SetRequest { key: key(), value: reference(), ttl, ..Default::default() }),
+            Kind::Set { ttl } => {
+                encoded(cache::SetRequest { key: key(), value: reference(), ttl, ..Default::default() })
+            }
             Kind::Delete => encoded(cache::DeleteRequest { key: key() }),
             Kind::Create => encoded(wallet::CreateRequest { id: id(), ..Default::default() }),
             Kind::Credit { amount } => encoded(wallet::CreditRequest {

@@ -42,7 +42,11 @@ impl World {
             let (Some(to), call) = (attempt.to.take(), attempt.call) else { continue };
             let call = &self.calls[call];
             let group = self.group_of(call.endpoint.space(&call.account), call.endpoint.service, &call.entity);
-            let reply = if succeeded { self.query_for_attempt(number, group)? } else { Err(reasons::NO_LEADER.refuse("no leader")) };
+            let reply = if succeeded {
+                self.query_for_attempt(number, group)?
+            } else {
+                Err(reasons::NO_LEADER.refuse("no leader"))
+            };
             let _ = to.send(reply);
         }
         Ok(())
@@ -56,7 +60,14 @@ impl World {
         let Some(attempt) = self.attempts.get_mut(&number) else { return Ok(Ok(bytes::Bytes::new())) };
         attempt.read_at = Some(now.0);
         let call = &self.calls[call];
-        self.run_query(group, &call.endpoint.clone(), &call.account.clone(), &call.entity.clone(), &call.body.clone(), now)
+        self.run_query(
+            group,
+            &call.endpoint.clone(),
+            &call.account.clone(),
+            &call.entity.clone(),
+            &call.body.clone(),
+            now,
+        )
     }
 
     /// Returns the time that a query in this group would see as the current time.

@@ -29,7 +29,8 @@ pub fn measure(nodes: usize) -> Placement {
     settle(&mut meta);
     let mut held: BTreeMap<NodeId, usize> = meta.nodes.iter().map(|row| (row.node, 0)).collect();
     meta.topology.placed.iter().for_each(|placed| *held.entry(placed.node).or_default() += 1);
-    let (replicas_min, replicas_max) = (held.values().min().copied().unwrap_or(0), held.values().max().copied().unwrap_or(0));
+    let (replicas_min, replicas_max) =
+        (held.values().min().copied().unwrap_or(0), held.values().max().copied().unwrap_or(0));
     let groups = usize::from(GROUPS_MAX) + 1;
     let meta_bytes = wire::codec::encode(&meta).map_or(0, |bytes| bytes.len());
     join(&mut meta);

@@ -1,6 +1,6 @@
 //! Several accounts use the same key concurrently. None may read, overwrite or list another's row.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::Run;
 use futures::future::try_join_all;
 use services::cache::{GetRequest, ListKeysRequest, SetRequest};

@@ -2,7 +2,7 @@
 //! The total balance is preserved, every retry gets the same reply, each sender's messages arrive once and in order,
 //! and a message is never handled by code that is older than the last deploy before it.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::bank_class::{Account, CLASS, run_turn};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all, try_join4};
@@ -86,7 +86,8 @@ impl Bank {
             let request = CallRequest::default().class(CLASS.into()).key(pick(&KEYS)).args(Json(args));
             let request = request.method(pick(&["transfer", "transfer", "transfer_later", "pay"]));
             let request = request.context(Context { request_id: id.clone(), ..Context::default() });
-            let (first, second) = try_join(self.call_until_answered(&id, &request), self.call_until_answered(&id, &request)).await?;
+            let (first, second) =
+                try_join(self.call_until_answered(&id, &request), self.call_until_answered(&id, &request)).await?;
             let third = self.call_until_answered(&id, &request).await?;
             if (first != second || first != third) && !self.run.leapt() {
                 return violation(format!("the call {id} was answered with {first:?}, {second:?} and {third:?}"));
@@ -96,11 +97,17 @@ impl Bank {
         Ok(())
     }
 
-    async fn call_until_answered(&self, id: &str, request: &CallRequest) -> Result<Result<CallResponse, Error>, String> {
+    async fn call_until_answered(
+        &self,
+        id: &str,
+        request: &CallRequest,
+    ) -> Result<Result<CallResponse, Error>, String> {
         loop {
             match self.client.try_once(id, Duration::from_secs(4), request.clone()).await {
                 Err(error) if !error.is_refusal() => self.run.pause(300).await,
-                Err(error) if error.reason != "insufficient" && !error.is(&CRASHED) => return must_succeed(id, Err(error)),
+                Err(error) if error.reason != "insufficient" && !error.is(&CRASHED) => {
+                    return must_succeed(id, Err(error));
+                }
                 answer => return Ok(answer),
             }
         }
@@ -183,7 +190,8 @@ impl Bank {
     /// Replays the messages that carry money, and deletes those whose callers were told that they had failed.
     async fn settle_dead_letters(&self, key: &str) -> Result<(), String> {
         let list = DeadLettersRequest::default().class(CLASS.into()).key(key.into());
-        for DeadLetter { id, message, error, .. } in must_succeed("a list", self.client.call(list).await)?.dead_letters {
+        for DeadLetter { id, message, error, .. } in must_succeed("a list", self.client.call(list).await)?.dead_letters
+        {
             if error.reason != CRASHED.word {
                 return violation(format!("{} became a dead letter: {error:?}", message.method));
             }

@@ -1,7 +1,7 @@
 //! Clients transfer money between wallets. Whatever fails, no money is created or lost, and each transfer has the
 //! outcome that its sender received (P10).
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
 use services::wallet::{
@@ -55,7 +55,8 @@ pub async fn audited_by(run: Run, total: fn(&Sums) -> i128) -> Result<(), String
     let client = run.client(run.account());
     for wallet in 0..WALLETS {
         must_succeed("a wallet", client.call(CreateRequest { id: name(wallet), ..Default::default() }).await)?;
-        let credit = CreditRequest { id: name(wallet), amount: INITIAL_BALANCE, reference: "seed".into(), ..Default::default() };
+        let credit =
+            CreditRequest { id: name(wallet), amount: INITIAL_BALANCE, reference: "seed".into(), ..Default::default() };
         must_succeed("a credit", client.call(credit).await)?;
     }
     let tellers = try_join_all((0..TELLERS).map(|teller| work(&run, teller)));
@@ -138,7 +139,11 @@ async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String>
         }
         total += balance;
     }
-    if total == WALLETS as i64 * INITIAL_BALANCE { Ok(()) } else { violation(format!("the wallets' total changed to {total}")) }
+    if total == WALLETS as i64 * INITIAL_BALANCE {
+        Ok(())
+    } else {
+        violation(format!("the wallets' total changed to {total}"))
+    }
 }
 
 pub(super) async fn entries(client: &Client, wallet: &str) -> Result<Vec<Transaction>, String> {

@@ -2,7 +2,7 @@
 //! money must be present or reported as lost, no call may wait forever, and no wallet may be blocked (P31).
 
 use super::bank::{MISSING_WALLET, entries, name};
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use actors::shard::RESULT_LOST;
 use actors::system::losses::{AcknowledgeLossesRequest, Loss, LossesRequest};
@@ -97,7 +97,9 @@ async fn repeat(run: &Run, (account, id, transfer): Unanswered) -> Result<(), St
     let client = run.client(account);
     loop {
         match client.try_once(&id, ATTEMPT_TIMEOUT, transfer.clone()).await {
-            Err(error) if error.is(&services::wallet::IN_FLIGHT) => return violation(format!("{id} is still in flight")),
+            Err(error) if error.is(&services::wallet::IN_FLIGHT) => {
+                return violation(format!("{id} is still in flight"));
+            }
             Err(error) if !error.is_refusal() && !error.is(&RESULT_LOST) => run.pause(200).await,
             _ => return Ok(()),
         }
@@ -107,7 +109,8 @@ async fn repeat(run: &Run, (account, id, transfer): Unanswered) -> Result<(), St
 /// Checks that the account's total differs from the expected one by exactly the unrepaired losses, and that every
 /// wallet can be deleted.
 async fn check_account(client: &Client, losses: impl Iterator<Item = &Loss>) -> Result<(), String> {
-    let wallets = must_succeed("the wallets", client.call(ListRequest { limit: 1000, ..Default::default() }).await)?.accounts;
+    let wallets =
+        must_succeed("the wallets", client.call(ListRequest { limit: 1000, ..Default::default() }).await)?.accounts;
     let histories = try_join_all(wallets.iter().map(|wallet| entries(client, &wallet.id))).await?;
     let histories = wallets.iter().zip(&histories).map(|(wallet, entries)| (wallet.id.as_str(), entries.as_slice()));
     let sums = services::wallet::reconcile(histories).map_err(|fault| fault.to_string())?;

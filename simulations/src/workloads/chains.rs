@@ -1,7 +1,7 @@
 //! Clients send numbers along branching chains of messages. Every number must arrive once, in order, and before its
 //! sender gets the reply. This holds whether the messages are delivered locally or through the outbox (P7, P9).
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::cluster::{Plan, Report, Services, run_with};
 use crate::consensus::Trace;
 use crate::run::Run;

@@ -37,7 +37,10 @@ async fn increment(client: &Client, key: usize, by: i64, counter: &Mutex<Counter
     let floor = lock(counter).floor();
     let value = match by {
         0 => read(client, key).await?,
-        _ => must_succeed("an increment", client.call(IncrementRequest { key: format!("k{key}"), value: by }).await)?.value,
+        _ => {
+            must_succeed("an increment", client.call(IncrementRequest { key: format!("k{key}"), value: by }).await)?
+                .value
+        }
     };
     lock(counter).told(value, by, floor).map_err(|why| format!("k{key}: {why}"))
 }

@@ -1,7 +1,7 @@
 //! Several clients edit the same note, list, contact and comment. No update is lost or applied twice, and the change
 //! feed delivers each update of the note once and in order, although connections break.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
 use services::{comments, contact, lists, notes};
@@ -76,7 +76,8 @@ pub async fn run(run: Run) -> Result<(), String> {
         for (at, record) in records.iter().enumerate() {
             let (text, _) = must_succeed("a read", record.read(&client).await)?;
             let mut found: Vec<&str> = text.split_whitespace().collect();
-            let mut added: Vec<&str> = acknowledged.iter().filter(|(to, _)| *to == at).map(|(_, word)| word.as_str()).collect();
+            let mut added: Vec<&str> =
+                acknowledged.iter().filter(|(to, _)| *to == at).map(|(_, word)| word.as_str()).collect();
             found.sort_unstable();
             added.sort_unstable();
             if found != added {

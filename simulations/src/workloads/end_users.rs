@@ -2,7 +2,7 @@
 //! effect once, a retry must return the first reply, and no user may read or change another user's record. The table is
 //! split after one record, so that the rules are also checked across groups.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
@@ -74,10 +74,14 @@ async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
         if !stolen.as_ref().is_err_and(|error| error.is(&NOT_ALLOWED)) {
             return violation(format!("{name} changed the record of {other}: {stolen:?}"));
         }
-        let page = must_succeed("a read", me.call(&format!("read-{n}"), ReadV2Request::default().table(table())).await)?;
+        let page =
+            must_succeed("a read", me.call(&format!("read-{n}"), ReadV2Request::default().table(table())).await)?;
         let is_current = |found: &JsonObject| found.0["owner"] == name && found.0["n"] == n;
         if page.records.len() != 2 || !page.records.iter().all(is_current) {
-            return violation(format!("round {n}: {name} expected their two current records, but got {:?}", page.records));
+            return violation(format!(
+                "round {n}: {name} expected their two current records, but got {:?}",
+                page.records
+            ));
         }
         me.write(&format!("delete-{n}"), DeleteRequest { table: table(), id: created, if_version: 0 }).await?;
         run.pause(600).await;

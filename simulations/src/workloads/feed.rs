@@ -1,7 +1,7 @@
 //! A client reads a feed while others write to it and connections break. It resumes after its last event, and must
 //! receive every event once and in order.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::{join, try_join_all};
 use services::event::{ConsumeRequest, ConsumeResponse, PublishRequest};
@@ -32,7 +32,10 @@ pub async fn run(run: Run) -> Result<(), String> {
         let of = read.iter().filter(|(by, ..)| *by == writer as u64);
         let (numbers, read): (Vec<u64>, Vec<&String>) = of.map(|(_, n, id)| (*n, id)).unzip();
         if !numbers.iter().copied().eq(0..numbers.len() as u64) || !read.into_iter().eq(ids) {
-            return violation(format!("writer {writer} published {} events, but the reader got {numbers:?}", ids.len()));
+            return violation(format!(
+                "writer {writer} published {} events, but the reader got {numbers:?}",
+                ids.len()
+            ));
         }
     }
     Ok(())

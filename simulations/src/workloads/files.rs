@@ -1,7 +1,7 @@
 //! Clients overwrite files while others read them. Every read returns a complete version that is no older than one seen
 //! before.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::Run;
 use futures::future::try_join;
 use services::file::{ReadRequest, Record, SaveRequest};
@@ -29,7 +29,9 @@ pub async fn pieces(run: Run) -> Result<(), String> {
     for n in (1..4).take_while(|_| run.goes_on()) {
         let ((), meanwhile) = try_join(put(&run, large(n)), get(&run)).await?;
         if meanwhile != large(n - 1) && meanwhile != large(n) {
-            return violation(format!("a read during the save of version {n} returned neither it nor the previous one"));
+            return violation(format!(
+                "a read during the save of version {n} returned neither it nor the previous one"
+            ));
         }
         run.pause(4000).await;
         if get(&run).await? != large(n) {

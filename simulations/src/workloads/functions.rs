@@ -2,7 +2,7 @@
 //! attempted, and all successful attempts return the same response. The exception is a response that was returned while
 //! a disk was full, because it may not have been stored.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::guests::{COUNT, PAY};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join3};

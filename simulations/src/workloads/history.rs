@@ -1,7 +1,7 @@
 //! Checks that each entity has one history (P1 to P5). Every reply holds the history's length and hash. All replies
 //! agree in real-time order, and every acknowledged item is in the history exactly once.
 
-use super::{violation, lock, must_succeed};
+use super::{lock, must_succeed, violation};
 use crate::oracle::EntityHistory;
 use crate::probe::{AppendRequest, LookRequest, PeekRequest, REFUSED, RefuseRequest, Seen};
 use crate::run::{Client, Run};

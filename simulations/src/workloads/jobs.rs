@@ -1,7 +1,7 @@
 //! Checks durable jobs. Every acknowledged run reaches its external receiver at least once, whatever happens to its
 //! node, and `cron` eventually records the result.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use services::cron::{RunsRequest, STILL_RUNNING, ScheduleRequest, TriggerRequest};
 use std::time::Duration;
@@ -40,7 +40,8 @@ pub async fn run(run: Run) -> Result<(), String> {
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
     let requests = run.outbound_requests();
-    let was_received = |fire: &String| requests.iter().any(|call| call.url == CALLBACK && call.header("x-commons-fire") == fire);
+    let was_received =
+        |fire: &String| requests.iter().any(|call| call.url == CALLBACK && call.header("x-commons-fire") == fire);
     match fired.iter().find(|fire| !was_received(fire)) {
         Some(fire) => violation(format!("the run {fire} was acknowledged, but the callback never received it")),
         None => Ok(()),

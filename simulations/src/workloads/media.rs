@@ -1,6 +1,6 @@
 //! Checks the guarantees of `analytics`, `location`, `qr`, `image` and `space`, each in separate runs.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::Simulation;
 use crate::cluster::Plan;
 use crate::run::Run;
@@ -25,14 +25,18 @@ async fn counts(run: Run) -> Result<(), String> {
     let client = run.client(run.account());
     let events = must_succeed("a list", client.call(analytics::ListRequest::default()).await)?.events;
     check_equal("the total", events.iter().map(|event| event.value).sum(), acknowledged)?;
-    let days = must_succeed("a query", client.call(analytics::QueryRequest { name: "a".into(), ..Default::default() }).await)?;
+    let days =
+        must_succeed("a query", client.call(analytics::QueryRequest { name: "a".into(), ..Default::default() }).await)?;
     check_equal("the sum of all days", days.points.iter().map(|point| point.value).sum(), acknowledged)
 }
 
 async fn track(run: &Run) -> Result<u64, String> {
     let (client, mut acknowledged) = (run.client(run.account()), 0);
     while run.goes_on() {
-        must_succeed("an event", client.call(analytics::TrackRequest { name: "a".into(), ..Default::default() }).await)?;
+        must_succeed(
+            "an event",
+            client.call(analytics::TrackRequest { name: "a".into(), ..Default::default() }).await,
+        )?;
         acknowledged += 1;
         run.pause(150).await;
     }
@@ -63,7 +67,8 @@ async fn moves(run: Run) -> Result<(), String> {
         must_succeed("a batch", client.call(location::SaveBatchRequest { entities: entities.clone(), ttl: 0 }).await)?;
         let search = location::SearchRequest { center: north(0, 0), radius: 2e6, limit: 3, ..Default::default() };
         let first = must_succeed("a search", client.call(search.clone()).await)?;
-        let rest = must_succeed("a search", client.call(location::SearchRequest { cursor: first.cursor, ..search }).await)?;
+        let rest =
+            must_succeed("a search", client.call(location::SearchRequest { cursor: first.cursor, ..search }).await)?;
         let found = first.entities.into_iter().chain(rest.entities).map(|it| location::Entity { distance: 0.0, ..it });
         check_equal("the nearest entities", found.collect(), entities)?;
         run.pause(400).await;
@@ -97,7 +102,8 @@ async fn names(run: Run) -> Result<(), String> {
         run.pause(400).await;
     }
     let codes = must_succeed("codes", client.call(qr::CodesRequest { limit: 1000, ..Default::default() }).await)?.codes;
-    let images = must_succeed("images", client.call(image::ListRequest { limit: 1000, ..Default::default() }).await)?.images;
+    let images =
+        must_succeed("images", client.call(image::ListRequest { limit: 1000, ..Default::default() }).await)?.images;
     check_equal(
         "the stored files",
         codes.iter().map(|it| name(&it.file)).chain(images.iter().map(|it| name(&it.url))).collect(),
@@ -160,7 +166,8 @@ async fn objects(run: Run) -> Result<(), String> {
         check_equal("the object", seen(must_succeed("a read", client.call(read).await)?), new)?;
         run.pause(600).await;
     }
-    let kept = must_succeed("a list", client.call(space::ListRequest { limit: 1000, ..Default::default() }).await)?.objects;
+    let kept =
+        must_succeed("a list", client.call(space::ListRequest { limit: 1000, ..Default::default() }).await)?.objects;
     check_equal("the stored objects", kept.into_iter().map(|object| object.etag).collect(), acknowledged)
 }
 

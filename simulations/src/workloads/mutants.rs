@@ -1,7 +1,7 @@
 //! Mutants of the production code that these workloads run. Each must break a client guarantee within a given number of
 //! seeds.
 
-use super::{all, bank, violation, chains, names, services, must_succeed};
+use super::{all, bank, chains, must_succeed, names, services, violation};
 use crate::cluster::{Mutant, Plan, run_with};
 use crate::consensus::Trace;
 use crate::hunt;

@@ -1,7 +1,7 @@
 //! Users compete for a few usernames and email addresses (P11). No name ever belongs to two users, a rejected call
 //! changes nothing, and at the end no name is reserved without an owner.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
 use services::user::*;

@@ -1,7 +1,7 @@
 //! A call races with a request for its outcome (P6). Once the request id is fenced, the answer is final: a `done` call
 //! took effect once, and a `not_seen` call never runs, however late a copy arrives.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::probe::{AppendRequest, LookRequest};
 use crate::run::{Client, Run};
 use actors::system::outcome::OutcomeRequest;

@@ -1,7 +1,7 @@
 //! Workers reject some jobs of a work queue while nodes fail. Every job must end either acknowledged or as a dead
 //! letter, no attempt may fail twice, and replayed dead letters must be delivered again.
 
-use super::{violation, lock, must_succeed};
+use super::{lock, must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::{Either, select, try_join_all};
 use services::event::*;

@@ -1,7 +1,7 @@
 //! Many clients write the same values. Each write gets a version, each version has one value, and versions never
 //! decrease.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use services::cache::{GetRequest, SetRequest};

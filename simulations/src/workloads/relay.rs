@@ -2,7 +2,7 @@
 //! to a worker. The workers let the first attempt of every third event time out. No event may be lost, and without
 //! faults no attempt may be delivered twice.
 
-use super::{violation, lock, services, must_succeed};
+use super::{lock, must_succeed, services, violation};
 use crate::cluster::{Plan, run_with};
 use crate::consensus::Trace;
 use crate::run::{Client, Run};
@@ -32,14 +32,19 @@ fn an_event_offered_to_a_worker_survives_the_loss_of_its_node() {
 #[test]
 fn an_offered_event_that_is_not_acknowledged_fails_its_first_attempt() {
     let workloads = [Workload::new("relay", each_attempt_once).within_ms(60_000)];
-    run_with(Plan::calm(0, 3), Trace::default(), &services(), &workloads).expect("each attempt is delivered exactly once");
+    run_with(Plan::calm(0, 3), Trace::default(), &services(), &workloads)
+        .expect("each attempt is delivered exactly once");
 }
 
 async fn each_attempt_once(run: Run) -> Result<(), String> {
     let deliveries = relay(run).await?;
     let events = deliveries.last().map_or(0, |(n, _)| n + 1).max(EVENTS_MIN);
     let expected = (0..events).flat_map(|n| (1..=attempts_needed(n)).map(move |attempt| (n, attempt)));
-    if deliveries.iter().copied().eq(expected) { Ok(()) } else { violation(format!("wrong deliveries: {deliveries:?}")) }
+    if deliveries.iter().copied().eq(expected) {
+        Ok(())
+    } else {
+        violation(format!("wrong deliveries: {deliveries:?}"))
+    }
 }
 
 fn attempts_needed(n: u64) -> i32 {

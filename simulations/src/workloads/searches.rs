@@ -1,7 +1,7 @@
 //! Checks that a search on any node, immediately after a write, finds the records that contain a word and none that no
 //! longer do.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::Run;
 use sdk::Json;
 use services::search::{DeleteRequest, IndexRequest, SearchRequest};

@@ -1,7 +1,7 @@
 //! Guests sign up by a magic link and delete themselves, and users are imported, while nodes fail. A retry returns the
 //! first reply, a guest keeps their id, nobody is created twice, and each deletion is published exactly once.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use sdk::end_user::EndUser;
 use sdk::{Request, Service};
@@ -46,8 +46,11 @@ pub async fn run(run: Run) -> Result<(), String> {
         run.pause(2000).await;
     }
     let left = must_succeed("a listing", client.call(ListRequest::default()).await)?.users;
-    let events =
-        must_succeed("the events", client.call(event::ReadRequest { topic: TOPIC.into(), ..Default::default() }).await)?.events;
+    let events = must_succeed(
+        "the events",
+        client.call(event::ReadRequest { topic: TOPIC.into(), ..Default::default() }).await,
+    )?
+    .events;
     let published: Vec<_> = events.iter().map(|event| event.message.0["id"].as_str().unwrap_or_default()).collect();
     if left.len() != deleted.len() || published != deleted {
         return violation(format!(
@@ -61,9 +64,17 @@ pub async fn run(run: Run) -> Result<(), String> {
 /// Takes one visitor from guest to deletion, and returns their id.
 async fn visit(client: &Client, users: &Service, n: usize) -> Result<String, String> {
     let (anonymous, email) = (EndUser::default(), format!("visitor{n}@example.com"));
-    let guest = check_same_session(twice(client, users, &anonymous, &format!("guest-{n}"), SignInAsGuestRequest::default()).await?)?;
-    twice(client, users, &anonymous, &format!("renew-{n}"), RefreshRequest::default().session_id(guest.session_id.clone()))
-        .await?;
+    let guest = check_same_session(
+        twice(client, users, &anonymous, &format!("guest-{n}"), SignInAsGuestRequest::default()).await?,
+    )?;
+    twice(
+        client,
+        users,
+        &anonymous,
+        &format!("renew-{n}"),
+        RefreshRequest::default().session_id(guest.session_id.clone()),
+    )
+    .await?;
     let send = SendSignInLinkRequest::default().email(email.clone()).session_id(guest.session_id.clone());
     twice(client, users, &anonymous, &format!("send-{n}"), send).await?;
     let mails = must_succeed("the outbox", client.call(OutboxRequest { to: email }).await)?.mails;
@@ -74,7 +85,8 @@ async fn visit(client: &Client, users: &Service, n: usize) -> Result<String, Str
         return violation(format!("the guest {} became {}", guest.user.id, signed_in.user.id));
     }
     let listed =
-        must_succeed("the sessions", client.call(ListSessionsRequest { user_id: guest.user.id.clone() }).await)?.sessions;
+        must_succeed("the sessions", client.call(ListSessionsRequest { user_id: guest.user.id.clone() }).await)?
+            .sessions;
     let [session] = &listed[..] else { return violation(format!("{} has the sessions {listed:?}", guest.user.id)) };
     let user = EndUser::default().id(guest.user.id).session(session.handle.clone());
     twice(client, users, &user, &format!("delete-{n}"), DeleteRequest { id: user.id.clone() }).await?;

@@ -2,7 +2,7 @@
 //! several partitions. An index that is built meanwhile agrees with the records, and exactly one competitor gets a
 //! unique value.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all, try_join3};
 use sdk::{Json, JsonObject};
@@ -25,7 +25,10 @@ async fn counters(run: &Run) -> Result<(), String> {
     let (client, increments) = (run.client(run.account()), AtomicI64::new(0));
     must_succeed("a table", client.call(ConfigureTableRequest { split_rows: 1, ..Default::default() }).await)?;
     for id in IDS {
-        must_succeed("a record", client.call(CreateRequest { id: id.into(), record: record(0), ..Default::default() }).await)?;
+        must_succeed(
+            "a record",
+            client.call(CreateRequest { id: id.into(), record: record(0), ..Default::default() }).await,
+        )?;
     }
     let index = async {
         run.pause(2000).await;
@@ -66,7 +69,10 @@ async fn read(client: &Client, query: String) -> Result<ReadResponse, String> {
 
 async fn claims(run: &Run) -> Result<(), String> {
     let (client, mut values) = (run.client(run.account()), 0);
-    must_succeed("an index", client.call(CreateIndexRequest { table: CLAIMS.into(), field: "n".into(), unique: true }).await)?;
+    must_succeed(
+        "an index",
+        client.call(CreateIndexRequest { table: CLAIMS.into(), field: "n".into(), unique: true }).await,
+    )?;
     while run.goes_on() {
         let won = try_join_all((0..2).map(|_| claim(&client, values))).await?;
         if won[0] == won[1] {
@@ -76,7 +82,8 @@ async fn claims(run: &Run) -> Result<(), String> {
         run.pause(1000).await;
     }
     let count =
-        must_succeed("a count", client.call(CountRequest { table: CLAIMS.into(), query: "n >= 0".into() }).await)?.count;
+        must_succeed("a count", client.call(CountRequest { table: CLAIMS.into(), query: "n >= 0".into() }).await)?
+            .count;
     if i64::from(count) == values { Ok(()) } else { violation(format!("{count} records, expected {values}")) }
 }
 

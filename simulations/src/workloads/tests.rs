@@ -61,7 +61,9 @@ fn workflows_end_and_their_steps_take_effect_once() {
 #[test]
 fn detects_that_transactions_without_read_checks_are_not_serializable() {
     let unchecked = crate::workload::Workload::new("unchecked", |run| super::transactions::run_with_checks(run, false));
-    let why = run_with(Plan::of(0), Trace::default(), &super::apps().0, &[unchecked]).map(drop).expect_err("transactions without read checks must fail the workload");
+    let why = run_with(Plan::of(0), Trace::default(), &super::apps().0, &[unchecked])
+        .map(drop)
+        .expect_err("transactions without read checks must fail the workload");
     assert!(why.to_string().contains("not serializable"), "{why}");
 }
 

@@ -1,6 +1,6 @@
 //! Checks that the timers of acknowledged calls fire once and never early, and that no other timer fires.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::probe::{AlarmRequest, RungRequest};
 use crate::run::Run;
 use std::time::Duration;

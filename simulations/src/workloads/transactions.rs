@@ -5,7 +5,7 @@
 //! read in the cluster. One client is an end user, whose writes must be allowed by the access rules at that point in
 //! the order.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use sdk::end_user::{EndUser, NOT_ALLOWED};

@@ -1,7 +1,7 @@
 //! Checkout workflows that are signalled, cancelled, retried and redeployed (P38). Every run ends, no wallet is charged
 //! twice, the carrier receives each order at most once, and a run's recorded steps match the effects that occurred.
 
-use super::{violation, must_succeed};
+use super::{must_succeed, violation};
 use crate::checkout::{NAME, PRICE, carrier};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all};
@@ -85,7 +85,8 @@ fn unless_finished<T>(what: &str, reply: sdk::Result<T>) -> Result<(), String> {
 /// workload exceed its time limit.
 async fn finish(run: &Run, client: &Client, id: &str) -> Result<Option<StatusResponse>, String> {
     while !run.leapt() {
-        let found = must_succeed("a status", client.call(StatusRequest::default().name(NAME.into()).id(id.into())).await)?;
+        let found =
+            must_succeed("a status", client.call(StatusRequest::default().name(NAME.into()).id(id.into())).await)?;
         let has = |name: &str, statuses: &[&str]| {
             found.steps.iter().any(|step| step.name.starts_with(name) && statuses.contains(&step.status.as_str()))
         };

@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tests::cluster::{Cluster, Size};
 use tests::history::{self, Recorder};
-use tests::load::steady::{self, SteadyLoad, LiveNodes};
+use tests::load::steady::{self, LiveNodes, SteadyLoad};
 use tests::load::{self, Keys, Listeners, Until, check, read_all};
 use tests::{binary, wait};
 

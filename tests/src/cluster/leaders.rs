@@ -81,9 +81,12 @@ mod tests {
 
     #[test]
     fn two_leaders_in_one_term_are_an_error_but_leaders_of_different_terms_are_not() {
-        let status_of = |node: u64, term| json!({"node": node, "groups": [{"id": 3, "leads_in_term": term}, {"id": 4}]});
+        let status_of =
+            |node: u64, term| json!({"node": node, "groups": [{"id": 3, "leads_in_term": term}, {"id": 4}]});
         let mut seen = Seen::default();
-        [status_of(1, 7), status_of(1, 7), status_of(2, 8), status_of(1, 9)].iter().for_each(|status| seen.record(status));
+        [status_of(1, 7), status_of(1, 7), status_of(2, 8), status_of(1, 9)]
+            .iter()
+            .for_each(|status| seen.record(status));
         assert_eq!((seen.led.len(), &seen.violation), (3, &None));
         seen.record(&status_of(1, 8));
         assert_eq!(seen.violation.as_deref(), Some("group 3 was led in term 8 by node 2 and by node 1"));

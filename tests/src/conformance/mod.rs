@@ -136,7 +136,8 @@ fn parse(service: &str, example: &Value) -> Result<Example> {
 
 /// Runs an example, against the service's recorded provider if it has one. `http` needs the scope `admin`.
 pub async fn check(http: &Http, example: &Example) -> Result<Comparison> {
-    let service = services::all().into_iter().find(|service| service.name() == example.service).context("unknown service")?;
+    let service =
+        services::all().into_iter().find(|service| service.name() == example.service).context("unknown service")?;
     let Some(provider) = RecordedProvider::start(&service).await? else { return compare(http, example, false).await };
     provider.configure(http).await?;
     let found = compare(http, example, true).await;

@@ -67,7 +67,9 @@ impl fmt::Display for Event {
                     ms(*returned_ns)
                 )
             }
-            Answer::Unknown => write!(f, "{:>10.3} to          ? ms  k{client}  {operation:?} -> unknown", ms(*called_ns)),
+            Answer::Unknown => {
+                write!(f, "{:>10.3} to          ? ms  k{client}  {operation:?} -> unknown", ms(*called_ns))
+            }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Records the operations of all clients against one clock.
 
-use super::{Answer, Operation, Event};
+use super::{Answer, Event, Operation};
 use anyhow::Result;
 use std::future::Future;
 use std::time::Instant;

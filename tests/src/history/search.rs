@@ -1,6 +1,6 @@
 //! Runs the linearizability checker within a budget.
 
-use super::{Answer, Operation, Event, Value};
+use super::{Answer, Event, Operation, Value};
 use std::cell::Cell;
 use todc_utils::linearizability::history::Action;
 use todc_utils::{History, Specification, WGLChecker};

@@ -1,6 +1,6 @@
 //! Records the replies that clients received, and compares them with the node's data.
 
-use super::{OpResult, Op};
+use super::{Op, OpResult};
 use anyhow::{Result, bail, ensure};
 use std::collections::BTreeMap;
 
@@ -36,7 +36,9 @@ pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Resu
     for Record { op, result } in records {
         let label = op.label.as_str();
         match (result, by_reference.remove(label)) {
-            (OpResult::Done(returned), None) => bail!("{label} was acknowledged (balance {returned}), but its transaction is gone"),
+            (OpResult::Done(returned), None) => {
+                bail!("{label} was acknowledged (balance {returned}), but its transaction is gone")
+            }
             (OpResult::Done(returned), Some((amount, after))) => {
                 ensure!(amount == op.signed(), "{label} asked for {}, but {amount} is listed", op.signed());
                 ensure!(after == *returned, "{label} returned balance {returned}, but the transactions give {after}");
@@ -45,7 +47,9 @@ pub fn check_wallet(records: &[&Record], listed: &[Entry], balance: i64) -> Resu
                 ensure!(amount == op.signed(), "{label} (no reply) asked for {}, but {amount} is listed", op.signed());
             }
             (OpResult::Unknown, None) => {}
-            (result @ (OpResult::Refused(_) | OpResult::NotRun), Some(_)) => bail!("{label} got {result:?}, but is listed"),
+            (result @ (OpResult::Refused(_) | OpResult::NotRun), Some(_)) => {
+                bail!("{label} got {result:?}, but is listed")
+            }
             (OpResult::Refused(_) | OpResult::NotRun, None) => {}
         }
     }
@@ -74,7 +78,9 @@ pub fn check_counter(records: &[&Record], value: i64) -> Result<()> {
             OpResult::Done(returned) => done.push((*returned, op.signed(), &op.label)),
             OpResult::Unknown => unanswered.push(op.signed()),
             OpResult::NotRun => {}
-            OpResult::Refused(reason) => bail!("{} was refused ({reason}), but increments must never be refused", op.label),
+            OpResult::Refused(reason) => {
+                bail!("{} was refused ({reason}), but increments must never be refused", op.label)
+            }
         }
     }
     done.sort_unstable();
@@ -117,7 +123,7 @@ fn explain_gap(unanswered: &mut Vec<i64>, gap: i64, before: &str) -> Result<()> 
 
 #[cfg(test)]
 mod tests {
-    use super::super::{CallMode, Action};
+    use super::super::{Action, CallMode};
     use super::*;
 
     fn record(label: &str, signed: i64, result: OpResult) -> Record {
@@ -193,7 +199,10 @@ mod tests {
         let (done, unknown) = (OpResult::Done, OpResult::Unknown);
         assert_eq!(increments(&[(3, done(3)), (4, done(12)), (5, unknown.clone()), (7, unknown.clone())], 19), "");
         assert_eq!(increments(&[(3, done(3)), (5, unknown.clone())], 3), "");
-        assert!(increments(&[(3, done(3)), (5, unknown.clone())], 13).contains("moved by 10"), "an unanswered increment must not count twice");
+        assert!(
+            increments(&[(3, done(3)), (5, unknown.clone())], 13).contains("moved by 10"),
+            "an unanswered increment must not count twice"
+        );
         assert!(increments(&[(3, done(3))], 0).contains("the counter is 0, but an increment returned 3"));
         assert!(increments(&[(3, done(3)), (3, done(3))], 3).contains("but 3 had been reached before"));
         assert!(increments(&[(3, done(3)), (4, done(8))], 8).contains("moved by 1"));

@@ -2,7 +2,7 @@
 
 use super::book::{check_counter, check_prefix, check_wallet};
 use super::ways::{counter_key, number, over_http, wallet_id};
-use super::{COUNTERS, Entry, OpResult, Listeners, Op, Record, WALLETS, CallMode, Action};
+use super::{Action, COUNTERS, CallMode, Entry, Listeners, Op, OpResult, Record, WALLETS};
 use anyhow::{Context, Result, ensure};
 use client::Client;
 use serde_json::json;
@@ -18,7 +18,11 @@ pub struct FinalValue {
 
 /// Checks the wallets and counters of the current era (a run of rounds that share them) against all operations on them,
 /// and returns their values.
-pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<Entry>; WALLETS]) -> Result<Vec<FinalValue>> {
+pub async fn era(
+    listeners: &Listeners,
+    records: &[Record],
+    before: &mut [Vec<Entry>; WALLETS],
+) -> Result<Vec<FinalValue>> {
     let mut final_values = vec![];
     for (number, before) in before.iter_mut().enumerate() {
         let id = wallet_id(listeners.era, number);
@@ -95,8 +99,11 @@ fn other(action: &Action) -> Action {
 pub async fn create(listeners: &Listeners) -> Result<()> {
     for number in 0..WALLETS {
         let id = wallet_id(listeners.era, number);
-        let created =
-            listeners.http.call_with_id("/v1/wallet/Create", &json!({"id": id}), &format!("make-{id}")).await?.done()?;
+        let created = listeners
+            .http
+            .call_with_id("/v1/wallet/Create", &json!({"id": id}), &format!("make-{id}"))
+            .await?
+            .done()?;
         ensure!(self::number(&created["account"]["balance"]) == Some(0), "a new wallet must be empty: {created}");
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! Runs concurrent clients.
 
-use super::{OpResult, Listeners, Op, Record};
+use super::{Listeners, Op, OpResult, Record};
 use crate::wait;
 use anyhow::{Context, Result};
 use rand::rngs::StdRng;

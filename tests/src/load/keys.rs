@@ -2,7 +2,7 @@
 //! check.
 
 use super::{Listeners, clients::Until};
-use crate::history::{Answer, Operation, Event, Recorder};
+use crate::history::{Answer, Event, Operation, Recorder};
 use crate::http::{Http, Lost, Reply};
 use crate::wait;
 use anyhow::{Context, Result, bail};
@@ -154,5 +154,9 @@ fn parse_reply(operation: Operation, reply: &Reply) -> Result<Option<Answer>> {
 
 /// Parses a value. The empty string means that the key does not exist.
 fn parse_value(value: String) -> Result<Option<i64>> {
-    if value.is_empty() { Ok(None) } else { Ok(Some(value.parse().with_context(|| format!("{value:?} is not a number"))?)) }
+    if value.is_empty() {
+        Ok(None)
+    } else {
+        Ok(Some(value.parse().with_context(|| format!("{value:?} is not a number"))?))
+    }
 }

@@ -16,5 +16,5 @@ mod ways;
 pub use book::{Entry, Record};
 pub use clients::{Until, collect, start, start_and_warm_up};
 pub use keys::{Keys, read_all};
-pub use op::{COUNTERS, OpResult, Op, WALLETS, CallMode, Action};
+pub use op::{Action, COUNTERS, CallMode, Op, OpResult, WALLETS};
 pub use ways::Listeners;

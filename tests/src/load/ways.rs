@@ -1,6 +1,6 @@
 //! Sends an operation over HTTP or RPC, either once or with retries until it is answered.
 
-use super::{OpResult, Op, CallMode, Action};
+use super::{Action, CallMode, Op, OpResult};
 use crate::http::{Http, Lost, Reply};
 use crate::{Node, wait};
 use anyhow::{Context, Result, bail};

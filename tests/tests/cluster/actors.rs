@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use tests::backups::{run_cli, restore};
+use tests::backups::{restore, run_cli};
 use tests::bank::{self, Runtime, Tellers};
 use tests::cluster::{Cluster, Size};
 use tests::place::TempDir;
@@ -71,7 +71,8 @@ async fn actors_keep_working_after_a_restore_and_after_an_import() -> Result<()>
     run(&node, &["account", "create", "copy"])?;
     run(&node, &["import", "--account", "copy", &export])?;
     let token = run(&node, &["token", "create", "--account", "copy", "--scope", "actor"])?;
-    let copy = client::Client::builder().node(node.listen().to_string()).token(token).deadline(TIMEOUT).connect().await?;
+    let copy =
+        client::Client::builder().node(node.listen().to_string()).token(token).deadline(TIMEOUT).connect().await?;
     bank::check_statements(&copy, &entries).await?;
     assert_eq!(copy.call_json("actor", "Inspect", &alarm).await?, inspected);
     // The imported actors send their deposits to each other, and not to the actors of the original account.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
-use tests::backups::{run_cli, restore};
+use tests::backups::{restore, run_cli};
 use tests::place::TempDir;
 use tests::{Node, Setup, Verb, cli, wait};
 
@@ -23,7 +23,10 @@ fn text(path: &Path) -> String {
 /// Runs a command, and checks its exit code and that it prints `expected`.
 fn run(node: &Node, args: &[&str], code: i32, expected: &str) -> Result<()> {
     let output = run_cli(node, args)?;
-    ensure!(output.code == Some(code) && (output.out.contains(expected) || output.err.contains(expected)), "{args:?}: {output:?}");
+    ensure!(
+        output.code == Some(code) && (output.out.contains(expected) || output.err.contains(expected)),
+        "{args:?}: {output:?}"
+    );
     Ok(())
 }
 

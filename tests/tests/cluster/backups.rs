@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
-use tests::backups::{run_cli, restore};
+use tests::backups::{restore, run_cli};
 use tests::http::Http;
 use tests::place::{self, TempDir};
 use tests::{Node, Setup, Verb, cli, wait};
@@ -127,10 +127,13 @@ async fn backups_go_only_to_the_configured_location_and_restoring_from_a_shared_
     let mistyped = run_cli(&production, &["backup", "create", "--to", "s3:/bucket"])?;
     ensure!(mistyped.code == Some(2) && mistyped.err.contains("s3://BUCKET/PREFIX"), "{mistyped:?}");
 
-    let wait_for_log = |text: &'static str, times: usize| {
-        let node = &production;
-        wait::until(text, TIMEOUT, move || async move { Ok((node.stderr().matches(text).count() >= times).then_some(())) })
-    };
+    let wait_for_log =
+        |text: &'static str, times: usize| {
+            let node = &production;
+            wait::until(text, TIMEOUT, move || async move {
+                Ok((node.stderr().matches(text).count() >= times).then_some(()))
+            })
+        };
     run(&production, &["config", "set", "backup.to", &text(&first)])?;
     wait_for_log("this node has no directory", 1).await?;
     ensure!(!mount.exists(), "the schedule created the mount point");

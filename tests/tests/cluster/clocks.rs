@@ -39,8 +39,10 @@ async fn a_node_with_a_wrong_clock_is_reported_and_leads_no_group_until_it_is_co
         reported.contains("clock is 10.0 s ahead of its peers' median") || reported.contains("clock is 9.9 s"),
         "{reported}"
     );
-    wait::until("the node to lead no group", TIMEOUT, || async { Ok(cluster.led_by(2).await?.is_empty().then_some(())) })
-        .await?;
+    wait::until("the node to lead no group", TIMEOUT, || async {
+        Ok(cluster.led_by(2).await?.is_empty().then_some(()))
+    })
+    .await?;
     // Calls through this node still work, because the leaders on the other nodes use their own clocks.
     for key in 0..10 {
         let body = json!({"key": format!("k{key}"), "value": 1});

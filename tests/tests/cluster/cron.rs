@@ -117,7 +117,10 @@ fn check(id: &str, runs: &[Value], calls: &BTreeMap<(String, String), Vec<u32>>)
     for pair in runs.windows(2) {
         let missed: i64 = pair[0]["missed"].as_str().unwrap_or_default().parse()?;
         let apart = seconds(&pair[0]["fire"])? - seconds(&pair[1]["fire"])?;
-        ensure!(apart == INTERVAL_SECS * (missed + 1), "{id}: runs are {apart} s apart, with {missed} missed: {pair:?}");
+        ensure!(
+            apart == INTERVAL_SECS * (missed + 1),
+            "{id}: runs are {apart} s apart, with {missed} missed: {pair:?}"
+        );
     }
     for run in runs {
         let key = (id.to_string(), run["fire"].as_str().unwrap_or_default().to_string());

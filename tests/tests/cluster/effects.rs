@@ -29,7 +29,9 @@ async fn remind(cluster: &Cluster, entities: u64, ahead: Duration) -> Result<()>
     let first = wire::Rfc3339(0).plus(SystemTime::now().duration_since(UNIX_EPOCH)? + ahead);
     let client = cluster.client(0).await?;
     for id in 0..entities {
-        client.call_json("effects", "Remind", &json!({"id": id.to_string(), "first": first, "timers": TIMERS_PER_ENTITY})).await?;
+        client
+            .call_json("effects", "Remind", &json!({"id": id.to_string(), "first": first, "timers": TIMERS_PER_ENTITY}))
+            .await?;
     }
     Ok(())
 }
@@ -76,7 +78,12 @@ async fn timers_due_in_the_same_second_each_fire_once_while_a_leader_is_killed()
     cluster.nodes[0].restart().await?;
     cluster.settled(TIMEOUT).await?;
     for id in 0..entities {
-        assert_eq!(has_fired(id, 0).await?, Some(json!({"rang": TIMERS_PER_ENTITY, "early": 0, "sum": TIMERS_PER_ENTITY * (TIMERS_PER_ENTITY - 1) / 2})));
+        assert_eq!(
+            has_fired(id, 0).await?,
+            Some(
+                json!({"rang": TIMERS_PER_ENTITY, "early": 0, "sum": TIMERS_PER_ENTITY * (TIMERS_PER_ENTITY - 1) / 2})
+            )
+        );
     }
     cluster.check_no_panic()
 }

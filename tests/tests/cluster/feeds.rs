@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use tests::cluster::{OperatorReply, Cluster, Size};
+use tests::cluster::{Cluster, OperatorReply, Size};
 use tests::wait;
 use tokio::task::JoinSet;
 use wire::{JsonObject, Rfc3339};
@@ -110,9 +110,21 @@ async fn a_consumer_group_gets_every_event_in_order_while_nodes_are_killed_and_r
     let publisher = tokio::spawn(publish(cluster.client(1).await?, "work", stop.clone()));
     for round in 0..size_from_env("GROUP_ROUNDS", 1) {
         for number in cluster.members() {
-            wait_for_events(&cluster, &received, received.distinct().len() + 50, &format!("before killing node {}", number + 1)).await?;
+            wait_for_events(
+                &cluster,
+                &received,
+                received.distinct().len() + 50,
+                &format!("before killing node {}", number + 1),
+            )
+            .await?;
             cluster.nodes[number].kill()?;
-            wait_for_events(&cluster, &received, received.distinct().len() + 50, &format!("after killing node {}", number + 1)).await?;
+            wait_for_events(
+                &cluster,
+                &received,
+                received.distinct().len() + 50,
+                &format!("after killing node {}", number + 1),
+            )
+            .await?;
             cluster.nodes[number].restart().await?;
             cluster.settled(TIMEOUT).await?;
         }
@@ -216,7 +228,9 @@ async fn every_subscriber_on_three_nodes_receives_all_events_in_order() -> Resul
         let (group_id, user_id, text) = (group.clone(), "speaker".to_string(), n.to_string());
         clients[0].call(chat::SendRequest { group_id, user_id, text, ..Default::default() }).await?;
     }
-    while let Some(result) = tokio::time::timeout(TIMEOUT, listening.join_next()).await.context("a message is missing")? {
+    while let Some(result) =
+        tokio::time::timeout(TIMEOUT, listening.join_next()).await.context("a message is missing")?
+    {
         result??;
     }
     println!("{subscribers} subscribers per service received {MESSAGES} messages within {:?}", began.elapsed());

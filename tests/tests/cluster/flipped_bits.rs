@@ -155,7 +155,8 @@ async fn check_read_detects_damage(extension: &str) -> Result<()> {
     cluster.nodes[VICTIM].restart().await?;
     cluster.settled(TIMEOUT).await?;
     let data = cluster.nodes[VICTIM].data();
-    let largest = largest_file_of_each_kind(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
+    let largest =
+        largest_file_of_each_kind(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
     let rows = data.join(largest.context("no file holds the rows")?);
     // Avoid the middle of the file. It lies between the data of two of the four groups, where a block may be cached or
     // hold no value.

@@ -146,7 +146,12 @@ async fn different_join_lists_are_rejected_with_an_error_that_shows_both() -> Re
         ensure!(!node.path("identity").exists(), "the node created an identity although the join lists differ");
         if !node.is_running() {
             let exit = node.ended(TIMEOUT).await?;
-            ensure!(exit.code() == Some(1) && exit.stderr.contains("different lists"), "{}: {}", exit.status, exit.stderr);
+            ensure!(
+                exit.code() == Some(1) && exit.stderr.contains("different lists"),
+                "{}: {}",
+                exit.status,
+                exit.stderr
+            );
         }
     }
     Ok(())

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tests::cli::{CommandOutput, commons};
 use tests::cluster::{Cluster, Size};
 use tests::http::Http;
-use tests::load::steady::{self, SteadyLoad, LiveNodes};
+use tests::load::steady::{self, LiveNodes, SteadyLoad};
 use tests::place::TempDir;
 use tests::{Node, Setup, Verb, wait};
 
@@ -265,7 +265,8 @@ async fn an_export_with_suspend_contains_every_acknowledged_write() -> Result<()
 async fn the_example_data_of_every_service_survives_export_and_import() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--outbound=off").start().await?;
     for service in services::all() {
-        let keeps_data = |name| service.endpoints().any(|it| it.name == name && !it.frees && it.kind != wire::Kind::Stream);
+        let keeps_data =
+            |name| service.endpoints().any(|it| it.name == name && !it.frees && it.kind != wire::Kind::Stream);
         for example in service.examples().iter().filter(|example| keeps_data(example.endpoint)) {
             // The node rejects examples that refer to ids which the test `Sandbox` generated, so the reply is not
             // checked.

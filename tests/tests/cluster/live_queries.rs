@@ -66,7 +66,8 @@ async fn a_users_live_query_resumes_on_another_node() -> Result<()> {
     let first = wait::until("a leader", TIMEOUT, || leader(&cluster)).await?;
     let second = (first + 1) % THREE.nodes;
     let owner = cluster.http(second);
-    let token = owner.call_account("CreatePublishableToken", json!({"account": "local", "scopes": ["user", "db"]})).await?;
+    let token =
+        owner.call_account("CreatePublishableToken", json!({"account": "local", "scopes": ["user", "db"]})).await?;
     let at = |node: usize, token: &Value| Http::new(cluster.nodes[node].http(), token.as_str().map(String::from));
     let sign_up = json!({"email": "ann@example.com", "password": "a long password"});
     let session = at(second, &token["secret"]).call("/v1/user/SignUp", &sign_up).await?.done()?;

@@ -62,7 +62,8 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     let is_on_both = |group: &&serde_json::Value| {
         group["nodes"].as_array().is_some_and(|nodes| lost.iter().all(|number| nodes.contains(&json!(number + 1))))
     };
-    let stuck: Vec<_> = groups.as_array().context("no list of groups")?.iter().filter(is_on_both).map(|it| &it["id"]).collect();
+    let stuck: Vec<_> =
+        groups.as_array().context("no list of groups")?.iter().filter(is_on_both).map(|it| &it["id"]).collect();
     lost.iter().try_for_each(|number| cluster.nodes[*number].kill())?;
     let survivor = (0..5).find(|number| !lost.contains(number)).context("no node survived")?;
     let [first, second] = lost.map(|number| format!("n{}", number + 1));
@@ -76,11 +77,15 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
         let half = run_cli(node, &format!("remove {first} --force"))?;
         ensure!(half.code == Some(1) && half.err.contains(&remedy), "{half:?}");
         let planned = run_cli(node, &format!("--output json {remedy} --dry-run"))?.json()?;
-        let planned: Vec<_> = planned["groups"].as_array().context("no list of groups")?.iter().map(|it| &it["group"]).collect();
+        let planned: Vec<_> =
+            planned["groups"].as_array().context("no list of groups")?.iter().map(|it| &it["group"]).collect();
         ensure!(planned == stuck, "the plan rebuilds groups {planned:?}, but groups {stuck:?} lost their quorum");
     }
     let output = run_cli(&cluster.nodes[survivor], &remedy)?;
-    ensure!(output.code == Some(0) && output.err.contains("may lose their last writes") != stuck.is_empty(), "{output:?}");
+    ensure!(
+        output.code == Some(0) && output.err.contains("may lose their last writes") != stuck.is_empty(),
+        "{output:?}"
+    );
 
     // Both lost nodes come back at the same time. They learn that they were removed, and remember it.
     lost.iter().try_for_each(|number| cluster.nodes[*number].spawn())?;

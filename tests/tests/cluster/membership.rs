@@ -84,7 +84,12 @@ async fn nodes_that_die_while_they_join_are_removed_with_and_without_force() -> 
         // The first node may still list the node that was removed before, so counting nodes is not enough.
         let is_registered = || async {
             let status = cluster.status(0).await?;
-            Ok(status["nodes"].as_array().context("no list of nodes")?.iter().any(|node| node["id"] == id).then_some(()))
+            Ok(status["nodes"]
+                .as_array()
+                .context("no list of nodes")?
+                .iter()
+                .any(|node| node["id"] == id)
+                .then_some(()))
         };
         wait::until("the new node to register", TIMEOUT, is_registered).await?;
         cluster.leave(new)?;
@@ -114,7 +119,8 @@ async fn the_other_groups_keep_serving_when_the_meta_group_has_lost_its_quorum()
     cluster.nodes[survivors[0]].kill()?;
     cluster.nodes[survivors[0]].restart().await?;
     for http in survivors.into_iter().map(|number| cluster.http(number)) {
-        wait::until("readiness", TIMEOUT, || async { Ok((http.get("/readyz").await?.code == 200).then_some(())) }).await?;
+        wait::until("readiness", TIMEOUT, || async { Ok((http.get("/readyz").await?.code == 200).then_some(())) })
+            .await?;
         let mut written = 0;
         for key in 0..16 {
             let write = || async {

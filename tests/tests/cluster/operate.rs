@@ -132,7 +132,10 @@ async fn impossible_operations_are_rejected_with_a_reason_and_doctor_reports_a_d
         Ok((output.code == Some(1) && output.out.contains("n3 (")).then_some(output))
     });
     let reported = reported.await?;
-    ensure!(reported.out.contains("commons remove n3") && reported.out.contains("tolerates 0 failures"), "{reported:?}");
+    ensure!(
+        reported.out.contains("commons remove n3") && reported.out.contains("tolerates 0 failures"),
+        "{reported:?}"
+    );
     // The remaining nodes remove a dead node if the operator forces the removal.
     let output = run_cli(&cluster.nodes[1], "remove n3 --force")?;
     check_success(&output)?;

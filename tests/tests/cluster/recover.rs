@@ -105,15 +105,24 @@ async fn one_surviving_node_is_recovered_as_a_working_cluster() -> Result<()> {
     for expected in
         ["n1 of cluster", "n2, n3 acknowledged without n1", "n3 at", "no answer", "Nothing was changed", "--yes"]
     {
-        ensure!(dry_run.code == Some(0) && dry_run.out.contains(expected), "the output lacks {expected:?}: {dry_run:?}");
+        ensure!(
+            dry_run.code == Some(0) && dry_run.out.contains(expected),
+            "the output lacks {expected:?}: {dry_run:?}"
+        );
     }
     let after: Vec<Vec<u8>> = files.iter().map(fs::read).collect::<Result<_, _>>()?;
     ensure!(before == after, "the recovery changed files without --yes");
     let output = recover_confirmed(&data)?;
     let aside = data.join("before-recovery-1");
-    ensure!(output.out.contains(&aside.display().to_string()) && output.out.contains("this is n4 of cluster"), "{output:?}");
+    ensure!(
+        output.out.contains(&aside.display().to_string()) && output.out.contains("this is n4 of cluster"),
+        "{output:?}"
+    );
     for (name, old) in ["secret", "meta"].iter().zip(&before) {
-        ensure!(fs::read(data.join(name))? != *old && fs::read(aside.join(name))? == *old, "{name} must be replaced, and its old content set aside");
+        ensure!(
+            fs::read(data.join(name))? != *old && fs::read(aside.join(name))? == *old,
+            "{name} must be replaced, and its old content set aside"
+        );
     }
     assert_refused(&data, "is a cluster of one")?;
 
@@ -214,14 +223,20 @@ async fn groups_without_a_surviving_replica_start_empty_and_are_reported() -> Re
             let value = read_count(&cluster.http(number), n).await?;
             ensure!(value == "" || value == *(n + 1).to_string(), "k{n} is {value}");
             if value != "" {
-                ensure!(write_once(&cluster.http(number), n).await?.0 == answer.0, "a retry for k{n} must return the first reply");
+                ensure!(
+                    write_once(&cluster.http(number), n).await?.0 == answer.0,
+                    "a retry for k{n} must return the first reply"
+                );
                 keys.insert(n);
             }
         }
         // Every key can be written, whether or not it survived.
         for n in 0..KEYS {
             write_once(&cluster.http(number), n).await?;
-            ensure!(read_count(&cluster.http(number), n).await? == *(n + 1).to_string(), "k{n} must be incremented exactly once");
+            ensure!(
+                read_count(&cluster.http(number), n).await? == *(n + 1).to_string(),
+                "k{n} must be incremented exactly once"
+            );
         }
         surviving_keys.push(keys);
         cluster.nodes[number].stop().await?;

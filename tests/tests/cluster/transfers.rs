@@ -47,7 +47,13 @@ fn wallet(number: usize) -> String {
 
 /// Retries a call under one request id until its outcome is known. Returns its JSON reply, or the reason why it was
 /// rejected.
-async fn call_until_known(listeners: &[Http], first: usize, path: &str, body: &Value, id: &str) -> Result<Result<Value, String>> {
+async fn call_until_known(
+    listeners: &[Http],
+    first: usize,
+    path: &str,
+    body: &Value,
+    id: &str,
+) -> Result<Result<Value, String>> {
     let turn = AtomicUsize::new(first);
     let answer = wait::until(path, TIMEOUT, || async {
         let listener = &listeners[turn.fetch_add(1, Ordering::Relaxed) % listeners.len()];
@@ -132,7 +138,10 @@ async fn transfers_take_effect_once_and_preserve_the_total_while_nodes_are_kille
             .ok()
             .context("wallet.Create was refused")?;
         let body = json!({"id": id, "amount": START, "reference": "start", "visible": true});
-        call_until_known(&listeners, number, "/v1/wallet/Credit", &body, &format!("f{number}")).await?.ok().context("wallet.Credit was refused")?;
+        call_until_known(&listeners, number, "/v1/wallet/Credit", &body, &format!("f{number}"))
+            .await?
+            .ok()
+            .context("wallet.Credit was refused")?;
     }
     let (stop, stopped) = tokio::sync::watch::channel(false);
     let start = |n| tokio::spawn(transfer(listeners.clone(), seed + n as u64, wallets, stopped.clone()));

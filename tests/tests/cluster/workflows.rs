@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
-use tests::backups::{run_cli, restore};
+use tests::backups::{restore, run_cli};
 use tests::checkout::{Victims, killed_at_every_step};
 use tests::faults::FastForward;
 use tests::http::Http;

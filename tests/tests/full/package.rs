@@ -7,7 +7,14 @@ use tests::{Setup, Verb, binary};
 
 fn run(command: &mut Command) -> Result<String> {
     let output = CommandOutput::from(command.output()?);
-    ensure!(output.code == Some(0), "{:?} ended with {:?}:\n{}{}", command.get_program(), output.code, output.out, output.err);
+    ensure!(
+        output.code == Some(0),
+        "{:?} ended with {:?}:\n{}{}",
+        command.get_program(),
+        output.code,
+        output.out,
+        output.err
+    );
     Ok(output.out)
 }
 
@@ -39,5 +46,6 @@ fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()>
         include_str!("package.sh"),
     ]);
     isolated.env("HTTP", setup.http().to_string()).env("COMMONS_NODE", setup.listen().to_string());
-    run(isolated.env_remove("COMMONS_TOKEN").env("COMMONS_TEST_LOOPBACK_ONLY", "1").current_dir(setup.folder())).map(drop)
+    run(isolated.env_remove("COMMONS_TOKEN").env("COMMONS_TEST_LOOPBACK_ONLY", "1").current_dir(setup.folder()))
+        .map(drop)
 }

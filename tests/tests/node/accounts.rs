@@ -112,7 +112,8 @@ async fn a_tenant_cannot_access_other_accounts_or_cluster_operations() -> Result
 async fn m3o_api_key_routes_work_and_tokens_expire() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let root = node.caller();
-    let created = root.call("/v1/api/keys/generate", &json!({"scopes": ["cache"], "description": "ci"})).await?.done()?;
+    let created =
+        root.call("/v1/api/keys/generate", &json!({"scopes": ["cache"], "description": "ci"})).await?.done()?;
     let key = Http::new(root.at, created["api_key"].as_str().map(str::to_string));
     assert_eq!(set(&key).await?, "");
     assert!(key.get("/v1/api/apis/list").await?.done()?["names"].to_string().contains("wallet"));
@@ -160,7 +161,8 @@ async fn fences_count_against_the_accounts_quotas() -> Result<()> {
     until("a full quota", TIMEOUT, || async { Ok((look_up(true).await? == "storage_quota").then_some(())) }).await?;
     assert_eq!([set(&acme).await?, look_up(false).await?], ["storage_quota", ""]);
     root.call_account("Update", json!({"account": "acme", "quotas": [{"calls_per_second": 1}]})).await?;
-    until("a rate-limited fence", TIMEOUT, || async { Ok((look_up(true).await? == "rate_limited").then_some(())) }).await?;
+    until("a rate-limited fence", TIMEOUT, || async { Ok((look_up(true).await? == "rate_limited").then_some(())) })
+        .await?;
     node.check_no_panic()
 }
 

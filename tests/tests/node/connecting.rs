@@ -29,6 +29,9 @@ async fn files_saved_on_windows_are_read_and_the_node_is_found_from_its_token_fi
     }
     node.stop().await?;
     let output = commons(["doctor", "--node", &address])?;
-    ensure!(output.code == Some(2) && output.err.contains("running there") && !output.err.contains("commons dev"), "{output:?}");
+    ensure!(
+        output.code == Some(2) && output.err.contains("running there") && !output.err.contains("commons dev"),
+        "{output:?}"
+    );
     Ok(())
 }

@@ -31,8 +31,13 @@ async fn the_pid_and_token_are_written_to_files_and_the_token_is_required() -> R
         assert_eq!((refused.code, &error["code"], &error["outcome"]), (401, &json!(401), &json!("not_run")), "{error}");
         assert_eq!(caller.get("/status").await?.code, 401);
     }
-    let wrong_token = client::Client::builder().node(node.listen().to_string()).token("cmn_wrong00000000").connect().await;
-    assert_eq!(wrong_token.err().and_then(|error| error.answer().map(|answer| answer.code)), Some(401), "RPC must reject a wrong token");
+    let wrong_token =
+        client::Client::builder().node(node.listen().to_string()).token("cmn_wrong00000000").connect().await;
+    assert_eq!(
+        wrong_token.err().and_then(|error| error.answer().map(|answer| answer.code)),
+        Some(401),
+        "RPC must reject a wrong token"
+    );
     let no_token = commons(["--node", &node.listen().to_string(), "call", "wallet", "Balance"])?;
     assert_eq!(no_token.code, Some(1));
     assert!(no_token.err.contains("--token-file"), "{}", no_token.err);
@@ -56,7 +61,11 @@ async fn status_has_the_documented_shape() -> Result<()> {
     assert_eq!((nodes.len(), &nodes[0]["id"], &nodes[0]["state"]), (1, &json!(1), &json!("alive")));
     assert_eq!(nodes[0]["http"], json!(node.http().to_string()));
     assert_eq!(nodes[0]["listen"], json!(node.listen().to_string()));
-    assert_eq!((&nodes[0]["groups_led"], &nodes[0]["replicas"]), (&json!(4), &json!(4)), "the node must hold and lead three data groups and the meta group");
+    assert_eq!(
+        (&nodes[0]["groups_led"], &nodes[0]["replicas"]),
+        (&json!(4), &json!(4)),
+        "the node must hold and lead three data groups and the meta group"
+    );
     let groups = status["groups"].as_array().expect("the status lists the groups");
     assert_eq!(
         groups.iter().map(|group| group["id"].as_u64()).collect::<Vec<_>>(),
@@ -174,7 +183,12 @@ async fn call_prints_compact_json_and_exits_0_1_or_2() -> Result<()> {
 fn the_services_and_describe_commands_use_the_built_in_catalogue() -> Result<()> {
     let services = commons(["services", "--output", "json"])?;
     let all = services.json()?;
-    let names: Vec<&str> = all.as_array().expect("the output is a list of services").iter().filter_map(|one| one["name"].as_str()).collect();
+    let names: Vec<&str> = all
+        .as_array()
+        .expect("the output is a list of services")
+        .iter()
+        .filter_map(|one| one["name"].as_str())
+        .collect();
     let known: Vec<&str> = services::all().iter().map(|service| service.name()).collect();
     assert_eq!((services.code, names), (Some(0), known));
     for service in all.as_array().expect("the output is a list of services") {
@@ -187,7 +201,10 @@ fn the_services_and_describe_commands_use_the_built_in_catalogue() -> Result<()>
             assert_eq!(one.code, Some(0), "{}", one.err);
             let one = one.json()?;
             assert!(one["request"]["properties"].is_object() || one["request"]["type"] == "object", "{one}");
-            assert!(described["endpoints"].as_array().expect("the description lists the endpoints").contains(&one), "{name} {endpoint}");
+            assert!(
+                described["endpoints"].as_array().expect("the description lists the endpoints").contains(&one),
+                "{name} {endpoint}"
+            );
             assert!(commons(["describe", name, endpoint])?.out.contains(endpoint));
         }
     }

@@ -13,7 +13,7 @@ use services::cache;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
-use tests::faults::{Call, Failing, Namespace, FailingCalls};
+use tests::faults::{Call, Failing, FailingCalls, Namespace};
 use tests::load::{Listeners, Until, check, collect, start, start_and_warm_up};
 use tests::{Exit, Setup, Verb};
 
@@ -37,7 +37,8 @@ async fn inject_fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exi
     }
     check::create(&listeners[0]).await?;
     let stop = Arc::new(AtomicBool::new(false));
-    let clients = start_and_warm_up(name, &listeners, &mut StdRng::seed_from_u64(3), &Until::Stopped(stop.clone())).await?;
+    let clients =
+        start_and_warm_up(name, &listeners, &mut StdRng::seed_from_u64(3), &Until::Stopped(stop.clone())).await?;
     failing.arm()?;
     let exit = node.ended(STOPS_WITHIN).await.with_context(|| format!("{name}: the node did not stop"))?;
     stop.store(true, Ordering::Relaxed);

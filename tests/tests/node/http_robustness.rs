@@ -189,7 +189,8 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").under(few).start().await?;
     let before = memory_kb(&node, "VmRSS")?;
     let connect = |_| async { connect_and_send(&node, b"GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await };
-    let mut connections: Vec<TcpStream> = stream::iter(0..5_000).map(connect).buffer_unordered(64).try_collect().await?;
+    let mut connections: Vec<TcpStream> =
+        stream::iter(0..5_000).map(connect).buffer_unordered(64).try_collect().await?;
     let (mut answered, mut refused, mut hung_up) = (0, 0, 0);
     for stream in &mut connections {
         let mut start = [0; 12];
@@ -203,7 +204,10 @@ async fn the_node_still_answers_after_five_thousand_connections() -> Result<()> 
         }
     }
     ensure!(answered >= CONNECTIONS_MAX, "too few served: {answered} answered, {refused} refused, {hung_up} closed");
-    ensure!(answered + refused + hung_up == 5_000 && refused > 0, "some excess connections must get 503: {answered} answered, {refused} refused, {hung_up} closed");
+    ensure!(
+        answered + refused + hung_up == 5_000 && refused > 0,
+        "some excess connections must get 503: {answered} answered, {refused} refused, {hung_up} closed"
+    );
     let grew = (memory_kb(&node, "VmRSS")?.saturating_sub(before)) >> 10;
     ensure!(grew < 400, "the node's resident memory grew by {grew} MiB");
     // The node is still at its connection limit, unless it has closed the idle connections. Once they are dropped,

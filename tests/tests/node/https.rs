@@ -68,7 +68,8 @@ async fn a_certificate_is_renewed_without_downtime() -> Result<()> {
     tokio::spawn(connection);
 
     fs::write(node.setup.folder().join("cert"), new.cert.pem())?;
-    wait::until("log line about the mismatched key", TIMEOUT, || async { Ok(node.stderr().find("does not match")) }).await?;
+    wait::until("log line about the mismatched key", TIMEOUT, || async { Ok(node.stderr().find("does not match")) })
+        .await?;
     get(&node, &old, "/healthz").await?;
     fs::write(node.setup.folder().join("key"), new.signing_key.serialize_pem())?;
     ready(&node, &new).await?;

@@ -29,7 +29,11 @@ async fn the_same_id_gets_the_same_reply_over_every_listener_and_after_a_kill() 
     assert_eq!(first.done()?, json!({"balance": "5"}));
     node.caller().call(CREDIT, &amount(100)).await?.done()?;
     for run in 1..=3 {
-        assert_eq!(node.caller().call_with_id(CREDIT, &amount(5), "k1").await?.body, first.body, "start {run}: a retry over HTTP must get the first reply");
+        assert_eq!(
+            node.caller().call_with_id(CREDIT, &amount(5), "k1").await?.body,
+            first.body,
+            "start {run}: a retry over HTTP must get the first reply"
+        );
         let cli = call(&node, ["wallet", "Credit", "--amount", "5", "--reference", "once", "--request-id", "k1"])?;
         assert_eq!((cli.code, cli.out.trim()), (Some(0), r#"{"balance":"5"}"#), "CLI, start {run}: {}", cli.err);
         let request = CreditRequest { amount: 5, reference: "once".into(), ..Default::default() };
@@ -73,7 +77,11 @@ async fn a_retry_of_a_rejected_call_gets_the_same_rejection() -> Result<()> {
     node.caller().call(CREDIT, &amount(50)).await?.done()?;
     for run in 1..=2 {
         let again = node.caller().call_with_id(DEBIT, &amount(5), "early").await?;
-        assert_eq!((again.code, &again.body), (refused.code, &refused.body), "start {run}: a retry must get the same rejection");
+        assert_eq!(
+            (again.code, &again.body),
+            (refused.code, &refused.body),
+            "start {run}: a retry must get the same rejection"
+        );
         node.kill()?;
         node.restart().await?;
     }

@@ -130,8 +130,13 @@ async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: 
     // and a stateless endpoint has no data to leak.
     let is_fixed = !on_control.done || (endpoint.reads && endpoint.kind != Kind::Local);
     let paths = |observed: &Observed| leaves(&observed.body, String::new()).into_keys().collect::<Vec<_>>();
-    let same = if is_fixed { on_shared == on_control } else { on_shared.done && paths(&on_shared) == paths(&on_control) };
-    ensure!(same, "{} {request}:\non the owner's node: {on_shared:?}\non the control node: {on_control:?}", endpoint.id());
+    let same =
+        if is_fixed { on_shared == on_control } else { on_shared.done && paths(&on_shared) == paths(&on_control) };
+    ensure!(
+        same,
+        "{} {request}:\non the owner's node: {on_shared:?}\non the control node: {on_control:?}",
+        endpoint.id()
+    );
     Ok(())
 }
 
@@ -217,7 +222,8 @@ async fn an_insufficient_scope_is_rejected_at_every_endpoint() -> Result<()> {
     for service in &all {
         let others: Vec<_> = all.iter().map(|other| other.name()).filter(|name| *name != service.name()).collect();
         let other_scopes = root.new_token("", &others).await?.token.unwrap_or_default();
-        let other_scopes = client::Client::builder().node(node.listen().to_string()).token(other_scopes).connect().await?;
+        let other_scopes =
+            client::Client::builder().node(node.listen().to_string()).token(other_scopes).connect().await?;
         for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal) {
             let (may, may_not) = if endpoint.reads { (&reader, &writer) } else { (&writer, &reader) };
             // The body is not an object, so an authorised call fails with 400 when it is parsed.

@@ -188,7 +188,9 @@ async fn a_large_transfer_resumes_after_a_kill_and_is_never_held_in_memory() -> 
     ensure!(peak < before + 128 * MIB, "the node's memory grew by {} MiB", (peak - before) / MIB);
     // A deleted file can no longer be read.
     ensure!(http.send("DELETE", "/v1/file/site/big", &[], b"").await?.code == 204);
-    wait::until("a 404 reply", TIMEOUT, || async { Ok((http.get("/v1/file/site/big").await?.code == 404).then_some(())) })
-        .await?;
+    wait::until("a 404 reply", TIMEOUT, || async {
+        Ok((http.get("/v1/file/site/big").await?.code == 404).then_some(()))
+    })
+    .await?;
     node.check_no_panic()
 }

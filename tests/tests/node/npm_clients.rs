@@ -61,7 +61,11 @@ fn check(name: &str, seen: &Value) {
     assert_reply(seen, "hello", json!({"message": "Hello Jörg ✓"}));
     assert_reply(seen, "nothing given", json!({"message": "Hello "}));
     assert_reply(seen, "still there", json!({"message": "Hello again"}));
-    assert_streamed(seen, "stream", json!([{"message": "Hello Ada"}, {"message": "Hello Ada"}, {"message": "Hello Ada"}]));
+    assert_streamed(
+        seen,
+        "stream",
+        json!([{"message": "Hello Ada"}, {"message": "Hello Ada"}, {"message": "Hello Ada"}]),
+    );
     assert_eq!(seen["stream left early"], json!({"first": {"message": "Hello Bo"}, "code": 1000}));
     assert_stream_refused(seen, "stream refused", 400, "helloworld.stream", "messages must be 0-10000");
     assert_stream_refused(seen, "stream, bad key", 401, "v1", "Unauthorized");
@@ -78,9 +82,13 @@ fn check(name: &str, seen: &Value) {
     assert_reply(seen, "cache increment text", counted("9007199254740997"));
     assert_reply(seen, "cache decrement", counted("9007199254740996"));
     assert_refused(seen, "cache increment a word", 400, "cache.increment", "value is not an integer");
-    assert_reply_matches(seen, "cache keys", |reply| reply["keys"].as_array().is_some_and(|keys| keys.contains(&json!(key))));
+    assert_reply_matches(seen, "cache keys", |reply| {
+        reply["keys"].as_array().is_some_and(|keys| keys.contains(&json!(key)))
+    });
     assert_reply(seen, "cache delete", json!({"status": "ok"}));
-    assert_reply_matches(seen, "cache get deleted", |reply| (&reply["value"], &reply["ttl"]) == (&json!(""), &json!("0")));
+    assert_reply_matches(seen, "cache get deleted", |reply| {
+        (&reply["value"], &reply["ttl"]) == (&json!(""), &json!("0"))
+    });
     assert_refused(seen, "cache no key", 400, "cache.get", "missing key");
 
     let id = format!("{name} purse");
@@ -100,7 +108,8 @@ fn check(name: &str, seen: &Value) {
     assert_reply(seen, "wallet balance", balance("9007199254741000"));
     assert_reply_matches(seen, "wallet transactions", |reply| {
         let all = reply["transactions"].as_array().map(Vec::as_slice).unwrap_or_default();
-        let mut transactions: Vec<_> = all.iter().map(|one| (one["amount"].as_str(), one["reference"].as_str())).collect();
+        let mut transactions: Vec<_> =
+            all.iter().map(|one| (one["amount"].as_str(), one["reference"].as_str())).collect();
         transactions.sort();
         transactions == [(Some("-3"), Some("tea")), (Some("10"), Some("wages"))]
     });
@@ -111,7 +120,9 @@ fn check(name: &str, seen: &Value) {
     assert_reply(seen, "wallet balance of none", balance("0"));
 
     assert_reply_matches(seen, "id types", |reply| reply["types"].as_array().is_some_and(|types| types.len() >= 8));
-    assert_reply_matches(seen, "id uuid", |reply| reply["type"] == "uuid" && reply["id"].as_str().map(str::len) == Some(36));
+    assert_reply_matches(seen, "id uuid", |reply| {
+        reply["type"] == "uuid" && reply["id"].as_str().map(str::len) == Some(36)
+    });
     assert_reply_matches(seen, "id snowflake", |reply| is_number_in_text(&reply["id"]));
     assert_refused(seen, "id of no type", 400, "id.generate", "unsupported id type");
     assert_reply_matches(seen, "password", |reply| reply["password"].as_str().map(str::len) == Some(20));
@@ -122,7 +133,9 @@ fn check(name: &str, seen: &Value) {
     assert_reply_matches(seen, "time now", |reply| {
         reply["location"] == "America/Vancouver" && is_number_in_text(&reply["unix"])
     });
-    assert_reply_matches(seen, "time zone", |reply| reply["timezone"] == "Europe/London" && reply["latitude"].is_number());
+    assert_reply_matches(seen, "time zone", |reply| {
+        reply["timezone"] == "Europe/London" && reply["latitude"].is_number()
+    });
     assert_refused(seen, "time nowhere", 404, "time.now", "location not found");
 }
 

@@ -48,7 +48,10 @@ async fn metrics_count_calls_and_include_all_that_the_alerts_and_dashboard_use()
     let ops = [include_str!("../../../ops/alerts.yml"), include_str!("../../../ops/dashboard.json")].concat();
     let words = ops.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
     for name in words.filter(|word| word.starts_with("commons_") || word.starts_with("process_")) {
-        assert!(text.lines().any(|line| line.split(['{', ' ']).next() == Some(name)), "ops/ uses the metric {name}, which the node does not export");
+        assert!(
+            text.lines().any(|line| line.split(['{', ' ']).next() == Some(name)),
+            "ops/ uses the metric {name}, which the node does not export"
+        );
     }
     node.check_no_panic()
 }

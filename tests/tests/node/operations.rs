@@ -136,7 +136,8 @@ async fn the_scrubber_finds_damage_in_rows_that_nobody_reads() -> Result<()> {
     node.stop().await?;
     flip_in_largest_table(&node.data())?;
     node.restart().await?;
-    wait::until("the damage", TIMEOUT, || async { Ok((node.metric("scrub_failing").await? > 0.0).then_some(())) }).await?;
+    wait::until("the damage", TIMEOUT, || async { Ok((node.metric("scrub_failing").await? > 0.0).then_some(())) })
+        .await?;
     ensure!(node.metric("scrub_passes").await? == 0.0);
     node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "x"})).await?.done().map(drop)
 }

@@ -38,7 +38,8 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
         &json!({"userId": id, "oldPassword": old, "newPassword": new, "confirmPassword": new}),
     )
     .await?;
-    let session = call_twice(&http, "Login", &json!({"username": "joe", "password": new})).await?["session"]["id"].clone();
+    let session =
+        call_twice(&http, "Login", &json!({"username": "joe", "password": new})).await?["session"]["id"].clone();
     // Reusing a request id must not let a caller guess passwords without the attempts being counted.
     for (password, code) in [("a guess", 401), ("another", 422), (new, 422)] {
         let guess = json!({"username": "joe", "password": password});
@@ -62,7 +63,8 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
 
     node.kill()?;
     let files = contents(&node.data())?;
-    let all: Vec<_> = files.values().map(|bytes| String::from_utf8_lossy(bytes)).chain([node.stderr().into()]).collect();
+    let all: Vec<_> =
+        files.values().map(|bytes| String::from_utf8_lossy(bytes)).chain([node.stderr().into()]).collect();
     let is_there = |text: &str| all.iter().any(|content| content.contains(text));
     let secrets = [old, new, session.as_str().context("no id")?, link.split(['=', '&']).nth(1).context("no token")?];
     assert_eq!((is_there("joe@example.com"), secrets.map(is_there)), (true, [false; 4]));

@@ -21,7 +21,8 @@ async fn the_clients_example_runs_against_a_node() -> Result<()> {
 }
 
 fn chaos(args: &[&str]) -> Result<(Option<i32>, String)> {
-    let output = Command::new(env!("CARGO_BIN_EXE_chaos")).env("COMMONS_BIN", binary::commons()?).args(args).output()?;
+    let output =
+        Command::new(env!("CARGO_BIN_EXE_chaos")).env("COMMONS_BIN", binary::commons()?).args(args).output()?;
     Ok((output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned()))
 }
 

@@ -71,7 +71,11 @@ async fn a_private_file_is_reported_as_missing_on_every_public_path() -> Result<
     let sibling = |name| link.replace("open.txt", name);
     let none = http.visit(&sibling("secret"), &[]).await?;
     http.call("/v1/file/Save", &json!({"file": {"project": "my site", "path": "secret"}})).await?.done()?;
-    assert_eq!((none.code, none.text()), (404, http.get(&sibling("secret")).await?.text()), "a private file must look like a missing one, even with a token");
+    assert_eq!(
+        (none.code, none.text()),
+        (404, http.get(&sibling("secret")).await?.text()),
+        "a private file must look like a missing one, even with a token"
+    );
     for trick in ["open.txt/../secret", "x/%2e%2e/open.txt", "secret%00open.txt", "/secret", "%ff", ""] {
         assert_eq!(http.visit(&sibling(trick), &[]).await?.code, 404, "{trick}");
     }
@@ -92,8 +96,12 @@ async fn uploaded_content_cannot_run_as_a_page_or_script_in_the_nodes_origin() -
     ];
     for (name, media, disposition) in rows {
         let link = publish(&http, name, "<script>alert(1)</script>").await?;
-        let (on_main_host, on_files_host) = (http.visit(&link, &[]).await?, http.visit(&link["/files".len()..], &files_host).await?);
-        assert_eq!((on_main_host.header("content-type"), on_main_host.header("content-disposition")), (Some(media), Some(disposition)));
+        let (on_main_host, on_files_host) =
+            (http.visit(&link, &[]).await?, http.visit(&link["/files".len()..], &files_host).await?);
+        assert_eq!(
+            (on_main_host.header("content-type"), on_main_host.header("content-disposition")),
+            (Some(media), Some(disposition))
+        );
         assert_eq!(on_files_host.header("content-disposition"), Some("inline"));
         for reply in [on_main_host, on_files_host] {
             assert!(reply.header("content-security-policy").is_some_and(|policy| policy.starts_with("sandbox;")));
@@ -101,7 +109,11 @@ async fn uploaded_content_cannot_run_as_a_page_or_script_in_the_nodes_origin() -
         }
     }
     for own in ["/", "/status", "/v1/helloworld/Call"] {
-        assert_eq!((http.get(own).await?.code, http.send("GET", own, &files_host, b"").await?.code), (200, 404), "{own}");
+        assert_eq!(
+            (http.get(own).await?.code, http.send("GET", own, &files_host, b"").await?.code),
+            (200, 404),
+            "{own}"
+        );
     }
     node.check_no_panic()
 }

@@ -59,7 +59,11 @@ async fn bad_rows_are_reported_and_an_export_imports_as_the_same_records() -> Re
          e,Ed,,5,8,\na,Al,,6,,\nf,{huge},,7,,\ng,'Tis,,25000000000000000001,,\n"
     );
     let output = site.import("app/people", "people.csv", &file, &[])?;
-    assert_eq!((output.code, output.json()?), (Some(1), json!({"imported": 3, "existing": 0, "failed": 5})), "{output:?}");
+    assert_eq!(
+        (output.code, output.json()?),
+        (Some(1), json!({"imported": 3, "existing": 0, "failed": 5})),
+        "{output:?}"
+    );
     let lines: Vec<_> = output.err.lines().filter_map(|line| line.strip_prefix("line ")?.split_once(':')).collect();
     assert_eq!(lines.iter().map(|(line, _)| *line).collect::<Vec<_>>(), ["5", "6", "7", "8", "9"], "{output:?}");
     let people = site.records("app/people")?;

@@ -161,7 +161,11 @@ async fn bodies_that_do_not_decode_get_typed_errors() -> Result<()> {
                 // A stream's first message needs credit from its reader, even if it is an error.
                 raw.send(&Frame::new(Kind::Credit, stream, wire::codec::encode(&Credit { items: 1 })?)).await?;
                 let named = || format!("{}: {what}", endpoint.id());
-                let answer = raw.next().await.with_context(named)?.with_context(|| format!("the connection closed: {}", named()))?;
+                let answer = raw
+                    .next()
+                    .await
+                    .with_context(named)?
+                    .with_context(|| format!("the connection closed: {}", named()))?;
                 ensure!((answer.kind, answer.stream) == (Kind::Error, stream), "{}: {what}: {answer:?}", endpoint.id());
                 let error: wire::Error = wire::codec::decode(&answer.payload)?;
                 let typed = error.outcome == wire::Outcome::NotRun

@@ -90,7 +90,10 @@ async fn unknown_fields_are_reported_or_refused() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let request = r#"{"name":"Ann","colour":"red"}"#;
     let output = call(&node, ["helloworld", "Call", request])?;
-    assert!(output.code == Some(0) && output.out.contains("Ann") && output.err.contains("fields: colour"), "{output:?}");
+    assert!(
+        output.code == Some(0) && output.out.contains("Ann") && output.err.contains("fields: colour"),
+        "{output:?}"
+    );
 
     let strict = run_cli(&node, &[], "--node $NODE --token-file $TOKEN_FILE token create --scope * --strict")?;
     assert_eq!(strict.code, Some(0), "{strict:?}");

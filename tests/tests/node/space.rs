@@ -99,12 +99,19 @@ async fn a_signed_link_cannot_be_altered_to_another_account_object_method_or_exp
         assert_eq!(anonymous.send(method, &forged, &[], b"").await?.json()?["reason"], "link_expired", "{forged}");
     }
     let open = bob.link("space/Create", json!({"name": "open.txt", "visibility": "public"})).await?;
-    assert_eq!((anonymous.get(&open).await?.code, anonymous.get(&open.replace("open.txt", "a")).await?.code), (200, 404));
+    assert_eq!(
+        (anonymous.get(&open).await?.code, anonymous.get(&open.replace("open.txt", "a")).await?.code),
+        (200, 404)
+    );
     let brief = ann.link("space/Download", json!({"name": "a", "expires_in": 1})).await?;
-    wait::until("the link to expire", TIMEOUT, || async { Ok((anonymous.get(&brief).await?.code == 403).then_some(())) })
-        .await?;
+    wait::until("the link to expire", TIMEOUT, || async {
+        Ok((anonymous.get(&brief).await?.code == 403).then_some(()))
+    })
+    .await?;
     root.call_account("Update", json!({"account": "bob", "suspended": true})).await?;
-    wait::until("bob's link to fail", TIMEOUT, || async { Ok((anonymous.get(&open).await?.code == 404).then_some(())) })
-        .await?;
+    wait::until("bob's link to fail", TIMEOUT, || async {
+        Ok((anonymous.get(&open).await?.code == 404).then_some(()))
+    })
+    .await?;
     node.check_no_panic()
 }

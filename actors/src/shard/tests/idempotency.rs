@@ -39,7 +39,11 @@ fn p5_the_reply_is_stored_in_the_commands_own_entry() {
         assert_eq!(repeat(&mut fixture, &bump("e", 1), id).unwrap().count, 1, "the reply must survive a reopening");
     }
     let mut fixture = TestShard::new();
-    assert_eq!(fixture.propose(&bump("e", 1), RequestId::None).0.entry.ops.len(), 1, "a call without an id must store no record");
+    assert_eq!(
+        fixture.propose(&bump("e", 1), RequestId::None).0.entry.ops.len(),
+        1,
+        "a call without an id must store no record"
+    );
 }
 
 #[test]

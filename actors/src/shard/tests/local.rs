@@ -62,8 +62,8 @@ fn locally_delivered_messages_share_one_log_entry_and_are_not_stored() {
 
 #[test]
 fn a_message_that_sends_exactly_one_further_message_sends_no_saga_report() {
-    // The second entry holds one message, its channel's row and the high-water mark. The third also deletes the first
-    // message.
+    // These are the rows of each log entry. The second entry holds only the return message, its channel's row and the
+    // high-water mark. A saga report would add to it.
     assert_eq!(rows_of_round_trip(ON, false), [5, 3, 6]);
 }
 

@@ -292,7 +292,11 @@ fn two_full_channels_do_not_wait_for_each_other() {
         sent.push(gift);
     }
     let refused = sent.iter_mut().filter_map(|gift| gift.answer.as_mut()?.try_recv().ok()).collect::<Vec<_>>();
-    assert!(refused.len() >= 20 && refused.iter().all(Result::is_err), "expected 20 or more replies, all errors, and got {} replies", refused.len());
+    assert!(
+        refused.len() >= 20 && refused.iter().all(Result::is_err),
+        "expected 20 or more replies, all errors, and got {} replies",
+        refused.len()
+    );
     sent.truncate(2 * BACKLOG_MAX as usize);
     assert!(world.heal(&mut sent).iter().all(Result::is_ok));
 }

@@ -36,7 +36,9 @@ fn a_sensitive_reply_is_stored_only_encrypted_and_is_replayed() {
         // The hash of a short payload is keyed too. A different payload under the same id is still detected and
         // rejected.
         let (other, mut answer) = fixture.command(&whisper(999), id);
-        let Some(Step::Confirm { replies, .. }) = fixture.run([other]).pop() else { panic!("a call with a reused id must not run") };
+        let Some(Step::Confirm { replies, .. }) = fixture.run([other]).pop() else {
+            panic!("a call with a reused id must not run")
+        };
         replies.finish(Settled::Applied);
         assert!(answer.try_recv().unwrap().unwrap_err().is(&reasons::ID_REUSED));
     }

@@ -312,7 +312,10 @@ fn the_log_is_retained_until_a_snapshots_receiver_has_caught_up() {
     write(&mut harness);
     harness.ticks(1);
     assert_eq!(harness.view(3).applied, harness.view(1).applied);
-    assert!(harness.view(1).log_bytes <= harness.settings.window_bytes_max, "the log must shrink once the peer has caught up");
+    assert!(
+        harness.view(1).log_bytes <= harness.settings.window_bytes_max,
+        "the log must shrink once the peer has caught up"
+    );
 }
 
 /// If a snapshot is streamed more slowly than the log grows, its urgency (`pressure`) rises, and finally the transfer

@@ -95,7 +95,8 @@ impl Eviction {
         }
         let stays = |placed: &Placement| !self.lost.contains(&placed.node) && !self.rebuilt.contains_key(&placed.group);
         meta.topology.placed.retain(stays);
-        // The controller records the new voters as soon as they report.
+        // Clear the record of which replicas count towards node leases. Every placed replica counts until the groups
+        // report their membership and the controller writes a new record.
         meta.voters = None;
         self.lost.iter().for_each(|node| desired_state::unregister(meta, *node));
         for (group, source) in &self.rebuilt {

@@ -67,7 +67,8 @@ async fn a_missing_or_partial_hello_times_out() {
     for half in [&[][..], &[65, 0, 0, 0, 2, 1]] {
         let (mut far, near) = duplex(1 << 16);
         far.write_all(half).await.unwrap();
-        let served = timeout(PATIENCE, node.network.serve(near, anywhere())).await.expect("the node should stop waiting");
+        let served =
+            timeout(PATIENCE, node.network.serve(near, anywhere())).await.expect("the node should stop waiting");
         assert!(served.unwrap_err().contains("no hello within"));
     }
     let (far, near) = duplex(1 << 16);

@@ -215,7 +215,10 @@ impl Node {
     }
 
     async fn event(&mut self) -> Event {
-        timeout(PATIENCE, self.events.recv()).await.expect("an event should arrive").expect("the node should be running")
+        timeout(PATIENCE, self.events.recv())
+            .await
+            .expect("an event should arrive")
+            .expect("the node should be running")
     }
 
     /// The returned future does not borrow the node, so a test can inspect the nodes while the call is in flight.

@@ -131,7 +131,8 @@ async fn serve_one(
         }
         Behind::Continues(bytes) => return stream.write_all(&bytes).await.is_ok(),
         Behind::Relays(port) => {
-            let mut target = tokio::net::TcpStream::connect(("127.0.0.1", port)).await.expect("the test's server is running");
+            let mut target =
+                tokio::net::TcpStream::connect(("127.0.0.1", port)).await.expect("the test's server is running");
             let _ = tokio::io::copy_bidirectional(&mut stream, &mut target).await;
         }
     }

@@ -88,7 +88,9 @@ async fn enter(
     }
     let at_endpoint = |error: Error| error.at(&found.id);
     if scope::is_operators(found.endpoint.service) {
-        return Err(at_endpoint(reasons::NO_SUCH_ENDPOINT.refuse("tokens, quotas and nodes cannot be managed in a test")));
+        return Err(at_endpoint(
+            reasons::NO_SUCH_ENDPOINT.refuse("tokens, quotas and nodes cannot be managed in a test"),
+        ));
     }
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = if is_stream { "this endpoint is not a stream" } else { "this endpoint is a stream" };

@@ -61,7 +61,8 @@ pub async fn replace(
     let keep = |cached: &CachedMeta| {
         cached_meta::save(data, keyring, cached).map_err(|e| StartError::File("the cached cluster metadata", e))
     };
-    // Once this is saved, the old replicas are never opened again, even if the replacement is interrupted repeatedly.
+    // `before.lost` is set. Save it first, so that any later start resumes the replacement and never opens the old
+    // replicas.
     keep(before)?;
     let aside = folder.set_aside()?;
     let identity = folder.identity().expect("the node's identity is set before the engines are opened").clone();

@@ -59,7 +59,10 @@ fn ranked(costs: &[Cost], rank: usize) -> Cost {
 
 fn documented_limits(name: &str) -> Cost {
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/internals/calls.md")).unwrap();
-    let row = page.lines().find_map(|line| line.strip_prefix(&format!("| {name} |"))).expect("calls.md should have a row for this call");
+    let row = page
+        .lines()
+        .find_map(|line| line.strip_prefix(&format!("| {name} |")))
+        .expect("calls.md should have a row for this call");
     let cells: Vec<usize> = row.split_terminator('|').map(|cell| cell.trim().parse().unwrap()).collect();
     cells.try_into().unwrap()
 }

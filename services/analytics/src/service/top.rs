@@ -42,7 +42,8 @@ fn make_room(tx: &mut Tx, property: &String) -> Result<Counter> {
         return Ok(Counter::default());
     }
     let all = tx.scan(&COUNTERS).only(property).take(COUNTERS_MAX)?;
-    let (key, rarest) = all.into_iter().min_by_key(|(_, counter)| counter.count).expect("the property has COUNTERS_MAX counters");
+    let (key, rarest) =
+        all.into_iter().min_by_key(|(_, counter)| counter.count).expect("the property has COUNTERS_MAX counters");
     tx.delete_at(&COUNTERS, &key)?;
     Ok(Counter { count: rarest.count, error: rarest.count })
 }

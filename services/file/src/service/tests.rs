@@ -105,8 +105,16 @@ fn a_large_file_is_uploaded_in_parts_and_appears_only_when_complete() {
     save(&files, "big", "old").unwrap();
     assert_eq!(upload(&files, 0, part(0), false).unwrap().received, PIECE_BYTES as i64);
     refused(upload(&files, 2 * PIECE_BYTES, part(2), true), "file.upload", WRONG_PLACE);
-    assert_eq!(upload(&files, 0, part(0), false).unwrap().received, PIECE_BYTES as i64, "a repeated part must count once");
-    assert_eq!(upload(&files, 0, b"", false).unwrap().received, PIECE_BYTES as i64, "an empty part must report the progress");
+    assert_eq!(
+        upload(&files, 0, part(0), false).unwrap().received,
+        PIECE_BYTES as i64,
+        "a repeated part must count once"
+    );
+    assert_eq!(
+        upload(&files, 0, b"", false).unwrap().received,
+        PIECE_BYTES as i64,
+        "an empty part must report the progress"
+    );
     upload(&files, PIECE_BYTES, part(1), false).unwrap();
     assert_eq!(read(&files, "big").unwrap().content, "old");
     let done = upload(&files, 2 * PIECE_BYTES, part(2), true).unwrap();

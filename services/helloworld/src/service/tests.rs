@@ -84,7 +84,11 @@ fn a_stream_waits_for_the_interval_between_greetings() {
         let sandbox = Sandbox::new(service());
         assert_eq!(sandbox.items(request(interval_ms)).unwrap().len(), 3);
         let now = sandbox.view("", |view| sdk::Read::now(view));
-        assert_eq!(wire::Rfc3339(0).until(now), Duration::from_millis(waited), "expected two waits of {interval_ms} ms");
+        assert_eq!(
+            wire::Rfc3339(0).until(now),
+            Duration::from_millis(waited),
+            "expected two waits of {interval_ms} ms"
+        );
     }
     for interval_ms in [-1, 10_001] {
         let detail =

@@ -17,7 +17,8 @@ pub static COUNTRIES: LazyLock<Vec<CountryTable>> = LazyLock::new(|| {
         let bytes = zstd::zstd_safe::find_frame_compressed_size(rest).expect("one zstd frame per country");
         rest.split_off(..bytes).expect("the embedded frame is complete")
     };
-    let countries: Vec<Country> = serde_json::from_slice(&embedded::unpack(frame())).expect("the first frame lists the countries");
+    let countries: Vec<Country> =
+        serde_json::from_slice(&embedded::unpack(frame())).expect("the first frame lists the countries");
     countries.into_iter().map(|country| CountryTable { country, packed: frame(), unpacked: OnceLock::new() }).collect()
 });
 

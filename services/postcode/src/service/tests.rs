@@ -80,7 +80,10 @@ fn the_ons_directory_is_read_with_its_old_and_new_column_names() {
         );
         let jersey = lookup(&sandbox, "JE2 4WD").unwrap();
         assert_eq!((jersey.country.as_str(), jersey.ward.as_str(), jersey.latitude), ("Channel Islands", "", 0.0));
-        assert!(lookup(&sandbox, "AB1 0AA").unwrap_err().is(&POSTCODE_NOT_FOUND), "a terminated postcode must not be found");
+        assert!(
+            lookup(&sandbox, "AB1 0AA").unwrap_err().is(&POSTCODE_NOT_FOUND),
+            "a terminated postcode must not be found"
+        );
         assert!(sandbox.fetches().is_empty());
         assert!(with_data(&files[..1]).err().unwrap().contains("add the whole archive"));
     }

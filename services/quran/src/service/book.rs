@@ -16,7 +16,8 @@ pub static VERSES: LazyLock<Vec<ArabicVerse>> = LazyLock::new(|| {
     let text = embedded::text(include_bytes!("../../data/tanzil.zst"));
     let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     let parse = |(id, line): (i32, &'static str)| {
-        let [chapter, number, text]: [&str; 3] = line.split('|').collect::<Vec<_>>().try_into().expect("each line of the built-in text has three columns");
+        let [chapter, number, text]: [&str; 3] =
+            line.split('|').collect::<Vec<_>>().try_into().expect("each line of the built-in text has three columns");
         let (chapter, number) = (integer(chapter), integer(number));
         // The file puts the four words of the Bismillah on the same line as the first verse, although they are not part
         // of that verse.

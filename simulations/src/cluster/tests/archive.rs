@@ -3,7 +3,7 @@
 
 use super::backups::{Record, TELLERS, audit_rows, open_wallets, rows_of, services, text, transfer};
 use super::directed::{cut_off, until};
-use super::lost_nodes::{Operator, holders, kill, run_for_ms, quorum_of};
+use super::lost_nodes::{Operator, holders, kill, quorum_of, run_for_ms};
 use crate::cluster::backups::{Mode, SECRET};
 use crate::cluster::clients::ROW;
 use crate::cluster::clocks::true_ns;
@@ -154,7 +154,8 @@ impl Archived {
         let (mut world, shared) = (World::new(plan, Trace::default()), Arc::new(Shared::default()));
         let (for_nodes, for_bank) = (shared.clone(), shared.clone());
         world.backups = Some(Mode { adversarial: false, mutant });
-        world.archiver = Some(Arc::new(move |agent, meta_group| Box::pin(run_archiver(agent, meta_group, for_nodes.clone()))));
+        world.archiver =
+            Some(Arc::new(move |agent, meta_group| Box::pin(run_archiver(agent, meta_group, for_nodes.clone()))));
         world.populate(services(), &[Workload::new("bank", move |run| bank(run, for_bank.clone())).within_ms(30_000)]);
         world.start();
         Archived { world, shared }
@@ -164,8 +165,9 @@ impl Archived {
     fn calm(seed: u64, nodes: usize, mutant: Option<Mutant>) -> Result<Archived, String> {
         let plan = Plan { groups: 4, think_us: (20_000, 80_000), clock_ms_max: 150, ..Plan::calm(seed, nodes) };
         let mut archived = Archived::start(plan, mutant);
-        let is_placed =
-            |world: &World| world.newest_meta().is_some_and(|it| (it.nodes.len(), it.topology.placed.len()) == (nodes, 15));
+        let is_placed = |world: &World| {
+            world.newest_meta().is_some_and(|it| (it.nodes.len(), it.topology.placed.len()) == (nodes, 15))
+        };
         until(&mut archived.world, is_placed);
         run_for_ms(&mut archived.world, 3_000)?;
         Ok(archived)
@@ -339,7 +341,9 @@ fn every_restore_point_can_be_restored_under_random_faults() {
 
 #[test]
 fn the_archive_has_no_gap_after_a_short_store_outage_and_a_crash_of_the_archiver() {
-    assert!(ranges(|seed| archiver_crash(seed, None)).iter().all(|ranges| matches!(ranges[..], [points] if points >= 8)));
+    assert!(
+        ranges(|seed| archiver_crash(seed, None)).iter().all(|ranges| matches!(ranges[..], [points] if points >= 8))
+    );
 }
 
 #[test]
@@ -391,11 +395,15 @@ fn setting_clocks_back_begins_a_new_archive_chain_which_the_next_archiver_contin
 
 #[cfg(feature = "long-tests")]
 mod mutants {
-    use super::{Archived, Mutant, Range, deposed_leader, long_outage, group_rebuild};
+    use super::{Archived, Mutant, Range, deposed_leader, group_rebuild, long_outage};
     use crate::hunt;
 
     /// Searches for a seed whose failure begins with one of `causes`. That seed must pass without the mutant.
-    fn assert_detected(mutant: Mutant, scenario: fn(u64, Option<Mutant>) -> Result<Vec<Range>, String>, causes: &[&str]) {
+    fn assert_detected(
+        mutant: Mutant,
+        scenario: fn(u64, Option<Mutant>) -> Result<Vec<Range>, String>,
+        causes: &[&str],
+    ) {
         let is_detected = |why: &String| causes.iter().any(|cause| why.starts_with(cause));
         let seed = hunt::find_failing_seed(mutant, 40, |seed| scenario(seed, Some(mutant)).err().filter(is_detected));
         scenario(seed, None).expect("the seed passes without the mutant");

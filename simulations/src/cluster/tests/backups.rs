@@ -197,8 +197,9 @@ fn run(plan: Plan, mode: Mode) -> Result<usize, String> {
 fn assert_backups_restore(adversarial: bool) {
     let usual = if cfg!(feature = "long-tests") { 40 } else { 2 };
     let seeds = std::env::var("BACKUP_SEEDS").map_or(usual, |seeds| seeds.parse().expect("invalid seed count"));
-    let run =
-        |seed| run(Plan::of(seed), Mode { adversarial, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    let run = |seed| {
+        run(Plan::of(seed), Mode { adversarial, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"))
+    };
     let restored: usize = (0..seeds).map(run).sum();
     println!("{restored} backups of {seeds} seeds were restored");
     assert!(restored as u64 >= seeds, "only {restored} backups succeeded");

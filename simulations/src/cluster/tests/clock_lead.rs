@@ -86,7 +86,8 @@ fn p13_time_moves_on_after_clocks_that_were_hours_days_or_years_ahead_are_correc
     for (seed, nodes) in (0..).zip([1, 2, 3, 5]) {
         for hours in [2, 3 * 24, 10 * 365 * 24] {
             let plan = Plan { groups: 2, clients: 1, think_us: (100_000, 400_000), ..Plan::calm(seed, nodes) };
-            correct_clocks(plan, hours * HOUR_NS, vec![]).unwrap_or_else(|why| panic!("{nodes} nodes, {hours} hours: {why}"));
+            correct_clocks(plan, hours * HOUR_NS, vec![])
+                .unwrap_or_else(|why| panic!("{nodes} nodes, {hours} hours: {why}"));
         }
     }
 }

@@ -27,10 +27,17 @@ fn a_node_with_a_wrong_clock_stops_leading_in_two_seconds_and_serves_once_correc
         let (off, _) = world.leader(GROUP).expect("the group has a leader");
         world.machines[off].wall.ahead_ns += ahead_ms * 1_000_000;
         world.run_until(world.now + DETECTION_MS * MS, |_| false).expect("no checker fails");
-        assert!(matches!(skew_status(&world, off), SkewStatus::Off(_)), "a clock offset of {ahead_ms} ms must be detected, but the status is {:?}", skew_status(&world, off));
+        assert!(
+            matches!(skew_status(&world, off), SkewStatus::Off(_)),
+            "a clock offset of {ahead_ms} ms must be detected, but the status is {:?}",
+            skew_status(&world, off)
+        );
         assert!(!leads(&world, off), "seed {seed}: the node with the wrong clock still leads after {DETECTION_MS} ms");
         let others: Vec<usize> = (0..3).filter(|at| *at != off).collect();
-        assert!(others.iter().all(|at| skew_status(&world, *at) == SkewStatus::Fine), "the other nodes must consider their clocks correct");
+        assert!(
+            others.iter().all(|at| skew_status(&world, *at) == SkewStatus::Fine),
+            "the other nodes must consider their clocks correct"
+        );
         until(&mut world, |world| world.leader(GROUP).is_some_and(|(at, view)| at != off && view.serving));
         world.set_clocks_right();
         until(&mut world, |world| world.unrest().is_none());

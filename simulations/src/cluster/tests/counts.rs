@@ -27,6 +27,9 @@ fn random_runs_produce_every_kind_of_event_often_enough() {
         ("leases of worker numbers", sum(|c| c.leases), 300),
     ];
     let too_rare: Vec<_> = events.iter().filter(|(_, times, least)| times < least).collect();
-    assert!(too_rare.is_empty(), "too rare in {SEEDS} seeds (event, count, minimum): {too_rare:?}; all events: {events:?}");
+    assert!(
+        too_rare.is_empty(),
+        "too rare in {SEEDS} seeds (event, count, minimum): {too_rare:?}; all events: {events:?}"
+    );
     println!("in {SEEDS} seeds (event, count, minimum): {events:?}");
 }

@@ -164,7 +164,9 @@ fn the_cluster_recovers_when_joining_nodes_die_at_random() {
         world.death_pm = 200;
         world.start();
         let faulty_ms = world.plan.faulty_ms;
-        run_for_ms(&mut world, faulty_ms).and_then(|()| world.heal()).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        run_for_ms(&mut world, faulty_ms)
+            .and_then(|()| world.heal())
+            .unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         world.deaths
     };
     assert!((0..seeds).map(run).sum::<u64>() >= seeds / 2);

@@ -55,11 +55,14 @@ pub(super) fn cut_off(world: &mut World, machine: usize, ms: u64) {
 fn a_replica_that_moves_back_gets_a_new_id_and_survives_a_partition_while_catching_up() {
     for seed in 0..5 {
         let mut world = settled(Plan { chunk_us: (2_000, 9_000), chunk_bytes: 60, ..Plan::calm(seed, 4) });
-        let free = (1..=4).find(|node| placed_replica(&world, *node).is_none()).expect("one of four nodes has no replica");
+        let free =
+            (1..=4).find(|node| placed_replica(&world, *node).is_none()).expect("one of four nodes has no replica");
         let home = (2..=4).find(|node| *node != free).expect("a node other than the founder has a replica");
         let old = placed_replica(&world, home).expect("the replica is placed");
         move_replica(&mut world, old, free);
-        until(&mut world, |world| placed_replica(world, free).is_some() && local_replica(world, home as usize - 1).is_none());
+        until(&mut world, |world| {
+            placed_replica(world, free).is_some() && local_replica(world, home as usize - 1).is_none()
+        });
         let there = placed_replica(&world, free).expect("the replica is placed");
         move_replica(&mut world, there, home);
         let machine = home as usize - 1;

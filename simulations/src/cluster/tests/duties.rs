@@ -61,7 +61,10 @@ fn a_removed_node_exits_and_cannot_rejoin_with_its_data_directory() {
         let lives = world.machines[machine].lives;
         world.run_until(world.now + 2_000_000, |_| false).expect("no checker fails");
         let host = &world.machines[machine];
-        assert!(host.lives == lives && host.removed && host.life.is_none(), "the removed node must exit after its restart");
+        assert!(
+            host.lives == lives && host.removed && host.life.is_none(),
+            "the removed node must exit after its restart"
+        );
         world.heal().expect("the cluster recovers without the removed node");
     }
 }
@@ -91,7 +94,11 @@ fn a_removed_founder_that_knows_only_removed_nodes_stays_unaware_and_leads_nothi
     for node in 1..=3 {
         request_state(&mut world, node, Some(DesiredState::Leave));
         until(&mut world, |world| world.counts.removes == node);
-        assert_eq!(world.is_stranded(&world.machines[first]), node == 3, "the founder must be stranded only once nodes 1 to 3 are all removed");
+        assert_eq!(
+            world.is_stranded(&world.machines[first]),
+            node == 3,
+            "the founder must be stranded only once nodes 1 to 3 are all removed"
+        );
     }
     until(&mut world, |world| world.machines[1..3].iter().all(|machine| machine.removed));
     world.start_again(first);

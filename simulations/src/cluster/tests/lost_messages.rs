@@ -1,7 +1,7 @@
 //! Checks that messages between groups flow again after a group was rebuilt without its last writes (P29).
 
 use super::directed::{cut_off, until};
-use super::lost_nodes::{Operator, kill, run_for_ms, plan, quorum_of};
+use super::lost_nodes::{Operator, kill, plan, quorum_of, run_for_ms};
 use crate::cluster::{RecoveryMutant, Services, World};
 use crate::consensus::Trace;
 use crate::run::Run;

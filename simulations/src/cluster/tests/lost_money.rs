@@ -1,7 +1,7 @@
 //! Tests a forced node removal with transfers in flight, and the audit that follows it (P31).
 
 use super::directed::{cut_off, until};
-use super::lost_nodes::{Operator, kill, run_for_ms, plan, quorum_of};
+use super::lost_nodes::{Operator, kill, plan, quorum_of, run_for_ms};
 use crate::cluster::world::MS;
 use crate::cluster::{Services, World};
 use crate::consensus::Trace;
@@ -47,7 +47,8 @@ fn lose_writes(seed: u64) -> Result<Vec<Loss>, String> {
     cut_off(&mut world, survivor, 2_000);
     run_for_ms(&mut world, 700)?;
     // Other groups may lose their quorum too, and be rolled back to a later point.
-    let other = (0..5).find(|machine| *machine != survivor && !lost.contains(machine)).expect("a fourth machine exists");
+    let other =
+        (0..5).find(|machine| *machine != survivor && !lost.contains(machine)).expect("a fourth machine exists");
     cut_off(&mut world, other, 700);
     run_for_ms(&mut world, 700)?;
     kill(&mut world, lost);

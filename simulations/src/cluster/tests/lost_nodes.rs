@@ -64,7 +64,10 @@ impl Operator {
     fn survey(&self, world: &World) -> (Meta, Vec<Survey>) {
         let survey = |machine: usize| {
             let (host, node) = (&world.machines[machine], world.row(machine).node);
-            let (life, meta) = (host.life.as_ref().expect("a survivor is running"), Meta::clone(host.meta.as_ref().expect("a survivor has joined")));
+            let (life, meta) = (
+                host.life.as_ref().expect("a survivor is running"),
+                Meta::clone(host.meta.as_ref().expect("a survivor has joined")),
+            );
             let core = life.ready_loop.core();
             Survey {
                 report: Report { node, version: meta.version(), yields: vec![], groups: vec![], incoming: vec![] },
@@ -115,7 +118,8 @@ impl Operator {
 
     fn apply(&self, world: &mut World, (mut planned, meta): (Eviction, Meta)) -> Result<(), String> {
         for (group, source) in &mut planned.rebuilt {
-            let processes = self.survivors(world).into_iter().filter_map(|machine| world.machines[machine].life.as_ref());
+            let processes =
+                self.survivors(world).into_iter().filter_map(|machine| world.machines[machine].life.as_ref());
             let held = processes.filter_map(|life| Some(life.slots[group].get()?.state().applied)).max();
             world.checkers.history.must_keep(*group, held.unwrap_or_default());
             if world.has_mutant(RecoveryMutant::AnySurvivor) {
@@ -167,7 +171,12 @@ impl Operator {
     }
 }
 
-fn assert_detected(mutant: RecoveryMutant, expected: &str, scenario: impl Fn(&mut World) -> Result<(), String>, plan: Plan) {
+fn assert_detected(
+    mutant: RecoveryMutant,
+    expected: &str,
+    scenario: impl Fn(&mut World) -> Result<(), String>,
+    plan: Plan,
+) {
     scenario(&mut settled(plan.clone())).expect("the scenario passes with the rule");
     let mut world = settled(plan);
     world.remove_rule(mutant);
@@ -185,7 +194,11 @@ fn survivors_keep_their_data_whichever_two_of_five_nodes_are_lost() {
         kill(&mut world, lost);
         operator.finish(&mut world).unwrap_or_else(|why| panic!("{lost:?}: {why}"));
         operator.restart_lost_nodes(&mut world).unwrap_or_else(|why| panic!("{lost:?}: {why}"));
-        assert_eq!(world.newest_meta().expect("the cluster exists").rebuilds.keys().copied().collect::<Vec<_>>(), stuck, "{lost:?}");
+        assert_eq!(
+            world.newest_meta().expect("the cluster exists").rebuilds.keys().copied().collect::<Vec<_>>(),
+            stuck,
+            "{lost:?}"
+        );
         meta_rebuilds += usize::from(stuck.contains(&GroupId::META));
     }
     assert_eq!(meta_rebuilds, 3);
@@ -238,7 +251,10 @@ fn nodes_that_were_only_cut_off_have_stopped_before_their_groups_are_rebuilt() {
 fn a_survivor_that_restarts_among_the_evicted_nodes_still_refuses_them() {
     let scenario = |world: &mut World| {
         let (lost, survivor) = quorum_of(world, GroupId::META);
-        let (operator, restarted) = (Operator { lost }, (0..5).find(|at| !lost.contains(at) && *at != survivor).expect("a fourth machine exists"));
+        let (operator, restarted) = (
+            Operator { lost },
+            (0..5).find(|at| !lost.contains(at) && *at != survivor).expect("a fourth machine exists"),
+        );
         isolate(world, &lost, FOR_EVER_MS);
         let prepared = operator.prepare(world)?.ok_or("expected an eviction, because meta has lost its quorum")?;
         world.crash(restarted, 10 * MS);

@@ -63,7 +63,11 @@ fn detects_a_move_that_drops_the_last_entries() {
 
 #[test]
 fn detects_a_damaged_log_that_is_truncated_and_trusted() {
-    assert_detected_in(|seed| Plan { faulty_ms: 10_000, disk_every_ms: 1_000, ..Plan::calm(seed, 3) }, Mutant::CutDamage, 200);
+    assert_detected_in(
+        |seed| Plan { faulty_ms: 10_000, disk_every_ms: 1_000, ..Plan::calm(seed, 3) },
+        Mutant::CutDamage,
+        200,
+    );
 }
 
 #[cfg(feature = "mutants")]

@@ -75,5 +75,8 @@ fn a_dead_node_is_replaced_after_the_delay_and_no_running_node_gives_up_a_replic
 
     let mut world = three_nodes(1);
     world.remove_rule(RecoveryMutant::IgnoreAbsence);
-    assert!(kill_and_add(&mut world).iter().any(|node| *node != dead), "the mutant must move replicas off running nodes");
+    assert!(
+        kill_and_add(&mut world).iter().any(|node| *node != dead),
+        "the mutant must move replicas off running nodes"
+    );
 }

@@ -27,7 +27,8 @@ fn a_node_with_a_full_disk_stops_leading_and_appending_while_the_other_two_conti
         world.machines[full].full = Some((u64::MAX, DiskLevel::Full));
         until(&mut world, |world| !leads(world, full));
         world.run_until(world.now + 1_000 * MS, |_| false).expect("no checker fails");
-        let (before, acknowledged, refused) = (last_index(&world, full), world.counts.acknowledged, world.counts.no_rooms);
+        let (before, acknowledged, refused) =
+            (last_index(&world, full), world.counts.acknowledged, world.counts.no_rooms);
         world.run_until(world.now + 3_000 * MS, |_| false).expect("no checker fails");
         assert!(!leads(&world, full), "the node with the full disk must not lead");
         assert_eq!(last_index(&world, full), before, "the log on the full disk must not grow");

@@ -39,8 +39,7 @@ impl Wallets {
         for entry in entries {
             sum += entry.amount;
             let token: u64 = entry.reference.trim_start_matches('r').parse().unwrap_or_default();
-            let call =
-                calls.get((token as usize).wrapping_sub(1)).ok_or(format!("{key:?}: no call made {entry:?}"))?;
+            let call = calls.get((token as usize).wrapping_sub(1)).ok_or(format!("{key:?}: no call made {entry:?}"))?;
             let amount = match call.kind {
                 Kind::Credit { amount } => amount,
                 Kind::Debit { amount } => -amount,

@@ -20,7 +20,10 @@ fn p3_no_command_is_answered_before_the_fsync_even_if_it_fails_or_only_reads() {
     let client = scenario.bare("alice");
     let calls = [Kind::Append, Kind::Refuse, Kind::Peek].map(|kind| scenario.begin(client, kind, "e"));
     scenario.run_ms(400);
-    assert!(calls.iter().all(|call| scenario.world.calls[*call].done.is_none()), "no command may be answered before the fsync");
+    assert!(
+        calls.iter().all(|call| scenario.world.calls[*call].done.is_none()),
+        "no command may be answered before the fsync"
+    );
     // P4: the query is answered, from committed rows.
     assert_eq!(scenario.look("alice", "e").len, 1);
     let [added, refused, peeked] = calls.map(|call| scenario.end(call));

@@ -64,7 +64,10 @@ fn p5_a_late_duplicate_below_the_sessions_low_water_mark_does_not_run() {
     // The outcome must be unknown, so that no caller concludes that the call never ran.
     assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Unknown, "{error:?}");
     scenario.restart();
-    assert!(scenario.deliver_copy(first, old_id, None).unwrap_err().is(&reasons::ID_REUSED), "the late duplicate must also be rejected after a restart");
+    assert!(
+        scenario.deliver_copy(first, old_id, None).unwrap_err().is(&reasons::ID_REUSED),
+        "the late duplicate must also be rejected after a restart"
+    );
     assert_eq!(scenario.look("alice", "e").len, 4);
     let rows = scenario.leftover_rows();
     assert!(rows <= 2, "{rows} rows are kept, although the session needs only its last reply");
@@ -107,11 +110,19 @@ fn p5_a_callers_id_survives_a_restart_and_expires_after_24_hours() {
     scenario.restart();
     assert_eq!(digest_of(&scenario.deliver_copy(call, id.clone(), None)), digest_of(&first));
     scenario.world.sleep(24 * HOUR_US - 60_000_000);
-    assert_eq!(digest_of(&scenario.deliver_copy(call, id.clone(), None)), digest_of(&first), "the id expired too early");
+    assert_eq!(
+        digest_of(&scenario.deliver_copy(call, id.clone(), None)),
+        digest_of(&first),
+        "the id expired too early"
+    );
     scenario.world.sleep(60_000_000);
     scenario.run_ms(3_000);
     assert_eq!(scenario.leftover_rows(), 0, "the expired id must be swept");
-    assert_ne!(digest_of(&scenario.deliver_copy(call, id, None)), digest_of(&first), "a call whose id has expired must run again");
+    assert_ne!(
+        digest_of(&scenario.deliver_copy(call, id, None)),
+        digest_of(&first),
+        "a call whose id has expired must run again"
+    );
 }
 
 #[test]

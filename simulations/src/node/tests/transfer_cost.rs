@@ -56,7 +56,9 @@ impl Wallets {
 
     /// Runs a call of one client's session to its end, and returns the number of row operations in each of its entries.
     fn call<R: Request>(&mut self, wallet: &str, request: &R) -> Vec<usize> {
-        let Some((_, Run::Command(run))) = service().run(R::ENDPOINT).cloned() else { panic!("the endpoint must be a command") };
+        let Some((_, Run::Command(run))) = service().run(R::ENDPOINT).cloned() else {
+            panic!("the endpoint must be a command")
+        };
         let (reply, mut answer) = tokio::sync::oneshot::channel();
         self.calls += 1;
         let command = Command {

@@ -29,7 +29,10 @@ fn run_with_crashes(seed: u64, crash_modes: &[CrashMode], fault_rates: FaultRate
             Err(error) => panic!("seed {seed}, start {start}: {error}"),
         };
         let found = Model { replicas: recovered.replicas };
-        assert!(possible_states.contains(&found), "seed {seed}, start {start}: the log does not match the acknowledged batches");
+        assert!(
+            possible_states.contains(&found),
+            "seed {seed}, start {start}: the log does not match the acknowledged batches"
+        );
         let mut model = found;
         if rng.chance(8_000) {
             disk.die_at(disk.calls() + 1 + rng.below(150));

@@ -119,7 +119,9 @@ fn a_transfer_resumes_from_any_chunk() {
     for have in 0..all.len() {
         let mut staging = follower.stage().expect("staged");
         assert_eq!(staging.next(), Some(0));
-        all[..have].iter().for_each(|chunk| assert!(staging.feed(chunk.clone()).expect("the chunk must be accepted").is_none()));
+        all[..have]
+            .iter()
+            .for_each(|chunk| assert!(staging.feed(chunk.clone()).expect("the chunk must be accepted").is_none()));
         let from = staging.next().expect("the transfer ended early");
         assert_eq!(from as usize, have);
         let mut rest = Vec::new();
@@ -131,7 +133,10 @@ fn a_transfer_resumes_from_any_chunk() {
         });
         assert!(ended.expect("read"));
         assert_eq!(rest, all[have..], "the same state gave different chunks");
-        let staged = rest.into_iter().find_map(|chunk| staging.feed(chunk).expect("the chunk must be accepted")).expect("the snapshot must be complete");
+        let staged = rest
+            .into_iter()
+            .find_map(|chunk| staging.feed(chunk).expect("the chunk must be accepted"))
+            .expect("the snapshot must be complete");
         assert_eq!((staging.next(), staged.rows()), (None, 300));
         follower.abandon(staged).expect("abandoned");
     }
@@ -222,7 +227,10 @@ fn wrong_content_with_a_valid_checksum_is_rejected() {
         stream[n] = with_valid_checksum(&chunks[n], change);
         refused(&follower, stream)
     };
-    assert_eq!(with(1, &|body| *body.last_mut().expect("a chunk is not empty") ^= 1), "its rows are not those that were sent");
+    assert_eq!(
+        with(1, &|body| *body.last_mut().expect("a chunk is not empty") ^= 1),
+        "its rows are not those that were sent"
+    );
     assert_eq!(with(1, &|body| body.truncate(30)), "it ends too early");
     assert_eq!(with(1, &|body| body[22..26].fill(0xff)), "it ends too early");
     assert_eq!(with(1, &|body| body.extend_from_within(22..)), "its rows are out of order");
@@ -230,7 +238,8 @@ fn wrong_content_with_a_valid_checksum_is_rejected() {
     assert_eq!(with(1, &|body| body[1] = 7), "its kind is unknown");
     assert_eq!(with(2, &|body| body[29] ^= 1), "its rows are not those that were sent");
     let mut staging = follower.stage().expect("staged");
-    let newer = staging.feed(with_valid_checksum(&chunks[0], |body| body[0] = 2)).expect_err("a newer layout must be rejected");
+    let newer =
+        staging.feed(with_valid_checksum(&chunks[0], |body| body[0] = 2)).expect_err("a newer layout must be rejected");
     assert_eq!(newer, Error::Newer { what: "snapshot chunk 0".into(), version: 2, known: 1 });
 }
 
@@ -252,7 +261,9 @@ fn installing_a_snapshot_supersedes_one_that_was_staged_earlier() {
     let (leader, follower) = pair(10);
     let chunks = chunks_of(&leader, 1);
     let mut interrupted = follower.stage().expect("staged");
-    chunks[..5].iter().for_each(|chunk| assert!(interrupted.feed(chunk.clone()).expect("the chunk must be accepted").is_none()));
+    chunks[..5]
+        .iter()
+        .for_each(|chunk| assert!(interrupted.feed(chunk.clone()).expect("the chunk must be accepted").is_none()));
     let staged = install(&follower, &chunks);
     follower.flip(&staged).expect("installed");
     let superseded = Error::Superseded { staged: Generation(1), current: Generation(2) };

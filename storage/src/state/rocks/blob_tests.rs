@@ -146,7 +146,8 @@ const DAY: Duration = Duration::from_secs(24 * 3600);
 
 fn change_time(path: &Path, change: impl Fn(SystemTime) -> SystemTime) {
     let file = File::options().write(true).open(path).expect("opened");
-    file.set_modified(change(file.metadata().and_then(|file| file.modified()).expect("read"))).expect("the file time must be set");
+    file.set_modified(change(file.metadata().and_then(|file| file.modified()).expect("read")))
+        .expect("the file time must be set");
 }
 
 #[test]
@@ -312,7 +313,8 @@ fn opening_reports_damage_if_a_blob_file_is_missing_or_truncated() {
             true => fs::remove_file(path).expect("removed"),
             false => File::options().write(true).open(path).and_then(|file| file.set_len(5000)).expect("truncated"),
         }
-        let error = Rocks::open(folder.path(), Presence::MustExist, &Settings::default()).err().expect("opening must fail");
+        let error =
+            Rocks::open(folder.path(), Presence::MustExist, &Settings::default()).err().expect("opening must fail");
         assert!(matches!(&error, OpenError::Engine(error) if error.is_damage()), "{error}");
         assert!(error.to_string().contains(&*path.to_string_lossy()), "{error}");
         assert_eq!(path.exists(), !is_missing, "a damaged file must not be deleted");

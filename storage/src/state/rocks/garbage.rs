@@ -47,7 +47,8 @@ impl Rocks {
         self.blob_bytes().saturating_sub(self.garbage_bytes())
     }
 
-    /// Frees all the space that can be freed, whatever it costs.
+    /// Frees as much space as possible, however much I/O that takes. `free_bytes` is the free space on the disk.
+    /// Compaction is skipped if that is too little to run it safely.
     pub(super) fn reclaim_all(&self, free_bytes: u64) {
         blob_files::remove_unfinished(&self.db);
         // The data that a compaction is rewriting is on the disk twice. If the disk filled up meanwhile, all writes

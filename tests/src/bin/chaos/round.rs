@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tests::load::check::{self, FinalValue};
-use tests::load::{Entry, OpResult, Listeners, Record, Until, WALLETS, collect, start};
+use tests::load::{Entry, Listeners, OpResult, Record, Until, WALLETS, collect, start};
 use tests::{Node, Setup, Verb, place, wait};
 
 /// The number of rounds in an *era*, a run of rounds that use the same wallets. Each era has new wallets, which keeps
@@ -49,7 +49,16 @@ impl Chaos {
             listeners.push(Listeners::of(&node).await?);
         }
         let random = StdRng::seed_from_u64(seed);
-        Ok(Chaos { random, node, listeners, records: vec![], before: Default::default(), final_values: vec![], seed, sabotage })
+        Ok(Chaos {
+            random,
+            node,
+            listeners,
+            records: vec![],
+            before: Default::default(),
+            final_values: vec![],
+            seed,
+            sabotage,
+        })
     }
 
     pub async fn round(&mut self, round: u64) -> Result<(Kill, Counts)> {

@@ -5,7 +5,7 @@
 //! identifying field refers to the victim's data. The intruder must get the same replies in both accounts, and the
 //! victim's data must not change.
 
-use super::{PASSWORD, call, authenticate, node, page, reason, sign_in};
+use super::{PASSWORD, authenticate, call, node, page, reason, sign_in};
 use anyhow::{Result, ensure};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
@@ -251,7 +251,8 @@ async fn differences(endpoint: &Endpoint, with_victim: &[Http], without_victim: 
     let (mut found, mut is_valid) = (vec![], false);
     for request in requests(endpoint) {
         for (with_victim, without_victim) in with_victim.iter().zip(without_victim) {
-            let (got, expected) = (reply(with_victim, endpoint, &request).await?, reply(without_victim, endpoint, &request).await?);
+            let (got, expected) =
+                (reply(with_victim, endpoint, &request).await?, reply(without_victim, endpoint, &request).await?);
             // Created objects and the intruder's own user have different ids and times in each account.
             let is_fixed = endpoint.reads && endpoint.service != "user";
             let is_same = if is_fixed { got == expected } else { got["reason"] == expected["reason"] };

@@ -36,7 +36,8 @@ fn with_token(http: &Http, token: &Value) -> Result<Http> {
 
 /// Returns a caller with a new publishable token, and the token's id.
 async fn page(operator: &Http, account: &str, scopes: &[&str]) -> Result<(Http, Value)> {
-    let created = operator.call_account("CreatePublishableToken", json!({"account": account, "scopes": scopes})).await?;
+    let created =
+        operator.call_account("CreatePublishableToken", json!({"account": account, "scopes": scopes})).await?;
     Ok((with_token(operator, &created["secret"])?, created["token"]["id"].clone()))
 }
 

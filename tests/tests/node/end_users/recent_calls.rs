@@ -1,6 +1,6 @@
 //! Tests `account.RecentCalls`.
 
-use super::{PASSWORD, call, authenticate, node, page, reason, with_token};
+use super::{PASSWORD, authenticate, call, node, page, reason, with_token};
 use anyhow::Result;
 use serde_json::json;
 

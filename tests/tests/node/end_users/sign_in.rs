@@ -20,8 +20,10 @@ pub fn options() -> Value {
 /// Makes a call twice under one request id, and checks that both replies have the same session.
 async fn call_twice(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
     let path = format!("/v1/user/{endpoint}");
-    let (first, retry) =
-        (http.call_with_id(&path, &body, endpoint).await?.done()?, http.call_with_id(&path, &body, endpoint).await?.done()?);
+    let (first, retry) = (
+        http.call_with_id(&path, &body, endpoint).await?.done()?,
+        http.call_with_id(&path, &body, endpoint).await?.done()?,
+    );
     assert_eq!(first["session_id"], retry["session_id"], "{endpoint}");
     Ok(first)
 }

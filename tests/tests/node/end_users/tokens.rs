@@ -1,6 +1,6 @@
 //! Tests what the tokens of end users allow, and when they stop being valid.
 
-use super::{call, authenticate, node, page, reason, with_token};
+use super::{authenticate, call, node, page, reason, with_token};
 use anyhow::{Context, Result};
 use client::Client;
 use serde_json::{Value, json};

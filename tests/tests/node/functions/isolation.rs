@@ -43,12 +43,9 @@ async fn each_runaway_function_fails_without_affecting_another_account() -> Resu
         ("loops", "await commons.call('function', 'Call', { name: 'loops' })", 0, "function_failed", "8 levels deep"),
     ];
     for (name, body, timeout, ..) in runaways {
-        runaway.deploy(
-            name,
-            &format!("exports.run = async () => {{ {body} }}"),
-            json!({"timeout": timeout, "memory": 32}),
-        )
-        .await?;
+        runaway
+            .deploy(name, &format!("exports.run = async () => {{ {body} }}"), json!({"timeout": timeout, "memory": 32}))
+            .await?;
     }
     let mut failing =
         std::pin::pin!(futures::future::try_join_all(runaways.map(|(name, ..)| runaway.invoke(name, json!({})))));

@@ -22,7 +22,10 @@ async fn node() -> Result<Node> {
 
 #[track_caller]
 fn assert_error(error: &Value, reason: &str, expected: &str) {
-    assert!(error["reason"] == reason && error["detail"].as_str().is_some_and(|text| text.contains(expected)), "{error}");
+    assert!(
+        error["reason"] == reason && error["detail"].as_str().is_some_and(|text| text.contains(expected)),
+        "{error}"
+    );
 }
 
 #[tokio::test]
@@ -165,7 +168,8 @@ async fn the_command_line_deploys_a_wasi_command() -> Result<()> {
     };
     let output = deploy("Echo.WAT", include_str!("echo.wat"))?;
     assert!(output.out.starts_with("deployed echo, version 1\n"), "{}{}", output.out, output.err);
-    for (code, expected) in [("(module", "does not compile"), ("(module)", "_start"), ("(component)", "incoming-handler")]
+    for (code, expected) in
+        [("(module", "does not compile"), ("(module)", "_start"), ("(component)", "incoming-handler")]
     {
         let output = deploy("echo.wat", code)?;
         assert!(output.code == Some(1) && output.err.contains(expected), "{}", output.err);

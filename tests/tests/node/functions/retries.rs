@@ -94,8 +94,10 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     assert_eq!(write_as_everybody(&owner, &page).await?, first);
     assert_eq!(balance(&owner, "").await?, "97");
     call(&owner, "event/Publish", json!({"topic": "orders", "message": {"order": "17"}})).await?;
-    wait::until("the courier's fee", TIMEOUT, || async { Ok((balance(&owner, "courier").await? == "1").then_some(())) })
-        .await?;
+    wait::until("the courier's fee", TIMEOUT, || async {
+        Ok((balance(&owner, "courier").await? == "1").then_some(()))
+    })
+    .await?;
 
     clock.set(3 * DAY_MS)?;
     node.kill()?;
@@ -136,7 +138,10 @@ async fn a_response_of_maximum_size_is_stored_and_replayed_only_to_the_same_visi
         for (path, body) in [("/v1/function/Call", &call), ("/fn/big", &request)] {
             let first = http.call_with_id(path, body, &key).await?.done()?;
             assert!(first.to_string().len() > bytes);
-            assert!(http.call_with_id(path, body, &key).await?.done()? == first, "{path}, {bytes} bytes: retry differs");
+            assert!(
+                http.call_with_id(path, body, &key).await?.done()? == first,
+                "{path}, {bytes} bytes: retry differs"
+            );
         }
     }
     let visit = async |who: &str| {

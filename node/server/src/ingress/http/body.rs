@@ -25,7 +25,12 @@ pub enum ParsedBody {
 }
 
 /// Reads and parses the body of a call to `endpoint`. The buffered bytes are counted against `permit`.
-pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, permit: &mut Permit) -> Result<ParsedBody, Error> {
+pub async fn read(
+    headers: &HeaderMap,
+    body: Body,
+    endpoint: &Endpoint,
+    permit: &mut Permit,
+) -> Result<ParsedBody, Error> {
     let media = media(headers);
     let bytes_max = match media {
         Media::Multipart => text_bytes_max(endpoint).max(multipart::BYTES_MAX),
@@ -55,7 +60,11 @@ pub async fn bytes(headers: &HeaderMap, body: Body, bytes_max: usize, permit: &m
 
 /// Parses JSON. A blank text counts as no body.
 pub fn parse(text: &str) -> Result<ParsedBody, Error> {
-    if trim_json_whitespace(text).is_empty() { Ok(ParsedBody::Nothing) } else { json::parse(text).map(ParsedBody::Json) }
+    if trim_json_whitespace(text).is_empty() {
+        Ok(ParsedBody::Nothing)
+    } else {
+        json::parse(text).map(ParsedBody::Json)
+    }
 }
 
 /// Strips leading JSON whitespace, which includes fewer characters than Unicode whitespace.
@@ -63,12 +72,7 @@ fn trim_json_whitespace(text: &str) -> &str {
     text.trim_start_matches([' ', '\t', '\n', '\r'])
 }
 
-async fn collect(
-    headers: &HeaderMap,
-    mut body: Body,
-    bytes_max: usize,
-    permit: &mut Permit,
-) -> Result<Vec<u8>, Error> {
+async fn collect(headers: &HeaderMap, mut body: Body, bytes_max: usize, permit: &mut Permit) -> Result<Vec<u8>, Error> {
     let mut decoder = Decoder::of(headers, bytes_max)?;
     let declared = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
     if declared.is_some_and(|length| length > bytes_max) {

@@ -56,7 +56,11 @@ pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongPathParam
 }
 
 /// Like [`answer`], but turns an error into an HTTP response.
-async fn answer_or_error(ingress: &Arc<IngressState>, found: Result<Arc<ResolvedEndpoint>, Error>, request: Request) -> Response {
+async fn answer_or_error(
+    ingress: &Arc<IngressState>,
+    found: Result<Arc<ResolvedEndpoint>, Error>,
+    request: Request,
+) -> Response {
     answer(ingress, found, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 
@@ -225,7 +229,9 @@ impl Admitted {
         match (&self.query, &*parsed) {
             (None, ParsedBody::Nothing) => Ok(vec![]),
             (Some(only), ParsedBody::Nothing) | (None, ParsedBody::Json(only) | ParsedBody::Form(only)) => check(only),
-            (Some(query), ParsedBody::Json(body) | ParsedBody::Form(body)) => check(&merge(query.clone(), body.clone())),
+            (Some(query), ParsedBody::Json(body) | ParsedBody::Form(body)) => {
+                check(&merge(query.clone(), body.clone()))
+            }
         }
     }
 

@@ -158,6 +158,9 @@ impl Files {
             .map_err(|_| format!("--tls-key {key_file}: must be a private key in PEM, without a password"))?;
         let certified = CertifiedKey::from_der(chain, key, &ring::default_provider())
             .map_err(|why| format!("--tls-key {key_file} does not match --tls-cert {cert_file}: {why}"))?;
-        Ok(Loaded::new(Certificates { domains: domains.clone(), operator_certificate: Some(Arc::new(certified)) }, validity))
+        Ok(Loaded::new(
+            Certificates { domains: domains.clone(), operator_certificate: Some(Arc::new(certified)) },
+            validity,
+        ))
     }
 }

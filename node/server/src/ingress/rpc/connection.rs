@@ -229,7 +229,9 @@ impl Connection {
         let resolved = self.ingress.catalogue.find_any_version(&call.service, &call.endpoint)?;
         let at_endpoint = |error: Error| error.at(&resolved.id);
         if self.stopping.is_some() {
-            return Err(at_endpoint(reasons::STOPPING.refuse("the node is stopping: try another node").retry_after_ms(100)));
+            return Err(at_endpoint(
+                reasons::STOPPING.refuse("the node is stopping: try another node").retry_after_ms(100),
+            ));
         }
         if let RequestId::Caller(id) = &call.request_id {
             check_request_id(id).map_err(at_endpoint)?;
@@ -243,7 +245,10 @@ impl Connection {
             return Err(at_endpoint(too_large(max)));
         }
         if self.table.len() >= self.limits.calls {
-            return Err(at_endpoint(limiter::full(format!("{} calls are in flight on this connection", self.limits.calls))));
+            return Err(at_endpoint(limiter::full(format!(
+                "{} calls are in flight on this connection",
+                self.limits.calls
+            ))));
         }
         if self.table.bytes() + sent > self.limits.bytes {
             let mib = self.limits.bytes >> 20;
@@ -259,7 +264,8 @@ impl Connection {
             Body::Json(text) => {
                 // As over HTTP, a missing scope is reported before any error in the request's fields.
                 self.ingress.authorize(&self.caller, &resolved.endpoint)?;
-                let (mut request, active) = (json::body(&text.0).map_err(at_endpoint)?, self.ingress.status.active_format());
+                let (mut request, active) =
+                    (json::body(&text.0).map_err(at_endpoint)?, self.ingress.status.active_format());
                 let operation = operation();
                 operation.restrict_integers(&mut request, active);
                 // A reply frame has no place for the names of ignored fields.

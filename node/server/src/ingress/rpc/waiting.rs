@@ -38,7 +38,9 @@ pub async fn serve_waiting(listener: &TcpListener, trust: &Trust) -> Infallible 
                     }
                 }
                 Ok(Ok(Incoming::Client(stream))) => reject_without_cluster(stream).await,
-                Ok(Ok(Incoming::Plain(stream, _) | Incoming::RemotePlain(stream))) => reject_without_cluster(stream).await,
+                Ok(Ok(Incoming::Plain(stream, _) | Incoming::RemotePlain(stream))) => {
+                    reject_without_cluster(stream).await
+                }
                 Ok(Ok(Incoming::Gone)) | Err(_) => {}
                 Ok(Err(why)) => tracing::debug!(%peer, why, "rejected a connection"),
             }

@@ -32,7 +32,11 @@ fn only_the_message_that_crashes_becomes_a_dead_letter_and_it_can_be_replayed() 
     assert_eq!(tags(&sandbox, "a"), json!([1, 3]));
     assert!(dead_letters(&sandbox, "a")[0].error.detail.ends_with("out of memory"));
     let log = sandbox.call(LogsRequest::default().class(CLASS.into())).unwrap().logs;
-    assert_eq!(log.matches("[a] out of memory").count(), 4, "the message must crash once in its batch and three times alone");
+    assert_eq!(
+        log.matches("[a] out of memory").count(),
+        4,
+        "the message must crash once in its batch and three times alone"
+    );
     assert!(call(&sandbox, "a", json!({"tag": 4, "crash": true})).unwrap_err().is(&CRASHED));
     deploy(&sandbox, "fixed");
     sandbox.call(ReplayDeadLettersRequest::default().class(CLASS.into()).key("a".into())).unwrap();

@@ -130,7 +130,9 @@ fn streamed_tool_calls_are_joined() {
     ];
     for pieces in [interleaved, without_index, same_index] {
         let on = streamed(&pieces.into_iter().map(piece).collect::<Vec<_>>());
-        let [last] = &on.items(StreamRequest::default().prompt("a".into())).unwrap()[..] else { panic!("expected exactly one item") };
+        let [last] = &on.items(StreamRequest::default().prompt("a".into())).unwrap()[..] else {
+            panic!("expected exactly one item")
+        };
         assert_eq!(calls(&last.tool_calls), [["1", "a", "{\"x\":1}"], ["2", "b", "{}"]]);
         assert_eq!(last.finish_reason, "tool_calls");
     }

@@ -73,7 +73,11 @@ fn a_retry_waits_as_long_as_the_callback_asks() {
         assert_eq!(world.on.fetches().len(), 2, "{value}");
     }
     for value in ["3600", "18446744073709551615", "Fri, 31 Dec 9999 23:59:59 GMT"] {
-        assert_eq!(with_retry_after(429, value).runs("a"), [run("failed", 3600, 1)], "the run must fail if its retry would not come before the next run");
+        assert_eq!(
+            with_retry_after(429, value).runs("a"),
+            [run("failed", 3600, 1)],
+            "the run must fail if its retry would not come before the next run"
+        );
     }
 }
 

@@ -271,7 +271,11 @@ fn a_secret_expires_to_the_nanosecond_and_a_change_at_a_path_keeps_the_expiry() 
         }
         assert!(get("k", "").on(&secrets).unwrap_err().is(&NOT_FOUND) && keys(&secrets).is_empty());
         set("k", "b", "v").on(&secrets).unwrap();
-        assert_eq!((read(&secrets, "k").value, read(&secrets, "k").ttl), ("{\"b\":\"v\"}".into(), 0), "a recreated secret must not inherit the old value or expiry");
+        assert_eq!(
+            (read(&secrets, "k").value, read(&secrets, "k").ttl),
+            ("{\"b\":\"v\"}".into(), 0),
+            "a recreated secret must not inherit the old value or expiry"
+        );
         set_for("k", "b", "v", 3).on(&secrets).unwrap();
         assert_eq!(read(&secrets, "k").ttl, 3);
         set_for("k", "b", "v", -1).on(&secrets).unwrap();

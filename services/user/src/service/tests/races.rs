@@ -41,7 +41,10 @@ fn a_reserved_name_goes_to_one_user_even_if_their_sign_up_is_paused_for_60_s() {
             assert_eq!(users(&on), []);
             refused(read(&on, "", "", JOE), NOT_FOUND);
         }
-        assert!(on.waiting().iter().any(|message| message.request["word"] == "Asked"), "the overdue reservation must be checked with its claimant");
+        assert!(
+            on.waiting().iter().any(|message| message.request["word"] == "Asked"),
+            "the overdue reservation must be checked with its claimant"
+        );
         on.release_messages().unwrap();
         let winner = read(&on, "", "joe", "").unwrap();
         assert_eq!((winner.id.as_str(), &read(&on, "", "", JOE).unwrap()), ("slow", &winner));
@@ -89,6 +92,10 @@ fn no_name_ever_belongs_to_two_users_and_none_is_lost() {
         }
         on.advance(secs(86_400));
         on.sweep().unwrap();
-        assert_eq!((on.row_count(), on.parked()), (1, vec![]), "seed {seed}: only the feed's sequence number must remain");
+        assert_eq!(
+            (on.row_count(), on.parked()),
+            (1, vec![]),
+            "seed {seed}: only the feed's sequence number must remain"
+        );
     }
 }

@@ -91,7 +91,11 @@ fn a_password_logs_in_whatever_its_unicode_form() {
             CreateRequest { password: stored.into(), password_hash: String::new(), ..imported("1", "joe", JOE) };
         on.call(request).unwrap();
         if format == Format::V3 {
-            assert_eq!(hashes::matching_form(stored, &stored_hash(&on)).unwrap(), stored, "old nodes must be able to verify the hash");
+            assert_eq!(
+                hashes::matching_form(stored, &stored_hash(&on)).unwrap(),
+                stored,
+                "old nodes must be able to verify the hash"
+            );
         }
         on.set_format(Format::V4);
         login(&on, "joe", stored).unwrap();

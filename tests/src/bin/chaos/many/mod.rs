@@ -56,7 +56,10 @@ pub async fn run(options: &Options) -> Result<()> {
     schedule.iter().enumerate().for_each(|(n, plan)| println!("  {:>4}  {plan}", n + 1));
     let mut chaos = ClusterChaos::begin(options, network, random).await.context("starting the cluster")?;
     let startup_secs = started.elapsed().as_secs_f32();
-    println!("{} nodes ready after {startup_secs:.1} s; each round must settle within {SETTLE_TIMEOUT:?}", options.nodes);
+    println!(
+        "{} nodes ready after {startup_secs:.1} s; each round must settle within {SETTLE_TIMEOUT:?}",
+        options.nodes
+    );
     let mut longest = Duration::ZERO;
     for (plan, round) in schedule.iter().zip(1..) {
         let began = Instant::now();
@@ -95,7 +98,8 @@ pub struct Plan {
 fn schedule(options: &Options, random: &mut StdRng, cuts: bool) -> Vec<Plan> {
     let mut membership = Membership::new(options.nodes);
     let one = |_| {
-        let (action, present) = if options.moves { membership.random(random) } else { (None, membership.members.clone()) };
+        let (action, present) =
+            if options.moves { membership.random(random) } else { (None, membership.members.clone()) };
         Plan { fault: Fault::random(random, &present, options.only, cuts), operator_move: action }
     };
     (0..options.rounds).map(one).collect()

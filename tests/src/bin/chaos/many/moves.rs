@@ -133,7 +133,12 @@ async fn id(stage: &mut Stage<'_>, number: usize) -> Result<Value> {
 }
 
 /// Waits until the cluster's description of the node satisfies `condition`.
-async fn wait_for_node(stage: &mut Stage<'_>, number: usize, what: &str, condition: impl Fn(&Value) -> bool) -> Result<Value> {
+async fn wait_for_node(
+    stage: &mut Stage<'_>,
+    number: usize,
+    what: &str,
+    condition: impl Fn(&Value) -> bool,
+) -> Result<Value> {
     let what = format!("{what}: node {}", number + 1);
     stage
         .until(&what, async |cluster| match cluster.describe_node(number).await? {
@@ -159,7 +164,11 @@ async fn remove(stage: &mut Stage<'_>, number: usize, id: Value) -> Result<()> {
     stage.wait_for_fault_end(Some(number)).await?;
     stage.ended(number).await?;
     let stderr = stage.cluster.nodes[number].stderr();
-    ensure!(!was_running || stderr.contains("removed"), "the removed node {} did not say why it ended: {stderr}", number + 1);
+    ensure!(
+        !was_running || stderr.contains("removed"),
+        "the removed node {} did not say why it ended: {stderr}",
+        number + 1
+    );
     stage.cluster.leave(number)
 }
 

@@ -4,7 +4,7 @@ use super::fault::{Fault, FaultAction, check_graceful_exit};
 use super::sabotage;
 use anyhow::{Context, Error, Result, anyhow, bail, ensure};
 use std::time::{Duration, Instant};
-use tests::cluster::{OperatorReply, Cluster, Leaders, Probe};
+use tests::cluster::{Cluster, Leaders, OperatorReply, Probe};
 use tests::wait;
 use tokio::time::timeout;
 
@@ -93,7 +93,9 @@ impl<'a> Stage<'a> {
     async fn inject(&mut self) -> Result<()> {
         let node = self.fault.target_node(self.cluster).await;
         // The node has not joined yet, or is already stopping.
-        if node >= self.cluster.nodes.len() || (self.fault.action == FaultAction::Restart && self.stopping == Some(node)) {
+        if node >= self.cluster.nodes.len()
+            || (self.fault.action == FaultAction::Restart && self.stopping == Some(node))
+        {
             return Ok(());
         }
         let led = self.cluster.led_by(node).await.unwrap_or_default();

@@ -35,7 +35,10 @@ fn list_entry(service: &Described) -> Value {
 
 /// Describes one service in full.
 pub async fn service(State(ingress): State<Arc<IngressState>>, name: call::PathParam) -> Response {
-    answer(name.map_err(|rejection| call::invalid_path(&rejection)).and_then(|Path(name)| full_description(&ingress, &name)))
+    answer(
+        name.map_err(|rejection| call::invalid_path(&rejection))
+            .and_then(|Path(name)| full_description(&ingress, &name)),
+    )
 }
 
 fn full_description(ingress: &IngressState, name: &str) -> Result<Value, Error> {

@@ -278,7 +278,11 @@ impl Drop for Upload {
 }
 
 /// Reports how much of an upload has arrived and whether it is complete. The status is 404 if nothing has arrived.
-pub(super) async fn upload_progress(ingress: &IngressState, target: &FileTarget, upload: String) -> Result<Response, Error> {
+pub(super) async fn upload_progress(
+    ingress: &IngressState,
+    target: &FileTarget,
+    upload: String,
+) -> Result<Response, Error> {
     let request =
         UploadRequest { project: target.project.clone(), path: target.path.clone(), upload, ..Default::default() };
     let UploadResponse { received, version, .. } = target.call(ingress, &request, RequestId::None).await?;

@@ -92,7 +92,8 @@ async fn forward(
     let admitted = Admitted::check(ingress, parts, ingress.catalogue.find(service, endpoint).cloned()).await?;
     let released = admitted.operation.released().clone();
     let at_endpoint = |error: Error| error.at(&released.id);
-    let no_stream = || at_endpoint(reasons::BAD_BODY.refuse(format!("open: {path} is not a stream, so call it with POST")));
+    let no_stream =
+        || at_endpoint(reasons::BAD_BODY.refuse(format!("open: {path} is not a stream, so call it with POST")));
     if released.endpoint.kind != Kind::Stream {
         return Err(no_stream());
     }

@@ -104,7 +104,8 @@ fn body(route_call: RouteCall, first: Served, span: Range<u64>, piece_permits: &
     if leading_bytes(&first, &span).len() as u64 == length {
         return Ok(leading_bytes(&first, &span).to_vec().into());
     }
-    let permit = piece_permits.clone().try_acquire_many_owned(first.content.0.len().div_ceil(PIECE_BYTES).max(1) as u32);
+    let permit =
+        piece_permits.clone().try_acquire_many_owned(first.content.0.len().div_ceil(PIECE_BYTES).max(1) as u32);
     let permit = permit.map_err(|_| limiter::full("too many downloads are in progress on this node".into()))?;
     let (out, pieces) = mpsc::channel(1);
     tokio::spawn(async move {

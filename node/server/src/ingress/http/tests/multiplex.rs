@@ -1,6 +1,6 @@
 //! Tests the WebSocket that carries many streams.
 
-use super::web_sockets::{ServerGuard, Socket, counting, read_until_close, open};
+use super::web_sockets::{ServerGuard, Socket, counting, open, read_until_close};
 use super::*;
 use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::http::multiplex::STREAMS_MAX;

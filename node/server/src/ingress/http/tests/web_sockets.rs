@@ -47,7 +47,11 @@ pub fn pipe(ingress: &Arc<IngressState>, bytes: usize) -> (DuplexStream, ServerG
     (ours, ServerGuard { stopper, _graceful: graceful })
 }
 
-pub async fn open(ingress: &Arc<IngressState>, path: &str, headers: &[(&str, &str)]) -> (Socket, Response, ServerGuard) {
+pub async fn open(
+    ingress: &Arc<IngressState>,
+    path: &str,
+    headers: &[(&str, &str)],
+) -> (Socket, Response, ServerGuard) {
     let (pipe, guard) = pipe(ingress, 64 << 10);
     let mut request = format!("ws://localhost:8080{path}").into_client_request().unwrap();
     for (name, value) in headers {
@@ -308,7 +312,8 @@ async fn a_socket_over_the_limit_gets_an_error() {
     assert!(texts.len() == 1 && texts[0].contains("overloaded"), "{texts:?}");
     let bounds = Bounds { streams: 0, ..Bounds::default() };
     let (texts, _) =
-        exchange(&ingress(endless(), |ingress| ingress.gate = AdmissionLimiter::new(bounds)), "/v1/demo/Watch", "{}").await;
+        exchange(&ingress(endless(), |ingress| ingress.gate = AdmissionLimiter::new(bounds)), "/v1/demo/Watch", "{}")
+            .await;
     assert!(texts.len() == 1 && texts[0].contains("overloaded"), "{texts:?}");
 }
 

@@ -123,7 +123,8 @@ async fn a_bad_token_gets_an_error_and_the_connection_is_closed() {
 #[tokio::test]
 async fn silent_clients_and_partial_frames_time_out() {
     // Only this node gets a short hello timeout, so that the handshakes further down cannot time out.
-    let short_hello_node = run_with(Fake::echo(), |_| {}, |limits| limits.hello_within = Duration::from_millis(100)).await;
+    let short_hello_node =
+        run_with(Fake::echo(), |_| {}, |limits| limits.hello_within = Duration::from_millis(100)).await;
     assert!(Raw::new(short_hello_node.at).await.frame().await.is_none());
     let short = |limits: &mut Limits| {
         *limits = Limits { patience: Duration::from_millis(100), idle: Duration::from_millis(300), ..*limits }

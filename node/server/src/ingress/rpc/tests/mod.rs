@@ -199,8 +199,13 @@ async fn a_failed_connection_reports_its_reason() {
     let error = Client::builder().node(unused_address.to_string()).token(TOKEN).connect().await.err().unwrap();
     assert!(matches!(error, client::Error::Unreachable { outcome: Outcome::NotRun, .. }), "{error:?}");
     // The client uses the second address if the first one fails.
-    let both =
-        Client::builder().node(unused_address.to_string()).node(node.at.to_string()).token(TOKEN).connect().await.unwrap();
+    let both = Client::builder()
+        .node(unused_address.to_string())
+        .node(node.at.to_string())
+        .token(TOKEN)
+        .connect()
+        .await
+        .unwrap();
     assert_eq!(both.call(credit(3)).await.unwrap().balance, 3);
 }
 

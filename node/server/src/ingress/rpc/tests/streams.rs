@@ -111,7 +111,8 @@ impl Dispatch for TakenReporter {
 #[tokio::test]
 async fn an_item_counts_as_consumed_when_the_reader_asks_for_the_next() {
     let (reporter, mut taken) = mpsc::unbounded_channel();
-    let node = run_with(Fake::echo(), move |ingress| ingress.dispatch = Arc::new(TakenReporter(reporter)), |_| {}).await;
+    let node =
+        run_with(Fake::echo(), move |ingress| ingress.dispatch = Arc::new(TakenReporter(reporter)), |_| {}).await;
     let mut stream = client(node.at).await.stream(watch()).await.unwrap();
     stream.next().await.unwrap().unwrap();
     stream.next().await.unwrap().unwrap();

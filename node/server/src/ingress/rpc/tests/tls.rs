@@ -236,7 +236,9 @@ async fn a_plain_connection_from_another_machine_is_asked_to_use_tls() {
     let remote_peer: SocketAddr = "192.0.2.7:4000".parse().unwrap();
     let serving = async {
         let slot = Arc::new(tokio::sync::Semaphore::new(1)).try_acquire_owned().unwrap();
-        ingress_listener.serve_connection(listener.accept().await.unwrap().0, remote_peer, ConnectionSlot::Client(slot), stop).await
+        ingress_listener
+            .serve_connection(listener.accept().await.unwrap().0, remote_peer, ConnectionSlot::Client(slot), stop)
+            .await
     };
     let (served, connected) = tokio::join!(serving, Client::builder().node(at.to_string()).token(TOKEN).connect());
     let error = connected.err().unwrap();

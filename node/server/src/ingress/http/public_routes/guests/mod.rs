@@ -214,7 +214,8 @@ async fn enter(
     let caller = ingress.access.visitor(account).await.map_err(redact_for_visitors)?;
     let (body, deadline) = (wire::endpoint::encode(request)?.into(), Instant::now() + TIME);
     let request_id = RequestId::None;
-    let ingress_request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
+    let ingress_request =
+        IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
     call::run(ingress, resolved, ingress_request).await.map_err(redact_for_visitors)
 }
 
