@@ -13,6 +13,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+/// If this environment variable is set, [`build`] uses the programs as they are.
+pub const ALREADY_BUILT: &str = "XTASK_ALREADY_BUILT";
+
 /// A cargo profile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Profile {
@@ -53,7 +56,9 @@ pub fn build(profile: Profile, program: &str) -> Result<PathBuf> {
         // Selecting the node too lets the program reuse its dependencies.
         (Profile::Release, _) => &["--release", "--package", "node", "--package", program],
     };
-    run(with_rocksdb(profile, &["build", "--bin", program])?.args(selection))?;
+    if std::env::var_os(ALREADY_BUILT).is_none() {
+        run(with_rocksdb(profile, &["build", "--bin", program])?.args(selection))?;
+    }
     let path = profile.dir().join(program);
     path.canonicalize().with_context(|| format!("cargo did not build {}", path.display()))
 }

@@ -7,7 +7,6 @@ use tests::cluster::{Cluster, Size};
 use tests::{Setup, Verb};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
-const MINUTE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_any_node() -> Result<()> {
@@ -57,7 +56,7 @@ async fn a_service_runs_only_on_its_configured_nodes_and_can_be_called_through_a
     })
     .await?;
     let setup = Setup::new(Verb::Start)?.arg("--services").arg("cahce").spawn();
-    let exit = setup?.ended(MINUTE).await?;
+    let exit = setup?.ended(TIMEOUT).await?;
     ensure!(exit.code() == Some(2) && exit.stderr.contains("did you mean cache?"), "{}: {}", exit.status, exit.stderr);
     cluster.check_no_panic()
 }

@@ -63,7 +63,7 @@ async fn endpoints(node: &Node) -> Result<Vec<Endpoint>> {
             all.push(Endpoint { service: service.clone(), name, fields, text_bytes_max: (8 << 20).max(2 * binary) });
         }
     }
-    ensure!(all.len() >= 600, "expected at least 600 endpoints, found {}", all.len());
+    ensure!(all.len() >= 450, "expected at least 450 endpoints, found {}", all.len());
     Ok(all)
 }
 

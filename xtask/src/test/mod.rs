@@ -69,7 +69,8 @@ const STEPS: &[Step] = &[
     ("prune", Level::Fast, prune::stale),
 ];
 
-/// The steps that run one after another in parallel with the step `tests`. Alone, each would leave a processor idle.
+/// The steps that run one after another in parallel with the step `tests`, if the step `build` has built their programs.
+/// Alone, each would leave a processor idle.
 const BESIDE_TESTS: [&str; 5] = ["schemathesis", "doc-tests", "released", "simulate", "chaos"];
 
 /// How a step ended, as a line of the summary.
@@ -88,7 +89,7 @@ pub fn run(args: &[String]) -> Result<()> {
     let (started, selected) = (Instant::now(), select(args)?);
     let has = |wanted: &str| selected.iter().any(|(name, ..)| *name == wanted);
     let (beside, in_order): (Vec<&Step>, Vec<&Step>) =
-        selected.iter().copied().partition(|(name, ..)| has("tests") && BESIDE_TESTS.contains(name));
+        selected.iter().copied().partition(|(name, ..)| has("build") && has("tests") && BESIDE_TESTS.contains(name));
     let mut outcomes = Vec::new();
     for (name, level, step) in in_order {
         match *name {
@@ -136,6 +137,8 @@ fn run_quietly(name: &str) -> Result<()> {
     let mut log = tempfile::tempfile()?;
     // `current_exe` may name a deleted file by now, because the step `build` replaces xtask too.
     let mut command = Command::new(std::env::args_os().next().context("xtask was started without a name")?);
+    // After an edit or a commit, another build would replace the node's binary while the tests use it.
+    command.env(crate::cargo::ALREADY_BUILT, "1");
     let result = run_command(command.args(["test", name]).stdout(log.try_clone()?).stderr(log.try_clone()?));
     if result.is_err() {
         log.rewind()?;
