@@ -1,7 +1,15 @@
 """The hooks of the Schemathesis run: the filters of `leniency`, and checks of what a 500 and a 503 may mean."""
 
+import gc
+import os
+
 import leniency  # noqa: F401
 import schemathesis
+
+# The node is on loopback, so no request may go to a proxy. This also saves a search of the environment for each request.
+os.environ["no_proxy"] = "127.0.0.1"
+# By default, Python would spend a tenth of the run searching the large API document for garbage.
+gc.set_threshold(100_000)
 
 # The node under test has no providers, data sets or outbound calls, so these are its documented answers.
 UNCONFIGURED = {"not_configured", "no_data_set", "outbound_off"}
