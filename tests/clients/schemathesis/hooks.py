@@ -6,7 +6,7 @@ import os
 import leniency  # noqa: F401
 import schemathesis
 
-# The node is on loopback, so no request may go to a proxy. This also saves a search of the environment for each request.
+# The node is on loopback, so no request may go to a proxy. This also saves reading the environment for each request.
 os.environ["no_proxy"] = "127.0.0.1"
 # By default, Python would spend a tenth of the run searching the large API document for garbage.
 gc.set_threshold(100_000)
