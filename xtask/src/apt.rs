@@ -43,9 +43,15 @@ pub const NGINX: Package = Package {
 pub const PIP: Package =
     Package { name: "python3-pip", why: "installs and runs the Python test tools", present: || on_path("pip3") };
 pub const CHROMIUM: Package = Package {
+    name: "chromium",
+    why: "takes the screenshots of the service `thumbnail`",
+    present: || on_path("chromium") || is_set("CHROMIUM"),
+};
+/// Without Debian's packages, the console's tests use the full browser, which is slower.
+pub const HEADLESS_SHELL: Package = Package {
     name: "chromium-headless-shell",
     why: "is the browser of the console's tests, unless CHROMIUM names another",
-    present: || on_path("chromium-headless-shell") || is_set("CHROMIUM"),
+    present: || on_path("chromium-headless-shell") || is_set("CHROMIUM") || !on_path("apt-get"),
 };
 
 const PEER: &str = "is benchmarked against Commons; the instance that Debian starts on its usual port is left alone";

@@ -13,7 +13,8 @@ const VERSION: &str = "0.9.132";
 /// Runs the tests that match `filters`, in `targets` or else in all targets. `node` is the binary that black-box tests
 /// start.
 pub fn run(node: &Path, targets: &[&str], filters: &[&str]) -> Result<()> {
-    apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::CHROMIUM, apt::NGINX])?;
+    apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::NGINX])?;
+    apt::install(&[apt::CHROMIUM, apt::HEADLESS_SHELL])?;
     let mut command = cargo::with_rocksdb(Profile::Test, &["nextest", "run", "--workspace"])?;
     if !process::on_path("cargo-nextest") {
         let path = std::env::var_os("PATH").unwrap_or_default();
