@@ -8,7 +8,7 @@ import schemathesis
 
 # The node is on loopback, so no request may go to a proxy. This also saves reading the environment for each request.
 os.environ["no_proxy"] = "127.0.0.1"
-# By default, Python would spend a tenth of the run searching the large API document for garbage.
+# Collect garbage less often. With the default threshold, it takes about 7 % of the CPU time.
 gc.set_threshold(100_000)
 
 # The node under test has no providers, data sets or outbound calls, so these are its documented answers.
