@@ -26,6 +26,21 @@ pub struct FailedAt {
     /// The status of a function's response, if that status is why the call failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub status: Option<u16>,
+    /// The fields of a record that do not fit its schema.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<BadField>,
+}
+
+/// One way in which a field does not fit its schema.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct BadField {
+    /// The dotted path of the field. It is empty if the problem is with the record as a whole.
+    pub field: String,
+    /// The JSON Schema keyword that the value breaks, such as `required` or `maxLength`.
+    pub keyword: String,
+    /// The problem, for people. It never quotes the value.
+    pub problem: String,
 }
 
 impl FailedAt {
@@ -68,6 +83,6 @@ mod tests {
         assert_eq!(FailedAt::attach(error.clone(), false, |at| at.write = Some(2)), error);
         let inner = FailedAt::attach(error.clone(), true, |at| at.rule.clone_from(&rule));
         let outer = FailedAt::attach(inner, true, |at| at.write = Some(2));
-        assert_eq!(FailedAt::detach(outer), (error, FailedAt { write: Some(2), check: None, rule, status: None }));
+        assert_eq!(FailedAt::detach(outer), (error, FailedAt { write: Some(2), rule, ..Default::default() }));
     }
 }

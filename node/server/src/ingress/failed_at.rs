@@ -32,7 +32,7 @@ fn from_released_text(service: &str, error: &Error) -> FailedAt {
     };
     let status = error.detail.strip_prefix(FAILED_WITH_STATUS).filter(|_| service == "function");
     let status = status.and_then(|rest| rest.get(..3)?.parse().ok());
-    FailedAt { write: write.map(|(at, _)| at), check: check.map(|(at, _)| at), rule, status }
+    FailedAt { write: write.map(|(at, _)| at), check: check.map(|(at, _)| at), rule, status, fields: vec![] }
 }
 
 fn released_file_rule(message: &str) -> Option<&str> {

@@ -197,7 +197,7 @@ pub fn error_schema() -> Value {
             },
             "failed_at": {
                 "type": "object",
-                "description": "The part of the request that was refused: the index of a `write` or a `check`, and a `rule`. Not every error has it.",
+                "description": "The part of the request that was refused: the index of a `write` or a `check`, a `rule`, and the bad `fields` of a record. Not every error has it.",
             },
             "hint": text("Advice for people on how to fix the error. Not every error has it, and its text may change."),
         },
