@@ -27,6 +27,11 @@ pub trait Caller: Send + Sync {
     fn wait_for_messages(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
+    /// See [`Cx::time_left`].
+    #[doc(hidden)]
+    fn time_left(&self) -> Option<Duration> {
+        None
+    }
     /// Returns a caller whose calls are deduplicated under the request id `id`. Each call is identified by its position
     /// in the sequence of calls.
     fn under(&self, id: &str) -> Arc<dyn Caller>;
@@ -74,6 +79,12 @@ impl Cx {
     /// Returns a builder of public URLs for the calling account.
     pub fn links(&self) -> Links {
         self.caller.links()
+    }
+
+    /// Returns the time until the call's deadline, if the runtime knows it.
+    #[doc(hidden)]
+    pub fn time_left(&self) -> Option<Duration> {
+        self.caller.time_left()
     }
 
     /// Calls an endpoint, which may be internal, as the same account.

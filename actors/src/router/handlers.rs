@@ -210,6 +210,10 @@ impl Caller for HandlerCaller {
         })
     }
 
+    fn time_left(&self) -> Option<Duration> {
+        Some(self.deadline.saturating_duration_since(monotonic_now()))
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
         let HandlerCaller { router, service, account, deadline, trace, .. } = self;
         Arc::new(HandlerCaller {
