@@ -25,6 +25,7 @@ mod owner;
 pub mod provider;
 pub mod public;
 mod read;
+mod reconcile;
 mod renamed;
 mod resources;
 pub mod runtime;

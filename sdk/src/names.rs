@@ -15,6 +15,9 @@
 //! name sends `Check`, which asks the claimant. The claimant confirms the claim if it still has it, and releases the
 //! name otherwise. Claim ids are never reused, so a claim that is gone cannot come back. For a name that is unique in
 //! the whole cluster, use a `shared` entity, as the `url` service does.
+//!
+//! After a loss of writes every name asks its claimant, and then every claimant reserves its names again. If another
+//! entity holds a name that had been granted, the claim is removed without a call of [`Names::denied`].
 
 use crate::{Error, Key, Read, Reason, Request, Result, Row, Service, Table, Time, Tx};
 use schemars::JsonSchema;
@@ -28,6 +31,8 @@ pub const OVERDUE_AFTER: Duration = Duration::from_secs(30);
 
 /// The timer of a name that is reserved and not confirmed.
 const OVERDUE: &str = "reserved";
+/// The most names that one claimant reserves again after a loss, because a command sends a limited number of messages.
+const RECONCILED_CLAIMS_MAX: usize = 64;
 
 /// Configures a service's unique names. Implement it on a unit struct such as `struct Emails;`.
 pub trait Names: Clone + Default + Send + Sync + 'static {
@@ -152,7 +157,8 @@ impl<N: Names> Request for ClaimRequest<N> {
 impl Service {
     /// Adds the tables and the two internal endpoints that unique names need. They do not appear in `api.rs`.
     pub fn names<N: Names>(self) -> Service {
-        self.row(&HOLDER).table(&CLAIMS).command(name::<N>).command(claim::<N>)
+        let service = self.row(&HOLDER).table(&CLAIMS).command(name::<N>).command(claim::<N>);
+        service.reconcile(HOLDER.name(), ask_claimant::<N>).reconcile(CLAIMS.name(), reserve_again::<N>)
     }
 }
 
@@ -161,11 +167,35 @@ pub fn take<N: Names>(tx: &mut Tx, name: &str) -> Result<Claimed> {
     if let Some(claimed) = claimed(tx, name)? {
         return Ok(claimed);
     }
-    let (id, claimant) = (tx.new_id(), tx.key().to_string());
+    let id = tx.new_id();
     tx.put_at(&CLAIMS, &name.to_string(), &Claim { id: id.clone(), granted: false })?;
-    let denied = to_claimant::<N>(&claimant, name, &id, ClaimWord::Denied);
-    tx.send(to_name::<N>(&claimant, name, &id, NameWord::Reserve))?.if_refused(denied)?;
+    reserve::<N>(tx, name, &id)?;
     Ok(Claimed::Asked)
+}
+
+fn reserve<N: Names>(tx: &mut Tx, name: &str, claim: &str) -> Result<()> {
+    let claimant = tx.key().to_string();
+    let denied = to_claimant::<N>(&claimant, name, claim, ClaimWord::Denied);
+    tx.send(to_name::<N>(&claimant, name, claim, NameWord::Reserve))?.if_refused(denied)
+}
+
+/// Frees the name if its claimant has lost the claim.
+fn ask_claimant<N: Names>(tx: &mut Tx) -> Result<Vec<String>> {
+    if let Some(Holder { claimant, claim, .. }) = tx.get(&HOLDER)? {
+        let question = to_claimant::<N>(&claimant, tx.key(), &claim, ClaimWord::Asked);
+        tx.send(question)?.or_parked();
+    }
+    Ok(vec![])
+}
+
+/// Gives the claimant back the names that have lost their holder.
+fn reserve_again<N: Names>(tx: &mut Tx) -> Result<Vec<String>> {
+    let claims = tx.scan(&CLAIMS).take(RECONCILED_CLAIMS_MAX + 1)?;
+    for (name, claim) in claims.iter().take(RECONCILED_CLAIMS_MAX) {
+        reserve::<N>(tx, name, &claim.id)?;
+    }
+    let unchecked = || format!("only the first {RECONCILED_CLAIMS_MAX} names of {:?} were checked", tx.key());
+    Ok(Vec::from_iter((claims.len() > RECONCILED_CLAIMS_MAX).then(unchecked)))
 }
 
 /// Releases the entity's claim of `name`, if it has one, whether or not it was granted. An entity must release its
@@ -201,6 +231,7 @@ fn name<N: Names>(tx: &mut Tx, req: NameRequest<N>) -> Result<Ack> {
     let is_its = holder.as_ref().is_some_and(|holder| holder.claim == claim);
     match (word, holder) {
         (NameWord::Reserve, Some(_)) if !is_its => return Err(N::taken(&name)),
+        (NameWord::Reserve, Some(Holder { confirmed: true, .. })) => {}
         (NameWord::Reserve, _) => {
             let granted = to_claimant::<N>(&claimant, &name, &claim, ClaimWord::Granted);
             let since = tx.now();
@@ -235,9 +266,11 @@ fn claim<N: Names>(tx: &mut Tx, req: ClaimRequest<N>) -> Result<Ack> {
     let claim = tx.get_at(&CLAIMS, &name)?.filter(|claim| claim.id == id);
     match (word, claim) {
         (ClaimWord::Denied, None) => {}
-        (ClaimWord::Denied, Some(_)) => {
+        (ClaimWord::Denied, Some(claim)) => {
             tx.delete_at(&CLAIMS, &name)?;
-            N::denied(tx, &name)?;
+            if !claim.granted {
+                N::denied(tx, &name)?;
+            }
         }
         // `Asked` implies `Granted`, because both mean that the name is reserved for this claim.
         (ClaimWord::Granted | ClaimWord::Asked, Some(claim)) => {

@@ -37,6 +37,12 @@ impl Tx<'_> {
 
 /// Implements [`Read::open`].
 pub(crate) fn open(scope: &Scope, key: &AccountKey, label: &str, sealed: &Bytes) -> Result<Vec<u8>> {
+    open_with(scope, key, label, sealed).or_else(|error| {
+        key.parts().iter().skip(1).find_map(|other| open_with(scope, other, label, sealed).ok()).ok_or(error)
+    })
+}
+
+fn open_with(scope: &Scope, key: &AccountKey, label: &str, sealed: &Bytes) -> Result<Vec<u8>> {
     let cannot = |why: String| reasons::CANNOT_DECRYPT.refuse(format!("cannot decrypt: {why}"));
     let Some((&version, rest)) = sealed.0.split_first() else { return Err(cannot("it is empty".into())) };
     if version != VERSION {

@@ -45,6 +45,7 @@ pub struct Service {
     settings: Vec<&'static Setting>,
     pub(crate) user_entries: Vec<crate::end_user::UserEntry>,
     pub(crate) audited: Vec<crate::audit::Audited>,
+    pub(crate) reconciliation: Vec<crate::reconcile::Step>,
 }
 
 /// A request and its reply, which serve as a test and are shown in the docs.
@@ -80,6 +81,7 @@ impl Service {
             settings: vec![],
             user_entries: vec![],
             audited: vec![],
+            reconciliation: vec![],
         }
     }
 

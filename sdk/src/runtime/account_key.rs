@@ -3,6 +3,9 @@
 //! The key is derived from the cluster's data key, unless the account was imported with its own. An imported key is
 //! stored as a row in every group, encrypted with the data key. Rows can therefore move between clusters unchanged, and
 //! a data key never leaves its cluster.
+//!
+//! A group that is rebuilt empty has lost that row, and encrypts with the derived key until the audit has copied the row
+//! back. The audit therefore [merges](AccountKey::merge) the keys of all groups.
 
 use super::keys::RowKey;
 use super::seal::{NONCE_BYTES, Seal, derive, frame};
@@ -10,7 +13,7 @@ use super::value::Value;
 use super::{Op, Rows, Scope, broken_row};
 use crate::{Read, Result, Tx};
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use wire::endpoint::{decode, encode};
 
 /// The table that stores an imported key. No service can declare it.
@@ -18,16 +21,47 @@ pub const KEY: &str = "~key";
 pub(crate) const KEY_ID_BYTES: usize = 4;
 
 /// The key for everything that one account has encrypted in one service.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountKey {
     pub(crate) key: [u8; 32],
     /// Identifies the cluster key from which this key was derived, without revealing it.
     pub(crate) id: [u8; KEY_ID_BYTES],
     /// The account's name in the cluster where the key was derived. Encrypted values are bound to this name.
     pub(crate) account: String,
+    /// Further keys, which only decrypt. They exist since format 6. An empty list is not encoded, so an `AccountKey`
+    /// must be encoded by itself and not as part of another value.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "empty_if_absent")]
+    others: Vec<OtherKey>,
+}
+
+/// The first three fields of an [`AccountKey`].
+type OtherKey = ([u8; 32], [u8; KEY_ID_BYTES], String);
+
+fn empty_if_absent<'de, D: Deserializer<'de>>(input: D) -> Result<Vec<OtherKey>, D::Error> {
+    Ok(Vec::deserialize(input).unwrap_or_default())
 }
 
 impl AccountKey {
+    fn single((key, id, account): OtherKey) -> AccountKey {
+        AccountKey { key, id, account, others: vec![] }
+    }
+
+    /// Returns a key that encrypts like this one, and also decrypts whatever `other` does.
+    pub fn merge(mut self, other: AccountKey) -> AccountKey {
+        for part in other.parts() {
+            if !self.parts().contains(&part) {
+                self.others.push((part.key, part.id, part.account));
+            }
+        }
+        self
+    }
+
+    /// Returns the single keys that were merged into this one. The first is the one that encrypts.
+    pub fn parts(&self) -> Vec<AccountKey> {
+        let first = (self.key, self.id, self.account.clone());
+        std::iter::once(first).chain(self.others.iter().cloned()).map(AccountKey::single).collect()
+    }
+
     /// Returns the key of `account` in `service`. `rows` may be those of any group.
     pub fn read(rows: &dyn Rows, cluster_key: &[u8; 32], account: &str, service: &str) -> Result<AccountKey> {
         AccountKey::from_row(rows.get(row(account, service).as_bytes())?, cluster_key, account, service)
@@ -42,7 +76,7 @@ impl AccountKey {
         let Some(stored) = stored else {
             let info = frame(&[b"sealed in rows", account.as_bytes(), service.as_bytes()]);
             let id = *derive(cluster_key, b"its name").first_chunk().expect("32 bytes");
-            return Ok(AccountKey { key: derive(cluster_key, &info), id, account: account.into() });
+            return Ok(AccountKey::single((derive(cluster_key, &info), id, account.into())));
         };
         let opened = wrap(cluster_key).open(row(account, service).as_bytes(), &Value::decode(KEY, stored)?.payload);
         decode(&opened.ok_or_else(|| broken_row(KEY, "this cluster's key does not decrypt it"))?)
@@ -64,7 +98,7 @@ impl Tx<'_> {
     pub(crate) fn account_key(&self) -> AccountKey {
         AccountKey::of(self).unwrap_or_else(|error| {
             self.failed.get_or_init(|| error);
-            AccountKey { key: derive(&self.scope().key, b"void"), id: [0; KEY_ID_BYTES], account: String::new() }
+            AccountKey::single((derive(&self.scope().key, b"void"), [0; KEY_ID_BYTES], String::new()))
         })
     }
 }

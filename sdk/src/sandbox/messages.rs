@@ -122,7 +122,7 @@ impl Inner {
         }
     }
 
-    fn leave(&mut self, account: &Arc<str>, from: &str, outgoing: Vec<Outgoing>, is_awaited: bool) {
+    pub(super) fn leave(&mut self, account: &Arc<str>, from: &str, outgoing: Vec<Outgoing>, is_awaited: bool) {
         let in_flight =
             |outgoing| InFlight { account: account.clone(), from: from.into(), outgoing, is_awaited, is_undo: false };
         self.outbox.waiting.extend(outgoing.into_iter().map(in_flight));

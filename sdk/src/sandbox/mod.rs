@@ -3,6 +3,7 @@
 mod end_users;
 mod json;
 mod later;
+mod losses;
 mod memory;
 mod messages;
 mod node;

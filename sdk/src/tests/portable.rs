@@ -95,3 +95,15 @@ fn secrets_decrypt_with_an_imported_key_and_an_unreadable_key_fails_the_command(
     let unreadable = run(&mut rows, Scope { key: [9; 32], ..b }, |tx| ring(tx, &encode(&Ring {})?));
     assert!(unreadable.unwrap_err().detail.contains("~key"));
 }
+
+#[test]
+fn a_merged_key_decrypts_what_either_key_encrypted_and_a_single_key_keeps_its_encoding() {
+    let (mut rows, (a, _), (b, _)) = (Memory::default(), of("a"), of("b"));
+    let sealed = [&a, &b].map(|scope| run(&mut rows, scope.clone(), |tx| tx.seal("", b"plain")));
+    let [imported, derived] = [&a, &b].map(|it| AccountKey::read(&rows, &it.key, &it.account, "demo").unwrap());
+    assert_eq!(encode(&imported).unwrap(), encode(&(imported.key, imported.id, "a")).unwrap());
+    let merged = imported.merge(derived.clone());
+    assert!(merged.clone().merge(derived) == merged);
+    run(&mut rows, b.clone(), |tx| merged.install(tx)).unwrap();
+    assert!(run(&mut rows, b, |tx| sealed.iter().all(|value| tx.open("", value).is_ok())));
+}
