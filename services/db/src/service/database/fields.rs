@@ -4,6 +4,7 @@ use super::schema::{Setter, TableSchema};
 use super::validator::fill_defaults;
 use crate::api::*;
 use crate::service::query::rule::User;
+use crate::service::record::decimal;
 use sdk::prelude::*;
 use serde_json::{Map, Number, Value};
 use service_support_query::sort_key::compare_numbers;
@@ -90,7 +91,7 @@ fn sum(held: &Value, by: &Value) -> Option<Value> {
     let held = if held.is_null() { &zero } else { held.as_number()? };
     match (held.as_i128(), by.as_i128()) {
         (Some(held), Some(by)) => Number::from_i128(held + by),
-        _ => Number::from_f64(held.as_f64()? + by.as_f64()?),
+        _ => Number::from_f64(decimal::add(held.as_f64()?, by.as_f64()?)),
     }
     .map(Value::Number)
 }
