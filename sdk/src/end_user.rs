@@ -53,6 +53,8 @@ wire::api_types! {
         /// The table's name.
         #[schemars(transform = wire::limits::Bound::bytes(0, 1024).on())]
         pub table: String,
+        /// Whether the user's query may follow references, so that the rules of other tables apply too.
+        pub has_paths: bool,
     }
 
     /// Whether a read rule depends on the user's address.
