@@ -684,6 +684,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "user.listlinkedproviders",
     "user.unlinkprovider",
     "user.import",
+    "user.exportpasswords",
     "ai.embed",
     "email.status",
     "email.messages",

@@ -1,4 +1,4 @@
-//! The API types for importing users from another system.
+//! The API types for importing and exporting users.
 
 use std::collections::BTreeMap;
 use wire::limits::Bound;
@@ -8,6 +8,7 @@ pub(super) const IMPORTED_MAX: usize = 100;
 // of that user and not the whole call.
 const TEXT: Bound = Bound::bytes(0, 64 << 10);
 const PROFILE: Bound = Bound::entries(0, 1024).names(&Bound::chars(0, 1024)).each(&TEXT);
+const IDS: Bound = Bound::items(0, IMPORTED_MAX).each(&super::SHORT);
 
 wire::api_types! {
     /// A user of another system.
@@ -35,6 +36,8 @@ wire::api_types! {
         /// Your own data about the user, within the limits of Create.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
+        /// Whether the user has no email address. A guest needs an `id`, and cannot have a password or be verified.
+        pub guest: bool,
     }
 
     /// Import users with their ids and password hashes. A repeated import changes nothing.
@@ -44,13 +47,15 @@ wire::api_types! {
         /// The users.
         #[schemars(transform = Bound::items(0, IMPORTED_MAX).on())]
         pub users: Vec<ImportedUser>,
+        /// Whether to skip the users who have been deleted since an earlier import. Their status is `deleted`.
+        pub skip_deleted: bool,
     }
 
     /// What happened to one user.
     pub struct ImportResult {
         /// The user's id.
         pub id: String,
-        /// It is `created`, `exists` if the user was there already and has not been changed, or `failed`.
+        /// It is `created`, `exists` if the user was there already and has not been changed, `deleted` or `failed`.
         pub status: String,
         /// The reason of a failure, such as `email_taken`.
         pub reason: String,
@@ -62,5 +67,32 @@ wire::api_types! {
     pub struct ImportResponse {
         /// One result for each user, in the order of the request.
         pub results: Vec<ImportResult>,
+    }
+
+    /// Read users' password hashes, to move the users to another system.
+    ///
+    /// A token that can only read is refused, and each call is written to the audit log.
+    pub struct ExportPasswordsRequest {
+        /// The users' ids.
+        #[schemars(transform = IDS.on())]
+        pub ids: Vec<String>,
+    }
+
+    /// A user's password hash, and the other ways to sign in, which cannot be exported.
+    pub struct ExportedPassword {
+        /// The user's id.
+        pub id: String,
+        /// A bcrypt or Argon2 hash. It is empty for a user without a password.
+        pub password_hash: String,
+        /// Whether the user has an authenticator app.
+        pub has_second_factor: bool,
+        /// Whether the user has a linked provider.
+        pub has_provider: bool,
+    }
+
+    /// The password hashes.
+    pub struct ExportPasswordsResponse {
+        /// One item for each user who exists, in the order of the request.
+        pub passwords: Vec<ExportedPassword>,
     }
 }

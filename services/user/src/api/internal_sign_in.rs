@@ -237,5 +237,14 @@ wire::api_types! {
         /// The application's own data about the user.
         #[schemars(transform = PROFILE.on())]
         pub profile: BTreeMap<String, String>,
+        /// Whether to fail with `not_found` if the user was imported and then deleted. It needs format 6.
+        pub skip_deleted: bool,
+    }
+
+    /// Read a user's password hash for an export. It needs format 6.
+    pub struct ReadPasswordRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
     }
 }

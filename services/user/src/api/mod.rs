@@ -91,6 +91,12 @@ endpoints! { user:
         sensitive Handler Import(ImportRequest) -> ImportResponse;
     }
 
+    since(Format::V6) {
+        // This is not marked `reads`, because a read-only token must not get password hashes.
+        sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
+        internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;
+    }
+
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
     internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
     internal           Query   Find(FindRequest)           -> Found,           key name;

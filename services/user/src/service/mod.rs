@@ -6,6 +6,7 @@ pub mod credentials;
 pub mod email;
 mod end_users;
 pub mod examples;
+mod export;
 mod guests;
 pub mod hashes;
 mod identity_rows;
@@ -103,7 +104,10 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .handler(oidc::linking::link)
         .query(oidc::linking::list)
         .command(oidc::linking::unlink)
-        .handler(import::import);
+        .handler(import::import)
+        .handler(export::passwords)
+        .query(export::read)
+        .audited(|req: ExportPasswordsRequest| Some(format!("users={}", req.ids.len())));
     examples::add(optional_refusals(sign_in_refusals(refusals(end_users::open(internal(service))))))
 }
 
@@ -136,6 +140,7 @@ fn rows(service: Service) -> Service {
         .row(&options::OPTIONS)
         .table(&tokens::LINKS)
         .row(&imported::IMPORTED)
+        .row(&imported::DELETED)
 }
 
 fn internal(service: Service) -> Service {
@@ -329,4 +334,5 @@ fn optional_refusals(service: Service) -> Service {
         .refuses::<ListLinkedProvidersRequest>(&[MISSING_FIELD, NOT_FOUND])
         .refuses::<UnlinkProviderRequest>(&[MISSING_FIELD])
         .refuses::<ImportRequest>(&[IN_FLIGHT])
+        .refuses::<ExportPasswordsRequest>(&[])
 }

@@ -72,3 +72,28 @@ fn an_interrupted_import_is_completed_by_a_repeat() {
     assert_eq!(import(&on, &users), ["exists"; 2]);
     assert_eq!(on.call(ListRequest::default()).unwrap().users.len(), 2);
 }
+
+#[test]
+fn a_deleted_user_is_skipped_on_request_once_format_6_is_active() {
+    for (format, status) in [(sdk::Format::V5, "created"), (sdk::Format::V6, "deleted")] {
+        let on = Sandbox::new(service());
+        on.set_format(format);
+        let users = vec![user("1", JOE)];
+        import(&on, &users);
+        on.call(DeleteRequest { id: "1".into() }).unwrap();
+        let again = on.call(ImportRequest::default().users(users.clone()).skip_deleted(true)).unwrap();
+        assert_eq!(again.results[0].status, status);
+        assert_eq!(import(&on, &users), [if status == "deleted" { "created" } else { "exists" }]);
+    }
+}
+
+#[test]
+fn guests_are_imported_by_their_ids_and_can_be_given_an_address() {
+    let on = Sandbox::new(service());
+    let guest = |id| user(id, "").guest(true);
+    let users = [guest("1"), guest("2"), guest(""), guest("4").password_hash(BCRYPT.into())];
+    assert_eq!(import(&on, &users), ["created", "created", "missing_field", "missing_field"]);
+    update(&on, "1", "", ADA).unwrap();
+    assert_eq!(import(&on, &users[..2]), ["exists"; 2]);
+    assert_eq!(read(&on, "", "", ADA).unwrap().id, "1");
+}

@@ -81,9 +81,16 @@ fn import(service: Service) -> Service {
         ImportResult::default().id("kim".into()).status("created".into()),
         failed.detail("email already exists".into()),
     ];
-    service.example(
-        "Import users",
-        ImportRequest { users: vec![kim.verified(true), taken] },
-        ImportResponse { results },
-    )
+    let passwords = vec![ExportedPassword::default().id("kim".into()).password_hash(hash.into())];
+    service
+        .example(
+            "Import users",
+            ImportRequest::default().users(vec![kim.verified(true), taken]),
+            ImportResponse { results },
+        )
+        .example(
+            "Export a password hash",
+            ExportPasswordsRequest { ids: vec!["kim".into()] },
+            ExportPasswordsResponse { passwords },
+        )
 }
