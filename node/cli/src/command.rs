@@ -69,7 +69,7 @@ pub enum Command {
     /// Import and export a table's records as CSV or JSON
     #[command(subcommand)]
     Db(super::records::DbVerb),
-    /// Import users from another system
+    /// Import and export users as CSV or JSON
     #[command(subcommand)]
     User(super::records::UserVerb),
     /// Create, list and revoke an account's tokens

@@ -70,6 +70,13 @@ pub fn remark(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
 }
 
+/// Prints the texts in a reply's `warnings` on standard error.
+pub fn warnings(reply: &Value) {
+    for warning in reply["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        remark(&one_line(&format!("warning: {warning}")));
+    }
+}
+
 /// Makes a name or a heading bold on a terminal.
 pub fn bold(text: &str) -> String {
     styled(Style::new().bold(), text)

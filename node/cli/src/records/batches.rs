@@ -1,26 +1,33 @@
 //! Checks a whole file, and then reads it into batches on another thread, so that reading and sending overlap.
 
 use super::file::fields::Fields;
-use super::file::{FileArgs, Record, Source};
-use super::repeats::Repeats;
+use super::file::{FileArgs, Record, Source, Warnings};
+use super::ids::{self, given_id, key};
+use super::repeats::{Filter, Repeats};
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sha2::{Digest, Sha256};
 use tokio::sync::mpsc;
 
 /// The most rows that `db.Batch` and `user.Import` take.
-const BATCH_ROWS_MAX: usize = 100;
+pub const BATCH_ROWS_MAX: usize = 100;
 const BATCH_BYTES_MAX: usize = 512 << 10;
 
+#[derive(Default, Serialize, Deserialize)]
 pub struct Row {
     pub line: u64,
     pub id: String,
     /// Whether the id is from the file.
     pub has_own_id: bool,
+    /// The [other ids](super::ids) under which an earlier run may have stored the row.
+    pub aliases: Vec<String>,
     pub record: Record,
+    /// The whole record, if `record` lacks references whose targets do not exist yet.
+    pub whole: Option<Record>,
+    /// The version of the stored record that the row completes, or null.
+    pub version: Value,
 }
 
 /// The outcome of importing a number of rows.
@@ -32,6 +39,9 @@ pub struct Tally {
     /// The lines and reasons of the failures that have not been printed yet.
     #[serde(skip)]
     problems: Vec<(u64, String)>,
+    /// The line, the field and the message of each warning.
+    #[serde(skip)]
+    pub warnings: Vec<(u64, String, &'static str)>,
 }
 
 impl Tally {
@@ -52,6 +62,7 @@ pub struct Batch {
 pub struct Progress {
     bar: ProgressBar,
     total: Tally,
+    warnings: Warnings,
 }
 
 impl Progress {
@@ -59,6 +70,7 @@ impl Progress {
         self.total.imported += tally.imported;
         self.total.existing += tally.existing;
         self.total.failed += tally.failed;
+        tally.warnings.iter().for_each(|(line, field, message)| self.warnings.add(*line, field, message));
         tally.problems.sort();
         for (line, why) in tally.problems {
             self.bar.suspend(|| output::remark(&output::one_line(&format!("line {line}: {why}"))));
@@ -68,6 +80,7 @@ impl Progress {
     /// Prints the result. `ended` has the error that stopped the import, if one did.
     pub fn finish(self, format: Format, ended: Result<(), Failure>) -> Result<(), Failure> {
         self.bar.finish_and_clear();
+        self.warnings.lines().for_each(|line| output::remark(&output::one_line(&line)));
         output::show(format, &self.total, |Tally { imported, existing, failed, .. }| {
             format!("imported: {imported}, already there: {existing}, failed: {failed}")
         })?;
@@ -85,11 +98,14 @@ impl Progress {
 
 pub struct Batches {
     pub rows: u64,
+    /// The keys of all rows.
+    pub keys: Filter,
     pub receiver: mpsc::Receiver<Result<Batch, Failure>>,
 }
 
 /// Reads the file once to check it, so that a broken file imports nothing, and then starts to read its batches.
-pub fn read(args: FileArgs, fields: Fields) -> Result<(Batches, Progress), Failure> {
+/// Rows get their aliases only if the table `has_records`.
+pub fn read(args: FileArgs, fields: Fields, has_records: bool) -> Result<(Batches, Progress), Failure> {
     let path = args.file.clone();
     let name = path.file_stem().unwrap_or_default().to_string_lossy().to_lowercase();
     let refuse = move |why: String| Failure::Usage(format!("{}: {why}", path.display()));
@@ -98,21 +114,43 @@ pub fn read(args: FileArgs, fields: Fields) -> Result<(Batches, Progress), Failu
         ProgressBar::new(0).with_style(style.expect("the template is valid")).with_finish(ProgressFinish::AndClear);
     bar.set_message("checking");
     let source = Source::open(args, fields, bar.clone()).map_err(&refuse)?;
-    let (mut repeats, mut rows) = (Repeats::new(), 0);
-    let checked = source.each(|_, item| {
+    let (mut repeats, mut warnings, mut rows, mut has_aliases) = (Repeats::new(), Warnings::default(), 0, false);
+    let checked = source.each(|line, item| {
         rows += 1;
-        item.iter().for_each(|record| repeats.add(key(&name, record)));
+        let Ok(row) = item else { return Ok(()) };
+        row.warnings.iter().for_each(|(field, message)| warnings.add(line, field, message));
+        repeats.add(key(&name, &row.record));
+        for alias in has_records.then(|| ids::alias_keys(&name, &row)).into_iter().flatten() {
+            has_aliases = true;
+            repeats.add(alias);
+        }
         Ok(())
     });
     checked.and_then(|()| source.check_map()).map_err(&refuse)?;
-    bar.suspend(|| source.remarks().iter().for_each(|remark| output::remark(&output::one_line(remark))));
+    // An alias must not be the id of another row, so all rows reserve their own ids first.
+    if has_aliases && repeats.has_suspects() {
+        let reserved = source.each(|_, item| {
+            if let Ok(row) = item {
+                repeats.reserve(key(&name, &row.record));
+            }
+            Ok(())
+        });
+        reserved.map_err(&refuse)?;
+    }
+    let (remarks, keys) = (source.remarks().into_iter().chain(warnings.lines()), repeats.filter.clone());
+    bar.suspend(|| remarks.for_each(|remark| output::remark(&output::one_line(&remark))));
     bar.set_message("importing");
 
     let (sender, receiver) = mpsc::channel(4);
     std::thread::spawn(move || {
         let (mut batch, mut bytes) = (Batch::default(), 0);
         let ended = source.each(|line, item| {
-            match item.and_then(|record| identify(&name, &mut repeats, line, record)) {
+            let row = item.and_then(|row| {
+                let aliases = has_aliases.then(|| ids::alias_keys(&name, &row)).into_iter().flatten();
+                let aliases = aliases.map(|alias| ids::uuid(alias, repeats.reserve(alias))).collect();
+                Ok(Row { aliases, ..identify(&name, &mut repeats, line, row.record)? })
+            });
+            match row {
                 Ok(row) => {
                     bytes += row.record.iter().map(|(name, value)| name.len() + size(value)).sum::<usize>();
                     batch.rows.push(row);
@@ -127,7 +165,7 @@ pub fn read(args: FileArgs, fields: Fields) -> Result<(Batches, Progress), Failu
         });
         let _ = sender.blocking_send(ended.map(|()| batch).map_err(refuse));
     });
-    Ok((Batches { rows, receiver }, Progress { bar, total: Tally::default() }))
+    Ok((Batches { rows, keys, receiver }, Progress { bar, total: Tally::default(), warnings: Warnings::default() }))
 }
 
 /// Gives a row its id. A row without one gets a UUID that is the same in every run, so that a second run skips it.
@@ -142,48 +180,13 @@ fn identify(file: &str, repeats: &mut Repeats, line: u64, mut record: Record) ->
         Some(id) if earlier > 0 => return Err(format!("line {first} has the id {id} too")),
         Some(id) => id.as_str().ok_or("id: must be text or a number")?.to_string(),
         None => {
-            let mut bytes = (key ^ u128::from(earlier)).to_be_bytes();
-            // Mark the UUID as version 8, which RFC 9562 reserves for custom formats.
-            (bytes[6], bytes[8]) = (bytes[6] & 0x0f | 0x80, bytes[8] & 0x3f | 0x80);
-            let id = [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| sdk::hex(&bytes[part])).join("-");
+            let id = ids::uuid(key, earlier);
             record.insert("id".into(), id.as_str().into());
             id
         }
     };
     record.shift_remove("_id");
-    Ok(Row { line, id, has_own_id, record })
-}
-
-/// Returns the id that the file gives a record. `_id` comes first, because `db` shows the id under that name if a
-/// record has an `id` field with another value.
-fn given_id(record: &Record) -> Option<&Value> {
-    record.get("_id").or(record.get("id"))
-}
-
-/// Hashes a row's id, or else the file's name and the row's content. The order of the columns does not matter, nor
-/// whether a number in its shortest form is read as a number or as text.
-fn key(file: &str, record: &Record) -> u128 {
-    let mut hash = Sha256::new();
-    let mut add = |text: &str| {
-        hash.update((text.len() as u64).to_be_bytes());
-        hash.update(text);
-    };
-    let mut fields: Vec<(&str, &Value)> = match given_id(record) {
-        Some(id) => vec![("", id)],
-        None => {
-            add(file);
-            record.iter().map(|(name, value)| (name.as_str(), value)).collect()
-        }
-    };
-    fields.sort_unstable_by_key(|(name, _)| *name);
-    for (name, value) in fields {
-        add(name);
-        match value {
-            Value::String(text) => add(text),
-            other => add(&other.to_string()),
-        }
-    }
-    u128::from_be_bytes(*hash.finalize().first_chunk().expect("the hash has 32 bytes"))
+    Ok(Row { line, id, has_own_id, record, ..Row::default() })
 }
 
 /// Returns about how many bytes a value has as JSON.

@@ -17,17 +17,43 @@ use wire::exact;
 pub struct Export {
     /// The table, such as shop/orders
     table: String,
-    /// The file to write [default: standard output]
-    file: Option<PathBuf>,
-    /// The file's format [default: by its extension, or jsonl]
-    #[arg(long)]
-    format: Option<FileFormat>,
+    #[command(flatten)]
+    to: Destination,
     /// Export only the records that match this query
     #[arg(long, default_value = "", hide_default_value = true)]
     query: String,
 }
 
+#[derive(Args)]
+pub struct Destination {
+    /// The file to write [default: standard output]
+    file: Option<PathBuf>,
+    /// The file's format [default: by its extension, or jsonl]
+    #[arg(long)]
+    format: Option<FileFormat>,
+}
+
 pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), Failure> {
+    // `Read` takes a table that does not exist as an empty one.
+    let described = client.call_json("db", "DescribeTable", &json!({ "table": asked.table })).await?;
+    let read = async |cursor: String| {
+        let request = json!({ "table": asked.table, "query": asked.query, "limit": 1000, "cursor": cursor });
+        let page = client.call_json("db", "Read", &request).await?;
+        if cursor.is_empty() {
+            output::warnings(&page);
+        }
+        Ok(page)
+    };
+    write(&asked.to, described["count"].as_u64(), format, read).await
+}
+
+/// Writes all pages. `read` takes a cursor, and returns an object with `records` and the next `cursor`.
+pub async fn write(
+    asked: &Destination,
+    count: Option<u64>,
+    format: Format,
+    mut read: impl AsyncFnMut(String) -> Result<Value, Failure>,
+) -> Result<(), Failure> {
     let path = asked.file.as_deref().filter(|path| *path != "-");
     let kind = match asked.format.or(path.and_then(FileFormat::of)) {
         None if path.is_some() => return Err(Failure::Usage("end the file's name in .csv, .json or .jsonl".into())),
@@ -44,19 +70,17 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
     let spool = || folder.map_or_else(tempfile::tempfile, tempfile::tempfile_in).map(BufWriter::new);
     let mut spool = (kind == FileFormat::Csv).then(spool).transpose().map_err(failed)?;
 
-    // `Read` takes a table that does not exist as an empty one.
-    let described = client.call_json("db", "DescribeTable", &json!({ "table": asked.table })).await?;
     let mut out: BufWriter<Box<dyn Write>> = BufWriter::new(match (&partial, path) {
         (Some(partial), _) => Box::new(partial.reopen().map_err(failed)?),
         (None, Some(path)) => Box::new(File::create(path).map_err(failed)?),
         (None, None) => Box::new(io::stdout()),
     });
-    let bar = path.map_or_else(ProgressBar::hidden, |_| ProgressBar::new(described["count"].as_u64().unwrap_or(0)));
+    let bar = path.and(count).map_or_else(ProgressBar::hidden, ProgressBar::new);
     let bar = bar.with_finish(ProgressFinish::AndClear);
     let (mut columns, mut exported) = (Record::from_iter([("id".into(), Value::Null)]), 0u64);
-    let mut request = json!({ "table": asked.table, "query": asked.query, "limit": 1000, "cursor": "" });
+    let mut cursor = String::new();
     loop {
-        let mut page = client.call_json("db", "Read", &request).await?;
+        let page = read(cursor).await?;
         for record in page["records"].as_array().into_iter().flatten() {
             let line = exact::print(record.to_string());
             let written = match &mut spool {
@@ -71,8 +95,8 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
             exported += 1;
         }
         bar.set_position(exported);
-        request["cursor"] = page["cursor"].take();
-        if request["cursor"].as_str().is_none_or(str::is_empty) {
+        cursor = page["cursor"].as_str().unwrap_or_default().into();
+        if cursor.is_empty() {
             break;
         }
     }

@@ -1,21 +1,28 @@
 //! `commons db import TABLE FILE` creates a record for each row of a file.
 
 use super::batches::{self, Batch, Batches, Row, Tally};
+use super::cycles::Cycles;
 use super::file::FileArgs;
 use super::file::fields::Fields;
+use super::stored;
 use crate::failure::Failure;
 use crate::output::Format;
 use clap::Args;
 use client::Client;
 use futures::{StreamExt, stream};
 use serde_json::{Value, json};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Seek, Write};
 
 /// Up to this many rows are created in the order of the file. A longer file has several batches in flight.
 const ORDERED_ROWS_MAX: u64 = 10_000;
 const IN_FLIGHT_MAX: usize = 8;
+/// The limits of `unset` in a write.
+const UNSET_NAMES_MAX: usize = 100;
+const NAME_BYTES_MAX: usize = 256;
 
 /// The reasons for which `db` refuses one row. Any other error concerns the table or the cluster, and ends the import.
-const ROW_REASONS: [&str; 10] = [
+const ROW_REASONS: [&str; 12] = [
     "already_exists",
     "bad_field",
     "bad_id",
@@ -23,7 +30,9 @@ const ROW_REASONS: [&str; 10] = [
     "batch_too_large",
     "invalid_record",
     "missing_reference",
+    "not_found",
     "not_unique",
+    "other_version",
     "too_large",
     "transaction_too_large",
 ];
@@ -41,27 +50,58 @@ pub struct Import {
 
 pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), Failure> {
     let Import { table, source, update } = asked;
-    let definition = super::definition(client, &table).await?;
+    let (tables, definition) = super::definitions(client, &table).await?;
     let fields = Fields::of(&definition, source.map.clone());
-    let (Batches { rows, mut receiver }, mut progress) = batches::read(source, fields)?;
+    let (Batches { rows, keys, mut receiver }, mut progress) =
+        batches::read(source, fields.clone(), has_records(client, &table).await?)?;
+    let cycles = Cycles::new(client, &table, &tables, &fields, keys);
     // A row may refer to an earlier one, which must be stored first.
-    let own = super::normalized(table.rsplit('/').next().unwrap_or_default());
-    let mut targets = definition["references"].as_object().into_iter().flatten().filter_map(|(_, to)| to.as_str());
-    let refers_to_itself =
-        targets.any(|to| to.split_whitespace().next().is_some_and(|to| super::normalized(to) == own));
-    let in_flight = if rows <= ORDERED_ROWS_MAX || refers_to_itself { 1 } else { IN_FLIGHT_MAX };
+    let in_flight = if rows <= ORDERED_ROWS_MAX || cycles.refers_to_own_table() { 1 } else { IN_FLIGHT_MAX };
 
     let writer = Writer { client, table: &table, op: if update { "upsert" } else { "create" } };
-    let batches = stream::poll_fn(|context| receiver.poll_recv(context));
-    let mut tallies = batches.map(async |batch| writer.write(batch?).await).buffered(in_flight);
+    let write = async |batch: Result<Batch, Failure>| {
+        let mut batch = batch?;
+        writer.adopt_aliases(&mut batch.rows).await?;
+        let mut waiting = cycles.prepare(&mut batch, update).await?;
+        writer.write(batch, &mut waiting).await.map(|tally| (tally, waiting))
+    };
+    let mut written = stream::poll_fn(|context| receiver.poll_recv(context)).map(write).buffered(in_flight);
     let ended = async {
-        while let Some(tally) = tallies.next().await {
-            progress.add(tally?);
+        let failed = |why: io::Error| Failure::Run(format!("cannot use a temporary file: {why}"));
+        let mut spool = None;
+        while let Some(result) = written.next().await {
+            let (tally, waiting) = result?;
+            progress.add(tally);
+            append(&mut spool, &waiting).map_err(failed)?;
+        }
+        let Some(mut spool) = spool else { return Ok(()) };
+        spool.rewind().map_err(failed)?;
+        for line in BufReader::new(spool).lines() {
+            let rows = line.and_then(|line| Ok(serde_json::from_str(&line)?)).map_err(failed)?;
+            progress.add(writer.write(cycles.resolved(rows).await?, &mut vec![]).await?);
         }
         Ok(())
     };
     let ended = ended.await;
     progress.finish(format, ended)
+}
+
+/// Returns whether an earlier run may have stored records. A token that can only write cannot find out.
+async fn has_records(client: &Client, table: &str) -> Result<bool, Failure> {
+    match client.call_json("db", "Read", &json!({ "table": table, "fields": ["id"], "limit": 1 })).await {
+        Err(client::Error::Answered(error)) if error.code == 403 => Ok(false),
+        page => Ok(page?["records"][0].is_object()),
+    }
+}
+
+/// Adds the rows that wait for the targets of their references to a temporary file, as one line.
+fn append(spool: &mut Option<File>, rows: &[Row]) -> io::Result<()> {
+    let file = match spool {
+        _ if rows.is_empty() => return Ok(()),
+        Some(file) => file,
+        None => spool.insert(tempfile::tempfile()?),
+    };
+    writeln!(file, "{}", serde_json::to_string(rows)?)
 }
 
 struct Writer<'a> {
@@ -71,18 +111,47 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// Writes the rows that `db` accepts. A batch is atomic, so one that is refused is halved until the bad row is alone.
-    async fn write(&self, Batch { rows, mut tally }: Batch) -> Result<Tally, Failure> {
+    /// Gives each row the alias, if any, under which the table has it.
+    async fn adopt_aliases(&self, rows: &mut [Row]) -> Result<(), Failure> {
+        let aliases = rows.iter().flat_map(|row| &row.aliases).map(String::as_str).collect();
+        let found = stored::find(self.client, self.table, aliases, &["id"]).await?;
+        for row in rows {
+            if let Some(alias) = row.aliases.iter().find(|alias| found.contains_key(*alias)) {
+                row.id.clone_from(alias);
+                row.record.insert("id".into(), alias.as_str().into());
+            }
+        }
+        Ok(())
+    }
+
+    fn request(&self, Row { id, record, version, .. }: &Row) -> Value {
+        if version.is_null() {
+            return json!({ "op": self.op, "id": id, "record": record });
+        }
+        // Removing the fields before they are set puts them in the order of the file.
+        let names = record.keys().filter(|name| (1..=NAME_BYTES_MAX).contains(&name.len()));
+        let unset: Vec<&String> = names.take(UNSET_NAMES_MAX).collect();
+        json!({ "op": "update", "id": id, "record": record, "unset": unset, "if_version": version })
+    }
+
+    /// Writes the rows that `db` accepts, and adds those that are still incomplete to `waiting`. A batch is atomic, so
+    /// one that is refused is halved until the bad row is alone.
+    async fn write(&self, Batch { rows, mut tally }: Batch, waiting: &mut Vec<Row>) -> Result<Tally, Failure> {
         let mut parts = vec![rows];
         while let Some(mut rows) = parts.pop() {
             if rows.is_empty() {
                 continue;
             }
-            let write = |row: &Row| json!({ "op": self.op, "id": row.id, "record": row.record });
-            let request = json!({ "table": self.table, "writes": rows.iter().map(write).collect::<Value>() });
+            let writes: Value = rows.iter().map(|row| self.request(row)).collect();
+            let request = json!({ "table": self.table, "writes": writes });
             let error = match self.client.call_json("db", "Batch", &request).await {
-                Ok(_) => {
-                    tally.imported += rows.len() as u64;
+                Ok(reply) => {
+                    for (at, mut row) in rows.into_iter().enumerate() {
+                        match row.whole.take() {
+                            Some(record) => waiting.push(Row { record, version: reply["versions"][at].clone(), ..row }),
+                            None => tally.imported += 1,
+                        }
+                    }
                     continue;
                 }
                 Err(client::Error::Answered(error)) if ROW_REASONS.contains(&&*error.reason) => error,
@@ -90,9 +159,11 @@ impl Writer<'_> {
             };
             let (sent, exists) = (rows.len(), &*error.reason == "already_exists");
             if let [row] = &rows[..] {
+                let why = error.detail.trim_start_matches("writes[0].");
                 match exists {
                     true => tally.existing += 1,
-                    false => tally.fail(row.line, error.detail.trim_start_matches("writes[0].").into()),
+                    false if row.version.is_null() => tally.fail(row.line, why.into()),
+                    false => tally.fail(row.line, format!("the record's references could not be set: {why}")),
                 }
                 continue;
             }
@@ -111,12 +182,9 @@ impl Writer<'_> {
     /// Removes the rows whose ids already exist in the table. When an import is resumed, each such row would otherwise
     /// cause a refused batch.
     async fn drop_existing(&self, rows: &mut Vec<Row>) -> Result<(), Failure> {
-        let params = json!({ "ids": rows.iter().map(|row| row.id.as_str()).collect::<Value>() });
-        let (table, limit) = (self.table, rows.len());
-        let read = json!({ "table": table, "query": "id in $ids", "params": params, "fields": ["id"], "limit": limit });
-        let page = self.client.call_json("db", "Read", &read).await?;
-        let taken = page["records"].as_array().map_or(&[][..], Vec::as_slice);
-        rows.retain(|row| !taken.iter().any(|record| record["id"] == row.id));
+        let ids = rows.iter().map(|row| row.id.as_str()).collect();
+        let taken = stored::find(self.client, self.table, ids, &["id"]).await?;
+        rows.retain(|row| !taken.contains_key(&row.id));
         Ok(())
     }
 }

@@ -1,10 +1,14 @@
 //! `commons db …` and `commons user …` move records and users between files and an account.
 
 mod batches;
+mod cycles;
 mod export;
 mod file;
+mod ids;
 mod import;
 mod repeats;
+mod stored;
+mod user_export;
 mod users;
 
 use crate::connect::ConnectArgs;
@@ -26,7 +30,9 @@ pub enum DbVerb {
 #[derive(Subcommand)]
 pub enum UserVerb {
     /// Create users with their ids and password hashes; run it again to resume
-    Import(Box<file::FileArgs>),
+    Import(Box<users::Import>),
+    /// Write all users with their password hashes, in a form that `user import` reads
+    Export(export::Destination),
 }
 
 pub async fn db(target: &ConnectArgs, verb: DbVerb, format: Format) -> Result<(), Failure> {
@@ -37,20 +43,26 @@ pub async fn db(target: &ConnectArgs, verb: DbVerb, format: Format) -> Result<()
     }
 }
 
-pub async fn user(target: &ConnectArgs, UserVerb::Import(source): UserVerb, format: Format) -> Result<(), Failure> {
-    users::import(&target.connect().await?.with_deadline(DEADLINE_MAX), *source, format).await
+pub async fn user(target: &ConnectArgs, verb: UserVerb, format: Format) -> Result<(), Failure> {
+    let client = target.connect().await?.with_deadline(DEADLINE_MAX);
+    match verb {
+        UserVerb::Import(asked) => users::import(&client, *asked, format).await,
+        UserVerb::Export(to) => user_export::run(&client, &to, format).await,
+    }
 }
 
-/// Returns a table's definition in its database's schema, or null for a standalone table.
-async fn definition(client: &Client, table: &str) -> Result<Value, Failure> {
-    let Some((database, name)) = table.split_once('/') else { return Ok(Value::Null) };
+/// Returns the definitions of all tables of a table's database by their normalised names, and the table's own. Both
+/// are null for a standalone table.
+async fn definitions(client: &Client, table: &str) -> Result<(Value, Value), Failure> {
+    let Some((database, name)) = table.split_once('/') else { return Ok((Value::Null, Value::Null)) };
     let described = client.call_json("db", "DescribeDatabase", &json!({ "database": database })).await?;
     let tables = described["tables"].as_object().cloned().unwrap_or_default();
-    let found = tables.iter().find(|(held, _)| normalized(held) == normalized(name));
-    found.map(|(_, definition)| definition.clone()).ok_or_else(|| {
-        let names = tables.keys().cloned().collect::<Vec<_>>().join(", ");
-        Failure::Usage(format!("database {database} has no table {name}; its tables are: {names}"))
-    })
+    let names = tables.keys().cloned().collect::<Vec<_>>().join(", ");
+    let tables: Value = tables.into_iter().map(|(name, definition)| (normalized(&name), definition)).collect();
+    match tables.get(normalized(name)).cloned() {
+        Some(own) => Ok((tables, own)),
+        None => Err(Failure::Usage(format!("database {database} has no table {name}; its tables are: {names}"))),
+    }
 }
 
 /// Returns a name in the form in which `db` compares names.

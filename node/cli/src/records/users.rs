@@ -1,12 +1,13 @@
 //! `commons user import FILE` creates a user for each row of a file. It also knows the names of PocketBase's and
 //! Supabase's columns.
 
-use super::batches::{self, Batch, Row};
+use super::batches::{self, Batch, Row, Tally};
 use super::file::FileArgs;
 use super::file::fields::Fields;
 use crate::failure::Failure;
 use crate::function::text;
 use crate::output::{self, Format};
+use clap::Args;
 use client::Client;
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
@@ -14,33 +15,61 @@ use std::collections::BTreeSet;
 
 /// The columns, by their type.
 const COLUMNS: [(&str, &[&str]); 4] = [
-    ("string", &["email", "username", "name", "password_hash", "password", "encrypted_password"]),
+    ("string", &["email", "username", "name", "password_hash", "password", "encrypted_password", "phone"]),
     ("boolean", &["verified", "suspended"]),
     ("object", &["profile", "raw_user_meta_data"]),
     ("date-time", &["created", "created_at", "email_confirmed_at", "banned_until", "deleted_at"]),
 ];
 
-pub async fn import(client: &Client, source: FileArgs, format: Format) -> Result<(), Failure> {
+/// The limits of a user's profile.
+const PROFILE_ENTRIES_MAX: usize = 64;
+const PROFILE_NAME_CHARS_MAX: usize = 64;
+const PROFILE_VALUE_BYTES_MAX: usize = 1024;
+
+const TOO_LARGE: &str =
+    "it is left out: a profile has up to 64 entries, with 64 characters in a name and 1,024 bytes in a value";
+const NO_ADDRESS: &str = "a user without an address is imported as a guest without a password, and cannot sign in yet";
+const DELETED: &str = "the user has been deleted since an earlier import, and is skipped without --restore-deleted";
+
+#[derive(Args)]
+pub struct Import {
+    #[command(flatten)]
+    source: FileArgs,
+    /// Also create the users who have been deleted since an earlier import
+    #[arg(long)]
+    restore_deleted: bool,
+}
+
+pub async fn import(
+    client: &Client,
+    Import { source, restore_deleted }: Import,
+    format: Format,
+) -> Result<(), Failure> {
     let fields = Fields::of(&columns(), source.map.clone());
-    let (mut batches, mut progress) = batches::read(source, fields)?;
+    let (mut batches, mut progress) = batches::read(source, fields, false)?;
     let mut unused = BTreeSet::new();
     let ended = async {
         while let Some(batch) = batches.receiver.recv().await {
             let (Batch { rows, mut tally }, mut users) = (batch?, vec![]);
             for row in rows {
                 let line = row.line;
-                match user(row, Timestamp::now(), &mut unused) {
+                match user(row, Timestamp::now(), &mut unused, &mut tally) {
                     Ok(user) => users.push((line, user)),
                     Err(why) => tally.fail(line, why),
                 }
             }
             if !users.is_empty() {
-                let request = json!({ "users": users.iter().map(|(_, user)| user).collect::<Vec<_>>() });
+                let listed: Vec<&Value> = users.iter().map(|(_, user)| user).collect();
+                let request = json!({ "users": listed, "skip_deleted": !restore_deleted });
                 let reply = client.call_json("user", "Import", &request).await?;
                 for ((line, _), result) in users.iter().zip(reply["results"].as_array().into_iter().flatten()) {
                     match result["status"].as_str() {
                         Some("created") => tally.imported += 1,
                         Some("exists") => tally.existing += 1,
+                        Some("deleted") => {
+                            tally.existing += 1;
+                            tally.warnings.push((*line, "id".into(), DELETED));
+                        }
                         _ => tally.fail(*line, text(result, "detail")),
                     }
                 }
@@ -59,34 +88,47 @@ pub async fn import(client: &Client, source: FileArgs, format: Format) -> Result
 
 /// Returns the known columns in the form of a `db` table definition, so that the file reader can convert their values.
 fn columns() -> Value {
-    let schema = |kind: &str| if kind == "date-time" { json!({ "format": kind }) } else { json!({ "type": kind }) };
+    let schema =
+        |kind: &str| if kind == "date-time" { json!({ "format": kind }) } else { json!({ "type": [kind, "null"] }) };
     let properties = COLUMNS.iter().flat_map(|(kind, names)| names.iter().map(|name| (name.to_string(), schema(kind))));
     json!({ "schema": { "properties": properties.collect::<Map<_, _>>() } })
 }
 
 /// Turns a row into a user of `user.Import`, and adds the columns that it has no use for to `unused`.
-fn user(row: Row, now: Timestamp, unused: &mut BTreeSet<String>) -> Result<Value, String> {
+fn user(row: Row, now: Timestamp, unused: &mut BTreeSet<String>, tally: &mut Tally) -> Result<Value, String> {
     // If the row has no id, the service derives one from the email address, so that the id does not depend on the file.
     let (mut user, mut profile) = (json!({ "id": if row.has_own_id { &row.id } else { "" } }), Map::new());
+    let has = |name: &str| row.record.get(name).is_some_and(|value| value.as_str() > Some(""));
+    let is = |name: &str| row.record.get(name).is_some_and(|value| *value == true || *value == 1 || *value == "t");
+    let is_guest = !has("email") && (is("guest") || is("is_anonymous") || has("phone"));
     for (name, value) in row.record {
         let time = || {
             let time =
                 value.as_i64().map_or_else(|| value.as_str()?.parse().ok(), |at| Timestamp::from_second(at).ok());
-            time.ok_or_else(|| format!("{name}: must be a time, or the seconds since 1970"))
+            time.ok_or_else(|| {
+                format!("{name}: must be the seconds since 1970, or a time with an offset or --time-zone")
+            })
         };
         match (name.as_str(), &value) {
-            ("id", _) | (_, Value::Null) => {}
+            ("id" | "guest" | "is_anonymous", _) | (_, Value::Null) => {}
+            (_, Value::String(text)) if text.is_empty() => {}
             ("email" | "username", Value::String(_)) | ("verified", Value::Bool(_)) => user[&name] = value,
             ("password_hash" | "password" | "encrypted_password", Value::String(_)) => user["password_hash"] = value,
             ("created" | "created_at", _) => user["created"] = time()?.as_second().into(),
             ("email_confirmed_at", _) => user["verified"] = time().map(|_| true)?.into(),
             ("suspended", Value::Bool(false)) => {}
             ("suspended", Value::Bool(true)) => user["suspended"] = true.into(),
+            ("banned_until", Value::String(end)) if end == "-infinity" => {}
+            ("banned_until", Value::String(end)) if end == "infinity" || end.starts_with("9999-") => {
+                user["suspended"] = true.into()
+            }
             ("banned_until", _) if time()? <= now => {}
             ("banned_until", _) => user["suspended"] = true.into(),
             ("deleted_at", _) => return Err("the user has been deleted".into()),
             ("profile" | "raw_user_meta_data", Value::Object(entries)) => profile.extend(entries.clone()),
             ("name", _) => profile.extend([(name, value)]),
+            ("phone", _) if is_guest => profile.extend([(name, value)]),
+            ("phone", _) => unused.extend([name]),
             (known, _) if COLUMNS.iter().any(|(_, names)| names.contains(&known)) => {
                 return Err(format!("{name}: the value has the wrong type"));
             }
@@ -98,8 +140,21 @@ fn user(row: Row, now: Timestamp, unused: &mut BTreeSet<String>) -> Result<Value
         }
     }
     let as_text = |value: Value| value.as_str().map_or_else(|| wire::exact::print(value.to_string()), String::from);
-    let filled = profile.into_iter().filter(|(_, value)| !value.is_null() && value != "");
-    user["profile"] = filled.map(|(name, value)| (name, as_text(value))).collect();
+    let mut kept = Map::new();
+    for (name, value) in profile.into_iter().filter(|(_, value)| !value.is_null()) {
+        let value = as_text(value);
+        let fits = name.chars().count() <= PROFILE_NAME_CHARS_MAX && value.len() <= PROFILE_VALUE_BYTES_MAX;
+        if fits && kept.len() < PROFILE_ENTRIES_MAX {
+            kept.insert(name, value.into());
+        } else {
+            tally.warnings.push((row.line, format!("profile.{name:.PROFILE_NAME_CHARS_MAX$}"), TOO_LARGE));
+        }
+    }
+    user["profile"] = kept.into();
+    if is_guest {
+        (user["guest"], user["password_hash"], user["verified"]) = (true.into(), "".into(), false.into());
+        tally.warnings.push((row.line, "email".into(), NO_ADDRESS));
+    }
     Ok(user)
 }
 
@@ -119,7 +174,9 @@ mod tests {
             id: "u1".into(),
             has_own_id: true,
             record: record.as_object().unwrap().clone(),
+            ..Row::default()
         };
+        let user = |row, now, unused: &mut BTreeSet<String>| user(row, now, unused, &mut Tally::default());
         let (mut unused, now) = (BTreeSet::new(), "2029-01-01T00:00:00Z".parse().unwrap());
         let expected = json!({
             "id": "u1", "email": "a@example.com", "password_hash": "$2a$10$x", "verified": true, "created": 1704067201,

@@ -16,6 +16,8 @@ pub struct Cell {
     /// The text, without the spaces around an unquoted cell and without the apostrophe that an export adds to disable
     /// formulas.
     pub text: String,
+    /// The text with those spaces and that apostrophe, if it has any.
+    pub literal: Option<String>,
     pub is_quoted: bool,
 }
 
@@ -28,27 +30,33 @@ impl Row {
     pub fn filled(&self) -> impl Iterator<Item = &str> {
         self.cells.iter().map(|cell| cell.text.trim()).filter(|text| !text.is_empty())
     }
+
+    pub fn check_width(&self) -> Result<(), String> {
+        match self.cells.len() {
+            0..=COLUMNS_MAX => Ok(()),
+            _ => Err(format!("line {}: a row has at most {COLUMNS_MAX} cells", self.line)),
+        }
+    }
 }
 
 pub fn needs_guard(text: &str) -> bool {
     text.starts_with(GUARDED) || text.trim_start().starts_with(GUARDED)
 }
 
-/// Reads the next row that is not blank.
+/// Reads the next row that is not blank. It keeps only one cell more than [`COLUMNS_MAX`].
 pub fn row(text: &mut Text, delimiter: u8) -> Result<Option<Row>, String> {
     while text.peek()?.is_some() {
         let (mut row, mut room) = (Row { line: text.line, cells: vec![] }, ROW_BYTES_MAX);
         loop {
             let (cell, end) = cell(text, delimiter, &mut room)?;
-            row.cells.push(cell);
-            if row.cells.len() > COLUMNS_MAX {
-                return Err(format!("line {}: a row has at most {COLUMNS_MAX} cells", row.line));
+            if row.cells.len() <= COLUMNS_MAX {
+                row.cells.push(cell);
             }
             if end != Some(delimiter) {
                 break;
             }
         }
-        if row.filled().next().is_some() {
+        if row.filled().next().is_some() || row.cells.len() > COLUMNS_MAX {
             return Ok(Some(row));
         }
     }
@@ -59,12 +67,13 @@ pub fn row(text: &mut Text, delimiter: u8) -> Result<Option<Row>, String> {
 fn cell(text: &mut Text, delimiter: u8, room: &mut usize) -> Result<(Cell, Option<u8>), String> {
     let (line, mut bytes) = (text.line, vec![]);
     let never_closed = || format!("line {line}: a quote is never closed");
-    while text.peek()? == Some(b' ') {
-        text.take()?;
+    while text.peek()? == Some(b' ') && bytes.len() <= *room {
+        bytes.extend(text.take()?);
     }
     let mut quoted = None;
     if text.peek()? == Some(b'"') {
         text.take()?;
+        bytes.clear();
         loop {
             let byte = text.take()?.filter(|_| bytes.len() < *room).ok_or_else(never_closed)?;
             if byte == b'"' {
@@ -95,10 +104,12 @@ fn cell(text: &mut Text, delimiter: u8, room: &mut usize) -> Result<(Cell, Optio
         // A cell such as `"Bud" Smith` starts with a quote, but is not a quoted cell.
         Some((length, _)) => format!("\"{}\"{}", &whole[..length], whole[length..].trim_end()),
     };
+    let mut literal = (quoted.is_none() && whole.len() != content.len()).then_some(whole);
     if content.strip_prefix('\'').is_some_and(needs_guard) {
+        literal.get_or_insert_with(|| content.clone());
         content.remove(0);
     }
-    Ok((Cell { text: content, is_quoted: quoted.is_some() }, end))
+    Ok((Cell { text: content, literal, is_quoted: quoted.is_some() }, end))
 }
 
 /// The delimiter of a file, and the row that names its columns.
@@ -132,7 +143,10 @@ pub fn header(open: impl Fn() -> Result<Text, String>, is_known: impl Fn(&str) -
         let Some((alike, width)) = counted.max() else { continue };
         let known = |row: &Row| row.filled().filter(|name| is_known(name)).count();
         let most = rows.iter().map(known).max().unwrap_or(0);
-        let is_header = |row: &Row| if most > 1 { known(row) == most } else { row.filled().count() * 2 > width };
+        // pandas leaves the heading of its index column empty.
+        let has_index = |row: &Row| row.cells[0].text.is_empty() && row.filled().count() + 1 == width;
+        let is_filled = |row: &Row| row.filled().count() * 2 > width || has_index(row);
+        let is_header = |row: &Row| if most > 1 { known(row) == most } else { is_filled(row) };
         let at = rows.iter().position(is_header).unwrap_or(0);
         let rank = (named == Some(true), known(&rows[at]), width > 1, alike, width);
         if best.as_ref().is_none_or(|(best, _)| rank > *best) {
@@ -140,5 +154,6 @@ pub fn header(open: impl Fn() -> Result<Text, String>, is_known: impl Fn(&str) -
             best = Some((rank, Header { delimiter, row: rows.swap_remove(at), above }));
         }
     }
-    best.map(|(_, header)| header).ok_or_else(|| first_error.unwrap_or_else(|| "the file is empty".into()))
+    let (_, header) = best.ok_or_else(|| first_error.unwrap_or_else(|| "the file is empty".into()))?;
+    header.row.check_width().map(|()| header)
 }

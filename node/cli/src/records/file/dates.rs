@@ -27,8 +27,17 @@ pub fn evidence(text: &str) -> Option<Order> {
     }
 }
 
-/// Reads a date. `order` decides a text such as `01/02/2024`.
+/// Rewrites a date such as `02.03.2024`, which is otherwise taken as day-first, so that an order decides it.
+pub fn with_slashes(text: &str) -> Option<String> {
+    parse(split(text).0, &["%m.%d.%Y"]).map(|_| text.replacen('.', "/", 2))
+}
+
+/// Reads a date, which may be followed by midnight. `order` decides a text such as `01/02/2024`.
 pub fn date(text: &str, order: Option<Order>) -> Result<Date, String> {
+    let (text, time) = split(text);
+    if !time.trim_end_matches('Z').chars().all(|sign| "0:.+".contains(sign)) {
+        return Err("has a time of day: give the field the format date-time".into());
+    }
     if let Some(date) = parse(text, &UNAMBIGUOUS) {
         return Ok(date);
     }
@@ -48,6 +57,12 @@ pub fn date(text: &str, order: Option<Order>) -> Result<Date, String> {
 
 /// Reads a point in time, and returns it in UTC with at least milliseconds, as `db` writes its own times.
 pub fn instant(text: &str, order: Option<Order>, zone: Option<&TimeZone>) -> Result<String, String> {
+    // Databases write the last day of 9999 for "never", which is beyond the range of `Timestamp`. The calendar repeats
+    // every 400 years.
+    if let Some(time) = text.strip_prefix("9999-12-31") {
+        let earlier = instant(&format!("9599-12-31{time}"), order, Some(&TimeZone::UTC))?;
+        return earlier.strip_prefix("9599").map(|rest| format!("9999{rest}")).ok_or("is after the year 9999".into());
+    }
     let with_offset = text.strip_suffix(" UTC").map_or_else(|| text.parse(), |local| format!("{local}Z").parse());
     let instant: Timestamp = match with_offset {
         Ok(instant) => instant,
@@ -72,5 +87,6 @@ fn split(text: &str) -> (&str, &str) {
 
 fn parse(text: &str, formats: &[&str]) -> Option<Date> {
     // `%Y` also takes two digits, which would be a year of the first century.
-    formats.iter().filter_map(|format| Date::strptime(format, text).ok()).find(|date| date.year() >= 1000)
+    let has_four_digits = |date: &Date| date.year() >= 1000 || text.contains(&format!("{:04}", date.year()));
+    formats.iter().filter_map(|format| Date::strptime(format, text).ok()).find(has_four_digits)
 }

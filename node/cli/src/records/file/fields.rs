@@ -16,7 +16,8 @@ pub enum Kind {
     Boolean,
     Date,
     Instant,
-    /// A list or an object.
+    List,
+    /// An object, or a choice of types that has a list or an object but no text.
     Json,
 }
 
@@ -29,23 +30,52 @@ impl Kind {
             Kind::Boolean => "boolean",
             Kind::Date => "date",
             Kind::Instant => "time",
-            Kind::Json => "JSON",
+            Kind::List | Kind::Json => "JSON",
         }
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Field {
     pub name: String,
     /// The type, if the schema gives the field exactly one apart from null.
     pub kind: Option<Kind>,
+    /// The type of a list's innermost items.
+    pub item_kind: Option<Kind>,
+    /// Whether the type comes from the cells of the file, because the schema gives none.
+    pub is_guessed: bool,
     pub allows_null: bool,
+    /// Whether the schema lists null beside the field's type.
+    pub names_null: bool,
     pub is_required: bool,
+    /// Whether `db` gives the field a value if a new record lacks it.
+    pub has_default: bool,
+    /// Whether the field has an `enum` without the empty text.
+    pub forbids_empty: bool,
+    /// Whether release 0.1.2 left out a null that the field allows.
+    pub null_was_dropped: bool,
 }
 
 impl Field {
     pub fn new(name: &str, kind: Option<Kind>) -> Field {
-        Field { name: name.into(), kind, allows_null: kind.is_none(), is_required: false }
+        Field { name: name.into(), kind, allows_null: kind.is_none(), ..Field::default() }
+    }
+
+    fn of_property(name: &str, root: &Value, property: &Value) -> Field {
+        let (kind, allows_null) = kind_of(root, property);
+        let resolved = resolve(root, property);
+        let nested = std::iter::successors(resolved.get("items"), |&items| resolve(root, items).get("items"));
+        let constraints = ["type", "enum", "const", "anyOf", "oneOf", "allOf", "$ref"];
+        let has_only_format = !allows_null && constraints.iter().all(|keyword| resolved[keyword].is_null());
+        Field {
+            item_kind: nested.take(DEPTH_MAX).last().and_then(|items| kind_of(root, items).0),
+            allows_null: allows_null || has_only_format,
+            names_null: allows_null && kind.is_some(),
+            null_was_dropped: has_only_format,
+            has_default: property.get("default").or(resolved.get("default")).is_some(),
+            forbids_empty: resolved["enum"].as_array().is_some_and(|values| values.iter().all(|value| value != "")),
+            ..Field::new(name, kind)
+        }
     }
 }
 
@@ -68,22 +98,23 @@ impl Fields {
         let required: Vec<&str> =
             schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
         let mut all = vec![Field::new("id", Some(Kind::Id))];
-        all.extend(entries(&table["references"]).keys().map(|name| Field::new(name, Some(Kind::Id))));
+        let id = |name: &str| Field { allows_null: true, null_was_dropped: true, ..Field::new(name, Some(Kind::Id)) };
+        all.extend(entries(&table["references"]).keys().map(|name| id(name)));
         let setters = entries(&table["fields"]);
         all.extend(setters.iter().filter_map(|(name, setter)| match setter.as_str()? {
-            "creator" => Some(Field::new(name, Some(Kind::Id))),
-            "created_at" | "updated_at" => Some(Field::new(name, Some(Kind::Instant))),
+            "creator" => Some(id(name)),
+            "created_at" | "updated_at" => Some(Field { has_default: true, ..Field::new(name, Some(Kind::Instant)) }),
             _ => None,
         }));
         for (name, property) in entries(&schema["properties"]) {
-            let mut kinds = vec![];
-            collect(root, &property, 0, &mut kinds);
-            let allows_null = kinds.is_empty() || kinds.contains(&None);
-            let kind = kinds.into_iter().flatten().map(Some).reduce(|one, other| match (one?, other?) {
-                (Kind::Integer, Kind::Number) | (Kind::Number, Kind::Integer) => Some(Kind::Number),
-                (one, other) => (one == other).then_some(one),
-            });
-            all.push(Field { allows_null, ..Field::new(&name, kind.flatten()) });
+            let field = Field::of_property(&name, root, &property);
+            match all.iter_mut().skip(1).find(|known| known.name == name) {
+                Some(known) => {
+                    let has_default = known.has_default || field.has_default;
+                    *known = Field { kind: known.kind, has_default, null_was_dropped: true, ..field };
+                }
+                None => all.push(field),
+            }
         }
         all.extend(
             required.iter().copied().chain(setters.keys().map(String::as_str)).map(|name| Field::new(name, None)),
@@ -132,6 +163,22 @@ fn resolve<'a>(root: &'a Value, schema: &'a Value) -> &'a Value {
     schema["$ref"].as_str().and_then(|target| root.pointer(target.strip_prefix('#')?)).unwrap_or(schema)
 }
 
+/// Returns the one type that `schema` allows apart from null, and whether it allows null.
+fn kind_of(root: &Value, schema: &Value) -> (Option<Kind>, bool) {
+    let mut kinds = vec![];
+    collect(root, schema, 0, &mut kinds);
+    let allows_null = kinds.is_empty() || kinds.contains(&None);
+    let kinds: Vec<Kind> = kinds.into_iter().flatten().collect();
+    let has = |among: &[Kind]| kinds.iter().any(|kind| among.contains(kind));
+    let kind = match kinds.first().copied() {
+        first if kinds.iter().all(|kind| Some(*kind) == first) => first,
+        _ if has(&[Kind::Text, Kind::Date, Kind::Instant]) => None,
+        _ if has(&[Kind::List, Kind::Json]) => Some(Kind::Json),
+        _ => (!has(&[Kind::Boolean])).then_some(Kind::Number),
+    };
+    (kind, allows_null)
+}
+
 /// Adds the types that `schema` allows to `kinds`, with `None` for null.
 fn collect(root: &Value, schema: &Value, depth: usize, kinds: &mut Vec<Option<Kind>>) {
     let list = |keyword: &str| match &schema[keyword] {
@@ -149,7 +196,8 @@ fn collect(root: &Value, schema: &Value, depth: usize, kinds: &mut Vec<Option<Ki
         "integer" => Some(Kind::Integer),
         "number" => Some(Kind::Number),
         "boolean" => Some(Kind::Boolean),
-        "array" | "object" => Some(Kind::Json),
+        "array" => Some(Kind::List),
+        "object" => Some(Kind::Json),
         _ => None,
     }));
     if !list("type").is_empty() || depth == DEPTH_MAX {

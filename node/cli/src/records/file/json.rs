@@ -3,8 +3,12 @@
 use super::text::{ROW_BYTES_MAX, Text};
 use serde_json::{Map, Value};
 
-/// An object, or the reason why the item is not one.
-pub type Item = Result<Map<String, Value>, String>;
+/// A JSON object, with the digits of the numbers that it holds as doubles.
+pub struct Object {
+    pub fields: Map<String, Value>,
+    /// Each number with a fraction or an exponent as it is written, after the top-level key under which it is.
+    pub fractions: Vec<(String, String)>,
+}
 
 #[derive(Clone, Copy, PartialEq)]
 enum Layout {
@@ -19,9 +23,11 @@ enum Layout {
 pub fn items(
     text: &mut Text,
     is_lines: bool,
-    mut visit: impl FnMut(u64, Item) -> Result<(), String>,
+    mut visit: impl FnMut(u64, Result<Object, String>) -> Result<(), String>,
 ) -> Result<(), String> {
     let layout = match text.skip_space()? {
+        // This is the export of an empty table.
+        None if is_lines => return Ok(()),
         None => return Err("the file is empty".into()),
         Some(b'[') => Layout::Array,
         Some(b'{') if is_lines => Layout::Lines,
@@ -45,9 +51,10 @@ pub fn items(
             }
             _ => {}
         }
-        let item = match (wire::exact::parse(&item(text, layout)?), layout) {
+        let json = item(text, layout)?;
+        let item = match (wire::exact::parse(&json), layout) {
             (Ok(item), _) if wire::exact::digits(&item).is_some() => Err("the row is not a JSON object".into()),
-            (Ok(Value::Object(object)), _) => Ok(object),
+            (Ok(Value::Object(fields)), _) => Ok(Object { fields, fractions: fractions(&json) }),
             (Ok(_), _) => Err("the row is not a JSON object".into()),
             (Err(error), _) => {
                 let why = error.to_string();
@@ -63,6 +70,37 @@ pub fn items(
             text.take()?;
         }
     }
+}
+
+/// Finds the numbers with a fraction or an exponent in valid JSON. In an object, each has its top-level key.
+pub fn fractions(json: &str) -> Vec<(String, String)> {
+    let (bytes, mut found) = (json.as_bytes(), vec![]);
+    let (mut at, mut depth, mut key) = (0, 0, "");
+    while let Some(byte) = bytes.get(at) {
+        let start = at;
+        at += 1;
+        match byte {
+            b'{' | b'[' => depth += 1,
+            b'}' | b']' => depth -= 1,
+            b'"' => {
+                while bytes[at] != b'"' {
+                    at += if bytes[at] == b'\\' { 2 } else { 1 };
+                }
+                at += 1;
+                if depth == 1 {
+                    key = &json[start..at];
+                }
+            }
+            b'-' | b'0'..=b'9' => {
+                at += bytes[at..].iter().take_while(|byte| byte.is_ascii_digit() || b".eE+-".contains(byte)).count();
+                if json[start..at].contains(['.', 'e', 'E']) {
+                    found.push((serde_json::from_str(key).unwrap_or_default(), json[start..at].into()));
+                }
+            }
+            _ => {}
+        }
+    }
+    found
 }
 
 /// Reads the text of one item.

@@ -1,31 +1,33 @@
 //! Reads records from a file of CSV, JSON or JSON lines, in memory that does not grow with the file. The file is read
 //! several times, so it must be a regular file.
 
+mod arrays;
 pub mod csv;
 mod dates;
 pub mod fields;
 mod json;
 mod numbers;
+mod parsed;
 mod sheet;
 #[cfg(test)]
 mod tests;
 mod text;
 mod values;
 
-pub use json::Item;
+pub use parsed::{Item, Parsed, Record, Warnings};
 
 use clap::{Args, ValueEnum};
 use encoding_rs::Encoding;
 use fields::{Field, Fields};
 use indicatif::ProgressBar;
 use jiff::tz::TimeZone;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use sheet::Sheet;
 use std::path::{Path, PathBuf};
 use text::Text;
 use values::Notation;
 
-pub type Record = Map<String, Value>;
+const RENAMED: &str = "the key is imported as the field with a similar name";
 
 #[derive(Clone, Copy, PartialEq, ValueEnum)]
 pub enum FileFormat {
@@ -68,6 +70,12 @@ pub struct FileArgs {
     /// The time zone to assume for times without one, such as UTC or Europe/Berlin
     #[arg(long, value_name = "ZONE", value_parser = zone)]
     time_zone: Option<TimeZone>,
+    /// A text that means null, such as NULL; in CSV only without quotes; may be repeated
+    #[arg(long, value_name = "TEXT")]
+    null: Vec<String>,
+    /// Keep text as it is written: spaces and apostrophes in CSV, and dates in JSON
+    #[arg(long)]
+    literal: bool,
 }
 
 fn renaming(text: &str) -> Result<(String, String), &'static str> {
@@ -107,8 +115,15 @@ impl Source {
             None if matches!(open(ProgressBar::hidden())?.skip_space()?, Some(b'[' | b'{')) => FileFormat::Json,
             None => FileFormat::Csv,
         };
-        let mut notation =
-            Notation { mark: args.decimal, prefers_point: true, order: args.dates, zone: args.time_zone.clone() };
+        let mut notation = Notation {
+            mark: args.decimal,
+            prefers_point: true,
+            order: args.dates,
+            has_month_before_point: args.dates == Some(dates::Order::MonthFirst),
+            zone: args.time_zone.clone(),
+            nulls: args.null.clone(),
+            is_literal: args.literal,
+        };
         let mut sheet = None;
         if format == FileFormat::Csv {
             let is_known = |column: &str| fields.renamed(column).is_some() || fields.find(column).is_some();
@@ -144,7 +159,9 @@ impl Source {
         json::items(&mut text, is_lines, |line, item| {
             rows += 1;
             if let (1, Ok(object)) = (rows, &item) {
-                lists.extend(object.iter().filter(|(_, value)| value[0].is_object()).map(|(name, _)| name.clone()));
+                lists.extend(
+                    object.fields.iter().filter(|(_, value)| value[0].is_object()).map(|(name, _)| name.clone()),
+                );
             }
             visit(line, item.and_then(|object| self.record(object)))
         })?;
@@ -154,17 +171,32 @@ impl Source {
         }
     }
 
-    fn record(&self, object: Record) -> Item {
-        let mut record = Record::new();
-        for (name, value) in object {
-            let Some(field) = field_of(&self.fields, &name)? else { continue };
-            if let Some(value) = self.notation.convert(&field, value)?
-                && record.insert(field.name.clone(), value).is_some()
+    fn record(&self, json::Object { fields: mut object, fractions }: json::Object) -> Item {
+        let mut row = Parsed::default();
+        let is_plain = |name: &str| self.fields.renamed(name).is_none();
+        // A standalone table shows the id as `_id` if the record's own `id` is another value, which can be of any type.
+        let has_other_id =
+            !self.fields.has_schema() && object.get("_id").is_some_and(Value::is_string) && is_plain("_id");
+        for name in object.keys().cloned().collect::<Vec<_>>() {
+            let Some(mut field) = field_of(&self.fields, &name)? else { continue };
+            let is_similar = field.name != name && is_plain(&name);
+            let is_taken = is_similar && object.contains_key(&field.name) && is_plain(&field.name);
+            // A row with an id may come from an export, whose keys are exact.
+            if is_taken || (is_similar && self.args.literal && object.contains_key("id")) {
+                field = Field::new(&name, None);
+            } else if is_similar {
+                row.warn(&name, RENAMED);
+            } else if field.name == "id" && has_other_id {
+                field = Field::new("id", None);
+            }
+            let digits: Vec<&str> = fractions.iter().filter(|(key, _)| *key == name).map(|(_, n)| n.as_str()).collect();
+            if let Some(value) = self.notation.value(&field, object[&name].take(), &digits, &mut row)?
+                && row.record.insert(field.name.clone(), value).is_some()
             {
                 return Err(format!("two keys map to the field {:?}: rename one with --map", field.name));
             }
         }
-        Ok(record)
+        Ok(row)
     }
 }
 

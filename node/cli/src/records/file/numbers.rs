@@ -10,7 +10,7 @@ pub enum Mark {
 }
 
 /// A double represents every integer below this limit exactly.
-const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
+pub const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
 /// Returns the decimal mark that `text` must be using, if it is a valid number with only one of the two marks.
 pub fn evidence(text: &str) -> Option<Mark> {
@@ -34,6 +34,15 @@ pub fn read(text: &str, mark: Option<Mark>, prefers_point: bool) -> Result<Value
         }
     };
     wire::exact::parse(&json).map(whole).map_err(|_| "is too large a number".into())
+}
+
+/// Returns whether `number` has all the significant digits of `text`, from which it was read.
+pub fn is_exact(text: &str, number: f64) -> bool {
+    let digits = |text: &str| {
+        let mantissa = text.chars().take_while(|sign| !"eE".contains(*sign));
+        mantissa.filter(char::is_ascii_digit).collect::<String>().trim_matches('0').to_string()
+    };
+    (text.len() <= f64::DIGITS as usize && number.is_normal()) || digits(text) == digits(&format!("{number:e}"))
 }
 
 /// Turns a number such as 12.0 into an integer.

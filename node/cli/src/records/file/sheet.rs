@@ -2,12 +2,12 @@
 //! writes numbers and dates.
 
 use super::csv::{self, Header, Row};
+use super::dates;
 use super::fields::{Field, Fields, Kind};
-use super::json::Item;
 use super::numbers::{self, Mark};
+use super::parsed::{Item, Parsed};
 use super::text::Text;
 use super::values::{self, Notation};
-use super::{Record, dates};
 use std::collections::BTreeSet;
 
 pub struct Sheet {
@@ -57,8 +57,9 @@ impl Sheet {
                 return Ok(());
             }
             for ((cell, field), (guessed, marks)) in row.cells.iter().zip(&self.columns).zip(&mut seen) {
-                let Some(field) = field.as_ref().filter(|_| !cell.text.is_empty()) else { continue };
-                let kind = field.kind.unwrap_or_else(|| values::guess(&cell.text, allows_comma));
+                let text = notation.text_of(cell).filter(|text| !text.is_empty());
+                let (Some(field), Some(text)) = (field, text) else { continue };
+                let kind = field.kind.unwrap_or_else(|| values::guess(text, allows_comma));
                 *guessed = Some(if guessed.is_none_or(|earlier| earlier == kind) { kind } else { Kind::Text });
                 match kind {
                     Kind::Integer | Kind::Number => marks.extend(numbers::evidence(cell.text.trim())),
@@ -71,7 +72,7 @@ impl Sheet {
         let mut marks = BTreeSet::new();
         for (field, (guessed, of_column)) in self.columns.iter_mut().zip(seen) {
             let Some(field) = field else { continue };
-            field.kind = field.kind.or(guessed);
+            (field.is_guessed, field.kind) = (field.kind.is_none(), field.kind.or(guessed));
             marks.extend(of_column.into_iter().filter(|_| field.kind != Some(Kind::Text)));
         }
         notation.prefers_point &= !marks.contains(&Mark::Comma);
@@ -100,6 +101,7 @@ impl Sheet {
 
     fn rows(&self, text: &mut Text, mut visit: impl FnMut(Row) -> Result<(), String>) -> Result<(), String> {
         while let Some(row) = csv::row(text, self.header.delimiter)? {
+            row.check_width()?;
             if row.line > self.header.row.line {
                 visit(row)?;
             }
@@ -125,17 +127,14 @@ impl Sheet {
 
     fn record(&self, row: Row, notation: &Notation) -> Item {
         self.problem(&row).map_or(Ok(()), Err)?;
-        let mut record = Record::new();
-        for (cell, field) in row.cells.into_iter().zip(&self.columns) {
+        let mut parsed = Parsed::default();
+        for (cell, field) in row.cells.iter().zip(&self.columns) {
             let Some(field) = field else { continue };
-            // Some programs quote every cell, so `""` counts as an empty string only if the field is required.
-            if (!cell.text.is_empty() || (cell.is_quoted && field.is_required))
-                && let Some(value) = notation.convert(field, cell.text.into())?
-            {
-                record.insert(field.name.clone(), value);
-            }
+            let Some(value) = notation.cell(field, cell, &mut parsed)? else { continue };
+            parsed.retyped.extend(notation.retyped(&cell.text, &value).map(|other| (field.name.clone(), other)));
+            parsed.record.insert(field.name.clone(), value);
         }
-        Ok(record)
+        Ok(parsed)
     }
 }
 

@@ -24,7 +24,7 @@ fn read(name: &str, content: impl AsRef<[u8]>, table: &Value, args: FileArgs) ->
     let fields = Fields::of(table, args.map.clone());
     let (source, mut rows) = (Source::open(FileArgs { file, ..args }, fields, ProgressBar::hidden())?, vec![]);
     source.each(|line, item| {
-        rows.push(item.map_or_else(|why| json!(format!("{line}: {why}")), Value::Object));
+        rows.push(item.map_or_else(|why| json!(format!("{line}: {why}")), |row| row.record.into()));
         Ok(())
     })?;
     Ok(rows.into())

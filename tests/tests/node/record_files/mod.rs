@@ -1,4 +1,8 @@
-//! `commons db import`, `commons db export` and `commons user import`.
+//! The commands `import` and `export` of `commons db` and `commons user`.
+
+mod round_trip;
+mod users;
+mod values;
 
 use anyhow::Result;
 use serde_json::{Value, json};
