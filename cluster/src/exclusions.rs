@@ -16,9 +16,12 @@ pub enum Exclusion {
     Full,
     /// The clock is too far from those of the other nodes (P13).
     Clock,
+    /// All of the node's links are unreliable (P40). Format 6 introduced it.
+    Network,
 }
 
-const ALL: [Exclusion; 4] = [Exclusion::Slow, Exclusion::Stopping, Exclusion::Full, Exclusion::Clock];
+const ALL: [Exclusion; 5] =
+    [Exclusion::Slow, Exclusion::Stopping, Exclusion::Full, Exclusion::Clock, Exclusion::Network];
 
 /// The current exclusions of a node. The ready loop acts on them, and the node reports them to the placement
 /// controller. Clones share the state.
@@ -54,6 +57,7 @@ fn bit(reason: Exclusion) -> u8 {
         Exclusion::Stopping => 2,
         Exclusion::Full => 4,
         Exclusion::Clock => 8,
+        Exclusion::Network => 16,
     }
 }
 

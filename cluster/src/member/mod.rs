@@ -167,6 +167,11 @@ impl Member {
         self.inner.registered.subscribe()
     }
 
+    /// Returns the views of the local replicas. The result is empty if the node is stopping.
+    pub async fn group_views(&self) -> Vec<GroupView> {
+        self.inner.group_views().await
+    }
+
     /// Returns the reasons why this node should lead no group at present. The caller may set or clear them.
     pub fn yields(&self) -> Exclusions {
         self.inner.exclusions.clone()

@@ -3,6 +3,7 @@
 
 use super::{Member, MemberState, RegistrationBlocker};
 use crate::consensus::{GroupView, Input, Role};
+use crate::exclusions::Exclusion;
 use crate::group::Group;
 use crate::meta::reconciler::{self, MembershipAction};
 use crate::meta::request::{GroupReport, MetaRequest, MetaResponse, Report};
@@ -147,6 +148,7 @@ async fn reconcile(inner: Arc<MemberState>) {
         ticker.tick().await;
         let meta = inner.current_meta();
         inner.update_disk_pressure(&meta);
+        inner.check_links();
         inner.reconcile_replicas(&meta).await;
         if flushed.elapsed() >= FLUSH {
             flushed = Instant::now();
@@ -172,6 +174,13 @@ async fn reconcile(inner: Arc<MemberState>) {
 }
 
 impl MemberState {
+    fn check_links(&self) {
+        let is_poor = self.current_meta().active >= wire::Format::V6 && self.network.is_poorly_linked();
+        if self.exclusions.set(Exclusion::Network, is_poor) && is_poor {
+            tracing::warn!("all links of this node are unreliable, so it transfers its leaderships");
+        }
+    }
+
     /// Requests a flush for groups that have removed a replica. The replica may be deleted only once a quorum has
     /// flushed its removal.
     fn flush_removals(&self, meta: &Meta) {
@@ -219,6 +228,8 @@ async fn report(inner: Arc<MemberState>) {
         if inner.registered.borrow().is_err() {
             continue;
         }
+        // The first report after an outage must not attract leaderships to a node whose links keep failing.
+        inner.check_links();
         // Read the version first, so that the views reflect this version of meta or a newer one.
         let version = inner.current_meta().version();
         let report = inner.report_of(version, inner.group_views().await);

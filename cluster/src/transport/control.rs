@@ -14,6 +14,7 @@ use super::peer::Peer;
 use super::queue::{Dropped, Queue};
 use super::reachability::{self, Report};
 use super::shared::NetworkState;
+use super::tcp_stats::TcpId;
 use super::{dial, locked, relay};
 use bytes::Bytes;
 use std::future::poll_fn;
@@ -21,6 +22,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, interval, timeout};
+use wire::ids::NodeId;
 use wire::{Format, codec};
 
 /// If two connections in a row last less than this, the second does not reset the backoff, which prevents redialling in
@@ -68,13 +70,23 @@ async fn dial_on(shared: &NetworkState, peer: &Peer) {
     let mut direct =
         DirectDialler { shared, peer, backoff: Backoff::default(), started: Instant::now(), logged: false };
     let (mut failure, mut was_brief) = (None, false);
+    let mut detour: Option<Vec<NodeId>> = None;
     loop {
-        // The search for relays runs beside the direct dials, so that it never delays the report of a dead peer.
-        let ((link, guard), relays) = tokio::select! {
-            biased;
-            opened = direct.connect(failure.take()) => (opened, Vec::new()),
-            relayed = relay::connect(shared, peer) => relayed,
+        let around = match detour.take() {
+            Some(relays) => dial::open(shared, peer, ConnectionClass::Raft, &relays).await.ok().zip(Some(relays)),
+            None => None,
         };
+        let is_broken = around.is_none();
+        let ((mut link, guard), relays) = match around {
+            Some(relayed) => relayed,
+            // The search for relays runs beside the direct dials, so that it never delays the report of a dead peer.
+            None => tokio::select! {
+                biased;
+                opened = direct.connect(failure.take()) => (opened, Vec::new()),
+                relayed = relay::connect(shared, peer) => relayed,
+            },
+        };
+        locked(&peer.quality).connected(TcpId::of(link.stream()).filter(|_| relays.is_empty()));
         count(&shared.counters.opened);
         peer.relays.send_if_modified(|known| std::mem::replace(known, relays.clone()) != relays);
         peer.set_last_error(None);
@@ -90,7 +102,12 @@ async fn dial_on(shared: &NetworkState, peer: &Peer) {
         let ended = tokio::select! {
             biased;
             ended = run(shared, peer, link, guard, Side::Dialled) => ended,
-            () = relay::until_repaired(shared, peer), if !relays.is_empty() => {
+            found = relay::find_detour(shared, peer), if relays.is_empty() => {
+                detour = Some(found);
+                was_brief = false;
+                Ended { why: "the direct link is unreliable".into(), silent: false }
+            }
+            () = relay::until_repaired(shared, peer, is_broken), if !relays.is_empty() => {
                 Ended { why: "the direct link works again".into(), silent: false }
             }
         };
@@ -163,7 +180,10 @@ pub async fn serve(shared: &NetworkState, peer: &Peer, link: Link, guard: Connec
     let _open = peer.count_inbound();
     peer.record_activity();
     peer.dialled_in.notify_one();
-    run(shared, peer, link, guard, Side::Accepted).await.why
+    let ended = run(shared, peer, link, guard, Side::Accepted).await;
+    // If dropped large packets ended this connection, the one in the other direction should not find that out later.
+    peer.request_large_keep_alive();
+    ended.why
 }
 
 /// How an open connection ended.

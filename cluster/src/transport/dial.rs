@@ -141,7 +141,9 @@ pub async fn open(
         Ok((link, guard.ok_or_else(|| ConnectError::Failed("the hello was not checked".into()))?))
     };
     let opened = timeout(DIAL_WITHIN, opening).await;
-    opened.unwrap_or_else(|_| Err(ConnectError::Failed(format!("no connection within {DIAL_WITHIN:?}"))))
+    // An attempt that gets no answer at all fails sooner, with an error of its own.
+    let cause = "the handshake hangs, as when large packets are dropped or the process is frozen";
+    opened.unwrap_or_else(|_| Err(ConnectError::Failed(format!("no connection within {DIAL_WITHIN:?}: {cause}"))))
 }
 
 /// Opens a one-shot connection to whichever node is at an address.

@@ -29,6 +29,7 @@ mod link;
 mod network;
 mod one_shot;
 mod peer;
+mod quality;
 mod queue;
 mod reachability;
 mod relay;
@@ -39,6 +40,7 @@ mod rejection;
 mod shared;
 mod snapshots;
 mod socket;
+mod tcp_stats;
 #[cfg(test)]
 mod tests;
 mod throttle;

@@ -180,6 +180,10 @@ impl Network {
         links
     }
 
+    pub(crate) fn is_poorly_linked(&self) -> bool {
+        self.shared.is_poorly_linked()
+    }
+
     /// Returns the last rejection for each address. An entry is cleared when a dial to that address succeeds.
     pub fn rejections(&self) -> Vec<RejectionRecord> {
         self.shared.rejections.last()

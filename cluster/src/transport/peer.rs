@@ -3,6 +3,7 @@
 use super::calls::Calls;
 use super::connection_guard::PeerLifecycle;
 use super::locked;
+use super::quality::Quality;
 use super::queue::Queue;
 use super::reachability::Report;
 use super::wait_queue::WaitQueue;
@@ -29,6 +30,7 @@ pub struct Peer {
     pub relays: watch::Sender<Vec<NodeId>>,
     /// The peer's latest report on its links.
     pub report: Mutex<Report>,
+    pub quality: Mutex<Quality>,
     wants_large_keep_alive: AtomicBool,
     pub raft: Queue,
     pub calls: Calls,
@@ -58,6 +60,7 @@ impl Peer {
             last_error: Mutex::new(None),
             relays: watch::Sender::default(),
             report: Mutex::default(),
+            quality: Mutex::default(),
             wants_large_keep_alive: AtomicBool::new(false),
             raft,
             calls,

@@ -26,6 +26,8 @@ pub struct LinkStatus {
     pub fault: Option<String>,
     /// What is wrong with the lookup of the peer's name.
     pub dns_fault: Option<String>,
+    /// Why the link is unreliable, if it is.
+    pub unreliable: Option<String>,
 }
 
 pub type Report = Arc<BTreeMap<NodeId, LinkStatus>>;
@@ -59,6 +61,26 @@ impl NetworkState {
         graph
     }
 
+    /// Returns the links that either of their ends reports as unreliable.
+    pub fn unreliable(&self) -> Graph {
+        let mut graph = Graph::new();
+        for (from, report) in self.reports() {
+            let links = report.iter().filter(|(_, link)| link.unreliable.is_some());
+            graph.extend(links.flat_map(|(to, _)| [(from, *to), (*to, from)]));
+        }
+        graph
+    }
+
+    /// Whether this node has only unreliable links, while other nodes have better ones. No relay helps such a node.
+    pub fn is_poorly_linked(&self) -> bool {
+        let (unreliable, is_own) = (self.unreliable(), |link: &(NodeId, NodeId)| link.0 == self.me.node);
+        if !unreliable.iter().any(is_own) {
+            return false;
+        }
+        let reliable = &self.graph() - &unreliable;
+        !reliable.is_empty() && !reliable.iter().any(is_own)
+    }
+
     fn hears(&self, peer: &Peer) -> bool {
         peer.heard().is_some_and(|silent| silent < self.limits.silence)
     }
@@ -74,8 +96,12 @@ pub async fn monitor(shared: &NetworkState, peer: &Peer) {
         let fault = peer.last_error().filter(|_| is_running());
         failed = if fault.is_some() { failed + 1 } else { 0 };
         let dns_fault = (shared.address_of)(peer.node).and_then(|address| RESOLVER.fault(&address));
+        if locked(&shared.report).get(&peer.node).is_some_and(|link| link.relays.is_some()) {
+            locked(&peer.quality).sample();
+        }
+        let unreliable = locked(&peer.quality).verdict();
         shared.update_link(peer.node, |link| {
-            link.dns_fault = dns_fault;
+            (link.dns_fault, link.unreliable) = (dns_fault, unreliable);
             if link.relays.is_none() {
                 link.fault = fault.filter(|_| failed >= FAILED_CHECKS);
             }

@@ -1,4 +1,4 @@
-//! Connections through other nodes, for a peer that cannot be dialled directly (P40).
+//! Connections through other nodes, for a peer whose link is broken or unreliable (P40).
 //!
 //! The dialler opens a connection of the class `Relay` and names the next node. The relay dials that node, answers
 //! `Go`, and from then on copies bytes in both directions. The dialler then makes its usual handshake with the next
@@ -9,9 +9,11 @@ use super::dial::{self, DIAL_WITHIN};
 use super::frame::{Frame, Kind};
 use super::hello::{ConnectError, ConnectionClass};
 use super::link::Link;
+use super::locked;
 use super::peer::Peer;
 use super::shared::NetworkState;
 use super::socket::{Socket, rehome};
+use super::tcp_stats::TcpId;
 use crate::routes::{self, Recovery, Search};
 use bytes::Bytes;
 use tokio::io::copy_bidirectional;
@@ -47,18 +49,41 @@ pub async fn connect(shared: &NetworkState, peer: &Peer) -> ((Link, ConnectionGu
     }
 }
 
-/// Probes the direct link to the peer, and returns when it works steadily.
-pub async fn until_repaired(shared: &NetworkState, peer: &Peer) {
+/// Waits until the link to the peer is unreliable and reliable links lead around it, and returns the relays on them.
+pub async fn find_detour(shared: &NetworkState, peer: &Peer) -> Vec<NodeId> {
+    let (mut ticker, mut search) = (interval(routes::TICK), Search::default());
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        ticker.tick().await;
+        let unreliable = shared.unreliable();
+        if !unreliable.contains(&(shared.me.node, peer.node)) {
+            search = Search::default();
+        } else if let Some(relays) = search.tick(&(&shared.graph() - &unreliable), shared.me.node, peer.node)
+            && dial::open(shared, peer, ConnectionClass::Relay, &relays).await.is_ok()
+        {
+            return relays;
+        }
+    }
+}
+
+/// Probes the direct link to the peer, and returns when it works steadily. `is_broken` is false for a link that was
+/// only unreliable.
+pub async fn until_repaired(shared: &NetworkState, peer: &Peer, mut is_broken: bool) {
     let (mut ticker, mut recovery) = (interval(routes::PROBE_EVERY), Recovery::default());
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticker.tick().await;
         // A connection of this class replaces no other, and does nothing until it is asked to.
-        let fault = dial::open(shared, peer, ConnectionClass::Relay, &[]).await.err();
-        if recovery.probed(fault.is_none()) {
+        let probe = dial::open(shared, peer, ConnectionClass::Relay, &[]).await;
+        let lost = probe.map(|(mut link, _)| TcpId::of(link.stream()).and_then(TcpId::stats).map_or(0, |it| it.lost));
+        if !matches!(lost, Ok(0)) {
+            locked(&peer.quality).prolong();
+        }
+        is_broken = !recovery.probed(lost.is_ok()) && (is_broken || lost.is_err());
+        if !is_broken && !shared.unreliable().contains(&(shared.me.node, peer.node)) {
             return;
         }
-        if let Some(why) = fault {
+        if let Err(why) = lost {
             shared.update_link(peer.node, |link| link.fault = Some(why.to_string()));
         }
     }

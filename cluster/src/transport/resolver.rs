@@ -14,6 +14,8 @@ use tokio::time::timeout_at;
 const FRESH_WITHIN: Duration = Duration::from_millis(100);
 /// A dial waits this long for a name that has no known address. A lookup that takes longer is reported as a fault.
 const SLOW: Duration = Duration::from_millis(2500);
+/// A name is looked up this often even without a dial, so that a fault is reported before it matters.
+const CHECK_EVERY: Duration = Duration::from_secs(10);
 
 /// The process has one resolver, so that repeated one-shot calls also get the result of a slow lookup.
 pub static RESOLVER: LazyLock<Resolver> =
@@ -33,6 +35,7 @@ struct Name {
     addresses: Vec<SocketAddr>,
     /// When the running lookup began. A name has at most one at a time.
     running_since: Option<Instant>,
+    ended: Option<Instant>,
     /// What was wrong with the last lookup that ended.
     fault: Option<String>,
 }
@@ -58,14 +61,17 @@ impl Resolver {
         }
     }
 
-    /// Returns what is wrong with the lookups of a name. A name with a fault is looked up again, so that a repair is
-    /// noticed without a dial.
+    /// Returns what is wrong with the lookups of a name. It also starts another lookup if the last one had a
+    /// fault or is old.
     pub fn fault(&self, name: &str) -> Option<String> {
         let entry = locked(&self.names).get(name)?.clone();
         let is_late = entry.borrow().running_since.is_some_and(|since| since.elapsed() >= self.slow);
-        let fault = entry.borrow().fault.clone().or_else(|| is_late.then(|| too_slow(name, self.slow)))?;
-        self.refresh(name, &entry);
-        Some(fault)
+        let fault = entry.borrow().fault.clone().or_else(|| is_late.then(|| too_slow(name, self.slow)));
+        let is_old = entry.borrow().ended.is_some_and(|ended| ended.elapsed() >= CHECK_EVERY);
+        if fault.is_some() || is_old {
+            self.refresh(name, &entry);
+        }
+        fault
     }
 
     /// Starts a lookup unless one is running, and returns when it began.
@@ -94,6 +100,7 @@ impl Resolver {
 impl Name {
     fn finish(&mut self, name: &str, found: io::Result<Vec<SocketAddr>>, slow: Duration) {
         let is_late = self.running_since.take().is_some_and(|since| since.elapsed() >= slow);
+        self.ended = Some(Instant::now());
         self.fault = match found {
             Ok(addresses) if addresses.is_empty() => Some(format!("DNS has no address for {name}")),
             Ok(addresses) => {

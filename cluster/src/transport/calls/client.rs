@@ -36,8 +36,16 @@ pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut inbox: Unbound
         () = async {
             while let Some(command) = inbox.recv().await {
                 let CallCommand::Call(call) = command else { continue };
-                let route = peer.relays.subscribe();
-                match open(&shared, &peer, &mut pause).await {
+                let mut route = peer.relays.subscribe();
+                let opened = loop {
+                    // A dial on a route that has been given up would hold back all calls until it times out.
+                    tokio::select! {
+                        biased;
+                        Ok(()) = route.changed() => {}
+                        opened = open(&shared, &peer, &mut pause) => break opened,
+                    }
+                };
+                match opened {
                     Ok((link, guard)) => {
                         let sent = BTreeMap::new();
                         let connection = CallConnection { peer: &peer, route, link, sent, away: false };

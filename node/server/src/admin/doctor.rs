@@ -151,6 +151,11 @@ fn excluded(seen: &Overview) -> Vec<Finding> {
             format!("the disk of {node} is too slow for the node to lead groups"),
             "check what else uses that disk",
         ),
+        Exclusion::Network => finding(
+            ERROR,
+            format!("all links of {node} are unreliable, so it leads no groups"),
+            "check that machine's network interface, cable and switch port",
+        ),
         Exclusion::Stopping => {
             finding(WARNING, format!("{node} is stopping"), "no action is needed if this is intended")
         }
