@@ -34,6 +34,38 @@ groups:
           summary: "Part of the data of {{ $labels.job }} is unavailable"
           description: "`commons doctor` names the groups and the nodes they need."
 
+      - alert: CommonsNoRedundancy
+        expr: max by (job) (commons_tolerated_failures) == 0 and count by (job) (up) >= 3
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "One more failure would stop part of {{ $labels.job }}"
+          description: "`commons doctor` names the node that is down or does not replicate."
+
+      - alert: CommonsLinkBroken
+        expr: commons_link_broken == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link from {{ $labels.instance }} to {{ $labels.to }} is broken or loses packets"
+          description: "Both nodes are running, so remove neither. Check firewalls, routes and the MTU."
+
+      - alert: CommonsDnsFails
+        expr: commons_dns_failing == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot look up other nodes in time"
+          description: "`commons doctor` shows the name and the name server."
+
+      - alert: CommonsReplicasStalled
+        expr: max by (job, holder) (commons_stalled_replicas) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas on {{ $labels.holder }} of {{ $labels.job }} do not advance"
+          description: "Check that node's disk and links. `commons doctor` names the groups."
+
       - alert: CommonsCallsFail
         expr: sum by (job, service) (rate(commons_call_errors_total{code=~"50[0234]"}[5m]))
           / sum by (job, service) (rate(commons_calls_total[5m])) > 0.02
@@ -170,6 +202,22 @@ groups:
         annotations:
           summary: "The newest restore point of {{ $labels.job }} is over five minutes old"
           description: "Later writes would be lost with all nodes. `commons doctor` says why the log archive is behind."
+
+      - alert: CommonsArchiveGap
+        expr: max by (job) (commons_archive_gap) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The latest writes of {{ $labels.job }} cannot be restored"
+          description: "The next backup ends the gap in the log archive. `commons doctor` shows its cause."
+
+      - alert: CommonsWritesLost
+        expr: max by (job) (commons_archive_lost_writes) > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has lost acknowledged writes, as when its disks are rolled back"
+          description: "`commons doctor` gives the command that recovers them from the log archive."
 
       - alert: CommonsPaused
         expr: max by (job) (commons_paused) == 1

@@ -47,7 +47,7 @@ use crate::groups::scatter::Scatter;
 use crate::groups::view::ClusterView;
 use crate::pubsub::PubSub;
 use crate::registry::ServiceRegistry;
-use crate::system::backlog::Backlog;
+use crate::system::backlog::{Backlog, WaitingMessage};
 use crate::system::hot::HotEntities;
 use crate::system::{self, System};
 use crate::trace::Tracer;
@@ -130,6 +130,11 @@ impl Router {
     /// The pending work in the groups that this node leads, by service. It reads rows, and so may block.
     pub fn backlog(&self) -> Result<BTreeMap<&'static str, Backlog>, Error> {
         self.parts.system.backlog()
+    }
+
+    /// The message that has waited longest in the groups that this node leads. It reads rows, and so may block.
+    pub fn oldest_message(&self) -> Result<Option<WaitingMessage>, Error> {
+        self.parts.system.oldest_message()
     }
 
     /// The service and group of every shard that currently has an actor.

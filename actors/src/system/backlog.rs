@@ -1,7 +1,8 @@
-//! The work that is pending in the groups that this node leads, for metrics.
+//! The work that is pending in the groups that this node leads, for metrics and health checks.
 
 use super::{PAGE, System};
 use crate::holds::{Hold, Holds};
+use crate::messaging::ShardAddress;
 use crate::rows::{Committed, engine_error};
 use crate::shard::{ParkedFilter, ScanLimit, find_parked, pending_channels};
 use sdk::runtime::{Order, Rows, Timer, keys};
@@ -60,7 +61,29 @@ impl Backlog {
     }
 }
 
+/// A message in an outbox.
+#[derive(Clone, Debug)]
+pub struct WaitingMessage {
+    pub to: ShardAddress,
+    pub sent: Time,
+    pub age: Duration,
+}
+
 impl System {
+    pub(crate) fn oldest_message(&self) -> Result<Option<WaitingMessage>, Error> {
+        let mut channels = Vec::new();
+        for group in self.cluster.data_groups().filter(|group| self.cluster.leads(*group)) {
+            let Some(store) = self.cluster.group(group)?.rows.get() else { continue };
+            let read = store.view(|rows| {
+                let pending = self.services.iter().map(|entry| pending_channels(&Committed(rows), entry.name()));
+                Ok(pending.collect::<Result<Vec<_>, Error>>())
+            });
+            channels.extend(read.map_err(engine_error)??.into_iter().flatten());
+        }
+        let oldest = channels.into_iter().min_by_key(|(_, _, sent)| sent.0);
+        Ok(oldest.map(|(to, _, sent)| WaitingMessage { to, sent, age: sent.until(self.local.clock.now()) }))
+    }
+
     pub(crate) fn backlog(&self) -> Result<BTreeMap<&'static str, Backlog>, Error> {
         let mut all: BTreeMap<_, _> =
             self.services.iter().map(|service| (service.name(), Backlog::default())).collect();

@@ -115,7 +115,7 @@ function health(signal) {
   return live(signal, 5000, async (/** @type {AbortSignal} */ signal) => {
     /** @type {{ nodes: Row[], cut_off: boolean }} */
     const { nodes, cut_off: isCutOff } = await get("/status", signal);
-    const up = nodes.filter((node) => node.state !== "dead").length;
+    const up = nodes.filter((node) => node.state === "alive").length;
     const state = isCutOff ? badge("No quorum", "bad") : badge(`${up} of ${nodes.length} up`, up < nodes.length ? "bad" : "good");
     return h("a.button", { href: href("overview") }, "Nodes", state);
   });

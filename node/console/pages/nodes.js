@@ -6,7 +6,7 @@ import { count, groupName, nodeName } from "../lib/format.js";
 import { live } from "../lib/live.js";
 import { badge, button, card, dialog, field, heading, input, table } from "../lib/widgets.js";
 
-const TONES = { working: "good", dead: "bad", draining: "warn", leaving: "warn" };
+const TONES = { working: "good", dead: "bad", unreachable: "bad", draining: "warn", leaving: "warn" };
 const DUTIES = {
   Drain: "Its replicas move to the other nodes. When it has none left, you can stop it.",
   Undrain: "The node can hold replicas and lead groups again.",
@@ -66,9 +66,9 @@ function moving(rows) {
 }
 
 function replicas(rows, nodes) {
-  const dead = nodes.filter(({ state }) => state === "dead").map(({ node }) => node);
+  const absent = new Map(nodes.filter(({ state }) => TONES[state] === "bad").map(({ node, state }) => [node, state]));
   const replica = ({ node, role, lag }) => {
-    if (dead.includes(node)) return badge(`${nodeName(node)} · dead`, "bad");
+    if (absent.has(node)) return badge(`${nodeName(node)} · ${absent.get(node)}`, "bad");
     const notes = [role !== "voter" && role, lag > 0 && `${count(lag)} behind`].filter(Boolean);
     return badge([nodeName(node), ...notes].join(" · "), notes.length ? "warn" : "");
   };

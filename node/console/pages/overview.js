@@ -26,8 +26,15 @@ const finding = ({ severity, what, mend }) => notice(severity === "error" ? "bad
 
 function health(status, node) {
   if (node.state === "dead") return { text: "Down", tone: "bad" };
+  if (node.state === "unreachable") return { text: "Unreachable", tone: "bad" };
   if (node.id !== status.node && !status.heard.includes(node.listen)) return { text: "Not responding", tone: "warn" };
-  return node.disk === "full" ? { text: "Disk full", tone: "warn", up: true } : { text: "Up", tone: "good", up: true };
+  const problem = [
+    node.disk === "full" && "Disk full",
+    node.stalled_replicas > 0 && "Not replicating",
+    node.ready === false && "Not ready",
+    node.broken_links?.length > 0 && `Bad link to ${node.broken_links.map(nodeName).join(", ")}`,
+  ].find(Boolean);
+  return { text: problem ?? "Up", tone: problem ? "warn" : "good", up: true };
 }
 
 function cluster(status) {
@@ -54,9 +61,17 @@ function figures(status) {
     h("div", { role: "status" }, stat("Nodes up", `${nodes.length - missing.length} of ${nodes.length}`, ...answering)),
     stat("Groups", groups.length, ...(leaderless ? [`${leaderless} without a leader`, "bad"] : [led, "good"])),
     stat("Fault tolerance", plural(spare, "node"), ...(spare ? ["Can fail without an outage", "good"] : ["A failure would cause an outage", "warn"])),
+    oldestMessage(status.oldest_message),
     stat("Free disk", bytes(disk.free_bytes), `On ${nodeName(status.node)}`, { low: "warn", full: "bad" }[disk.level] ?? "good"),
     backup(status.last_backup, status.backup_problem),
   ];
+}
+
+/** @param {{ service: string, seconds: number, is_stuck: boolean } | null} message */
+function oldestMessage(message) {
+  if (!message) return stat("Oldest message", "None", "All are delivered", "good");
+  const { service, seconds, is_stuck: isStuck } = message;
+  return stat("Oldest message", `${seconds} s`, `${isStuck ? "Stuck on" : "On"} its way to ${service}`, isStuck ? "bad" : "good");
 }
 
 function backup(last, problem) {

@@ -25,6 +25,7 @@
 //! | [`request`] | an authenticated request |
 //! | [`accounts`] | accounts, tokens, authentication, quotas and usage |
 //! | [`status`], `disk` | the node's status report; the monitor of free disk space |
+//! | [`health`] | the measured state of links, replicas and messages |
 //! | [`limiter`], [`deadline`], [`shutdown`] | node-wide admission limits; call deadlines; the shutdown signal |
 //! | `suggest` | the nearest name to one that is unknown |
 
@@ -42,11 +43,11 @@ pub mod deadline;
 mod disk;
 mod domains;
 pub mod error;
+pub mod health;
 pub mod hint;
 pub mod ingress;
 pub mod limiter;
 mod log_throttle;
-mod network_health;
 pub mod recovery;
 pub mod request;
 pub mod settings;

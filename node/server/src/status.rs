@@ -1,7 +1,7 @@
 //! A node's report on itself and its cluster, for `GET /status` and `GET /readyz`.
 
 use crate::VERSION;
-use crate::network_health::{DNS_REMEDY, LINK_REMEDY, NetworkHealth};
+use crate::health::{Health, NetworkHealth, Report};
 use actors::env::{Env, SystemEnv};
 use actors::system::hot::HotEntities;
 use cluster::gossip::{Gossip, Liveness};
@@ -37,8 +37,6 @@ pub trait Status: Send + Sync + 'static {
 
 /// A node that has been silent for this long counts as dead.
 const DEAD_AFTER: Duration = Duration::from_secs(2);
-/// If a node has been silent for this long and other nodes still hear it, the network is at fault.
-const UNREACHABLE_AFTER: Duration = Duration::from_secs(8);
 /// After this long without a quorum, the node rejects calls immediately.
 const CUT_OFF: Duration = Duration::from_secs(1);
 /// A restarted node waits this long for the meta group. After that it reports ready even without the meta group.
@@ -55,23 +53,25 @@ pub struct NodeStatus {
     pub network: Network,
     pub gossip: Arc<OnceLock<Gossip>>,
     pub hot: Arc<HotEntities>,
+    /// The latest health reports of this node and the others.
+    pub(crate) reports: tokio::sync::watch::Sender<Vec<Report>>,
 }
 
 impl Status for NodeStatus {
     fn status(&self) -> Value {
         let meta = self.member.meta().borrow().clone();
         let alive = self.alive(&meta);
-        let network = self.network_health();
-        // A node behind a broken link is no redundancy: it replicates nothing, or depends on its relay.
-        let is_linked = |node: &NodeId| network.broken_links.iter().all(|(to, _)| to != node);
-        let linked: Vec<NodeId> = alive.iter().copied().filter(is_linked).collect();
+        let health = self.health();
         let leaders = self.leaders(&meta);
         let (room, full) = (self.member.room(), self.member.room().full_nodes());
         let nodes = meta.nodes.iter().map(|row| {
             let replicas = meta.topology.placed.iter().filter(|placed| placed.node == row.node).count();
+            let ready = if row.node == self.node { Some(self.ready().is_ok()) } else { health.is_ready(row.node) };
+            let links: Vec<u64> = health.network.broken_links.keys().filter(|link| link.0 == row.node).map(|link| link.1.0).collect();
             json!({
                 "id": row.node.0, "listen": row.listen, "http": row.http,
-                "state": if alive.contains(&row.node) { "alive" } else { "dead" },
+                "state": state(row.node, &alive, &health.network),
+                "ready": ready, "stalled_replicas": health.stalled_groups(row.node).len(), "broken_links": links,
                 "disk": if full.contains(&row.node) { "full" } else { "ok" },
                 "incarnation": row.incarnation.0, "version": row.version, "zone": row.zone,
                 "formats": { "oldest": row.formats.oldest, "newest": row.formats.newest },
@@ -94,8 +94,9 @@ impl Status for NodeStatus {
             "nodes": nodes,
             "heard": heard.collect::<Vec<_>>(),
             "groups": meta.topology.all().map(|group| self.group(&meta, group, &leaders)).collect::<Vec<_>>(),
-            "tolerates_failures": self.tolerates(&meta, &linked),
-            "advice": self.advice(&meta, &alive, &network),
+            "tolerates_failures": self.tolerates(&meta, &alive, &health),
+            "oldest_message": health.oldest_message(),
+            "advice": self.advice(&meta, &alive, &health),
             "cut_off": self.member.is_isolated(CUT_OFF),
             "clock": self.member.clock().describe(),
             "stopping": self.member.is_stopping(),
@@ -140,7 +141,10 @@ impl Status for NodeStatus {
             let alive = self.alive(&meta);
             let missing = meta.nodes.iter().filter(|row| !alive.contains(&row.node));
             let missing: Vec<_> = missing.map(|row| format!("{} at {}", row.node, row.listen)).collect();
-            return Err(format!("no quorum: no contact with {}; start them", missing.join(", ")));
+            return Err(format!(
+                "no quorum: no contact with {}; start them, or repair the network",
+                missing.join(", ")
+            ));
         }
         // An operator who replaces disks one at a time waits for readiness after each. The node must therefore report
         // ready only when it is safe to replace the next disk.
@@ -164,6 +168,17 @@ impl Status for NodeStatus {
     }
 }
 
+/// A node that this node does not hear is dead only if no other node hears it either.
+fn state(node: NodeId, alive: &[NodeId], network: &NetworkHealth) -> &'static str {
+    if alive.contains(&node) && !network.unreachable.contains(&node) {
+        "alive"
+    } else if network.running.contains(&node) {
+        "unreachable"
+    } else {
+        "dead"
+    }
+}
+
 /// Formats the services as `--services` takes them: `all`, or a possibly empty list of names.
 fn services(services: &Services) -> Value {
     match services {
@@ -173,9 +188,11 @@ fn services(services: &Services) -> Value {
 }
 
 impl NodeStatus {
-    pub(crate) fn network_health(&self) -> NetworkHealth {
+    pub(crate) fn health(&self) -> Health {
         let meta = self.member.meta().borrow().clone();
-        NetworkHealth::of(&meta, &self.network, self.gossip.get())
+        let network = NetworkHealth::of(self.node, &meta, &self.network, self.gossip.get());
+        let full = self.member.room().full_nodes().into_iter().collect();
+        Health { network, full, reports: self.reports.borrow().clone() }
     }
 
     /// Returns the nodes that gossip or a connection has recently shown to be alive.
@@ -232,10 +249,15 @@ impl NodeStatus {
     }
 
     /// Returns how many more nodes may fail, which is determined by the group with the fewest spare voters.
-    fn tolerates(&self, meta: &Meta, alive: &[NodeId]) -> usize {
+    pub(crate) fn tolerated_failures(&self, health: &Health) -> usize {
+        let meta = self.member.meta().borrow().clone();
+        self.tolerates(&meta, &self.alive(&meta), health)
+    }
+
+    fn tolerates(&self, meta: &Meta, alive: &[NodeId], health: &Health) -> usize {
         let spare = |group| {
             let voters = self.voters(meta, group);
-            let up = voters.iter().filter(|node| alive.contains(node)).count();
+            let up = voters.iter().filter(|node| alive.contains(node) && health.replicates(group, **node)).count();
             up.saturating_sub(voters.len() / 2 + 1)
         };
         meta.topology.all().map(spare).min().unwrap_or(0)
@@ -254,22 +276,23 @@ impl NodeStatus {
     }
 
     /// Describes the problems of the network and of the nodes, one on each line.
-    fn advice(&self, meta: &Meta, alive: &[NodeId], network: &NetworkHealth) -> Option<String> {
-        let is_silent = |node: &NodeId| self.network.heard(*node).is_some_and(|silent| silent > UNREACHABLE_AFTER);
-        let unreachable: Vec<NodeId> = network.running.iter().copied().filter(is_silent).collect();
-        let mut lines: Vec<String> = network.broken_links.iter().map(|(_, what)| what.clone()).collect();
-        lines.extend(unreachable.iter().map(|node| format!("{node} is running, but this node cannot connect to it")));
+    fn advice(&self, meta: &Meta, alive: &[NodeId], health: &Health) -> Option<String> {
+        let mut lines: Vec<String> =
+            health.network_faults().into_iter().chain(health.symptoms()).map(|(what, _)| what).collect();
+        lines.extend(
+            (health.lost_writes() > 0).then(|| "the cluster has lost writes that are in the log archive".into()),
+        );
+        lines.extend(health.has_archive_gap().then(|| "the log archive has a gap".into()));
         if !lines.is_empty() {
-            lines.push(LINK_REMEDY.into());
+            lines.push("commons doctor says what to do".into());
         }
-        lines.extend(network.dns_faults.iter().map(|what| format!("{what}; {DNS_REMEDY}")));
-        lines.extend(self.advice_on_nodes(meta, &[alive, &unreachable[..]].concat()));
+        lines.extend(self.advice_on_nodes(meta, alive, health));
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
 
-    fn advice_on_nodes(&self, meta: &Meta, alive: &[NodeId]) -> Option<String> {
-        let dead: Vec<_> =
-            meta.nodes.iter().filter(|row| !alive.contains(&row.node)).map(|row| row.node.to_string()).collect();
+    fn advice_on_nodes(&self, meta: &Meta, alive: &[NodeId], health: &Health) -> Option<String> {
+        let dead = meta.nodes.iter().filter(|row| state(row.node, alive, &health.network) == "dead");
+        let dead: Vec<_> = dead.map(|row| row.node.to_string()).collect();
         let full = self.member.room().full_nodes();
         if !full.is_empty() {
             let full: Vec<_> = full.iter().map(|node| node.to_string()).collect();
@@ -278,7 +301,7 @@ impl NodeStatus {
                 full.join(" and ")
             ));
         }
-        match (meta.nodes.len(), dead.is_empty(), self.tolerates(meta, alive)) {
+        match (meta.nodes.len(), dead.is_empty(), self.tolerates(meta, alive, health)) {
             (1 | 2, true, _) => Some("tolerates 0 failures; add one node with --join".into()),
             (_, false, 0) => Some(format!("tolerates 0 failures: {} is down; start it", dead.join(", "))),
             (_, false, _) => Some(format!("{} is down", dead.join(", "))),

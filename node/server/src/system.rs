@@ -94,9 +94,9 @@ table! { |node, call|
     RestoreStepRequest[audit_step] => reply(restores::step(&*node.router, &node.restore_steps, call).await?);
     ResumeTimersRequest[whole] => restores::resume(&*node.router, call).await;
 
-    NodesRequest => reply(nodes(&look_or_survey(&node.member, &call).await?));
-    GroupsRequest => reply(groups(&look_or_survey(&node.member, &call).await?));
-    MovesRequest => reply(moves(&look(&node.member, &call).await?));
+    NodesRequest => reply(nodes(&look_or_survey(&node.member, &call).await?, &node.status.health().network));
+    GroupsRequest => reply(groups(&look_or_survey(&node.member, &call).await?, &node.status.health().network));
+    MovesRequest => reply(moves(&look(&node.member, &call).await?, &node.status.health().network));
     DoctorRequest => reply(doctor(&node, &call).await?);
     PlanRequest => reply(admin::preview(&node.member, &call, decode(&call.body)?).await?);
     DrainRequest[whole] => {
@@ -111,7 +111,7 @@ table! { |node, call|
         let request: RemoveRequest = decode(&call.body)?;
         reply(set_state(&node.member, request.node, Some(Leave), request.force).await?)
     };
-    ForceRemoveRequest[unless_dry_run] => reply(force_remove(&node.member, decode(&call.body)?).await?);
+    ForceRemoveRequest[unless_dry_run] => reply(force_remove(&node.status, decode(&call.body)?).await?);
 
     SettingsRequest => reply(node.settings.list(decode(&call.body)?, &call).await?);
     SetSettingRequest[key_only] => {

@@ -69,8 +69,8 @@ async fn current_state(client: &Client, before: &DutyResponse) -> Result<DutyRes
     let replicas = shown.replicas + shown.leaving;
     // A dead node can be drained too, because the other nodes do the work.
     let state = match shown.state.as_str() {
-        "dead" if before.state == "draining" && replicas == 0 => "drained".into(),
-        "dead" => before.state.clone(),
+        "dead" | "unreachable" if before.state == "draining" && replicas == 0 => "drained".into(),
+        "dead" | "unreachable" => before.state.clone(),
         "working" => return Err(Failure::Run(format!("the drain of n{} was cancelled by an undrain", before.node))),
         other => other.to_string(),
     };

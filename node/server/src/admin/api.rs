@@ -31,9 +31,11 @@ pub struct NodesResponse {
 pub struct NodeInfo {
     /// The node's id.
     pub node: u64,
-    /// One of `working`, `draining`, `drained` and `leaving`, or `dead` if the node has not reported for a while.
+    /// One of `working`, `draining`, `drained` and `leaving`. A node that takes no part is `unreachable` if another node
+    /// still hears it, and otherwise `dead`.
     pub state: String,
-    /// Why the node is excluded from leading groups: `slow`, `stopping`, `full` or `clock`. Empty if it is not.
+    /// Why the node is excluded from leading groups: `slow`, `stopping`, `full`, `clock` or `network`. Empty if it is
+    /// not.
     pub yields: Vec<String>,
     /// How many groups the node leads.
     pub leads: u64,

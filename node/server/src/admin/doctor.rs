@@ -3,8 +3,8 @@
 use super::api::{DoctorResponse, Finding};
 use super::groups::{lag, leader};
 use super::moves::moves;
-use super::nodes::{heard, is_dead};
-use crate::network_health::{DNS_REMEDY, LINK_REMEDY, NetworkHealth};
+use super::nodes::{heard, is_dead, is_unreachable};
+use crate::health::{Health, LINK_REMEDY, NetworkHealth, Problem};
 use actors::system::parked::ParkedResponse;
 use cluster::exclusions::Exclusion;
 use cluster::meta::request::Overview;
@@ -18,19 +18,18 @@ const LAG_ENTRIES_MAX: u64 = 10_000;
 
 /// Returns all findings, the most severe first. `services` are those of this binary, and `parked` is the first page of
 /// dead letters.
-pub fn doctor(
-    seen: &Overview,
-    network: &NetworkHealth,
-    services: &[&str],
-    parked: Option<&ParkedResponse>,
-) -> DoctorResponse {
-    // These nodes look dead in the overview, but some node hears them.
-    let nodes = seen.meta.nodes.iter().map(|row| row.node);
-    let unreachable: Vec<NodeId> =
-        nodes.filter(|node| is_dead(seen, *node) && network.running.contains(node)).collect();
-    let mut findings = network_faults(network, &unreachable);
-    findings.extend([without_leader(seen, &unreachable), dead(seen, &unreachable), no_spare_voter(seen)].concat());
-    findings.extend([excluded(seen), stuck(seen)].concat());
+pub fn doctor(seen: &Overview, health: &Health, services: &[&str], parked: Option<&ParkedResponse>) -> DoctorResponse {
+    let (nodes, network) = (seen.meta.nodes.iter().map(|row| row.node), &health.network);
+    let unreachable: Vec<NodeId> = nodes.filter(|node| is_unreachable(seen, network, *node)).collect();
+    let error = |(what, mend): Problem| finding(ERROR, what, mend);
+    let mut findings: Vec<Finding> = health.network_faults().into_iter().map(error).collect();
+    findings.extend(unreachable.iter().map(|node| {
+        let what = format!("{node} is running, but unreachable");
+        finding(ERROR, what, format!("unless it is just starting or stopping, {LINK_REMEDY}"))
+    }));
+    findings.extend([without_leader(seen, &unreachable), dead(seen, network), excluded(seen)].concat());
+    findings.extend(health.symptoms().into_iter().map(error));
+    findings.extend([no_spare_voter(seen, health), stuck(seen, network)].concat());
     findings.extend(
         [behind(seen), mixed(seen), old_formats(seen), rotating(seen), idle(seen), unserved(seen, services)].concat(),
     );
@@ -50,16 +49,6 @@ fn list(of: impl IntoIterator<Item = impl ToString>) -> String {
     of.into_iter().map(|one| one.to_string()).collect::<Vec<_>>().join(", ")
 }
 
-fn network_faults(network: &NetworkHealth, unreachable: &[NodeId]) -> Vec<Finding> {
-    let links = network.broken_links.iter().map(|(_, what)| finding(ERROR, what.clone(), LINK_REMEDY));
-    let nodes = unreachable.iter().map(|node| {
-        let what = format!("{node} is running, but its reports do not arrive");
-        finding(ERROR, what, format!("unless it is just starting or stopping, {LINK_REMEDY}"))
-    });
-    let names = network.dns_faults.iter().map(|what| finding(ERROR, what.clone(), DNS_REMEDY));
-    links.chain(nodes).chain(names).collect()
-}
-
 fn without_leader(seen: &Overview, unreachable: &[NodeId]) -> Vec<Finding> {
     let without: Vec<GroupId> = seen.meta.topology.all().filter(|group| leader(seen, *group).is_none()).collect();
     if without.is_empty() {
@@ -72,7 +61,7 @@ fn without_leader(seen: &Overview, unreachable: &[NodeId]) -> Vec<Finding> {
             .into(),
         false if !unreachable.is_empty() => format!("first restore the connections to {}", list(unreachable)),
         false => format!(
-            "start {}, which loses no data. If that is impossible (the last writes may be lost): {}",
+            "start {} or repair the network, which loses no data. If that is impossible (the last writes may be lost): {}",
             list(&down),
             eviction::remedy(&seen.meta, &down)
         ),
@@ -80,9 +69,9 @@ fn without_leader(seen: &Overview, unreachable: &[NodeId]) -> Vec<Finding> {
     vec![finding(ERROR, format!("groups without a leader: {}", list(without.iter().map(|group| group.0))), remedy)]
 }
 
-fn dead(seen: &Overview, unreachable: &[NodeId]) -> Vec<Finding> {
+fn dead(seen: &Overview, network: &NetworkHealth) -> Vec<Finding> {
     let has_leaders = seen.meta.topology.all().all(|group| leader(seen, group).is_some());
-    let dead = seen.meta.nodes.iter().filter(|row| is_dead(seen, row.node) && !unreachable.contains(&row.node));
+    let dead = seen.meta.nodes.iter().filter(|row| is_dead(seen, row.node) && !network.running.contains(&row.node));
     let found = dead.map(|row| {
         let node = row.node;
         let what = match heard(seen, node) {
@@ -107,18 +96,24 @@ fn dead(seen: &Overview, unreachable: &[NodeId]) -> Vec<Finding> {
                 "start it; if it never comes back: commons remove {node}, with --force if too few nodes would be left"
             )
         };
-        finding(ERROR, what, remedy)
+        match network.dial_errors.get(&node) {
+            Some(why) => {
+                finding(ERROR, format!("{what} ({why})"), format!("{remedy}. If it is running, {LINK_REMEDY}"))
+            }
+            None => finding(ERROR, what, remedy),
+        }
     });
     found.collect()
 }
 
-/// Reports a cluster in which some group would lose its quorum if one more voter failed.
-fn no_spare_voter(seen: &Overview) -> Vec<Finding> {
+/// Reports a cluster in which some group would lose its quorum if one more replicating voter failed.
+fn no_spare_voter(seen: &Overview, health: &Health) -> Vec<Finding> {
     let spare = |group: GroupId| {
         let (_, report) = leader(seen, group)?;
         let conf = report.leads.as_ref()?;
         let node = |replica| seen.meta.topology.node_of(group, replica);
-        let up = conf.voters.iter().filter(|voter| node(**voter).is_some_and(|node| !is_dead(seen, node))).count();
+        let counts = |node| !is_dead(seen, node) && health.replicates(group, node);
+        let up = conf.voters.iter().filter(|voter| node(**voter).is_some_and(counts)).count();
         Some(up.saturating_sub(conf.voters.len() / 2 + 1))
     };
     match seen.meta.topology.all().filter_map(spare).min() {
@@ -128,7 +123,7 @@ fn no_spare_voter(seen: &Overview) -> Vec<Finding> {
         Some(0) => vec![finding(
             ERROR,
             "the cluster tolerates 0 failures: at least one group would lose its quorum".into(),
-            "start the nodes that are down, or wait for replica moves to finish (commons moves)",
+            "fix the other errors, or wait for replica moves to finish (commons moves)",
         )],
         _ => vec![],
     }
@@ -163,9 +158,13 @@ fn excluded(seen: &Overview) -> Vec<Finding> {
     found.collect()
 }
 
-fn stuck(seen: &Overview) -> Vec<Finding> {
-    let waits: BTreeSet<String> =
-        moves(seen).moves.into_iter().map(|shown| shown.waits_for).filter(|waits| waits.contains("down")).collect();
+fn stuck(seen: &Overview, network: &NetworkHealth) -> Vec<Finding> {
+    let waits: BTreeSet<String> = moves(seen, network)
+        .moves
+        .into_iter()
+        .map(|shown| shown.waits_for)
+        .filter(|waits| waits.contains("down") || waits.contains("unreachable"))
+        .collect();
     let found = waits
         .into_iter()
         .map(|waits| finding(WARNING, format!("replica moves wait for {waits}"), "`commons moves` shows the details"));

@@ -1,8 +1,10 @@
 //! `_.ForceRemove`, which removes nodes that are down and rebuilds the groups that lost their quorum with them.
 
 use super::{NO_ANSWER, REFUSED};
-use cluster::member::{EvictError, Member};
-use cluster::meta::eviction::Eviction;
+use crate::health::LINK_REMEDY;
+use crate::status::NodeStatus;
+use cluster::member::EvictError;
+use cluster::meta::eviction::{Eviction, names};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::ids::NodeId;
@@ -48,21 +50,34 @@ api_types! {
     }
 }
 
-pub(crate) async fn force_remove(member: &Member, request: ForceRemoveRequest) -> Result<ForceRemoveResponse, Error> {
+pub(crate) async fn force_remove(
+    status: &NodeStatus,
+    request: ForceRemoveRequest,
+) -> Result<ForceRemoveResponse, Error> {
+    let member = &status.member;
     let meta = member.meta().borrow().clone();
     let named: BTreeSet<NodeId> = request.nodes.iter().copied().map(NodeId).collect();
     if named.is_empty() {
         return Err(REFUSED.refuse("nodes: name the nodes that are down, such as [4, 5]"));
     }
     if let Some(unknown) = named.iter().find(|node| meta.node(**node).is_none() && !meta.removed.contains(node)) {
-        let known = cluster::meta::eviction::names(meta.nodes.iter().map(|row| &row.node), ", ");
+        let known = names(meta.nodes.iter().map(|row| &row.node), ", ");
         return Err(REFUSED.refuse(format!("{unknown} is not a node of this cluster; its nodes are {known}")));
     }
     // Before format 4, nodes hold no leases, so nothing would stop a removed node from serving if it came back.
     if meta.active < Format::V4 {
         return Ok(ForceRemoveResponse::default());
     }
-    let Some((eviction, wait)) = member.plan_eviction(&named).await.map_err(refusal)? else {
+    let planned = member.plan_eviction(&named).await;
+    // The plan takes every node that does not answer for lost, and so does the advice in its errors.
+    let running = names(&status.health().network.unreachable, ", ");
+    if !running.is_empty() && planned != Ok(None) {
+        return Err(REFUSED.refuse(format!(
+            "these nodes are running but unreachable: {running}. Nothing was changed. To lose no data, {LINK_REMEDY}. \
+             To give such a node up, stop it first"
+        )));
+    }
+    let Some((eviction, wait)) = planned.map_err(refusal)? else {
         return Ok(ForceRemoveResponse::default());
     };
     let response = describe(&eviction, wait);

@@ -2,22 +2,23 @@
 
 use super::api::{GroupInfo, GroupsResponse, ReplicaInfo};
 use super::nodes::is_dead;
+use crate::health::NetworkHealth;
 use cluster::meta::request::{GroupReport, Overview};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId};
 
 /// Lists all groups.
-pub fn groups(seen: &Overview) -> GroupsResponse {
-    GroupsResponse { groups: seen.meta.topology.all().map(|group| shown(seen, group)).collect() }
+pub fn groups(seen: &Overview, network: &NetworkHealth) -> GroupsResponse {
+    GroupsResponse { groups: seen.meta.topology.all().map(|group| shown(seen, network, group)).collect() }
 }
 
-fn shown(seen: &Overview, group: GroupId) -> GroupInfo {
+fn shown(seen: &Overview, network: &NetworkHealth, group: GroupId) -> GroupInfo {
     let leader = leader(seen, group);
     let replicas = seen.meta.topology.of(group).map(|placed| ReplicaInfo {
         replica: placed.replica.0,
         node: placed.node.0,
         role: match leader {
-            None if is_dead(seen, placed.node) => "down".into(),
+            None if is_dead(seen, placed.node) && !network.running.contains(&placed.node) => "down".into(),
             _ => role(leader.map(|(_, report)| report), placed).into(),
         },
         lag: leader.and_then(|(_, report)| lag(report, placed)).map_or(-1, |lag| lag as i64),

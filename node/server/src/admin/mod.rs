@@ -51,7 +51,7 @@ pub(crate) async fn examine(
 ) -> Result<DoctorResponse, Error> {
     let (seen, parked, losses) =
         futures::join!(look_or_survey(&status.member, call), parked(router, call), losses::findings(router, call));
-    let mut response = doctor::doctor(&seen?, &status.network_health(), services, parked.as_ref());
+    let mut response = doctor::doctor(&seen?, &status.health(), services, parked.as_ref());
     response.findings.extend(losses);
     response.findings.extend(router.clock_lead().map(clock::finding));
     Ok(response)

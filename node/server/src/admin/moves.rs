@@ -2,7 +2,8 @@
 
 use super::api::{MoveInfo, MovesResponse};
 use super::groups::{lag, leader};
-use super::nodes::{heard, is_dead};
+use super::nodes::{heard, is_dead, is_unreachable};
+use crate::health::NetworkHealth;
 use cluster::meta::request::{GroupReport, Overview};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId};
@@ -11,14 +12,16 @@ use wire::ids::{GroupId, NodeId};
 const NEAR: u64 = 64;
 
 /// Lists every replica that is being added or removed.
-pub fn moves(seen: &Overview) -> MovesResponse {
-    MovesResponse { moves: seen.meta.topology.placed.iter().filter_map(|placed| shown(seen, placed)).collect() }
+pub fn moves(seen: &Overview, network: &NetworkHealth) -> MovesResponse {
+    MovesResponse {
+        moves: seen.meta.topology.placed.iter().filter_map(|placed| shown(seen, network, placed)).collect(),
+    }
 }
 
-fn shown(seen: &Overview, placed: &Placement) -> Option<MoveInfo> {
+fn shown(seen: &Overview, network: &NetworkHealth, placed: &Placement) -> Option<MoveInfo> {
     let leader = leader(seen, placed.group).map(|(_, report)| report);
     let (step, percent) = step(seen, leader, placed)?;
-    let waits_for = waits_for(seen, leader, placed);
+    let waits_for = waits_for(seen, network, leader, placed);
     Some(MoveInfo {
         group: placed.group.0,
         replica: placed.replica.0,
@@ -66,10 +69,12 @@ fn percent(part: u64, whole: u64) -> i64 {
     }
 }
 
-fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) -> String {
+fn waits_for(seen: &Overview, network: &NetworkHealth, leader: Option<&GroupReport>, placed: &Placement) -> String {
     let Some(leader) = leader else { return "a leader of its group: see commons doctor".into() };
-    if placed.stage == ReplicaStage::Active && is_dead(seen, placed.node) {
-        return format!("{}, which is down: start it, or remove it", placed.node);
+    if placed.stage == ReplicaStage::Active
+        && let Some(absence) = absence(seen, network, placed.node)
+    {
+        return absence;
     }
     let full =
         heard(seen, placed.node).is_some_and(|h| h.report.yields.contains(&cluster::exclusions::Exclusion::Full));
@@ -77,33 +82,33 @@ fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) 
         return format!("free space on the disk of {}", placed.node);
     }
     if placed.stage == ReplicaStage::Leaving {
-        return waits_to_leave(seen, leader, placed);
+        return waits_to_leave(seen, network, leader, placed);
     }
     String::new()
 }
 
 /// Describes what a leaving replica waits for. It is removed once the remaining replicas no longer need it.
-fn waits_to_leave(seen: &Overview, leader: &GroupReport, placed: &Placement) -> String {
+fn waits_to_leave(seen: &Overview, network: &NetworkHealth, leader: &GroupReport, placed: &Placement) -> String {
     let group: GroupId = placed.group;
     let Some(conf) = leader.leads.as_ref() else { return String::new() };
-    let down: Vec<NodeId> = seen
-        .meta
-        .topology
-        .of(group)
-        .filter(|other| other.stage == ReplicaStage::Active && is_dead(seen, other.node))
-        .map(|other| other.node)
-        .collect();
+    let staying = seen.meta.topology.of(group).filter(|other| other.stage == ReplicaStage::Active);
+    let down: Vec<String> = staying.filter_map(|other| absence(seen, network, other.node)).collect();
     let coming = seen
         .meta
         .topology
         .of(group)
         .find(|other| other.stage == ReplicaStage::Active && !conf.voters.contains(&other.replica));
     match (down.is_empty(), coming) {
-        (false, _) => {
-            let down: Vec<String> = down.iter().map(NodeId::to_string).collect();
-            format!("{}, which is down: start it, or remove it", down.join(", "))
-        }
+        (false, _) => down.join("; "),
         (true, Some(coming)) => format!("the new replica on {}", coming.node),
         (true, None) => String::new(),
+    }
+}
+
+/// Describes a node that is down or unreachable, with the remedy.
+fn absence(seen: &Overview, network: &NetworkHealth, node: NodeId) -> Option<String> {
+    match is_unreachable(seen, network, node) {
+        true => Some(format!("{node}, which is running but unreachable: see commons doctor")),
+        false => is_dead(seen, node).then(|| format!("{node}, which is down: start it, or remove it")),
     }
 }

@@ -2,6 +2,7 @@
 
 use super::api::{NodeInfo, NodesResponse};
 use super::held;
+use crate::health::NetworkHealth;
 use cluster::meta::request::{AgedReport, Overview};
 use cluster::meta::{NodeRow, Services};
 use cluster::topology::ReplicaStage;
@@ -11,11 +12,11 @@ use wire::ids::NodeId;
 const DEAD_AFTER_MS: u64 = 2_500;
 
 /// Lists all nodes.
-pub fn nodes(seen: &Overview) -> NodesResponse {
-    NodesResponse { nodes: seen.meta.nodes.iter().map(|row| shown(seen, row)).collect() }
+pub fn nodes(seen: &Overview, network: &NetworkHealth) -> NodesResponse {
+    NodesResponse { nodes: seen.meta.nodes.iter().map(|row| shown(seen, network, row)).collect() }
 }
 
-fn shown(seen: &Overview, row: &NodeRow) -> NodeInfo {
+fn shown(seen: &Overview, network: &NetworkHealth, row: &NodeRow) -> NodeInfo {
     let heard = heard(seen, row.node);
     let count = |stage| {
         let on = seen.meta.topology.placed.iter().filter(|placed| placed.node == row.node && placed.stage == stage);
@@ -25,7 +26,13 @@ fn shown(seen: &Overview, row: &NodeRow) -> NodeInfo {
     let leads = heard.map_or(0, |heard| heard.report.groups.iter().filter(|group| group.leads.is_some()).count());
     NodeInfo {
         node: row.node.0,
-        state: if is_dead(seen, row.node) { "dead".into() } else { held(&seen.meta, row.node).state },
+        state: if is_unreachable(seen, network, row.node) {
+            "unreachable".into()
+        } else if is_dead(seen, row.node) {
+            "dead".into()
+        } else {
+            held(&seen.meta, row.node).state
+        },
         yields: yields.map(|reason| format!("{reason:?}").to_lowercase()).collect(),
         leads: if is_dead(seen, row.node) { 0 } else { leads as u64 },
         replicas: count(ReplicaStage::Active),
@@ -51,4 +58,9 @@ pub fn heard(seen: &Overview, node: NodeId) -> Option<&AgedReport> {
 /// Returns whether the node has not reported recently.
 pub fn is_dead(seen: &Overview, node: NodeId) -> bool {
     heard(seen, node).is_none_or(|heard| heard.age_ms > DEAD_AFTER_MS)
+}
+
+/// Returns whether some node hears this node, although its reports do not arrive or no node can connect to it.
+pub fn is_unreachable(seen: &Overview, network: &NetworkHealth, node: NodeId) -> bool {
+    network.unreachable.contains(&node) || (is_dead(seen, node) && network.running.contains(&node))
 }

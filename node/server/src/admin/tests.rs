@@ -2,6 +2,7 @@
 
 use super::api::PlanRequest;
 use super::{doctor, groups, held, moves, nodes, plan};
+use crate::health::{self, Health, NetworkHealth, Stalled};
 use actors::system::parked::{ParkedMessage, ParkedResponse};
 use cluster::consensus::Conf;
 use cluster::exclusions::Exclusion;
@@ -9,7 +10,7 @@ use cluster::meta::request::{AgedReport, GroupReport, Overview, PeerReport, Repo
 use cluster::meta::{DataKey, DesiredState, Meta, NodeRow, Services, controller};
 use cluster::topology::{ReplicaStage, Topology};
 use wire::Formats;
-use wire::ids::{Incarnation, Index, NodeId, ReplicaId, Term};
+use wire::ids::{GroupId, Incarnation, Index, NodeId, ReplicaId, Term};
 
 fn row(node: u64) -> NodeRow {
     NodeRow {
@@ -69,12 +70,12 @@ fn said(found: &super::api::DoctorResponse) -> String {
 fn a_healthy_cluster_has_no_findings_and_no_moves() {
     let seen = whole(3);
     assert_eq!(said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None)), "");
-    assert_eq!(moves::moves(&seen).moves, []);
+    assert_eq!(moves::moves(&seen, &Default::default()).moves, []);
     assert_eq!(plan::plan(&seen.meta, &PlanRequest::default()).unwrap().moves, []);
-    let all = nodes::nodes(&seen).nodes;
+    let all = nodes::nodes(&seen, &Default::default()).nodes;
     assert_eq!(all.iter().map(|node| (node.state.as_str(), node.replicas)).collect::<Vec<_>>(), [("working", 5); 3]);
     assert_eq!(all.iter().map(|node| node.leads).sum::<u64>(), 5);
-    let groups = groups::groups(&seen).groups;
+    let groups = groups::groups(&seen, &Default::default()).groups;
     assert_eq!(groups[1].replicas.iter().map(|replica| replica.lag).collect::<Vec<_>>(), [0, 10, 10]);
     assert!(groups.iter().flat_map(|group| &group.replicas).all(|replica| replica.role == "voter"));
 }
@@ -86,7 +87,7 @@ fn the_doctor_names_a_node_that_is_down_and_the_command_to_fix_it() {
     let found = said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None));
     assert!(found.contains("error: n3 (host3:7070) is down: it has not reported for 65 s (start it; if it never comes back: commons remove n3, with --force if too few nodes would be left)"), "{found}");
     assert!(found.contains("tolerates 0 failures"), "{found}");
-    assert_eq!(nodes::nodes(&seen).nodes[2].state, "dead");
+    assert_eq!(nodes::nodes(&seen, &Default::default()).nodes[2].state, "dead");
     seen.heard[1].report.yields = vec![Exclusion::Full];
     seen.meta.nodes[0].version = "2".into();
     let found = said(&doctor::doctor(&seen, &Default::default(), &["cache", "wallet"], None));
@@ -145,11 +146,12 @@ fn a_drain_lists_added_and_removed_replicas_and_what_blocks_them() {
     cluster::meta::desired_state::set(&mut seen.meta, NodeId(2), Some(DesiredState::Drain), false).unwrap();
     controller::plan(&mut seen.meta).unwrap();
     assert_eq!(
-        (held(&seen.meta, NodeId(2)).state.as_str(), nodes::nodes(&seen).nodes[1].leaving),
+        (held(&seen.meta, NodeId(2)).state.as_str(), nodes::nodes(&seen, &Default::default()).nodes[1].leaving),
         ("draining", leaves as u64)
     );
-    let steps =
-        |seen: &Overview, step: &str| moves::moves(seen).moves.iter().filter(|shown| shown.step == step).count();
+    let steps = |seen: &Overview, step: &str| {
+        moves::moves(seen, &Default::default()).moves.iter().filter(|shown| shown.step == step).count()
+    };
     assert_eq!((steps(&seen, "leaving"), steps(&seen, "placed")), (leaves, leaves));
     // A node that should receive a replica goes down. The blocked move then names that node.
     let to = seen
@@ -162,8 +164,11 @@ fn a_drain_lists_added_and_removed_replicas_and_what_blocks_them() {
         .max()
         .unwrap();
     seen.heard.iter_mut().filter(|heard| heard.report.node == to).for_each(|heard| heard.age_ms = 9000);
-    let waits = moves::moves(&seen).moves.into_iter().find(|shown| shown.node == to.0).unwrap().waits_for;
+    let waits =
+        moves::moves(&seen, &Default::default()).moves.into_iter().find(|shown| shown.node == to.0).unwrap().waits_for;
     assert!(waits.contains(&format!("{to}, which is down")) || waits.contains("a leader"), "{waits}");
+    let network = NetworkHealth { running: [to].into(), ..Default::default() };
+    assert!(moves::moves(&seen, &network).moves.iter().all(|shown| !shown.waits_for.contains("remove")));
 }
 
 #[test]
@@ -172,4 +177,27 @@ fn the_plan_gives_a_new_node_its_share_of_replicas() {
     let moves = plan::plan(&seen.meta, &PlanRequest { without: vec![], add: 1 }).unwrap().moves;
     assert!((3..=4).contains(&moves.len()), "15 replicas on 4 nodes: {moves:?}");
     assert!(moves.iter().all(|planned| planned.to == [4] && planned.from.len() == 1));
+}
+
+#[test]
+fn a_node_that_another_node_hears_is_not_called_down() {
+    let (mut seen, mut health) = (whole(5), Health::default());
+    seen.heard.truncate(3);
+    seen.heard.iter_mut().for_each(|heard| heard.report.groups.clear());
+    health.network.running.insert(NodeId(5));
+    let found = said(&doctor::doctor(&seen, &health, &[], None));
+    assert!(found.contains("n5 is running, but unreachable") && !found.contains("--force"), "{found}");
+    let nodes = nodes::nodes(&seen, &health.network).nodes;
+    assert_eq!([nodes[3].state.as_str(), nodes[4].state.as_str()], ["dead", "unreachable"]);
+}
+
+#[test]
+fn a_stalled_voter_is_no_redundancy() {
+    let mut health = Health::default();
+    health.network.running.insert(NodeId(3));
+    let stalled = vec![Stalled { group: GroupId(2), node: NodeId(3), seconds: 12 }];
+    health.reports.push(health::Report { stalled, ..Default::default() });
+    let found = said(&doctor::doctor(&whole(3), &health, &[], None));
+    assert!(found.contains("error: replicas on n3 have not advanced for 12 s, in groups 2"), "{found}");
+    assert!(found.contains("error: the cluster tolerates 0 failures"), "{found}");
 }

@@ -275,6 +275,7 @@ impl Opened {
             network: network.clone(),
             gossip,
             hot: router.hot(),
+            reports: Default::default(),
         };
         let status = Arc::new(status);
         let tenants = Tenants::new(Arc::new(router.clone()), Some(status.clone()));

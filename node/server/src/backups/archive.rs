@@ -3,6 +3,7 @@
 use super::schedule;
 use crate::admin::api::Finding;
 use actors::env::{Env, SystemEnv};
+use backup::archive::LostWrites;
 use backup::cut::{Agent, Archiver, Gap, OpenStore, Report};
 use cluster::group::Group;
 use cluster::meta::Meta;
@@ -11,7 +12,8 @@ use sdk::settings::{Setting, Settings, parse_duration};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
-use tokio::time::Instant;
+use tokio::time::{Instant, MissedTickBehavior};
+use wire::ids::ClusterId;
 use wire::{Format, Rfc3339};
 
 /// The setting that controls how often the log archive writes a restore point.
@@ -39,6 +41,8 @@ const GAP_WAIT_MAX: Duration = Duration::from_secs(3600);
 const LATE_MIN: Duration = Duration::from_secs(30);
 /// How long `commons doctor` reports a gap after it has ended.
 const GAP_REPORTED: Duration = Duration::from_secs(24 * 3600);
+/// How often the records of lost writes are counted while there are any.
+const RECOUNT_WAIT: Duration = Duration::from_secs(20);
 
 pub(super) struct Archive {
     agent: Agent,
@@ -56,6 +60,8 @@ struct State {
     on_since_ns: Option<i64>,
     /// When this node last completed a backup.
     backed_up_ns: i64,
+    /// The number of records of lost writes in the store.
+    losses: u64,
     /// When this node last completed a backup to end a gap, and how long the next such backup must wait.
     gap_backup: Option<(Instant, Duration)>,
 }
@@ -125,6 +131,34 @@ impl Archive {
         }
     }
 
+    /// Counts the records of lost writes while this node archives. A new record comes with a new gap, so the store of a
+    /// healthy cluster is listed only once.
+    pub(super) async fn count_losses(self: Arc<Archive>, cluster: ClusterId) {
+        let (mut ticker, mut counted, mut again) = (tokio::time::interval(TICK), None, None);
+        ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticker.tick().await;
+            let Some(location) = self.begun.borrow().clone() else {
+                self.state().losses = 0;
+                counted = None;
+                continue;
+            };
+            let current = Some((location.clone(), self.agent.archive_report().gap));
+            if counted == current && again.is_none_or(|again| Instant::now() < again) {
+                continue;
+            }
+            let listed = list_losses(&self.settings, &location, cluster).await.map(|losses| losses.len() as u64).ok();
+            (counted, again) = (current, (listed != Some(0)).then(|| Instant::now() + RECOUNT_WAIT));
+            if let Some(losses) = listed {
+                self.state().losses = losses;
+            }
+        }
+    }
+
+    pub(super) fn losses(&self) -> u64 {
+        self.state().losses
+    }
+
     /// Waits briefly for the archive's first restore point, so that the next backup can serve as the base from which
     /// the archived log is replayed.
     pub(super) async fn begun(&self, location: &str) {
@@ -165,6 +199,15 @@ impl Archive {
         let (what, remedy) = finding(report, self.point_age()?, every, SystemEnv.wall_ns())?;
         Some(Finding { severity: if is_damaged { "error" } else { "warning" }.into(), what, mend: remedy.into() })
     }
+}
+
+pub(super) async fn list_losses(
+    settings: &Arc<Settings>,
+    location: &str,
+    cluster: ClusterId,
+) -> Result<Vec<LostWrites>, backup::Error> {
+    let store = schedule::open(settings, location).await?;
+    LostWrites::list(&*store, &cluster.to_string()).await
 }
 
 /// Returns the problem and its remedy.

@@ -1,6 +1,6 @@
 //! Examines the log archive's files for `commons doctor`.
 
-use super::{Backups, schedule};
+use super::{Backups, archive};
 use crate::admin::api::Finding;
 use backup::archive::LostWrites;
 use backup::cut::Report;
@@ -58,10 +58,7 @@ impl Backups {
     async fn check_archive(&self, location: &str, deadline: Instant) -> (Checked, Report) {
         let at = Instant::now();
         let until = at + TIME_LIMIT.min(deadline.saturating_duration_since(at) / 2);
-        let list = async {
-            let store = schedule::open(&self.settings, location).await?;
-            LostWrites::list(&*store, &self.cluster.to_string()).await
-        };
+        let list = archive::list_losses(&self.settings, location, self.cluster);
         let (losses, report) = futures::join!(timeout_at(until, list), self.agent.check_archive(until));
         let losses = losses.unwrap_or_else(|_| Err(backup::Error::Store(format!("{location} did not answer in time"))));
         let failure = losses.as_ref().err().map(ToString::to_string);

@@ -41,7 +41,7 @@ pub struct Backups {
     archive: Arc<archive::Archive>,
     checked: watch::Sender<Option<archive_check::Checked>>,
     started: Instant,
-    tasks: [AbortHandle; 3],
+    tasks: [AbortHandle; 4],
 }
 
 /// The node's and the cluster's ids, and the secrets that a backup holds.
@@ -109,7 +109,12 @@ impl Backups {
                 pause.set(meta.borrow_and_update().backups.paused);
             }
         };
-        let tasks = [tokio::spawn(schedule.run()), tokio::spawn(archive.clone().run()), tokio::spawn(follow_pause)];
+        let tasks = [
+            tokio::spawn(schedule.run()),
+            tokio::spawn(archive.clone().run()),
+            tokio::spawn(archive.clone().count_losses(cluster)),
+            tokio::spawn(follow_pause),
+        ];
         let tasks = tasks.map(|task| task.abort_handle());
         let (checked, started) = (watch::Sender::new(None), Instant::now());
         Arc::new(Backups { agent, cluster, meta: member.meta(), settings, archive, checked, started, tasks })
@@ -123,6 +128,15 @@ impl Backups {
     /// Returns the age of the newest restore point in seconds, or 0 while the log archive is off.
     pub(crate) fn point_age_s(&self) -> u64 {
         self.archive.point_age().map_or(0, |age| age.as_secs())
+    }
+
+    /// Returns the number of unaccepted losses of archived writes if this node archives, and otherwise 0.
+    pub(crate) fn lost_writes(&self) -> u64 {
+        self.archive.losses()
+    }
+
+    pub(crate) fn has_archive_gap(&self) -> bool {
+        self.agent.archive_report().gap.is_some_and(|gap| gap.to_ns.is_none())
     }
 
     pub(crate) fn stop(&self) {

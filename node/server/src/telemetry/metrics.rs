@@ -4,6 +4,7 @@
 //! tree` show those.
 
 use super::{Observer, process};
+use crate::health::{Health, NetworkHealth};
 use crate::limiter::Counted;
 use crate::status::{Status, backup_age};
 use crate::{VERSION, admin};
@@ -22,6 +23,7 @@ use std::sync::PoisonError;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 use tokio::time::timeout;
+use wire::ids::NodeId;
 
 /// Metrics that need the disk or another node are omitted after this long, because a scrape matters most when those are
 /// failing.
@@ -87,8 +89,10 @@ impl Observer {
         self.network(sheet);
         super::providers::register(&self.providers, sheet.0);
         self.backups(sheet);
+        let health = self.status.health();
+        self.measured_health(sheet, &health);
         if let Ok(Ok(MetaResponse::Overview(overview))) = overview {
-            cluster(sheet, &overview);
+            cluster(sheet, &overview, &health.network);
         }
         if let Ok(Ok(Ok(waiting))) = waiting {
             backlog(sheet, &waiting);
@@ -187,6 +191,38 @@ impl Observer {
         }
     }
 
+    /// Adds the cluster's health as this node sees it, which needs no quorum.
+    fn measured_health(&self, sheet: &mut Sheet, health: &Health) {
+        let spare = self.status.tolerated_failures(health) as u64;
+        sheet.gauge("tolerated_failures", "How many more nodes may fail, counting only voters that replicate", spare);
+        let (me, nodes) = (self.status.node, self.nodes());
+        let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+        let by_node = |value: &dyn Fn(NodeId) -> usize| -> Vec<(&str, f64)> {
+            names.iter().zip(&nodes).map(|(name, node)| (name.as_str(), value(*node) as f64)).collect()
+        };
+        let links = by_node(&|to| health.network.broken_links.contains_key(&(me, to)).into());
+        sheet.gauges(
+            "link_broken",
+            "1 while the link from this node to a running node is broken or unreliable",
+            "to",
+            links,
+        );
+        let stalled = by_node(&|node| health.stalled_groups(node).len());
+        sheet.gauges("stalled_replicas", "Voters on a running node that do not advance", "holder", stalled);
+        let is_failing = health.network.dns_faults.contains_key(&me);
+        sheet.gauge("dns_failing", "1 while this node's lookups of other nodes fail or are slow", is_failing.into());
+        sheet.gauge(
+            "archive_gap",
+            "1 while the log archive has a gap that no backup has ended",
+            health.has_archive_gap().into(),
+        );
+        sheet.gauge(
+            "archive_lost_writes",
+            "Unaccepted losses of writes that the log archive still has",
+            health.lost_writes(),
+        );
+    }
+
     fn network(&self, sheet: &mut Sheet) {
         let links = self.status.network.counters();
         let dropped = links.raft_dropped_full + links.raft_dropped_unreachable + links.raft_dropped_too_long;
@@ -201,10 +237,11 @@ impl Observer {
 
 /// Adds the cluster-wide metrics. They are the same on every node that reaches the meta leader, so aggregate them with
 /// `max`, not `sum`.
-fn cluster(sheet: &mut Sheet, overview: &Overview) {
-    let (nodes, groups) = (admin::nodes::nodes(overview).nodes, admin::groups::groups(overview).groups);
+fn cluster(sheet: &mut Sheet, overview: &Overview, network: &NetworkHealth) {
+    let (nodes, groups) =
+        (admin::nodes::nodes(overview, network).nodes, admin::groups::groups(overview, network).groups);
     let count = |state| (state, nodes.iter().filter(|node| node.state == state).count() as f64);
-    let states = ["working", "draining", "drained", "leaving", "dead"].map(count);
+    let states = ["working", "draining", "drained", "leaving", "unreachable", "dead"].map(count);
     sheet.gauges("cluster_nodes", "Nodes of the cluster, by state", "state", states.into());
     let leaderless = groups.iter().filter(|group| group.leader == 0).count();
     sheet.gauge("cluster_leaderless_groups", "Groups without a leader", leaderless as u64);
@@ -214,7 +251,7 @@ fn cluster(sheet: &mut Sheet, overview: &Overview) {
     sheet.gauge(
         "cluster_moves",
         "Replicas that are being added or removed",
-        admin::moves::moves(overview).moves.len() as u64,
+        admin::moves::moves(overview, network).moves.len() as u64,
     );
 }
 

@@ -7,6 +7,7 @@ pub mod api;
 mod calls;
 mod certificates;
 mod fsyncs;
+mod health;
 mod logs;
 mod metrics;
 mod otlp;
@@ -33,6 +34,7 @@ use api::{
 use bytes::Bytes;
 use cluster::member::kind;
 use fsyncs::Fsyncs;
+use health::HealthMonitor;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -86,6 +88,7 @@ pub struct Observer {
     pub gate: Arc<AdmissionLimiter>,
     gauges: Vec<NodeGauge>,
     fsyncs: Arc<Fsyncs>,
+    health: Arc<HealthMonitor>,
     logs: Logs,
     exported: otlp::Counters,
     providers: Arc<sdk::provider::Providers>,
@@ -110,6 +113,8 @@ enum Question {
     Traced(Vec<fsyncs::Traced>),
     /// Asks for an account's recent calls. An older node refuses this query.
     RecentCalls(RecentCallsRequest),
+    /// Asks for the node's health report. Format 6 introduced it.
+    Health,
 }
 
 /// Returns the telemetry endpoints, for the catalogue.
@@ -145,10 +150,18 @@ impl Observer {
         if let Some(collector) = settings.otlp_endpoint.clone() {
             tasks.spawn(collector.export(tracer.clone(), status.cluster, status.node, exported.clone()));
         }
+        let health = Arc::new(HealthMonitor {
+            status: status.clone(),
+            router: node.router.clone(),
+            backups: node.backups.clone(),
+            measured: Default::default(),
+        });
+        tasks.spawn(health.clone().run());
         let observer = Arc::new(Observer {
             calls: Arc::new(Calls::new(tracer, settings)),
             gate: AdmissionLimiter::new(bounds),
             gauges,
+            health,
             fsyncs: fsyncs.clone(),
             logs: settings.logs.clone(),
             exported,
@@ -191,6 +204,7 @@ impl Observer {
             Question::Traces(asked) => json(&self.recent_calls(&asked)),
             Question::Logs(asked) => json(&self.logs.select(self.status.node, &asked)?),
             Question::RecentCalls(asked) => json(&self.calls.recent.select(self.status.node, &asked)),
+            Question::Health => json(&self.health.report()),
             Question::Load => json(&[self.load()]),
             Question::Certificate => json(&self.own_certificate().as_slice()),
             Question::Traced(entries) => {

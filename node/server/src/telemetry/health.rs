@@ -1,0 +1,129 @@
+//! Measures this node's part of the cluster's health, and collects the reports of the other nodes.
+//!
+//! Durations are counted in rounds, so that a node that was paused blames nobody for that time.
+
+use super::{ANSWER_WITHIN, Question, json};
+use crate::backups::Backups;
+use crate::health::progress::{Progress, pending};
+use crate::health::{OldestMessage, Report, Stalled, name_servers};
+use crate::status::{NodeStatus, Status};
+use actors::router::Router;
+use cluster::member::kind;
+use futures::future::join_all;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+use tokio::time::{Interval, MissedTickBehavior, interval};
+use wire::Format;
+use wire::ids::NodeId;
+
+const ROUND_SECONDS: u64 = 2;
+/// The outboxes are read less often, because that takes a seek for each service in each group.
+const OUTBOX_ROUND_SECONDS: u64 = 5;
+/// A message is stuck once it has stayed the oldest for this many rounds. That is longer than a failover takes.
+const STUCK_ROUNDS: u32 = 3;
+
+pub(super) struct HealthMonitor {
+    pub status: Arc<NodeStatus>,
+    pub router: Router,
+    pub backups: Arc<Backups>,
+    pub measured: watch::Sender<Report>,
+}
+
+fn rounds(seconds: u64) -> Interval {
+    let mut rounds = interval(Duration::from_secs(seconds));
+    rounds.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    rounds
+}
+
+impl HealthMonitor {
+    /// Each measurement has its own loop, because the fault that one of them finds may block another.
+    pub async fn run(self: Arc<Self>) {
+        futures::join!(self.watch_replicas(), self.watch_messages(), self.watch_name_servers(), self.exchange());
+    }
+
+    /// Returns this node's report.
+    pub fn report(&self) -> Report {
+        let (node, unready) = (self.status.node, self.status.ready().err());
+        let (lost_writes, has_archive_gap) = (self.backups.lost_writes(), self.backups.has_archive_gap());
+        Report { node, unready, lost_writes, has_archive_gap, ..self.measured.borrow().clone() }
+    }
+
+    async fn exchange(&self) {
+        let mut rounds = rounds(ROUND_SECONDS);
+        loop {
+            rounds.tick().await;
+            let is_fine = self.status.member.is_stopping() || self.status.ready().is_ok();
+            self.measured.send_modify(|report| {
+                report.unready_seconds = if is_fine { 0 } else { report.unready_seconds + ROUND_SECONDS };
+            });
+            let meta = self.status.member.meta().borrow().clone();
+            let others = meta.nodes.iter().filter(|row| row.node != self.status.node && meta.active >= Format::V6);
+            let asked: Vec<_> = others.map(|row| self.ask(row.node)).collect();
+            let answers = join_all(asked).await;
+            self.status.reports.send_replace(answers.into_iter().flatten().chain([self.report()]).collect());
+        }
+    }
+
+    async fn ask(&self, node: NodeId) -> Option<Report> {
+        let asked =
+            self.status.network.call(node, kind::OBSERVE, json(&Question::Health), Instant::now() + ANSWER_WITHIN);
+        serde_json::from_slice(&asked.await.ok()?).ok()
+    }
+
+    async fn watch_replicas(&self) {
+        let (mut rounds, mut progress) = (rounds(ROUND_SECONDS), Progress::default());
+        loop {
+            rounds.tick().await;
+            let views = self.status.member.group_views().await;
+            let (meta, running) = (self.status.member.meta().borrow().clone(), self.status.health().network.running);
+            // A node that is down is reported as such, and gets time to catch up when it returns.
+            let node_of =
+                |(group, replica)| meta.topology.node_of(group, replica).filter(|node| running.contains(node));
+            let watched = views.iter().flat_map(pending).filter(|(replica, _)| node_of(*replica).is_some());
+            let stalled = progress.record(watched, ROUND_SECONDS).into_iter();
+            let stalled = stalled
+                .filter_map(|(replica, seconds)| Some(Stalled { group: replica.0, node: node_of(replica)?, seconds }));
+            self.measured.send_modify(|report| report.stalled = stalled.collect());
+        }
+    }
+
+    async fn watch_messages(&self) {
+        let (mut rounds, mut last_sent, mut unchanged) = (rounds(OUTBOX_ROUND_SECONDS), None, 0);
+        rounds.reset();
+        loop {
+            rounds.tick().await;
+            let router = self.router.clone();
+            let Ok(Ok(oldest)) = tokio::task::spawn_blocking(move || router.oldest_message()).await else { continue };
+            let sent = oldest.as_ref().map(|message| message.sent);
+            unchanged =
+                if std::mem::replace(&mut last_sent, sent) == sent { STUCK_ROUNDS.min(unchanged + 1) } else { 0 };
+            let oldest = oldest.map(|message| OldestMessage {
+                service: message.to.service,
+                group: message.to.group,
+                seconds: message.age.as_secs(),
+                is_stuck: unchanged == STUCK_ROUNDS,
+            });
+            self.measured.send_modify(|report| report.oldest_message = oldest);
+        }
+    }
+
+    async fn watch_name_servers(&self) {
+        let mut rounds = rounds(ROUND_SECONDS);
+        loop {
+            rounds.tick().await;
+            let silent = match self.failing_address() {
+                Some(address) => name_servers::silent(&address).await,
+                None => Vec::new(),
+            };
+            self.measured.send_modify(|report| report.silent_name_servers = silent);
+        }
+    }
+
+    /// Returns a peer's address whose lookup fails or is slow on this node.
+    fn failing_address(&self) -> Option<String> {
+        let mut links = self.status.network.links().into_iter();
+        let ((_, peer), _) = links.find(|((from, _), link)| *from == self.status.node && link.dns_fault.is_some())?;
+        self.router.meta().node(peer).map(|row| row.listen.clone())
+    }
+}
