@@ -124,6 +124,28 @@ async fn survive_one(cluster: &Cluster, store: &str, fault: Fault) -> Result<()>
     cluster.settled(TIMEOUT).await
 }
 
+/// Cuts one node off again and again. After its second outage it must get no leaderships until its links are steady.
+pub async fn flapping_node() -> Result<()> {
+    let cluster = Cluster::start(Size { nodes: 3, groups: 5 }, Some(Network::make(3)?)).await?;
+    let network = cluster.network.as_ref().context("the cluster has no test network")?;
+    cluster.wait_until_idle(TIMEOUT).await?;
+    let leads = || async { Ok(cluster.led_by(2).await?.pop()) };
+    wait::until("the node to lead", TIMEOUT, leads).await?;
+    let mut rounds = Vec::new();
+    for _ in 0..4 {
+        [0, 1]
+            .into_iter()
+            .try_for_each(|other| network.drop_packets(other, 2, "").and(network.drop_packets(2, other, "")))?;
+        wait::pass(Duration::from_secs(4)).await;
+        network.heal()?;
+        wait::pass(Duration::from_secs(7)).await;
+        rounds.push(terms(&cluster).await?);
+    }
+    ensure!(rounds[1] == rounds[3], "leaders changed while the node came and went: {rounds:?}");
+    wait::until("the node to lead again", TIMEOUT, leads).await?;
+    cluster.check_no_panic()
+}
+
 /// Makes a large write and a transfer for every wallet, through each of the nodes. None of them is retried.
 async fn work(cluster: &Cluster, nodes: &[usize]) -> Result<()> {
     let write = async |node: usize, wallet: usize| {

@@ -1,7 +1,7 @@
 /* Calls on files that fail as a disk's do. Preloaded into a node:
  *
  *   FAIL_UNDER   only files whose path begins so
- *   FAIL_CALL    sync (fdatasync, fsync), write (write, pwrite64, pwrite) or rename
+ *   FAIL_CALL    sync (fdatasync, fsync), write (write, pwrite64, pwrite) or rename; with hang, syncs wait while armed
  *   FAIL_NTH     the nth such call after arming fails; FAIL_ALL=1: all from there on
  *   FAIL_ERRNO   with this error; without, the process is killed instead
  *   FAIL_ARM     nothing is counted before this file is there
@@ -54,6 +54,7 @@ static int fails(const char *call, int fd) { return armed(call) && concerns(fd) 
 static void slow(int fd) {
     const char *us = getenv("SLOW_SYNC_US");
     if (us && concerns(fd)) usleep(atoi(us));
+    while (armed("hang") && concerns(fd)) usleep(50000);
 }
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))

@@ -78,6 +78,18 @@ impl Failing {
         ])
     }
 
+    /// Makes a node's syncs of files below `under` wait for as long as the fault is armed.
+    pub fn hanging(setup: Setup, under: &Path) -> Result<(Setup, Failing)> {
+        let (library, arm) =
+            (library(setup.folder(), "failing", include_str!("failing.c"))?, setup.folder().join("armed"));
+        let setup = setup.env("LD_PRELOAD", library).env("FAIL_UNDER", under).env("FAIL_CALL", "hang");
+        Ok((setup.env("FAIL_ARM", &arm), Failing { arm }))
+    }
+
+    pub fn disarm(&self) -> Result<()> {
+        Ok(fs::remove_file(&self.arm)?)
+    }
+
     pub fn arm(&self) -> Result<()> {
         Ok(fs::write(&self.arm, "")?)
     }

@@ -5,6 +5,7 @@ mod bits;
 mod clock;
 mod failing;
 mod fast_forward;
+mod names;
 mod network;
 mod space;
 
@@ -12,5 +13,6 @@ pub use bits::{crc32, cut, flip, flip_in_largest_table, last_written_page, segme
 pub use clock::Clock;
 pub use failing::{Call, Failing, FailingCalls};
 pub use fast_forward::FastForward;
+pub use names::NameServers;
 pub use network::{Cut, Network};
 pub use space::Namespace;

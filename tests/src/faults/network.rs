@@ -83,6 +83,12 @@ impl Network {
         self.at(number as u8 + 1).into()
     }
 
+    /// Gives the test process a further address on the bridge, which ends in `last`.
+    pub fn add_test_address(&self, last: u8) -> Result<IpAddr> {
+        ip(&["addr", "add", &format!("{}/24", self.at(last)), "dev", &self.bridge()])?;
+        Ok(self.at(last).into())
+    }
+
     fn at(&self, last: u8) -> Ipv4Addr {
         Ipv4Addr::new(10, 213, self.third_octet, last)
     }
