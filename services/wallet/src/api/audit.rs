@@ -65,6 +65,10 @@ api_types! {
         pub deleted: Option<Rfc3339>,
         /// The time of the read.
         pub now: Rfc3339,
+        /// The latest time on this page of a transaction that belongs to no transfer, as a correction by hand does.
+        pub last_adjustment: Option<Rfc3339>,
+        /// Whether a deleted wallet with this id may have had transactions that were dated after its deletion.
+        pub was_misdated: bool,
     }
 
     /// One half (the debit or the credit) of a transfer, with the state of the transfer in the wallet that recorded it.
@@ -121,6 +125,32 @@ api_types! {
 
     /// The remedy was applied, or was no longer needed.
     pub struct RepairResponse {}
+
+    /// Record that the other wallet of a transfer has left its correction to the operator.
+    pub struct NoteReportRequest {
+        /// The wallet's id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The transfer's id.
+        #[schemars(transform = TRANSFER_ID.on())]
+        pub transfer_id: String,
+    }
+
+    /// Read what `NoteReport` has recorded.
+    pub struct WasReportedRequest {
+        /// The wallet's id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The transfer's id.
+        #[schemars(transform = TRANSFER_ID.on())]
+        pub transfer_id: String,
+    }
+
+    /// What a wallet knows about the report of a transfer.
+    pub struct WasReportedResponse {
+        /// Whether the transfer was reported.
+        pub reported: bool,
+    }
 }
 
 /// What an audit does about a transfer. It is stored, so the order of the variants must not change.

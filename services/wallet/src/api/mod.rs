@@ -41,6 +41,10 @@ endpoints! { wallet:
         internal settles Command Flush(FlushRequest)   -> FlushResponse,  key id;
         internal settles Command Repair(RepairRequest) -> RepairResponse, key id;
     }
+    since(Format::V6) {
+        internal Command NoteReport(NoteReportRequest) -> RepairResponse,      key id;
+        internal Query WasReported(WasReportedRequest) -> WasReportedResponse, key id;
+    }
 }
 
 /// The wallet every account has without creating it.

@@ -94,6 +94,9 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
             let now = tx.now();
             tx.put_until(&DELETED, &now, now.plus(DELETION_KEPT))?;
             tx.delete_table(&REPAIRS);
+            if tx.is_active(Format::V6) && may_be_misdated(tx, &wallet)? {
+                tx.put(&MISDATED, &())?;
+            }
         }
         tx.delete(&WALLET)?;
         tx.delete_table(&SHOWN);
@@ -101,6 +104,18 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
         tx.delete_table(&HOLDS);
     }
     Ok(DeleteResponse {})
+}
+
+/// Whether a transaction is dated in the future, as after an import from a cluster whose clock was ahead. A long history
+/// that began before the last import or restore is assumed to have one.
+fn may_be_misdated(tx: &Tx, wallet: &Wallet) -> Result<bool> {
+    let imported = Time(tx.history()?.saturating_mul(1000));
+    if imported == Time::default() {
+        return Ok(false);
+    }
+    let is_long = wallet.entries > BATCH as u64;
+    let first = entries(tx, 0..wallet.entries, true)?;
+    Ok(first.iter().any(|(_, entry, _)| entry.created > tx.now() || (is_long && entry.created < imported)))
 }
 
 /// Whether any transaction belongs to a transfer. A long history is assumed to have one.

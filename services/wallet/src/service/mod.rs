@@ -10,11 +10,11 @@ pub mod rows;
 mod transfer;
 
 use crate::api::*;
-use audit::{audit_lost_writes, flush, halves, repair};
+use audit::{audit_lost_writes, flush, halves, note_report, repair, was_reported};
 use commands::{balance, create, credit, debit, delete, list, read};
 use history::{statement, transactions};
 use holds::{authorize, capture, holds, void};
-use rows::{DELETED, HIDDEN, HOLDS, KEYS, REPAIRS, SENT, SHOWN, WALLET};
+use rows::{DELETED, HIDDEN, HOLDS, KEYS, MISDATED, REPAIRS, REPORTED, SENT, SHOWN, WALLET};
 use sdk::Service;
 use sdk::end_user::Audience::SignedIn;
 use transfer::{accept, finish, refund, transfer};
@@ -54,6 +54,8 @@ pub fn service() -> Service {
         .table(&SENT)
         .row(&DELETED)
         .table(&REPAIRS)
+        .table(&REPORTED)
+        .row(&MISDATED)
         .command(create)
         .query(read)
         .query(balance)
@@ -75,6 +77,8 @@ pub fn service() -> Service {
         .query(halves)
         .command(flush)
         .command(repair)
+        .command(note_report)
+        .query(was_reported)
         .user_handler(SignedIn, end_users::read)
         .user_handler(SignedIn, end_users::balance)
         .user_handler(SignedIn, end_users::transactions)

@@ -23,6 +23,12 @@ pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version
 pub static DELETED: Row<Time> = Row::new("deleted").expiring();
 /// What audits have done about transfers, by transfer id. It exists since format 5.
 pub static REPAIRS: Table<String, Repaired> = Table::new("repairs");
+/// The transfers that their other wallet has reported. If that wallet loses its report, while the operator's correction
+/// survives in this one, this row survives too. It exists since format 6.
+pub static REPORTED: Table<String, ()> = Table::new("reported");
+/// Exists if a wallet with this id was deleted while it may have had transactions dated in the future. Times then do
+/// not show whether a transfer came before that deletion. It is written since format 6.
+pub static MISDATED: Row<()> = Row::new("misdated");
 
 /// How long the deletion of a wallet is recorded.
 pub const DELETION_KEPT: Duration = Duration::from_secs(7 * 86_400);

@@ -4,6 +4,7 @@ use super::holds::authorize;
 use super::transfers::{in_flight, request, transfer};
 use super::*;
 use sdk::Format;
+use service_wallet::internals::rows::{REPAIRS, WALLET};
 use service_wallet::internals::{AuditLostWritesRequest, Finding, HalvesRequest, Remedy, RepairRequest};
 use service_wallet::reconcile;
 use std::time::Duration;
@@ -25,7 +26,10 @@ fn after_losing(wallets: &[&str]) -> AuditLostWritesRequest {
 
 /// Returns a sandbox in which wallet `a` has 10 and wallet `b` has nothing.
 fn two() -> Sandbox {
-    let on = wallets();
+    two_in(wallets())
+}
+
+fn two_in(on: Sandbox) -> Sandbox {
     ["a", "b"].into_iter().for_each(|id| drop(create(&on, id).unwrap()));
     credit(&on, "a", 10).unwrap();
     on.advance(MINUTE);
@@ -260,4 +264,76 @@ fn long_histories_and_more_transfers_than_fit_into_memory_are_covered() {
     }
     assert_eq!(audit_with(&on, after_losing(&["a"])).len(), 30);
     assert_eq!(balances(&on), (680, 330));
+}
+
+/// Like [`two`]. `Sandbox::reconcile` then runs `edit` on every wallet, which makes changes that no endpoint can.
+fn two_with(edit: fn(&mut sdk::Tx) -> Result<Vec<String>>) -> Sandbox {
+    two_in(Sandbox::new(service().reconcile(WALLET.name(), edit)))
+}
+
+#[test]
+fn a_transfer_that_was_corrected_by_hand_is_not_repaired_after_its_report_is_lost() {
+    let on = two_with(|tx| tx.delete_at(&REPAIRS, &LOST_ID.to_string()).map(|()| vec![]));
+    lose_debit(&on, "a");
+    debit(&on, "b", 1).unwrap();
+    assert_audit(&on, (10, 3), false, "hold 4 too much");
+    debit(&on, "a", 4).unwrap();
+    // The payee goes back to before its debit and the report.
+    on.reconcile().unwrap();
+    credit(&on, "b", 1).unwrap();
+    assert_audit(&on, (6, 4), false, "hold 4 too much");
+}
+
+/// Returns wallets that were imported with a transfer of 4 from a cluster whose clock was 100 days ahead.
+fn imported_from_the_future() -> Sandbox {
+    let on = two_with(|tx| {
+        for table in [&SHOWN, &HIDDEN] {
+            for (number, entry) in tx.scan(table).take(10)? {
+                tx.put_at(table, &number, &Entry { created: entry.created.plus(100 * DAY), ..entry })?;
+            }
+        }
+        Ok(vec![])
+    });
+    transfer(&on, "a", "b", 4).unwrap();
+    on.reconcile().unwrap();
+    on.set_history(MINUTE.as_micros() as i64);
+    on
+}
+
+#[test]
+fn a_transfer_dated_in_the_future_is_not_paid_again_to_a_wallet_that_was_deleted() {
+    for (format, days) in [(Format::V5, 0), (Format::V6, 101)] {
+        let on = imported_from_the_future();
+        on.set_format(format);
+        delete(&on, "b").unwrap();
+        create(&on, "b").unwrap();
+        credit(&on, "b", 1).unwrap();
+        on.advance(days * DAY);
+        assert_audit(&on, (6, 1), false, "unless that half was deleted");
+    }
+}
+
+#[test]
+fn a_transfer_dated_in_the_future_hides_no_later_loss() {
+    let on = imported_from_the_future();
+    lose_credit(&on, "nobody");
+    on.advance(8 * DAY);
+    let findings = on.call(after_losing(&["nobody"])).unwrap().findings;
+    assert!(matches!(&findings[..], [one] if one.what.contains("hold 4 too little")), "{findings:?}");
+}
+
+#[test]
+fn a_transfer_from_format_4_is_repaired_unless_it_may_have_been_corrected_by_hand() {
+    for (is_corrected, words) in [(false, "was credited again"), (true, "hold 4 too little")] {
+        let on = two();
+        on.set_format(Format::V4);
+        credit(&on, "b", 1).unwrap();
+        on.advance(MINUTE);
+        lose_credit(&on, "b");
+        if is_corrected {
+            credit(&on, "b", 4).unwrap();
+        }
+        on.set_format(Format::V6);
+        assert_audit(&on, (6, 5), !is_corrected, words);
+    }
 }

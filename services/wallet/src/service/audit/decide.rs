@@ -32,11 +32,23 @@ fn is_of_format_5(half: &Half) -> bool {
 pub struct Context {
     pub account: Arc<str>,
     pub request: AuditLostWritesRequest,
-    /// The time of the account's newest transfer half (a debit or a credit).
+    /// The time of the account's newest transfer half (a debit or a credit) that is not dated in the future.
     pub newest: Time,
+    /// Whether a half is dated in the future. The clock that dated it has also made records of deletions expire early.
+    pub was_clock_ahead: bool,
+    /// Whether format 6 is active, so that every node knows about adjustments and notes of reports.
+    pub has_format_6: bool,
 }
 
 impl Context {
+    /// Takes the date of a half into account, which was read at `now`.
+    pub fn add_date(&mut self, created: Time, now: Time) {
+        match created > now.plus(CLOCK_MARGIN) {
+            true => self.was_clock_ahead = true,
+            false => self.newest = self.newest.max(created),
+        }
+    }
+
     fn group_of(&self, wallet: &str) -> u16 {
         wire::slot::owner(self.request.groups, &self.account, "wallet", wallet).0 as u16
     }
@@ -76,6 +88,8 @@ pub struct History {
     pub first_entry: Option<Time>,
     pub deleted: Option<Time>,
     pub now: Time,
+    pub last_adjustment: Option<Time>,
+    pub was_misdated: bool,
 }
 
 /// Whether a wallet was deleted after a transfer.
@@ -89,15 +103,18 @@ enum Deleted {
 impl Side {
     /// Whether this wallet, whose id is `wallet`, was deleted after the other wallet recorded `half`.
     fn deleted_after(&self, half: &Half, wallet: &str, context: &Context) -> Deleted {
-        let History { first_entry, deleted, now } = self.history;
+        let History { first_entry, deleted, now, was_misdated, .. } = self.history;
         let is_earlier = |time: Time| time.plus(CLOCK_MARGIN) < half.created;
         let would_be_recorded = is_of_format_5(half)
             && now.plus(CLOCK_MARGIN) < half.created.plus(DELETION_KEPT)
+            && !context.was_clock_ahead
             && !context.was_emptied(wallet);
         if self.half.is_some() {
             Deleted::No
         } else if deleted.is_some_and(|deleted| deleted >= half.created) {
             Deleted::Yes
+        } else if was_misdated || half.created > now.plus(CLOCK_MARGIN) {
+            Deleted::Unknown
         } else if first_entry.is_some_and(is_earlier) || (would_be_recorded && deleted.is_none_or(is_earlier)) {
             Deleted::No
         } else {
@@ -116,8 +133,13 @@ impl Transfer {
         let deleted = other.deleted_after(half, other_id, context);
         // Do not move money if the operator may have corrected the balances by hand. That is possible after an audit
         // has reported the transfer, or after a loss under an older release, whose manual told operators to do so.
+        // Such a correction is a later `Credit` or `Debit` in one of the wallets.
         let is_reported = half.remedy.is_some_and(is_report);
-        let may_move_money = is_of_format_5(half) && !context.request.lost.is_empty();
+        let is_unadjusted =
+            |side: &Side| side.history.last_adjustment.is_none_or(|last| last.plus(CLOCK_MARGIN) < half.created);
+        let is_uncorrected =
+            is_of_format_5(half) || (context.has_format_6 && is_unadjusted(own) && is_unadjusted(other));
+        let may_move_money = is_uncorrected && !context.request.lost.is_empty();
         let is_recent = half.created.plus(UNCERTAIN_WITHIN) >= context.newest;
         let remedy = match deleted {
             _ if half.in_flight && is_credited => Remedy::Finish,
@@ -162,12 +184,12 @@ impl Transfer {
     }
 }
 
-fn is_report(remedy: Remedy) -> bool {
+pub fn is_report(remedy: Remedy) -> bool {
     matches!(remedy, Remedy::Report | Remedy::ReportUncertain)
 }
 
 /// Returns the id of the wallet that recorded `half`, and the id of the other wallet.
-fn ends(half: &Half) -> (&str, &str) {
+pub fn ends(half: &Half) -> (&str, &str) {
     if half.amount < 0 { (&half.from_id, &half.to_id) } else { (&half.to_id, &half.from_id) }
 }
 

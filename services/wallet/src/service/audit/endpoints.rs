@@ -1,5 +1,6 @@
 //! The query and the commands through which an audit reads and repairs a single wallet.
 
+use super::decide::{ends, is_report};
 use crate::api::audit::*;
 use crate::api::{FinishRequest, RefundRequest};
 use crate::service::commands::{Change, record};
@@ -12,12 +13,15 @@ pub fn halves(view: &View, req: HalvesRequest) -> Result<HalvesResponse> {
     let batch = entries(view, req.from..u64::MAX, true)?;
     let next = batch.last().filter(|_| batch.len() == BATCH).map_or(0, |(number, ..)| number + 1);
     let halves = batch.iter().filter_map(|(number, entry, _)| half(view, *number, entry).transpose());
+    let adjustments = batch.iter().filter(|(_, entry, _)| !entry.metadata.contains_key("transfer_id"));
     Ok(HalvesResponse {
         halves: halves.collect::<Result<_>>()?,
         next,
         first_entry: entry(view, 0)?.map(|first| first.created),
         deleted: view.get(&DELETED)?,
         now: view.now(),
+        last_adjustment: adjustments.map(|(_, entry, _)| entry.created).max(),
+        was_misdated: view.get(&MISDATED)?.is_some(),
     })
 }
 
@@ -35,6 +39,7 @@ pub fn repair(tx: &mut Tx, req: RepairRequest) -> Result<RepairResponse> {
     if half(tx, number, &entry)?.as_ref() != Some(&req.half) {
         return Ok(RepairResponse {});
     }
+    let other = ends(&req.half).1.to_string();
     let Half { transfer_id, from_id, to_id, repairs, .. } = req.half;
     let (amount, Entry { reference, metadata, .. }) = (entry.amount.abs(), entry);
     match remedy {
@@ -57,7 +62,18 @@ pub fn repair(tx: &mut Tx, req: RepairRequest) -> Result<RepairResponse> {
         Remedy::Resend | Remedy::Reverse => remedy = Remedy::Report,
     }
     tx.put_at(&REPAIRS, &transfer_id, &Repaired { count: repairs + 1, last: remedy })?;
+    if is_report(remedy) && tx.is_active(sdk::Format::V6) {
+        tx.send(NoteReportRequest { id: other, transfer_id })?.or_parked();
+    }
     Ok(RepairResponse {})
+}
+
+pub fn note_report(tx: &mut Tx, req: NoteReportRequest) -> Result<RepairResponse> {
+    tx.put_at(&REPORTED, &req.transfer_id, &()).map(|()| RepairResponse {})
+}
+
+pub fn was_reported(view: &View, req: WasReportedRequest) -> Result<WasReportedResponse> {
+    Ok(WasReportedResponse { reported: view.get_at(&REPORTED, &req.transfer_id)?.is_some() })
 }
 
 /// Converts a transaction to one half (the debit or the credit) of a transfer, if it belongs to a transfer.

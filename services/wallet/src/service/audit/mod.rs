@@ -16,11 +16,11 @@
 mod decide;
 mod endpoints;
 
-pub use endpoints::{flush, halves, repair};
+pub use endpoints::{flush, halves, note_report, repair, was_reported};
 
 use crate::api::audit::*;
 use crate::api::{INVALID_ACCOUNT, INVALID_AMOUNT, ListRequest};
-use decide::{Context, History, Side, Transfer};
+use decide::{Context, History, Side, Transfer, ends};
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -34,7 +34,13 @@ const CONCURRENCY: usize = 16;
 type Candidates = BTreeMap<String, [String; 2]>;
 
 pub async fn audit_lost_writes(cx: Cx, req: AuditLostWritesRequest) -> Result<AuditLostWritesResponse> {
-    let mut context = Context { account: cx.account(), request: req, newest: Time::default() };
+    let mut context = Context {
+        account: cx.account(),
+        request: req,
+        newest: Time::default(),
+        was_clock_ahead: false,
+        has_format_6: cx.is_active(sdk::Format::V6),
+    };
     let (mut findings, mut next) = (vec![], Some(String::new()));
     while let Some(first_id) = next {
         let candidates;
@@ -64,8 +70,8 @@ async fn find_candidates(cx: &Cx, context: &mut Context, first_id: &str) -> Resu
         is_pinned: bool,
     }
     let (mut sums, mut end) = (BTreeMap::<String, Sum>::new(), None::<String>);
-    let mut add = |half: Half| {
-        context.newest = context.newest.max(half.created);
+    let mut add = |half: Half, now: Time| {
+        context.add_date(half.created, now);
         let is_pinned = half.in_flight || half.remedy.is_some();
         let is_in_range = *half.transfer_id >= *first_id && end.as_ref().is_none_or(|end| half.transfer_id < *end);
         if !is_in_range || !(is_pinned || context.is_affected(&half)) {
@@ -85,7 +91,7 @@ async fn find_candidates(cx: &Cx, context: &mut Context, first_id: &str) -> Resu
     loop {
         let page = cx.call(ListRequest { limit: 1000, cursor }).await?;
         let ids: Vec<String> = page.accounts.into_iter().map(|wallet| wallet.id).collect();
-        read_wallets(cx, ids, |_, half| add(half)).await?;
+        read_wallets(cx, ids, |_, half, now| add(half, now)).await?;
         cursor = page.cursor;
         if cursor.is_empty() {
             break;
@@ -99,7 +105,7 @@ async fn observe(cx: &Cx, candidates: &Candidates) -> Result<BTreeMap<String, Tr
     let mut transfers: BTreeMap<String, Transfer> =
         candidates.keys().map(|id| (id.clone(), Transfer::default())).collect();
     let ids: BTreeSet<String> = candidates.values().flatten().cloned().collect();
-    let add = |wallet: &str, half: Half| {
+    let add = |wallet: &str, half: Half, _: Time| {
         if let Some(transfer) = transfers.get_mut(&half.transfer_id) {
             let side = if half.from_id == wallet { &mut transfer.payer } else { &mut transfer.payee };
             side.sum += i128::from(half.amount);
@@ -134,6 +140,15 @@ async fn apply_remedies(
         };
         repairs.extend(transfer.decide(context).filter(has_not_moved));
     }
+    for repair in &mut repairs {
+        if context.has_format_6 && matches!(repair.remedy, Remedy::Refund | Remedy::Resend | Remedy::Reverse) {
+            // A second loss may have erased the report in this wallet, but not the correction in the other one.
+            let (id, transfer_id) = (ends(&repair.half).1.into(), repair.half.transfer_id.clone());
+            if cx.call(WasReportedRequest { id, transfer_id }).await?.reported {
+                repair.remedy = Remedy::Report;
+            }
+        }
+    }
     // Repairs that pay money to a wallet run before those that take money from it.
     repairs.sort_by_key(|repair| repair.remedy);
     let (credits, debits) = repairs.split_at(repairs.partition_point(|repair| repair.remedy < Remedy::Reverse));
@@ -150,24 +165,26 @@ async fn apply_remedies(
     Ok(())
 }
 
-/// Calls `visit` for every transfer half in these wallets. A wallet's `History` is read together with its last page, so
-/// that it shows any deletion that happened between pages.
+/// Calls `visit` for every transfer half in these wallets, with the time of the read. A wallet's `History` is read
+/// together with its last page, so that it shows any deletion that happened between pages.
 async fn read_wallets(
     cx: &Cx,
     ids: Vec<String>,
-    mut visit: impl FnMut(&str, Half),
+    mut visit: impl FnMut(&str, Half, Time),
 ) -> Result<BTreeMap<String, History>> {
     let mut waiting: VecDeque<HalvesRequest> = ids.into_iter().map(|id| HalvesRequest { id, from: 0 }).collect();
-    let mut histories = BTreeMap::new();
+    let mut histories = BTreeMap::<String, History>::new();
     while !waiting.is_empty() {
         let requests: Vec<HalvesRequest> = waiting.drain(..waiting.len().min(CONCURRENCY)).collect();
         let pages = cx.call_all(&requests).await;
         for (request, page) in requests.into_iter().zip(pages) {
-            let HalvesResponse { halves, next, first_entry, deleted, now } = page?;
-            halves.into_iter().for_each(|half| visit(&request.id, half));
-            match next {
-                0 => drop(histories.insert(request.id, History { first_entry, deleted, now })),
-                next => waiting.push_front(request.from(next)),
+            let HalvesResponse { halves, next, first_entry, deleted, now, last_adjustment, was_misdated } = page?;
+            halves.into_iter().for_each(|half| visit(&request.id, half, now));
+            let history = histories.entry(request.id.clone()).or_default();
+            let last_adjustment = last_adjustment.max(history.last_adjustment);
+            *history = History { first_entry, deleted, now, last_adjustment, was_misdated };
+            if next != 0 {
+                waiting.push_front(request.from(next));
             }
         }
     }
