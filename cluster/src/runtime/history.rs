@@ -18,6 +18,9 @@ const STEP: u64 = 1 << 40;
 /// would be lost with a group that is rebuilt empty.
 pub fn begin_history(store: &ReplicaStore, now_ns: i64) -> Result<Op, Error> {
     let before = mark(store, WRITER)?.map_or(0, |mark| mark.epoch);
+    // Some counters start at the group's time, which can be ahead of this machine's clock.
+    let latest_ns = store.view(fence::marks_in)?.iter().map(|(_, mark)| mark.now_ns).max().unwrap_or(0);
+    let before = before.max(u64::try_from(latest_ns / 1000).unwrap_or(0));
     Ok(fence::put(WRITER, Mark { epoch: next(before, now_ns), n: 0, now_ns: 0 }))
 }
 

@@ -96,3 +96,19 @@ fn an_interrupted_rebuild_is_not_opened_at_startup_and_can_be_resumed() {
     old.destroy().expect("destroyed");
     assert_eq!(opened(), into);
 }
+
+#[test]
+fn a_new_history_begins_after_the_time_of_the_group_even_if_the_clock_is_behind() {
+    use super::fence::{Mark, mark, put};
+    use storage::replica::{Applied, Round};
+    let store = founded().stores[&GroupId(1)].clone();
+    let write = |op: storage::state::Op| {
+        let (mut state, mut round) = (store.state(), Round::new());
+        state.applied.0 += 1;
+        round.apply(&store, Applied { index: state.applied, term: state.applied_term, conf_state: None }, [op]);
+        round.write().expect("written");
+    };
+    write(put("event", Mark { epoch: 1, n: 0, now_ns: 9_000_000 }));
+    write(super::begin_history(&store, 1_000).expect("read"));
+    assert!(mark(&store, "~history").expect("read").is_some_and(|history| history.epoch > 9_000));
+}

@@ -120,4 +120,5 @@ pub fn without_endpoints() -> Service {
         .row(&webhook::HOOKED)
         .row(&offers::RECIPIENTS)
         .row(&positions::JUMPS)
+        .row(&positions::FLOOR)
 }

@@ -2,7 +2,7 @@
 //!
 //! A position is normally an event's sequence number. If a topic loses writes, as in a restore, it reuses the lost
 //! sequence numbers for new events. A trigger whose position is stored in another Raft group would skip those events.
-//! Their positions therefore jump ahead to the [history number](Read::history), which is the time of the restore, while
+//! Their positions therefore jump at least to the [history number](Read::history), which is the time of the restore, while
 //! their sequence numbers stay consecutive.
 
 use sdk::Format;
@@ -10,6 +10,9 @@ use sdk::prelude::*;
 
 /// The jumps in the topic's positions. The row exists only after a restore, a recovery or an import.
 pub static JUMPS: Row<Jumps> = Row::new("position_jumps");
+/// The next position of a deleted topic, for as long as it is ahead of the time from which a new topic starts. That
+/// happens after a restore with a clock that was behind. The row exists since format 6.
+pub static FLOOR: Row<u64> = Row::new("position_floor").expiring();
 
 /// The sequence number and the position of the first event after each jump, oldest first.
 #[derive(Default, Serialize, Deserialize)]
@@ -43,8 +46,22 @@ pub fn skip_lost(tx: &mut Tx, next: u64) -> Result<()> {
     }
     let mut jumps = tx.get_or_default(&JUMPS)?;
     if jumps.position(next) < history {
-        jumps.0.push((next, history));
+        jumps.0.push((next, history.max(tx.get_or_default(&FLOOR)?).max(micros(tx))));
         tx.put(&JUMPS, &jumps)?;
     }
     Ok(())
+}
+
+/// Runs `delete`, and makes sure that a new topic of this name repeats no position of the events before `next`.
+pub fn delete_topic(tx: &mut Tx, next: u64, delete: fn(&mut Tx) -> Result<()>) -> Result<()> {
+    let floor = tx.get(&JUMPS)?.map_or(0, |jumps| jumps.position(next)).max(tx.get_or_default(&FLOOR)?);
+    delete(tx)?;
+    if floor > micros(tx) && tx.is_active(Format::V6) {
+        tx.put_until(&FLOOR, &floor, Time((floor as i64).saturating_mul(1000)))?;
+    }
+    Ok(())
+}
+
+fn micros(tx: &Tx) -> u64 {
+    u64::try_from(tx.now().0 / 1000).unwrap_or(0)
 }

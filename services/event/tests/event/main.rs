@@ -234,3 +234,23 @@ fn each_refusal_names_its_reason() {
         NO_GROUP,
     );
 }
+
+#[test]
+fn a_topic_whose_positions_are_ahead_of_the_clock_repeats_none_after_it_is_deleted_or_expires() {
+    let events = events();
+    events.set_history(20_020 * 86_400_000_000);
+    let mut position = 0;
+    for (value, expires) in [("a", false), ("b", true), ("c", false)] {
+        publish(&events, value);
+        let read = events.call(AfterRequest { topic: topic(), after: position }).unwrap();
+        assert_eq!(values(&read.events), value);
+        position = read.last;
+        if expires {
+            events.advance(8 * DAY);
+        }
+        events.call(DeleteRequest { topic: topic() }).unwrap();
+    }
+    events.advance(20 * DAY);
+    events.sweep().unwrap();
+    assert_eq!(events.row_count(), 0);
+}
