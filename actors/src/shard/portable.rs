@@ -68,7 +68,9 @@ pub(crate) struct Records<'a> {
 
 /// Returns the cipher for the exported records of the account and service to which `key` belongs.
 pub(crate) fn export_cipher(key: &AccountKey) -> Result<Seal, Error> {
-    Ok(Seal::new(&Sha256::new().chain_update("exported replies").chain_update(encode(key)?).finalize().into()))
+    // An export may merge further keys into this one, which must not change the cipher.
+    let encrypting = encode(&key.parts()[0])?;
+    Ok(Seal::new(&Sha256::new().chain_update("exported replies").chain_update(encrypting).finalize().into()))
 }
 
 /// Returns whether the record at `key` is a tombstone, of which every group has a copy.

@@ -233,3 +233,14 @@ fn a_page_of_long_destinations_ends_early_and_skips_nothing() {
     let rest = links.call(ListRequest { limit: 1000, cursor: first.cursor, ..Default::default() }).unwrap();
     assert_eq!((first.url_pairs.len(), rest.url_pairs.len(), &*rest.cursor), (128, 2, ""));
 }
+
+#[test]
+fn a_lost_list_is_rebuilt_from_the_links_of_its_account() {
+    let links = links();
+    create(&links, "mine").unwrap();
+    create(&links.account("other"), "theirs").unwrap();
+    links.lose_entity("links").unwrap();
+    assert_eq!(list(&links), []);
+    links.reconcile().unwrap();
+    assert_eq!(list(&links), [("mine".to_string(), 0)]);
+}

@@ -1,5 +1,5 @@
 //! Tests what an operator sees when a forced removal or a recovery loses one side (the debit or the credit) of some
-//! transfers.
+//! transfers, and what the audit restores by itself.
 
 use crate::recover::is_spread;
 use anyhow::{Context, Result, ensure};
@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use tests::cli::{CommandOutput, commons};
 use tests::cluster::{Cluster, Size};
+use tests::http::Http;
 use tests::{Node, wait};
 
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -32,6 +33,37 @@ async fn meta_is_stable(cluster: &Cluster) -> Result<Option<()>> {
     Ok((versions.len() == 1).then_some(()))
 }
 
+/// The hash of the password `U*U`, from Openwall's test vectors.
+const BCRYPT: &str = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
+
+/// Creates those of the users and secrets that do not exist. Every user must then be found by address, and every group
+/// must have the same key. `round` makes the request ids unique.
+async fn complete_users_and_secrets(http: &Http, round: u32) -> Result<()> {
+    for n in 0..12 {
+        let (id, email) = (format!("u{n}"), format!("u{n}@example.com"));
+        if http.call("/v1/user/Read", &json!({"id": id})).await?.done().is_err() {
+            let user = json!({"id": id, "username": id, "email": email, "password_hash": BCRYPT});
+            http.call_with_id("/v1/user/Create", &user, &format!("user-{round}-{n}")).await?.done()?;
+        }
+        http.call("/v1/user/Read", &json!({"email": email})).await?.done()?;
+        let secret = http.call("/v1/secret/Get", &json!({"key": id})).await?;
+        if secret.code == 404 {
+            let secret = json!({"key": id, "value": "hidden"});
+            http.call_with_id("/v1/secret/Set", &secret, &format!("secret-{round}-{n}")).await?.done()?;
+        } else {
+            secret.done()?;
+        }
+    }
+    let (mut request, mut keys) = (json!({"account": "local", "service": "secret"}), BTreeSet::new());
+    while request["cursor"] != "" {
+        let page = http.call("/v1/_/Export", &request).await?.done()?;
+        keys.insert(page["key"].to_string());
+        request["cursor"] = page["cursor"].as_str().unwrap_or_default().into();
+    }
+    ensure!(keys.len() == 1, "the groups have {} different keys", keys.len());
+    Ok(())
+}
+
 /// Each group has one replica, so whatever the timing, the removed node and the remaining cluster hold disjoint sets of
 /// wallets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -49,6 +81,10 @@ async fn transfers_that_lost_their_debit_or_credit_are_reported_until_acknowledg
         let transfer = json!({"from_id": name(n), "to_id": name(n + 1), "amount": n + 1});
         http.call_with_id("/v1/wallet/Transfer", &transfer, &format!("transfer-{n}")).await?.done()?;
     }
+    let exported = http.call("/v1/_/Export", &json!({"account": "elsewhere", "service": "secret"})).await?.done()?;
+    let key = json!({"account": "local", "service": "secret", "key": exported["key"]});
+    http.call_with_id("/v1/_/Import", &key, "key").await?.done()?;
+    complete_users_and_secrets(&http, 1).await?;
     wait::until("stable cluster metadata", TIMEOUT, || meta_is_stable(&cluster)).await?;
     // A forced removal needs the meta group, so lose a node that does not hold it.
     let lost = if cluster.led_by(1).await?.contains(&0) { 2 } else { 1 };
@@ -70,13 +106,14 @@ async fn transfers_that_lost_their_debit_or_credit_are_reported_until_acknowledg
     // The node that leads the first data group logs the findings, and any survivor can be that node.
     let logs = || cluster.nodes.iter().map(Node::stderr).collect::<String>();
     wait::until("the transfers to be logged", TIMEOUT, || async { Ok(names_all(&logs()).then_some(())) }).await?;
+    complete_users_and_secrets(&http, 2).await?;
     let repeated = run_cli(node, &remove)?;
     ensure!(repeated.code == Some(0) && names_all(&repeated.out), "{repeated:?}");
 
     let doctor = || async { Ok(Some(run_cli(node, "doctor")?).filter(|output| names_all(&output.out))) };
     ensure!(wait::until("the doctor's findings", TIMEOUT, doctor).await?.code == Some(1));
     ensure!(names_all(&run_cli(node, "losses --acknowledge")?.out));
-    ensure!(run_cli(node, "losses")?.out.contains("no losses found"));
+    ensure!(run_cli(node, "losses --again")?.out.contains("no losses found"));
     let doctor = run_cli(node, "doctor")?;
     ensure!(!doctor.out.contains("wallet"), "{doctor:?}");
 

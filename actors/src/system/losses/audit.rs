@@ -2,14 +2,15 @@
 //!
 //! - A service that keeps an invariant between entities, as `wallet` does, has an internal handler `AuditLostWrites`.
 //!   It is called for each account, repairs what it can, and returns its findings.
+//! - Directories, unique names and imported keys are [reconciled](reconciliation).
 //! - The two ends of every channel are compared, which finds the lost messages of all services.
 //! - Sagas that wait for lost messages are ended, so that their callers get a reply.
 
-use super::Loss;
 use super::store::{AuditState, Store, Task};
+use super::{Loss, delivery, reconciliation};
 use crate::call::{Answer, Call, Pending};
 use crate::clock::monotonic_now;
-use crate::shard::{self, Channels, Gap};
+use crate::shard::{self, Gap};
 use crate::system::System;
 use cluster::meta::Meta;
 use sdk::{Endpoint, Error, Service};
@@ -50,12 +51,19 @@ pub(crate) async fn run(system: &System, meta: &Meta, call: CallInternal<'_>) ->
             let body = request(handler, meta, &state, false)?;
             result = result.and(audit_service(&store, handler, &body, call).await);
         }
-        let earlier = read_channels(&store).await?;
-        let gaps = read_channels(&store).await?.gaps(&earlier);
+        let earlier = store.channels().await?;
+        let gaps = store.channels().await?.gaps(&earlier);
         store.record(&gaps.iter().map(gap_loss).collect::<Vec<_>>()).await.and(result)
     };
-    let (found, ended) = futures::future::join(find_losses, end_lost_sagas(system, &store)).await;
-    found.and(ended)?;
+    let reconcile = async {
+        if meta.active < wire::Format::V6 {
+            return Ok(());
+        }
+        reconciliation::run(system, &store, &state.lost(meta)).await
+    };
+    let (found, reconciled, ended) =
+        futures::future::join3(find_losses, reconcile, end_lost_sagas(system, &store)).await;
+    found.and(reconciled).and(ended)?;
     let audited = meta.rebuilds.iter().map(|(group, rebuild)| (*group, rebuild.into)).collect();
     store.save(&AuditState { audited, emptied: state.emptied, ..AuditState::default() }).await?;
     tracing::info!("the audit has finished; `commons losses` lists its findings");
@@ -112,16 +120,8 @@ async fn audit_service(
 ) -> Result<(), Error> {
     // A group that was rebuilt after losing writes resends the messages in its outbox. Wait for them, because the
     // handler must see their effects.
-    let before = read_channels(store).await?;
-    while !read_channels(store).await?.has_delivered(&before, handler.service) {
-        pause().await;
-    }
-    let mut accounts = BTreeSet::new();
-    let add = |_, account: &[u8], _: &[u8]| {
-        accounts.insert(String::from_utf8_lossy(account).into_owned());
-        Ok(())
-    };
-    store.read_all(Task::Accounts(handler.service.into()), add).await?;
+    delivery::drain(store, handler.service).await?;
+    let accounts: BTreeSet<String> = store.accounts(handler.service).await?.into_iter().map(|(_, name)| name).collect();
     let mut result = Ok(());
     for account in accounts {
         let audited = call(Call {
@@ -144,13 +144,6 @@ async fn audit_service(
         }
     }
     result
-}
-
-async fn read_channels(store: &Store<'_>) -> Result<Channels, Error> {
-    let mut channels = Channels::default();
-    let prefixes = Channels::TAGS.map(|tag| vec![tag]).into();
-    store.read_all(Task::Scan(prefixes), |group, key, value| channels.add(group, key, value)).await?;
-    Ok(channels)
 }
 
 /// Watches the sagas that exist now until each has ended, and ends those that have no message left in any outbox. If a

@@ -10,6 +10,7 @@ use wire::ids::GroupId;
 
 const WAIT_MAX: Duration = Duration::from_secs(2);
 const FIRST_PAUSE: Duration = Duration::from_millis(2);
+const DRAIN_PAUSE: Duration = Duration::from_millis(500);
 
 impl System {
     /// Implements [`sdk::Cx::wait_for_messages`]. It needs format 5.
@@ -17,6 +18,17 @@ impl System {
         // If a group is unavailable or far behind, the caller continues without its messages.
         let _ = tokio::time::timeout(WAIT_MAX, wait(self, service)).await;
     }
+}
+
+/// Waits until the messages that the shards of `service` now hold for each other have left their outboxes. This also
+/// ends if a receiver has lost messages.
+pub(super) async fn drain(store: &Store<'_>, service: &str) -> Result<(), Error> {
+    let before = store.channels().await?;
+    while !store.channels().await?.has_delivered(&before, service) {
+        // tidy: sleep because there is no notification when messages in other groups have been delivered
+        tokio::time::sleep(DRAIN_PAUSE).await;
+    }
+    Ok(())
 }
 
 async fn wait(system: &System, service: &str) -> Result<(), Error> {

@@ -7,13 +7,17 @@
 //! | module | job |
 //! |---|---|
 //! | `audit` | The steps of an audit. |
+//! | `reconciliation` | The steps that restore directories and keys. `entities` and `imported_keys` do one group's part. |
 //! | `store` | The stored state and findings, and the reads and writes in each group. |
-//! | `delivery` | Waits for a service's messages with the same reads, for streams that start from now. |
+//! | `delivery` | Waits for a service's messages with the same reads, also for streams that start from now. |
 //! | [`offline`] | The part of a recovery that prepares the audit, while no node runs. |
 
 pub(crate) mod audit;
 mod delivery;
+mod entities;
+mod imported_keys;
 pub mod offline;
+mod reconciliation;
 pub(crate) mod store;
 
 use super::{PAGE_MAX, System};
@@ -44,6 +48,8 @@ api_types! {
         /// Whether to start an audit if the cluster has never had one. Set it after a recovery that was made with
         /// release 0.1.1 or older.
         pub start: bool,
+        /// Whether to audit the cluster again, although no group has lost writes since the last audit.
+        pub again: bool,
     }
 
     /// A page of losses. Those that need a correction come first.
@@ -121,8 +127,8 @@ pub(super) async fn list(system: &System, call: Call) -> Result<Vec<u8>, Error> 
     }
     let store = Store::of_call(system, &call);
     let mut state = store.state().await?;
-    if state.is_none() && request.start {
-        let requested = AuditState { requested: true, ..AuditState::default() };
+    if request.again || (state.is_none() && request.start) {
+        let requested = AuditState { requested: true, ..state.take().unwrap_or_default() };
         store.save(state.insert(requested)).await?;
     }
     // The state is read first, so the list is complete if no audit is pending.

@@ -8,13 +8,14 @@
 //! | `o`, id | A [`Loss`] that is open. |
 //! | `a`, id | Empty. The loss was acknowledged, and later audits do not list it again. |
 
-use super::{Loss, LossesRequest};
+use super::entities::Reconcile;
+use super::{Loss, LossesRequest, imported_keys};
 use crate::call::Call;
 use crate::clock::monotonic_now;
 use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
 use crate::protocol::{AuditStep, GroupResult, GroupsRequest, PeerRequest};
-use crate::shard::{ABANDON_SAGA, RunCommand};
+use crate::shard::{ABANDON_SAGA, Channels, RunCommand};
 use crate::system::account_data::walk::walk;
 use crate::system::{PAGE_MAX, SERVICE, System, peer_call, shard_call};
 use cluster::meta::Meta;
@@ -116,7 +117,7 @@ pub(super) fn accounts(rows: &dyn Rows, service: &str, from: &[u8]) -> Result<Au
         let (account, ..) = keys::parse_service(&key).ok_or_else(broken)?;
         let within = RowKey::service(&account, service);
         at = keys::successor(&keys::rows_within(Some(&account)));
-        if !rows.scan(within.as_bytes(), &within.end(), Order::Ascending, 1)?.is_empty() {
+        if service.is_empty() || !rows.scan(within.as_bytes(), &within.end(), Order::Ascending, 1)?.is_empty() {
             step.rows.push((Bytes(account.into_bytes()), Bytes::default()));
         }
     }
@@ -128,13 +129,18 @@ pub(super) fn accounts(rows: &dyn Rows, service: &str, from: &[u8]) -> Result<Au
 pub(super) enum Task {
     /// Reads the rows whose keys have one of these prefixes.
     Scan(Vec<Vec<u8>>),
-    /// Lists the accounts that have rows in this service.
+    /// Lists the accounts that have rows in this service. Since format 6, an empty name means any service.
     Accounts(String),
     /// Abandons a saga, which is identified by its service and its number.
     AbandonSaga(String, u64),
     Save(AuditState),
     Record(Vec<Loss>),
     Acknowledge(Vec<String>),
+    /// This variant and the following ones exist since format 6.
+    Reconcile(Reconcile),
+    ImportedKeys,
+    /// Stores the encoded key of an account and a service.
+    InstallKey((String, String), Bytes),
 }
 
 /// Runs tasks in any group, through whichever node can serve it.
@@ -188,6 +194,25 @@ impl<'a> Store<'a> {
         self.step(group, &task, Bytes::default()).await.map(drop)
     }
 
+    /// Returns both ends of every channel.
+    pub(super) async fn channels(&self) -> Result<Channels, Error> {
+        let mut channels = Channels::default();
+        let prefixes = Channels::TAGS.map(|tag| vec![tag]).into();
+        self.read_all(Task::Scan(prefixes), |group, key, value| channels.add(group, key, value)).await?;
+        Ok(channels)
+    }
+
+    /// Returns the accounts that have rows in `service`, with each group in which they have some.
+    pub(super) async fn accounts(&self, service: &str) -> Result<Vec<(GroupId, String)>, Error> {
+        let mut accounts = vec![];
+        let add = |group, account: &[u8], _: &[u8]| {
+            accounts.push((group, String::from_utf8_lossy(account).into_owned()));
+            Ok(())
+        };
+        self.read_all(Task::Accounts(service.into()), add).await?;
+        Ok(accounts)
+    }
+
     /// Runs a read-only task in every data group, and passes each row that it finds to `visit`.
     pub(super) async fn read_all(
         &self,
@@ -200,7 +225,7 @@ impl<'a> Store<'a> {
         Ok(())
     }
 
-    /// Runs a read-only task in one group.
+    /// Runs a task in one group, and passes each row that it returns to `visit`.
     pub(super) async fn read(
         &self,
         group: GroupId,
@@ -226,7 +251,8 @@ impl<'a> Store<'a> {
             body: encode(&(task, from))?.into(),
             stale_ok: false,
         };
-        let operation = RunStep { system: self.system, writes: !matches!(task, Task::Scan(_) | Task::Accounts(_)) };
+        let writes = !matches!(task, Task::Scan(_) | Task::Accounts(_) | Task::ImportedKeys);
+        let operation = RunStep { system: self.system, writes };
         match self.system.scatter.run_on(&operation, &call, vec![group]).await?.results.pop() {
             Some(GroupResult::Audit(step)) => Ok(step),
             _ => Err(reasons::PANICKED.refuse(format!("group {group} sent a reply of the wrong kind"))),
@@ -259,9 +285,17 @@ impl GroupOperation for RunStep<'_> {
     fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
         Box::pin(async move {
             let (local, (task, Bytes(from))) = (&self.system.local, decode(&call.body)?);
+            if self.writes {
+                self.system.cluster.check_clock()?;
+            }
             let step = match task {
                 Task::Scan(prefixes) => local.read(group, call, until, |rows, _| scan(rows, &prefixes, &from)).await?.0,
                 Task::Accounts(name) => local.read(group, call, until, |rows, _| accounts(rows, &name, &from)).await?.0,
+                Task::Reconcile(step) => step.run(self.system, group, call, &from, until).await?,
+                Task::ImportedKeys => {
+                    local.read(group, call, until, |rows, _| imported_keys::list(rows, &local.key, &from)).await?.0
+                }
+                Task::InstallKey(owner, key) => imported_keys::install(self.system, group, call, owner, &key.0).await?,
                 task => self.command(group, call, task).await.map(|()| AuditStep::default())?,
             };
             Ok((GroupResult::Audit(step), false))
@@ -275,8 +309,7 @@ impl GroupOperation for RunStep<'_> {
 
 impl RunStep<'_> {
     async fn command(&self, group: GroupId, call: &Call, task: Task) -> Result<(), Error> {
-        let System { cluster, services, local, .. } = self.system;
-        cluster.check_clock()?;
+        let System { services, local, .. } = self.system;
         let (service, name, body) = match &task {
             Task::AbandonSaga(service, saga) => (&**services.require(service)?, ABANDON_SAGA, encode(saga)?),
             // The audit's rows belong to no service, so the shard of the first service writes them.
@@ -320,8 +353,8 @@ fn write(tx: &mut Tx, task: &Task) -> Result<(), Error> {
                 }
             }
         }
-        // The shard ends a saga by itself, and the other tasks only read.
-        Task::AbandonSaga(..) | Task::Scan(_) | Task::Accounts(_) => {}
+        // The shard ends a saga by itself, and the other tasks write none of the audit's rows.
+        _ => {}
     }
     Ok(())
 }

@@ -14,11 +14,13 @@ use actors::system::tables::JobsRequest;
 use client::Client;
 use node_server::accounts::TRUSTED;
 use node_server::accounts::api::{UpdateRequest, UpdateV2Request, WhoamiRequest};
+use sdk::runtime::account_key::AccountKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+use wire::endpoint::{decode, encode};
 
 const LOOK_AGAIN: Duration = Duration::from_millis(200);
 const SECOND_NS: i64 = 1_000_000_000;
@@ -175,7 +177,7 @@ async fn service(
         let reading = read(client, request.clone(), Some((&mut writer, &dir))).await?;
         let (consistent, is_late) = (reading.confirms(&before), Instant::now() >= give_up);
         if consistent || (is_late && asked.allow_changes.contains(&service)) {
-            let (rows, key) = (reading.rows, reading.key(&service));
+            let (rows, key) = (reading.rows, reading.key());
             let (sha256, key_sha256) = (writer.finish().map_err(at(&dir))?, folder::sha256(&key.0));
             return Ok(Some(Exported { service, rows, sha256, consistent, key, key_sha256 }));
         }
@@ -245,21 +247,20 @@ struct Reading {
     /// Whether messages were in flight when the pass began.
     under_way: bool,
     /// The number of rows that were exported with each data key (the key that encrypts the account's secrets). The keys
-    /// differ if a group was rebuilt empty, because that group has lost the key that was imported with the account.
+    /// differ if a group of an imported account was rebuilt empty, until an audit has unified them.
     keys: BTreeMap<wire::Bytes, usize>,
 }
 
 impl Reading {
-    /// Returns the data key that most rows came with, and warns if other rows came with a different one.
-    fn key(&self, service: &str) -> wire::Bytes {
-        let (key, rows) = self.keys.iter().max_by_key(|(_, rows)| **rows).unzip();
-        let others = self.keys.values().sum::<usize>() - rows.unwrap_or(&0);
-        if others > 0 {
-            let why =
-                "are in a group that has lost the account's key, so secrets in them cannot be read after an import";
-            output::remark(&format!("{others} rows of {service} {why}"));
-        }
-        key.cloned().unwrap_or_default()
+    /// Returns a key that decrypts all rows. It encrypts like the key that most rows came with.
+    fn key(&self) -> wire::Bytes {
+        let mut keys: Vec<_> = self.keys.iter().collect();
+        keys.sort_by_key(|(_, rows)| std::cmp::Reverse(**rows));
+        let used = keys.iter().filter(|(_, rows)| **rows > 0).map(|(key, _)| decode::<AccountKey>(&key.0).ok());
+        let merged = used.collect::<Option<Vec<_>>>().and_then(|used| used.into_iter().reduce(AccountKey::merge));
+        // A key that this binary cannot decode is passed on as it is.
+        let first = || keys.first().map(|(key, _)| wire::Bytes::clone(key)).unwrap_or_default();
+        merged.and_then(|key| encode(&key).ok()).map_or_else(first, wire::Bytes)
     }
 
     fn add(&mut self, row: &Portable) {
@@ -298,7 +299,15 @@ mod tests {
     fn the_key_of_a_group_that_was_rebuilt_empty_is_not_exported() {
         let [imported, derived] = [1, 2].map(|byte| wire::Bytes(vec![byte]));
         let reading = Reading { keys: [(imported.clone(), 30), (derived, 0)].into(), ..Default::default() };
-        assert_eq!(reading.key("secret"), imported);
+        assert_eq!(reading.key(), imported);
+    }
+
+    #[test]
+    fn every_key_that_rows_came_with_is_exported() {
+        let keys = [1_u8, 2].map(|byte| wire::Bytes(encode(&([byte; 32], [byte; 4], "shop")).unwrap()));
+        let reading = Reading { keys: keys.clone().into_iter().zip([30, 1]).collect(), ..Default::default() };
+        let parts = decode::<AccountKey>(&reading.key().0).unwrap().parts();
+        assert_eq!(parts.iter().map(|key| wire::Bytes(encode(key).unwrap())).collect::<Vec<_>>(), keys);
     }
 
     #[test]

@@ -21,11 +21,17 @@ pub struct LossesArgs {
     /// Permanently remove the listed losses from the list; first correct those that were not repaired
     #[arg(long)]
     pub acknowledge: bool,
+    /// Repeat the audit first, for example after a loss under an older release
+    #[arg(long)]
+    pub again: bool,
 }
 
 /// `commons losses`.
 pub async fn losses(target: &ConnectArgs, asked: &LossesArgs, format: Format) -> Result<(), Failure> {
     let client = target.connect().await?;
+    if asked.again {
+        ask(&client, &LossesRequest::default().again(true)).await?;
+    }
     let list = after_audit(&client, LossesRequest::default().start(true)).await?;
     show(format, &list, describe)?;
     if asked.acknowledge && !list.losses.is_empty() {
@@ -93,7 +99,7 @@ fn describe(list: &LossesResponse) -> String {
 fn advise(list: &LossesResponse) {
     match list.losses.first() {
         Some(first) if first.kind == Loss::UNREPAIRED => output::remark(
-            "correct the unrepaired balances with wallet.Credit or wallet.Debit, then run `commons losses --acknowledge`",
+            "correct what is unrepaired (balances with wallet.Credit or Debit), then run `commons losses --acknowledge`",
         ),
         Some(_) => output::remark("`commons doctor` mentions these until you run `commons losses --acknowledge`"),
         None => {}

@@ -41,7 +41,7 @@ async fn first_page(router: &dyn Dispatch, call: &Call) -> Result<LossesResponse
 
 fn describe(page: &LossesResponse) -> Vec<Finding> {
     let unrepaired = page.losses.iter().filter(|loss| loss.kind == Loss::UNREPAIRED).take(SHOWN_MAX);
-    let remedy = "correct the balances with wallet.Credit or wallet.Debit, then run commons losses --acknowledge";
+    let remedy = "correct it (a balance with wallet.Credit or wallet.Debit), then run commons losses --acknowledge";
     let mut findings: Vec<Finding> = unrepaired.map(|loss| finding("error", loss.to_string(), remedy)).collect();
     if let Some(next) = page.losses.get(findings.len()) {
         let (count, more) =

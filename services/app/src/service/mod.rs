@@ -38,6 +38,7 @@ pub fn service() -> Service {
             .table(&domain_directory::DOMAINS)
             .row(&domain_directory::REVISION)
             .row(&APP)
+            .reconcile(APP.name(), versions::bind_again)
             .table(&VERSIONS)
             .blobs(&CONTENT)
             .table(&FILES)

@@ -28,6 +28,15 @@ pub fn sweep(tx: &mut Tx, _: SweepRequest) -> Result<Done> {
     UPLOAD.sweep(tx).map(|()| Done {})
 }
 
+/// Registers the app again with its public id, which may have lost it.
+pub fn bind_again(tx: &mut Tx) -> Result<Vec<String>> {
+    if let Some(Record { shown: App { id, name, .. }, .. }) = tx.get(&APP)? {
+        let account = tx.scope().caller.to_string();
+        tx.send(BindRequest { id, name, account, is_used: true })?.or_parked();
+    }
+    Ok(vec![])
+}
+
 pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<App> {
     let name = req.name.clone();
     let mut record = match req.revision.as_str() {

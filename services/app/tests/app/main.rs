@@ -218,3 +218,15 @@ fn a_private_repo_needs_a_linked_token_and_scope_and_master_falls_back_to_main()
     assert_eq!(settled(&sandbox).branch, "main");
     assert_eq!(page(&sandbox, "/", &[]), "200 home");
 }
+
+#[test]
+fn an_app_gets_its_public_id_back_after_a_loss() {
+    let sandbox = sandbox();
+    let id = deploy(&sandbox, &[("index.html", "hi")]).id;
+    let resolve = || sandbox.call(ResolveRequest::default().id(id.clone()));
+    // Another account has no app of this name, so only the shared entity of the id is lost.
+    sandbox.account("other").lose_entity(&id).unwrap();
+    assert!(resolve().unwrap_err().is(&NOT_FOUND));
+    sandbox.reconcile().unwrap();
+    resolve().unwrap();
+}

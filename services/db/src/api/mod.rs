@@ -73,6 +73,12 @@ endpoints! { db:
         internal settles Command Swap(SwapRequest) -> Done, key(directory, "the caller's tables");
     }
 
+    since(Format::V6) {
+        internal frees Command Label(LabelRequest) -> Done, key table;
+        internal Command Relist(RelistRequest)     -> Done, key(directory, "the caller's tables");
+        internal Command Rejoin(RejoinRequest)     -> Done, key table;
+    }
+
     internal settles Command Commit(CommitRequest)           -> BatchResponse, key table;
     internal frees settles Command Erase(EraseRequest)       -> Done, key table;
     internal frees settles Command Clear(ClearRequest)       -> Done, key(of_table, "table");

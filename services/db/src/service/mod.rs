@@ -107,6 +107,9 @@ pub fn service() -> Service {
         .display_name("DB")
         .hints(HINTS)
         .table(&directory::NAMES)
+        .row(&directory::LABELLED)
+        .row(&table::losses::NAME)
+        .row(&head::DAMAGED)
         .row(&head::HEAD)
         .table(&head::STUBS)
         .table(&head::CHANGES)
@@ -156,6 +159,9 @@ pub fn service() -> Service {
         .query(directory::find)
         .command(table::restore::advance)
         .command(table::restore::swap)
+        .command(table::losses::label)
+        .command(table::losses::relist)
+        .command(table::losses::rejoin)
         .command(commit::commit)
         .command(commit::erase)
         .command(|tx, req| by_kind(tx, req, head::clear, routing::clear))
@@ -291,7 +297,9 @@ pub fn service() -> Service {
         .refuses::<ReadRulesRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING])
         .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING, BAD_SCHEMA])
         .refuses::<SearchRequest>(SEARCH_ERRORS);
-    database::register(examples::of_tables(examples::of_records(open_to_end_users(audited(service)))))
+    database::register(examples::of_tables(examples::of_records(open_to_end_users(audited(table::losses::reconcile(
+        service,
+    ))))))
 }
 
 /// Marks the calls that affect a whole table, so that they are written to the audit log.

@@ -8,6 +8,7 @@ mod indexes;
 mod language;
 mod live;
 mod lookups;
+mod losses;
 mod model;
 mod planner;
 mod restored;

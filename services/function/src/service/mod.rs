@@ -62,6 +62,7 @@ pub fn service() -> Service {
         .audited(|req: DeleteRequest| Some(format!("function={}", req.name)))
         .display_name("Functions")
         .row(&FUNCTION)
+        .reconcile(FUNCTION.name(), versions::register_again)
         .table(&VERSIONS)
         .blobs(&CONTENT)
         .table(&LOG)

@@ -152,7 +152,7 @@ fn with<const N: usize>(mut request: HttpRequest, headers: [(&str, &str); N]) ->
     request
 }
 
-fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
+pub fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
     if !record.shown.topic.is_empty() {
         let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
         tx.send(watch.after(record.position))?.or_parked();

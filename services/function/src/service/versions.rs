@@ -92,6 +92,17 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     tx.delete_all().map(|()| DeleteResponse {})
 }
 
+/// Registers the function again with its public id and its topic, which may have lost it.
+pub fn register_again(tx: &mut Tx) -> Result<Vec<String>> {
+    let Some(record) = tx.get(&FUNCTION)? else { return Ok(vec![]) };
+    if record.shown.version > 0 {
+        triggers::watch(tx, &record)?;
+    }
+    let (Func { id, name, .. }, account) = (record.shown, tx.scope().caller.to_string());
+    tx.send(BindRequest { id, name, account, is_used: true })?.or_parked();
+    Ok(vec![])
+}
+
 pub fn append(tx: &mut Tx, req: AppendRequest) -> Result<Done> {
     // Only the node's router retries this call, never a client, so its stored reply can expire sooner than usual.
     tx.keep_reply_until(tx.now().plus(std::time::Duration::from_secs(600)));

@@ -178,3 +178,21 @@ fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
     let ids: Vec<_> = gateway.calls().iter().map(|call| call.request_id.clone()).collect();
     assert!(ids.len() == 2 && ids[0] == ids[1] && !ids[0].is_empty(), "{ids:?}");
 }
+
+#[test]
+fn a_function_gets_its_events_and_its_public_id_back_at_once_after_a_loss() {
+    let mut both = Both::new();
+    both.functions.account("other").call(ReserveRequest::default().name("hello".into())).unwrap();
+    let id = both.functions.call(script("a").topic("orders".into())).unwrap().function.id;
+    both.run(0);
+    both.events.lose_entity("orders").unwrap();
+    both.functions.lose_entity(&id).unwrap();
+    both.publish(json!({"n": 1}));
+    both.run(0);
+    let proxy = ProxyRequest::default().id(id);
+    assert!(requests(&both.functions).is_empty() && both.functions.call(proxy.clone()).is_err());
+    both.functions.reconcile().unwrap();
+    both.run(0);
+    assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
+    both.functions.call(proxy).unwrap();
+}

@@ -106,6 +106,15 @@ pub fn draw(tx: &mut Tx, _: DrawRequest) -> Result<DrawResponse> {
     Ok(DrawResponse { ids: (0..GENERATED_IDS).map(|_| id()).collect() })
 }
 
+/// Adds the link to its owner's list, which may have lost it.
+pub fn list_again(tx: &mut Tx) -> Result<Vec<String>> {
+    if let Some(link) = tx.get(&LINK)?.filter(|link| link.owner == tx.caller()) {
+        let (id, expires_at) = (tx.key().into(), tx.due(&LINK)?.unwrap_or_default());
+        tx.send(NoteRequest { id, created: link.created, expires_at, gone: false })?.or_parked();
+    }
+    Ok(vec![])
+}
+
 pub fn note(tx: &mut Tx, req: NoteRequest) -> Result<Noted> {
     let key = (req.created.0, req.id);
     match req.gone {

@@ -30,6 +30,7 @@ pub fn service() -> Service {
         .row(&LINK)
         .owned(&LINK, |link| &mut link.owner)
         .table(&MINE)
+        .reconcile(LINK.name(), commands::list_again)
         .row(&pauses::PAUSED)
         .handler(create)
         .handler(shorten)

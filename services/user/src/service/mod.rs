@@ -146,6 +146,7 @@ fn rows(service: Service) -> Service {
 fn internal(service: Service) -> Service {
     changes::add::<Account>(service)
         .names::<reservations::UserNames>()
+        .reconcile(users::ACCOUNT.name(), reservations::report_shared_names)
         .command(passwords::draw)
         .command(accounts::insert)
         .query(accounts::find)

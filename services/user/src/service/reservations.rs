@@ -78,6 +78,20 @@ impl Names for UserNames {
     }
 }
 
+/// Reports the user's names that somebody else has got after a loss of writes.
+pub fn report_shared_names(tx: &mut Tx) -> Result<Vec<String>> {
+    let Some(account) = tx.get(&ACCOUNT)? else { return Ok(vec![]) };
+    let mut problems = vec![];
+    for name in names_of(&account) {
+        if names::claimed(tx, &name)?.is_none() {
+            let field = if name.starts_with(email::KEY_PREFIX) { "email address" } else { "username" };
+            let id = &account.id;
+            problems.push(format!("the {field} of user {id:?} now leads to another user: change it with user.Update"));
+        }
+    }
+    Ok(problems)
+}
+
 pub fn begin(tx: &mut Tx, pending: Pending) -> Result<()> {
     if tx.get(&PENDING)?.is_some() {
         return Err(IN_FLIGHT.because("another call is setting this user's email or username").retry_after_ms(100));

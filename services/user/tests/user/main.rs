@@ -5,6 +5,7 @@ mod guests;
 mod import;
 mod linking;
 mod logins;
+mod losses;
 mod mails;
 mod oidc;
 mod oidc_provider;

@@ -16,6 +16,7 @@ pub fn service() -> Service {
         .hints(HINTS)
         .audited(|req: DeleteWorkflowRequest| Some(format!("name={}", req.name)))
         .row(&triggers::TRIGGERS)
+        .reconcile(triggers::TRIGGERS.name(), triggers::watch_again)
         .handler(definitions::deploy)
         .handler(runs::start)
         .handler(runs::signal)

@@ -138,6 +138,12 @@ fn log(name: &str, level: &str, line: String) -> AppendRequest {
     AppendRequest::default().entity(workflow_entity(name)).lines(logs::lines(vec![(level.into(), line)]))
 }
 
+/// Registers the workflow again with its topic, which may have lost it.
+pub fn watch_again(tx: &mut Tx) -> Result<Vec<String>> {
+    let triggers = tx.get_or_default(&TRIGGERS)?;
+    watch(tx, &triggers).map(|()| vec![])
+}
+
 fn watch(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
     if triggers.topic.is_empty() {
         return tx.cancel_timer(REWATCH);

@@ -91,3 +91,13 @@ fn each_new_event_starts_one_run_despite_a_node_loss_at_any_point() {
         assert_eq!(position, last.unwrap().after);
     }
 }
+
+#[test]
+fn a_workflow_watches_its_topic_again_after_a_loss() {
+    let test = Test::empty();
+    test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
+    let watches = || test.workflows.sent().iter().filter(|message| message.endpoint == "event.watch").count();
+    assert_eq!(watches(), 1);
+    test.workflows.reconcile().unwrap();
+    assert_eq!(watches(), 2);
+}

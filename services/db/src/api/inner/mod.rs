@@ -7,10 +7,12 @@
 
 mod databases;
 mod format4;
+mod losses;
 mod restore;
 
 pub use databases::*;
 pub use format4::*;
+pub use losses::*;
 pub use restore::*;
 
 use super::*;

@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub static HEAD: Row<Head> = Row::new("head");
+/// Exists if the head and another part disagree because one of them has lost writes. Written since format 6.
+pub static DAMAGED: Row<()> = Row::new("damaged");
 /// A summary of each record that is stored in another part of the table, by id.
 pub static STUBS: Table<SortKey, Stub> = Table::new("stubs").large();
 /// The operation and record id of recent changes. It is a ring buffer, so nothing has to be deleted.
@@ -83,6 +85,16 @@ impl TableState {
         self.head.marks.keys().copied().collect()
     }
 
+    /// Makes queries read a part with `count` records, and returns whether the head had lost it.
+    pub fn adopt(&mut self, part: u8, count: i64) -> bool {
+        let was_lost = !self.head.marks.contains_key(&part);
+        if was_lost {
+            self.head.marks.insert(part, 0);
+            self.head.count += count;
+        }
+        was_lost
+    }
+
     pub fn other(&self, part: u8) -> Other {
         Other { part: format!("{}#{part}", self.table), mark: self.head.marks.get(&part).copied().unwrap_or(0) }
     }
@@ -143,6 +155,9 @@ pub fn clear(tx: &mut Tx, _: ClearRequest) -> Result<Done> {
         state.send_remove(tx, part, RemoveRequest { all: true, ..Default::default() })?;
     }
     tx.delete_table(&STUBS);
+    if tx.get(&DAMAGED)?.is_some() {
+        tx.delete(&DAMAGED)?;
+    }
     state.own.clear(tx);
     state.head.count = 0;
     state.log_change(tx, "truncate", "")?;

@@ -6,6 +6,7 @@ pub mod head;
 pub mod history;
 pub mod jump;
 pub mod kind;
+pub mod losses;
 pub mod part;
 pub mod restore;
 pub mod rules;

@@ -38,6 +38,24 @@ impl Part {
         }
     }
 
+    /// Loads the part for the head's message number `mark`, and tells the head if that is not the next one.
+    fn receiving(tx: &mut Tx, mark: i64) -> Result<Part> {
+        let part = Part::load(tx)?;
+        if mark != part.mark + 1
+            && tx.is_active(sdk::Format::V6)
+            && let Some(announcement) = part.announcement(tx.key())
+        {
+            tx.send(announcement.has_gap(true))?.or_parked();
+        }
+        Ok(Part { mark, ..part })
+    }
+
+    /// Returns the message that describes this part to its head, or `None` if `key` is that of a head.
+    pub fn announcement(&self, key: &str) -> Option<RejoinRequest> {
+        let (table, part) = key.split_once('#')?;
+        Some(RejoinRequest { table: table.into(), part: part.parse().ok()?, count: self.count, has_gap: false })
+    }
+
     /// Applies `patch` to a record and its index entries, and returns the record's new size.
     pub fn store(&mut self, tx: &mut Tx, old: Option<Record>, patch: Patch) -> Result<usize> {
         let new = Record::patched(old.as_ref(), patch)?;
@@ -86,7 +104,7 @@ impl Part {
 }
 
 pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Done> {
-    let mut part = Part { mark: req.mark, ..Part::load(tx)? };
+    let mut part = Part::receiving(tx, req.mark)?;
     for Indexed { number, field } in req.indexes {
         if part.indexes.iter().all(|index| index.number != number) {
             let mut index = FieldIndex::new(number, field);
@@ -102,7 +120,7 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Done> {
 }
 
 pub fn remove(tx: &mut Tx, req: RemoveRequest) -> Result<Done> {
-    let mut part = Part { mark: req.mark, ..Part::load(tx)? };
+    let mut part = Part::receiving(tx, req.mark)?;
     for id in &req.ids {
         if let Some(old) = record(tx, id)? {
             part.remove(tx, &old)?;
