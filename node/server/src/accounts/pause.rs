@@ -8,6 +8,7 @@ use super::tenant::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE, Tenants};
 use super::{SYSTEM, ask, ask_as, lock, storage};
 use actors::call::Dispatch;
 use actors::holds::{Hold, Holds};
+use actors::router::is_run_nowhere;
 use sdk::Resources;
 use service_url::PauseRequest;
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
-use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE, NOT_RUN};
+use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE};
 use wire::rpc::RequestId;
 use wire::{Error, Format, Outcome};
 
@@ -97,7 +98,7 @@ pub(super) async fn update_links(
     };
     match update.await {
         // A cluster need not run `url`.
-        Err(error) if ![NO_SUCH_SERVICE, NO_SUCH_ENDPOINT, NOT_RUN].iter().any(|reason| error.is(reason)) => {
+        Err(error) if !(error.is(&NO_SUCH_SERVICE) || error.is(&NO_SUCH_ENDPOINT) || is_run_nowhere("url", &error)) => {
             let detail =
                 format!("the account is changed, but its short links may not be ({}): try again", error.detail);
             Err(Error { detail, outcome: Outcome::Unknown, ..error })

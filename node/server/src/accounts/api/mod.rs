@@ -402,6 +402,7 @@ wire::api_types! {
         /// The caller. The node sets this field and ignores the value that is sent.
         pub by: Option<Actor>,
         /// Whether a suspended account's timers and jobs wait in every service, including `cron`, until it is resumed.
+        /// Its short links stop too.
         pub stop_timers: bool,
     }
 
