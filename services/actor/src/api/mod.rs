@@ -82,6 +82,8 @@ endpoints! { actor since(Format::V5):
     internal Query ReadRun(ReadRunRequest) -> StoredRun, key entity;
     internal Command EndStep(EndStepRequest) -> Done, key entity;
     internal Handler RunStep(RunStepRequest) -> Done;
+    internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
+    internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
 }
 
 /// No class with this name is deployed.

@@ -30,6 +30,7 @@ pub(crate) const PREFIX: &str = "workflow:";
 
 const ENTITY: Bound = Bound::bytes(0, 512);
 const STEP: Bound = Bound::bytes(0, 256);
+const STEPS: Bound = Bound::items(0, 1000).each(&STEP);
 const ATTEMPTS: Bound = Bound::items(0, PARALLEL_STEPS_MAX);
 
 /// Returns the entity of a workflow's class.
@@ -234,6 +235,34 @@ api_types! {
         /// The run's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
+    }
+
+    /// Records which steps of a run may have begun in the time that a restore has undone.
+    pub struct MarkRestoredRequest {
+        /// The run's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+        /// The names of the steps.
+        #[schemars(transform = STEPS.on())]
+        pub steps: Vec<String>,
+        /// Whether any step may have begun, because the run was deleted or has expired since.
+        pub any_step: bool,
+    }
+
+    /// Asks whether a step may have begun in the time that a restore has undone.
+    pub struct CheckRestoredRequest {
+        /// The run's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+        /// The step's name.
+        #[schemars(transform = STEP.on())]
+        pub step: String,
+    }
+
+    /// Whether a step may have begun before a restore.
+    pub struct CheckRestoredResponse {
+        /// The time of that restore, if there is one.
+        pub restored: Option<Rfc3339>,
     }
 
     /// The state and the rows of a run.

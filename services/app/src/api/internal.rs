@@ -28,6 +28,16 @@ const ATTEMPT: Bound = Bound::range(0, i32::MAX as i64);
 service_support_guest::deployment_requests!();
 
 api_types! {
+    /// Gives an app the public id that was claimed for it after an import.
+    pub struct SetIdRequest {
+        /// The name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+    }
+
     /// Reads a page of the stored apps.
     pub struct PageRequest {
         /// The most apps to return.

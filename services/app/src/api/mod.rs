@@ -56,6 +56,7 @@ endpoints! { app:
     internal Command Switch(SwitchRequest) -> RollbackResponse, key name;
     internal frees Command Sweep(SweepRequest) -> Done, key name;
     internal Command Append(AppendRequest) -> Done, key name;
+    internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
     internal shared Command Claim(ClaimRequest) -> Claimed, key id;
     internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;

@@ -76,6 +76,7 @@ pub fn service() -> Service {
             .command(versions::switch)
             .command(versions::sweep)
             .command(versions::append)
+            .command(versions::set_id)
             .command(ids::claim)
             .command(ids::bind)
             .command(ids::hold)

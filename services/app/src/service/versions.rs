@@ -130,6 +130,12 @@ pub fn switch(tx: &mut Tx, req: SwitchRequest) -> Result<RollbackResponse> {
     record.write_changed(tx).map(|()| RollbackResponse { version: req.version })
 }
 
+pub fn set_id(tx: &mut Tx, req: SetIdRequest) -> Result<Done> {
+    let mut record = Record::read(tx)?;
+    record.shown.id = req.id;
+    tx.put(&APP, &record).map(|()| Done {})
+}
+
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     if let Some(Record { shown: App { id, name, created, .. }, .. }) = tx.get(&APP)? {
         if tx.is_active(sdk::Format::V5) {

@@ -15,6 +15,16 @@ const MESSAGE: Bound = Bound::bytes(0, 256 << 10);
 service_support_guest::deployment_requests!();
 
 api_types! {
+    /// Gives a function the public id that was claimed for it after an import.
+    pub struct SetIdRequest {
+        /// The name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+    }
+
     /// A function with one of its versions.
     pub struct Loaded {
         /// The function, without its source and environment.

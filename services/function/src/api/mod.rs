@@ -49,6 +49,7 @@ endpoints! { function:
     internal Command Tick(TickRequest) -> Done, key name;
     internal Command Wake(WakeRequest) -> Done, key name;
     internal Command Advance(AdvanceRequest) -> Done, key name;
+    internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
     internal shared Command Claim(ClaimRequest) -> Claimed, key id;
     internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;

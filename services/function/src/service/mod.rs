@@ -95,6 +95,7 @@ pub fn service() -> Service {
         .command(triggers::tick)
         .command(triggers::wake)
         .command(triggers::advance)
+        .command(versions::set_id)
         .command(ids::claim)
         .command(ids::bind)
         .command(ids::hold)

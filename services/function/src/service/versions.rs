@@ -85,6 +85,15 @@ pub fn switch(tx: &mut Tx, req: SwitchRequest) -> Result<RollbackResponse> {
     record.write_changed(tx).map(|()| RollbackResponse { version: req.version })
 }
 
+pub fn set_id(tx: &mut Tx, req: SetIdRequest) -> Result<Done> {
+    let mut record = Record::read(tx)?;
+    if !record.shown.url.is_empty() {
+        record.shown.url = ids::url(tx, &req.id);
+    }
+    record.shown.id = req.id;
+    tx.put(&FUNCTION, &record).map(|()| Done {})
+}
+
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     if let Some(Record { shown: Func { id, name, .. }, .. }) = tx.get(&FUNCTION)? {
         tx.send(BindRequest { id, name, ..BindRequest::default() })?.or_parked();

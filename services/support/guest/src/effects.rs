@@ -1,7 +1,7 @@
 //! One attempt of an invocation: its running pass, and the journal to which it appends.
 
 use crate::http::HttpResponse;
-use crate::journal::entry::{Caller, Entry, Write};
+use crate::journal::entry::{Caller, Changed, Entry, Write};
 use crate::journal::mutants::Mutant;
 use crate::journal::pass::{Begun, Conflict, Mode, Pass};
 use crate::journal::rows::{Loaded, Revision, Store};
@@ -69,6 +69,7 @@ type Appending = Shared<BoxFuture<'static, Result<Option<Revision>>>>;
 #[derive(Default)]
 pub(crate) struct State {
     pub pass: Pass,
+    pub changed: Changed,
     /// The passes that may follow. They are dropped when the stored journal changes.
     later: std::vec::IntoIter<Pass>,
     revision: Revision,
@@ -140,6 +141,11 @@ impl Effects {
         if let Some(Entry::Response(response)) = entries.last() {
             state.is_closed = true;
             return if has_other_caller { Err(has_run()) } else { Ok(Some(response.clone())) };
+        }
+        if entries.last() == Some(&Entry::PartlyUndone) {
+            let detail = "a call under this request id has run, and a restore has undone its writes to a table or \
+                          database, but not its other effects";
+            return Err(ID_REUSED.refuse(detail).with_outcome(Outcome::Ran));
         }
         let is_finished = entries.contains(&Entry::Finished);
         if is_finished && has_other_caller {
@@ -356,14 +362,21 @@ impl Effects {
             Success::Nothing(_) => return Ok(Ok(false)),
         };
         let _ = self.finish_append().await;
-        let (revision, has_acted) = {
-            let State { revision, pass, .. } = &*self.lock();
-            (*revision, pass.writes().next().is_some() || !pass.fetched.is_empty())
+        let (revision, has_acted, changed) = {
+            let State { revision, pass, changed, .. } = &*self.lock();
+            let has_other_effects = changed.has_other_effects || pass.skipped().next().is_some();
+            let changed = Changed { parts: changed.parts.clone(), has_other_effects };
+            (*revision, pass.writes().next().is_some() || !pass.fetched.is_empty(), changed)
         };
         if store.is_visitor && !visitors::has_room(&store.cx, &response, has_acted) {
             return Ok(Ok(false));
         }
-        match store.append(revision, &[Entry::Caller(self.caller.clone()), Entry::Response(response)], false).await {
+        let mut entries = vec![Entry::Caller(self.caller.clone()), Entry::Response(response)];
+        // Nobody sends a trigger's event again after a restore.
+        if !changed.parts.is_empty() && matches!(self.policy.success, Success::Response) {
+            entries.insert(1, Entry::Wrote(changed));
+        }
+        match store.append(revision, &entries, false).await {
             Ok(Some(_)) => self.lock().is_closed = true,
             Ok(None) => return Err(Stop::Overtaken),
             // A guest that only reads or deletes must keep working on a full disk.

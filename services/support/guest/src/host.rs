@@ -160,6 +160,7 @@ impl GuestHost<'_, '_> {
         let Some(begun) = effects.begin_write(&write.short_id(&id, self.label), write)? else {
             return Ok(effects.stop(Stop::Diverged));
         };
+        effects.lock().changed.add(&call.service, &call.json);
         let call = GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.label)), ..call };
         let found = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
         // A command's reply is stored, and `db` builds its replies from those of commands. Other handlers may add
@@ -303,6 +304,7 @@ impl GuestHost<'_, '_> {
         use Method::{Delete, Get, Head, Options, Patch, Post, Put};
         let method = [Get, Head, Post, Put, Patch, Delete, Options].into_iter().find(|m| m.name() == request.method);
         let method = method.ok_or_else(|| BAD_FETCH.refuse(format!("method: {} is not supported", request.method)))?;
+        self.effects.lock().changed.has_other_effects |= !matches!(method, Get | Head | Options);
         // The HTTP client sets these headers itself. A guest includes them when it forwards a request that it received.
         let is_own = |name: &str| ["host", "content-length", "accept-encoding", DEPTH_HEADER].contains(&name);
         let headers = request.headers.into_iter().filter(|header| !is_own(&header.name));

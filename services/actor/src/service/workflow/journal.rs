@@ -20,7 +20,7 @@ const ERROR_BYTES_MAX: usize = 1000;
 /// to repeat.
 const REPEATABLE_FOR: Duration = JOB_CALLS_KEPT.saturating_sub(Duration::from_secs(12 * 3600));
 /// How long a finished run is kept, unless its workflow says otherwise.
-const KEPT_BY_DEFAULT: Duration = Duration::from_secs(30 * 86_400);
+pub const KEPT_BY_DEFAULT: Duration = Duration::from_secs(30 * 86_400);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -10,6 +10,7 @@
 pub mod journal;
 pub mod messages;
 mod replay;
+pub mod restored;
 pub mod step;
 pub mod turn;
 
@@ -49,6 +50,7 @@ pub fn commit(tx: &mut Tx, record: &mut Record, changes: RunChanges) -> Result<(
         // The turn has deleted the run's rows and timer. A record without a state is deleted once its inbox is empty.
         record.state_version = 0;
         tx.delete(&STATE)?;
+        restored::forget(tx)?;
         return tx.delete(&RUN);
     };
     tx.put(&RUN, &summary)?;

@@ -6,6 +6,7 @@
 use super::journal::{Journal, Kind, StepError, StepStatus, StoredStep, cut, key};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
 use super::replay::{WOULD_REPEAT, check_result};
+use super::restored;
 use crate::api::runs::*;
 use crate::api::*;
 use crate::service::load::{self, Work};
@@ -89,8 +90,12 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
         // Such a step cannot wait halfway, and it may write to any service.
         load::gateway(cx)?.check_room(cx.account()).await.inspect_err(|_| job.declare_no_effect())?;
     }
+    let uncertain = restored::error_of(cx, &req.entity, step).await?;
     let mut output = Output::default();
     let effect = async {
+        if let Some(error) = uncertain {
+            return Ok(failed(error));
+        }
         match &loaded {
             // The job has waited so long that the request ids of an earlier attempt may have expired.
             Some(_) if req.number > 1 && step.is_too_old(cx.node_context().now()) => {

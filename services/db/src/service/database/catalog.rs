@@ -59,7 +59,8 @@ pub fn stored(rows: &impl Read) -> Result<Option<Rc<Schema>>> {
 
 fn check_open(rows: &impl Read) -> Result<()> {
     match rows.read_section("").get(&RESTORE)? {
-        Some(()) => Err(RESTORING.because(format!("database {} is being restored", name(rows)))),
+        // This is not stored under the request id, so that a retry runs once the restore has finished.
+        Some(()) => Err(RESTORING.refuse(format!("database {} is being restored", name(rows)))),
         None => Ok(()),
     }
 }

@@ -6,6 +6,7 @@ use sdk::{Bytes, Result, hex};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
+use std::collections::BTreeSet;
 
 /// How much of a write's name an error quotes.
 const NAME_CHARS_MAX: usize = 128;
@@ -38,6 +39,37 @@ pub enum Entry {
     Response(HttpResponse),
     /// A visitor's attempt has succeeded, but its response was streamed or found no room.
     Finished,
+    /// What a successful attempt has changed. It precedes the response if the attempt wrote to `db`.
+    Wrote(Changed),
+    /// A restore has undone some of a successful attempt's writes. It takes the place of the response.
+    PartlyUndone,
+}
+
+/// What an attempt has changed, as far as the restore of one table or database needs to know.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Changed {
+    /// The names of standalone tables, and those of databases with a slash at the end.
+    pub parts: BTreeSet<String>,
+    pub has_other_effects: bool,
+}
+
+impl Changed {
+    /// Adds a write to `service` with the request `json`.
+    pub fn add(&mut self, service: &str, json: &str) {
+        #[derive(Deserialize)]
+        struct Target {
+            database: Option<String>,
+            table: Option<String>,
+        }
+        let target = service.eq_ignore_ascii_case("db").then(|| serde_json::from_str::<Target>(json).ok()).flatten();
+        let Some(Target { database, table }) = target else {
+            self.has_other_effects = true;
+            return;
+        };
+        let path = database.map(|name| name + "/").or(table).unwrap_or_default();
+        let part = path.split_inclusive('/').next().unwrap_or("default");
+        self.parts.insert(part.to_ascii_lowercase().replace('-', "_").chars().take(NAME_CHARS_MAX).collect());
+    }
 }
 
 impl Entry {

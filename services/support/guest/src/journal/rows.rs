@@ -62,15 +62,20 @@ requests! { Format::V6;
     Command AppendJournal { change: Change } -> Option<Revision>, frees false;
     /// Does the same before a write that frees space, which must be possible on a full disk.
     Command AppendBeforeFreeing { change: Change } -> Option<Revision>, frees true;
+    /// Withdraws the stored response if the invocation wrote to `part`, a table or database that is being restored.
+    Command UndoWrites { is_visitor: bool, part: String } -> (), frees true;
 }
 
 pub fn declare<S: GuestService>(service: Service) -> Service {
     service
         .table(&JOURNAL)
         .table(&VISITOR_JOURNAL)
-        .query(|view: &View, req: ReadJournal<S>| read(view, req.is_visitor))
+        .query(|view: &View, req: ReadJournal<S>| {
+            Ok(Stored { attempts: attempts::read(view)?, ..read(view, req.is_visitor)? })
+        })
         .command(|tx: &mut Tx, req: AppendJournal<S>| append(tx, req.change))
         .command(|tx: &mut Tx, req: AppendBeforeFreeing<S>| append(tx, req.change))
+        .command(|tx: &mut Tx, req: UndoWrites<S>| undo_writes(tx, req.is_visitor, &req.part))
 }
 
 pub fn exists(view: &View) -> Result<bool> {
@@ -81,8 +86,8 @@ fn table(is_visitor: bool) -> &'static Table<u64, Piece> {
     if is_visitor { &VISITOR_JOURNAL } else { &JOURNAL }
 }
 
-fn read(view: &View, is_visitor: bool) -> Result<Stored> {
-    let mut stored = Stored { attempts: attempts::read(view)?, ..Stored::default() };
+fn read(view: &impl Read, is_visitor: bool) -> Result<Stored> {
+    let mut stored = Stored::default();
     while let Some(piece) = view.get_at(table(is_visitor), &stored.revision.rows.into())? {
         stored.batches.0.extend(view.open(SEAL_LABEL, &piece.sealed)?);
         stored.revision = Revision { generation: piece.generation, rows: stored.revision.rows + 1 };
@@ -112,6 +117,37 @@ fn append(tx: &mut Tx, change: Change) -> Result<Option<Revision>> {
         rows += 1;
     }
     Ok(Some(Revision { generation, rows }))
+}
+
+/// An invocation without other effects is forgotten, so that a retry runs it again. Any other would repeat those
+/// effects, because its observations are gone, so its retries are refused.
+fn undo_writes(tx: &mut Tx, is_visitor: bool, part: &str) -> Result<()> {
+    tx.keep_reply_until(tx.now().plus(RECORD_RETRY_TIME));
+    let Stored { revision, batches, .. } = read(tx, is_visitor)?;
+    let entries = entries_of(&batches)?;
+    let batch = match &entries[..] {
+        [caller, Entry::Wrote(changed), _] if changed.parts.contains(part) => {
+            let is_partial = changed.has_other_effects || changed.parts.len() > 1;
+            if is_partial { batch_of(&[caller.clone(), Entry::PartlyUndone])? } else { Bytes::default() }
+        }
+        _ => return Ok(()),
+    };
+    append(tx, Change { is_visitor, expected: revision, replaces: true, batch, ..Change::default() }).map(drop)
+}
+
+fn batch_of(entries: &[Entry]) -> Result<Bytes> {
+    encode(entries).map(|encoded| Bytes([&(encoded.len() as u32).to_le_bytes()[..], &encoded].concat()))
+}
+
+fn entries_of(batches: &Bytes) -> Result<Vec<Entry>> {
+    let (mut entries, mut rest) = (vec![], &batches.0[..]);
+    while let Some((length, after)) = rest.split_first_chunk() {
+        let split = after.split_at_checked(u32::from_le_bytes(*length) as usize);
+        let (batch, after) = split.ok_or_else(|| STORAGE.refuse("the journal of this request id is damaged"))?;
+        entries.extend(decode::<Vec<Entry>>(batch)?);
+        rest = after;
+    }
+    Ok(entries)
 }
 
 /// What is stored for an invocation.
@@ -158,26 +194,19 @@ impl Store {
 
     pub async fn load(&self) -> Result<Loaded> {
         let Stored { revision, batches, attempts } = (self.read)(self.clone()).await.map_err(without_id)?;
-        let (mut entries, mut rest) = (vec![], &batches.0[..]);
-        while let Some((length, after)) = rest.split_first_chunk() {
-            let split = after.split_at_checked(u32::from_le_bytes(*length) as usize);
-            let (batch, after) = split.ok_or_else(|| STORAGE.refuse("the journal of this request id is damaged"))?;
-            entries.extend(decode::<Vec<Entry>>(batch)?);
-            rest = after;
-        }
-        Ok(Loaded { revision, entries, attempts })
+        Ok(Loaded { revision, entries: entries_of(&batches)?, attempts })
     }
 
     /// Appends entries, or replaces the journal if they begin with its first entry. Returns `None` if the journal no
     /// longer has the revision `expected`.
     pub fn append(&self, expected: Revision, entries: &[Entry], frees: bool) -> Pending<Option<Revision>> {
-        let change = encode(entries).map(|encoded| Change {
+        let change = batch_of(entries).map(|batch| Change {
             is_visitor: self.is_visitor,
             expected,
             replaces: matches!(entries.first(), Some(Entry::Caller(_))),
             is_response: matches!(entries.last(), Some(Entry::Response(_))),
             seconds: self.retention.as_secs(),
-            batch: Bytes([&(encoded.len() as u32).to_le_bytes()[..], &encoded].concat()),
+            batch,
         });
         let store = self.clone();
         async move { (store.append)(store, change?, frees).await.map_err(without_id) }.boxed()

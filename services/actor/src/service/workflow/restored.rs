@@ -1,0 +1,51 @@
+//! Keeps a step with `once` from running again after its account was restored to an earlier time.
+//!
+//! `commons restore` reads the runs that it replaces, and marks the steps that had begun in them.
+
+use super::journal::{KEPT_BY_DEFAULT, StepError, StoredStep};
+use crate::api::Done;
+use crate::api::runs::*;
+use crate::service::rows::ACTOR;
+use sdk::Format;
+use sdk::prelude::*;
+use std::collections::BTreeSet;
+
+/// The row is written from format 6 on.
+pub static RESTORED: Row<Restored> = Row::new("restored").large().expiring();
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Restored {
+    at: Time,
+    steps: BTreeSet<String>,
+    any_step: bool,
+}
+
+pub fn mark(tx: &mut Tx, req: MarkRestoredRequest) -> Result<Done> {
+    let mut mark = Restored { at: tx.now(), ..tx.get_or_default(&RESTORED)? };
+    mark.steps.extend(req.steps);
+    mark.any_step |= req.any_step;
+    // A run that began after the restore point does not exist, but a trigger or a caller may start it again.
+    let due = tx.get(&ACTOR)?.is_none().then(|| tx.now().plus(KEPT_BY_DEFAULT));
+    tx.put_until(&RESTORED, &mark, due).map(|()| Done {})
+}
+
+pub fn check(view: &View, req: CheckRestoredRequest) -> Result<CheckRestoredResponse> {
+    let mark = view.get(&RESTORED)?.filter(|mark| mark.any_step || mark.steps.contains(&req.step));
+    Ok(CheckRestoredResponse { restored: mark.map(|mark| mark.at) })
+}
+
+/// Deletes the mark of a run that is being deleted. The mark of a run that has not started again stays.
+pub fn forget(tx: &mut Tx) -> Result<()> {
+    if tx.get(&RESTORED)?.is_some() && tx.get(&super::RUN)?.is_some() { tx.delete(&RESTORED) } else { Ok(()) }
+}
+
+/// Returns the error with which the step must end instead of running.
+pub async fn error_of(cx: &Cx, entity: &str, step: &StoredStep) -> Result<Option<StepError>> {
+    if !step.policy.once || !cx.is_active(Format::V6) {
+        return Ok(None);
+    }
+    let restored = cx.call(CheckRestoredRequest { entity: entity.into(), step: step.name.clone() }).await?.restored;
+    let error = restored.map(|at| StepError::unknown(format!("the step may have run before the restore at {at}")));
+    // A step that already has this error gets another attempt only if its retry is forced.
+    Ok(error.filter(|error| step.error.as_ref() != Some(error)))
+}
