@@ -20,7 +20,7 @@ mod local;
 mod new_entity;
 mod outbox;
 mod outgoing;
-mod parked;
+pub(crate) mod parked;
 pub(crate) mod portable;
 mod quarantine;
 mod reconcile;

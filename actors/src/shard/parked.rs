@@ -8,6 +8,7 @@ use super::outbox::{decode, encode, prefix};
 use crate::messaging::{Invocation, Message, MessageKind, ShardAddress};
 use bytes::Bytes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use sdk::runtime::portable::Portable;
 use sdk::runtime::{self, Op, Order, Outgoing, Rows, Run, keys};
 use sdk::{Error, Read, Service, Time};
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,8 @@ use wire::ids::GroupId;
 
 /// The tag of a parked message's row.
 const PARKED: u8 = 8;
+/// The table of the exported rows that hold parked messages. No service can declare it.
+pub(crate) const EXPORTED: &str = "~parked";
 /// How many rows are read at a time.
 const ROWS_AT_ONCE: usize = 32;
 /// The characters of an account name that are escaped in an id. Operators type and paste ids, so common characters are
@@ -123,7 +126,7 @@ impl FromStr for ParkedId {
 }
 
 /// The key prefix of a service's parked messages, optionally narrowed to one account.
-pub(super) fn within(service: &str, account: &str) -> Vec<u8> {
+pub(crate) fn within(service: &str, account: &str) -> Vec<u8> {
     let mut key = prefix(PARKED, service);
     if !account.is_empty() {
         keys::escape(account.as_bytes(), &mut key);
@@ -198,6 +201,21 @@ pub(crate) fn find(
 /// Decodes a row.
 pub(crate) fn read(row: &[u8]) -> Result<Parked, Error> {
     decode(row)
+}
+
+/// Returns the service and the exported form of the row at `key`, if that is a parked message.
+pub(crate) fn export(group: GroupId, key: &[u8], row: &[u8]) -> Result<Option<(String, Portable)>, Error> {
+    let Some(id) = ParkedId::of_key(group, key) else { return Ok(None) };
+    let entity = read(row)?.invocation().map(|(letter, _)| letter.entity.clone()).unwrap_or_default();
+    let (key, content) = (wire::Bytes(wire::endpoint::encode(&id.n)?), wire::Bytes(row.into()));
+    Ok(Some((id.service, Portable { table: EXPORTED.into(), entity, key, content, ..Portable::default() })))
+}
+
+/// Returns the effect that parks an exported message for `account`.
+pub(crate) fn import(service: &str, group: GroupId, account: &str, row: &Portable) -> Result<Op, Error> {
+    let mut parked = read(&row.content.0).map_err(|_| reasons::BAD_BODY.refuse("rows: a parked message is damaged"))?;
+    (parked.message.account, parked.message.link) = (account.into(), None);
+    park(service, group, wire::endpoint::decode(&row.key.0)?, &parked)
 }
 
 /// What an operator does with a parked message.

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | [`outcome`] | `Outcome` |
 //! | [`tables`] | `Jobs`, `Timers`, `Outbox` |
-//! | [`account_data`] | `Stored`, `Erase`, `Export`, `ExportReplies`, `Import`, `ImportTimers`, `ResumeTimers` |
+//! | [`account_data`] | `Stored`, `Erase`, `Export`, `ExportReplies`, `ForgetReplies`, `Import`, `ImportTimers`, `ResumeTimers` |
 //! | [`parked`] | `Parked`, `RetryParked`, `DropParked` |
 //! | [`losses`] | `Losses`, `AcknowledgeLosses` |
 //! | [`tree`] | `Tree` |
@@ -34,8 +34,8 @@ use crate::protocol::CallHeader;
 use crate::registry::ServiceRegistry;
 use crate::shard::Unpark;
 use account_data::{
-    EraseRequest, ExportRepliesRequest, ExportRequest, ImportRequest, ImportTimersRequest, ResumeTimersRequest,
-    StoredRequest,
+    EraseRequest, ExportRepliesRequest, ExportRequest, ForgetRepliesRequest, ImportRequest, ImportTimersRequest,
+    ResumeTimersRequest, StoredRequest,
 };
 use bytes::Bytes;
 use hot::HotEntities;
@@ -109,6 +109,7 @@ impl System {
             EraseRequest::ENDPOINT => account_data::erase(self, call).await,
             ExportRequest::ENDPOINT => account_data::export(self, call).await,
             ExportRepliesRequest::ENDPOINT => account_data::replies::export_replies(self, call).await,
+            ForgetRepliesRequest::ENDPOINT => account_data::replies::forget_replies(self, call).await,
             ImportRequest::ENDPOINT => account_data::import(self, call).await,
             ImportTimersRequest::ENDPOINT => account_data::paused::import_timers(self, call).await,
             ResumeTimersRequest::ENDPOINT => account_data::paused::resume_timers(self, call).await,

@@ -5,7 +5,8 @@
 
 use crate::accounts::api::RecentCallsRequest;
 use crate::accounts::restores::api::{
-    CheckNewAccountRequest, RecordDrillRequest, RecordRestoreRequest, RestoreStepRequest, RestoresRequest,
+    CheckNewAccountRequest, LockRestoreRequest, RecordDrillRequest, RecordRestoreRequest, RestoreStepRequest,
+    RestoresRequest,
 };
 use crate::accounts::restores::{self, audit_step};
 use crate::admin::api::{
@@ -27,8 +28,8 @@ use actors::clock::ClockLead;
 use actors::fairness::Turns;
 use actors::system::SERVICE;
 use actors::system::account_data::{
-    EraseRequest, ExportRepliesRequest, ExportRequest, ImportRequest, ImportTimersRequest, ResumeTimersRequest,
-    StoredRequest,
+    EraseRequest, ExportRepliesRequest, ExportRequest, ForgetRepliesRequest, ImportRequest, ImportTimersRequest,
+    ResumeTimersRequest, StoredRequest,
 };
 use actors::system::losses::{AcknowledgeLossesRequest, LossesRequest};
 use actors::system::outcome::OutcomeRequest;
@@ -77,7 +78,7 @@ macro_rules! table {
 table! { |node, call|
     OutcomeRequest, JobsRequest, TimersRequest, OutboxRequest, TreeRequest,
     StoredRequest, EraseRequest[whole], ExportRequest[first_export], ImportRequest[first_import],
-    ExportRepliesRequest[first_replies], ImportTimersRequest,
+    ExportRepliesRequest[first_replies], ForgetRepliesRequest, ImportTimersRequest,
     ParkedRequest, RetryParkedRequest[whole], DropParkedRequest[whole],
     LossesRequest, AcknowledgeLossesRequest[whole]
         => node.router.call(call).await;
@@ -91,7 +92,11 @@ table! { |node, call|
     CheckNewAccountRequest => reply(restores::check_new_account(&*node.router, &call).await?);
     RecordRestoreRequest[whole] => reply(restores::record_restore(&*node.router, &call).await?);
     RecordDrillRequest[whole] => reply(restores::record_drill(&*node.router, &call).await?);
-    RestoreStepRequest[audit_step] => reply(restores::step(&*node.router, &node.restore_steps, call).await?);
+    LockRestoreRequest => reply(restores::lock::answer(&*node.router, &call).await?);
+    RestoreStepRequest[audit_step] => {
+        let active = crate::status::Status::active_format(&*node.status);
+        reply(restores::step(&*node.router, &node.restore_steps, active, call).await?)
+    };
     ResumeTimersRequest[whole] => restores::resume(&*node.router, call).await;
 
     NodesRequest => reply(nodes(&look_or_survey(&node.member, &call).await?, &node.status.health().network));
@@ -243,7 +248,10 @@ impl Dispatch for SystemDispatch {
 impl SystemDispatch {
     fn route(&self, call: Call, turns: Option<Arc<Turns>>) -> Pending {
         if call.endpoint.service == SERVICE {
-            return Box::pin(answer(self.0.clone(), call));
+            let node = self.0.clone();
+            return Box::pin(async move {
+                restores::lock::hold(&*node.router, call, |call| answer(node.clone(), call)).await
+            });
         }
         if (call.endpoint.service, call.endpoint.name) == (RecentCallsRequest::SERVICE, RecentCallsRequest::ENDPOINT) {
             let observer = self.0.observer.clone();

@@ -14,7 +14,7 @@ mod write;
 pub use crate::shard::portable::REPLIES;
 pub use api::*;
 pub use paused::{ImportTimersRequest, ResumeTimersRequest, ResumeTimersResponse};
-pub use replies::{ExportRepliesRequest, ExportRepliesResponse};
+pub use replies::{ExportRepliesRequest, ExportRepliesResponse, ForgetRepliesRequest};
 
 use super::{SERVICE, System, peer_call, shard_call};
 use crate::call::Call;
@@ -59,8 +59,9 @@ enum Task {
     /// Like `Import`, but leaves timers paused. This variant and the next exist since format 5.
     ImportPaused(ImportRequest, String),
     ResumeTimers,
-    /// Exports the idempotency records of this service. This variant exists since format 6.
+    /// Exports the idempotency records of this service. This variant and the next exist since format 6.
     ExportReplies(String),
+    ForgetReplies(ImportRequest),
 }
 
 pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error> {
@@ -184,7 +185,7 @@ impl<'a> AccountTasks<'a> {
             rows_by_group.extend(cluster.data_groups().map(|group| (group, vec![])));
         }
         for row in std::mem::take(&mut request.rows) {
-            if row.table == REPLIES {
+            if replies::is_of_shard(&row) {
                 for group in replies::groups_of(self.system, &request, &row)? {
                     rows_by_group.entry(group).or_default().push(row.clone());
                 }
@@ -252,7 +253,10 @@ impl<'a> AccountTasks<'a> {
         if monotonic_now() >= self.call.deadline {
             return Err(reasons::DEADLINE.refuse("the call's deadline passed before all rows were processed"));
         }
-        let writes = matches!(task, Task::Erase | Task::Import(..) | Task::ImportPaused(..) | Task::ResumeTimers);
+        let writes = matches!(
+            task,
+            Task::Erase | Task::Import(..) | Task::ImportPaused(..) | Task::ResumeTimers | Task::ForgetReplies(_)
+        );
         let operation = RunStep { system: self.system, writes };
         let call = Call { body: encode(&(task, from))?.into(), ..self.call.clone() };
         match self.system.scatter.run_on(&operation, &call, vec![group]).await?.results.pop() {
@@ -314,6 +318,7 @@ impl GroupOperation for RunStep<'_> {
                 }
                 Task::Export(service) => read::export(system, group, call, service, &from, until).await?,
                 Task::ExportReplies(service) => replies::export(system, group, call, service, &from, until).await?,
+                Task::ForgetReplies(request) => replies::forget(system, group, call, request).await?,
                 Task::Erase => write::erase(system, group, call, &from, until).await?,
                 Task::Import(request, id) => write::import(system, group, call, request, id, vec![]).await?,
                 Task::ImportPaused(request, id) => {

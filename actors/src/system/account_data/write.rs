@@ -1,7 +1,7 @@
 //! The steps that write. Each is a command of the shard that owns the rows, and is ordered with its other commands.
 
 use super::walk::walk;
-use super::{ImportRequest, REPLIES, account_call, holding, portable_service, replies};
+use super::{ImportRequest, account_call, holding, portable_service, replies};
 use crate::call::Call;
 use crate::groups::view::no_leader;
 use crate::protocol::AccountStep;
@@ -105,7 +105,7 @@ pub(super) async fn import(
     let rows = request
         .rows
         .iter()
-        .filter(|row| row.table != REPLIES)
+        .filter(|row| !replies::is_of_shard(row))
         .map(|row| Ok((row.entity.clone(), holding.prepare(row)?)));
     let rows = rows.collect::<Result<Vec<_>, Error>>()?;
     let run: RunCommand = Arc::new(move |tx, _| {

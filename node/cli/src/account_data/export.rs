@@ -194,7 +194,7 @@ async fn service(
 }
 
 /// Passes the stored replies of `service` to `visit`, and returns the names of all services that store any.
-async fn read_replies(
+pub async fn read_replies(
     client: &Client,
     account: &str,
     service: &str,

@@ -95,6 +95,10 @@ impl Manifest {
         Manifest { version: if format > first_release() { VERSION } else { 1 }, format, account, services }
     }
 
+    pub fn has_rows(&self, service: &str) -> bool {
+        self.services.iter().any(|of| of.service == service && of.rows > 0)
+    }
+
     /// Refuses an export whose rows a cluster might misread. `active` is the format that the cluster uses.
     pub fn check_format(&self, active: Format) -> Result<(), Failure> {
         if self.format <= active.max(first_release()) {

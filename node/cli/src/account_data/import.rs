@@ -4,13 +4,13 @@
 //! written last, because they may fire as soon as they exist.
 
 use super::folder::{self, Manifest, at};
+use super::{Lock, addresses};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use actors::system::account_data::{
     EraseRequest, ImportRequest, ImportTimersRequest, Portable, ROWS_MAX, StoredRequest,
 };
-use client::Client;
 use node_server::accounts::api as accounts;
 use sdk::runtime::TIMERS;
 use std::path::{Path, PathBuf};
@@ -48,40 +48,59 @@ pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Res
             )));
         }
     }
+    let lock = Lock::take(client, account, "").await?;
+    lock.hold(write(&lock, asked, manifest)).await?;
+    super::show(account, manifest, format)
+}
+
+async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), Failure> {
+    let account = &lock.account;
     if !asked.replace {
-        let stored = client.call(StoredRequest { account: account.clone() }).await?;
+        let stored = lock.call(StoredRequest { account: account.clone() }).await?;
         if let Some(by) = stored.services.first() {
             let advice = "choose another --account, or add --replace to erase its data";
             return Err(Failure::Run(format!("account {account:?} has rows in {} already: {advice}", by.service)));
         }
     }
-    let check = Pass { client, dir: &asked.dir, manifest, account, dry_run: true, paused: false };
+    let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused: false };
     asked.refuse_taken(&check.all().await?.taken)?;
     if asked.replace {
-        client.call(EraseRequest { account: account.clone() }).await?;
+        lock.call(EraseRequest { account: account.clone() }).await?;
     }
-    let written = Pass { dry_run: false, ..check }.all().await.map(|imported| imported.taken);
-    let taken = written.and_then(|taken| asked.refuse_taken(&taken).map(|()| taken)).inspect_err(|_| {
+    let written = async {
+        let taken = Pass { dry_run: false, ..check }.all().await?.taken;
+        asked.refuse_taken(&taken)?;
+        addresses::bind(lock, |service| manifest.has_rows(service), false, &[])
+            .await
+            .map(|addresses| (taken, addresses))
+    };
+    let (taken, addresses) = written.await.inspect_err(|_| {
         output::remark(&format!("the import is incomplete; run it again with --account {account} --replace"));
     })?;
-    taken.iter().for_each(|name| output::remark(&format!("skipped, because it belongs to another account: {name}")));
-    super::show(account, manifest, format)
+    for (service, name) in taken {
+        output::remark(&format!("skipped, because it belongs to another account: {service} {name:?}"));
+    }
+    addresses.iter().for_each(|address| output::remark(&address.to_string()));
+    Ok(())
 }
 
 impl Import {
-    fn refuse_taken(&self, taken: &[String]) -> Result<(), Failure> {
-        let Some(first) = taken.first().filter(|_| !self.skip_taken) else { return Ok(()) };
+    fn refuse_taken(&self, taken: &[(String, String)]) -> Result<(), Failure> {
+        let Some((service, name)) = taken.first().filter(|_| !self.skip_taken) else { return Ok(()) };
         let count = taken.len();
-        Err(Failure::Run(format!("{first} belongs to another account ({count} in all); --skip-taken skips these")))
+        Err(Failure::Run(format!(
+            "{service} {name:?} belongs to another account ({count} in all); --skip-taken skips these"
+        )))
     }
 }
 
 /// One pass over the whole export.
 pub struct Pass<'a> {
-    pub client: &'a Client,
+    pub lock: &'a Lock,
     pub dir: &'a Path,
     pub manifest: &'a Manifest,
-    pub account: &'a str,
+    /// Returns whether to import a row of a service.
+    pub keeps: &'a dyn Fn(&str, &Portable) -> bool,
     pub dry_run: bool,
     /// Whether the timers wait for `commons resume --account`.
     pub paused: bool,
@@ -89,15 +108,15 @@ pub struct Pass<'a> {
 
 /// The result of a pass.
 pub struct Imported {
-    /// The names that belong to other accounts.
-    pub taken: Vec<String>,
+    /// The names that belong to other accounts, each after its service.
+    pub taken: Vec<(String, String)>,
     pub timers: u64,
 }
 
 impl Pass<'_> {
     pub async fn all(&self) -> Result<Imported, Failure> {
         for of in &self.manifest.services {
-            self.client.call(ImportRequest { key: of.key.clone(), ..self.request(&of.service) }).await?;
+            self.lock.call(ImportRequest { key: of.key.clone(), ..self.request(&of.service) }).await?;
         }
         let (taken, _) = self.rows(|table| table != TIMERS, false).await?;
         let (_, timers) = self.rows(|table| table == TIMERS, self.paused && !self.dry_run).await?;
@@ -106,19 +125,20 @@ impl Pass<'_> {
 
     /// Imports the rows of the `wanted` tables. Returns the names that belong to other accounts, and the number of
     /// rows.
-    async fn rows(&self, wanted: fn(&str) -> bool, paused: bool) -> Result<(Vec<String>, u64), Failure> {
+    async fn rows(&self, wanted: fn(&str) -> bool, paused: bool) -> Result<(Vec<(String, String)>, u64), Failure> {
         let (mut taken, mut count) = (vec![], 0);
         for of in &self.manifest.services {
             let dir = folder::of_service(self.dir, &of.service)?;
             let rows = folder::read(&dir, of, wanted).map_err(at(&dir))?.map(|row| row.map_err(at(&dir)));
-            let names = send(self.client, &self.request(&of.service), rows.inspect(|_| count += 1), paused).await?;
-            taken.extend(names.iter().map(|name| format!("{} {name:?}", of.service)));
+            let rows = rows.filter(|row| !matches!(row, Ok(row) if !(self.keeps)(&of.service, row)));
+            let names = send(self.lock, &self.request(&of.service), rows.inspect(|_| count += 1), paused).await?;
+            taken.extend(names.into_iter().map(|name| (of.service.clone(), name)));
         }
         Ok((taken, count))
     }
 
     fn request(&self, service: &str) -> ImportRequest {
-        let (account, service) = (self.account.into(), service.into());
+        let (account, service) = (self.lock.account.clone(), service.into());
         ImportRequest { account, service, dry_run: self.dry_run, ..Default::default() }
     }
 }
@@ -126,26 +146,39 @@ impl Pass<'_> {
 /// Imports `rows` in as many copies of the request `template` as they need, and returns the names that belong to other
 /// accounts. With `paused`, timers do not fire until they are resumed.
 pub async fn send(
-    client: &Client,
+    lock: &Lock,
     template: &ImportRequest,
     rows: impl Iterator<Item = Result<Portable, Failure>>,
     paused: bool,
 ) -> Result<Vec<String>, Failure> {
-    let (mut rows, mut taken) = (rows.peekable(), vec![]);
-    while rows.peek().is_some() {
-        let (mut request, mut bytes) = (template.clone(), 0);
-        while let Some(row) = rows.next_if(|_| bytes < CALL_BYTES && request.rows.len() < ROWS_MAX) {
-            let row = row?;
-            bytes += row.table.len() + row.entity.len() + row.key.0.len() + row.content.0.len();
-            request.rows.push(row);
-        }
+    let mut taken = vec![];
+    for rows in batches(rows) {
+        let request = ImportRequest { rows: rows?, ..template.clone() };
         let imported = if paused {
             let ImportRequest { account, service, rows, .. } = request;
-            client.call(ImportTimersRequest::default().account(account).service(service).rows(rows)).await?
+            lock.call(ImportTimersRequest::default().account(account).service(service).rows(rows)).await?
         } else {
-            client.call(request).await?
+            lock.call(request).await?
         };
         taken.extend(imported.taken);
     }
     Ok(taken)
+}
+
+/// Divides rows into batches that each fit into one request.
+pub fn batches(
+    mut rows: impl Iterator<Item = Result<Portable, Failure>>,
+) -> impl Iterator<Item = Result<Vec<Portable>, Failure>> {
+    let mut next = move || -> Result<Option<Vec<Portable>>, Failure> {
+        let (mut batch, mut bytes) = (vec![], 0);
+        while bytes < CALL_BYTES
+            && batch.len() < ROWS_MAX
+            && let Some(row) = rows.next().transpose()?
+        {
+            bytes += row.table.len() + row.entity.len() + row.key.0.len() + row.content.0.len();
+            batch.push(row);
+        }
+        Ok((!batch.is_empty()).then_some(batch))
+    };
+    std::iter::from_fn(move || next().transpose())
 }

@@ -1,13 +1,17 @@
 //! `commons export` writes an account's data to a directory, and `commons import` loads such a directory into the same
 //! or another cluster.
 
+pub mod addresses;
+pub mod calls;
 mod export;
 mod folder;
 mod import;
+mod lock;
 
-pub use export::{Export, export, export_quiet, refuse_own_account, wait_for_jobs, wait_for_suspension};
+pub use export::{Export, export, export_quiet, read_replies, refuse_own_account, wait_for_jobs, wait_for_suspension};
 pub use folder::{at, sha256};
-pub use import::{Import, Pass, import, send};
+pub use import::{Import, Pass, batches, import, send};
+pub use lock::Lock;
 
 use super::connect::ConnectArgs;
 use super::failure::Failure;

@@ -80,7 +80,7 @@ pub enum Verb {
 }
 
 /// Where backups are read from.
-#[derive(Args)]
+#[derive(Args, Clone)]
 #[command(after_help = S3_HELP)]
 pub struct Source {
     /// A directory on this machine, or s3://BUCKET/PREFIX

@@ -34,15 +34,15 @@ pub struct Restore {
 }
 
 /// What to restore, and from where.
-#[derive(clap::Args)]
+#[derive(Clone, clap::Args)]
 pub struct Origin {
     #[command(flatten)]
     source: Source,
     /// Restore exactly this backup; with --at, use it as the starting point [default: the newest restore point]
     name: Option<String>,
     /// Restore the last point at or before this time, such as "2026-03-01 14:05" or "10m ago"; without a zone it is UTC
-    #[arg(long, value_name = "TIME", value_parser = time::parse)]
-    at: Option<i64>,
+    #[arg(long, value_name = "TIME", value_parser = Moment::parse)]
+    at: Option<Moment>,
     /// The cluster to restore, if the location has backups of several; the start of its id is enough
     #[arg(long, value_name = "ID", conflicts_with = "name")]
     cluster: Option<String>,
@@ -51,7 +51,35 @@ pub struct Origin {
     secret_file: PathBuf,
 }
 
+/// A time, and the text that it was given as.
+#[derive(Clone)]
+struct Moment {
+    text: String,
+    ns: i64,
+}
+
+impl Moment {
+    fn parse(text: &str) -> Result<Moment, String> {
+        Ok(Moment { text: text.into(), ns: time::parse(text)? })
+    }
+}
+
 impl Origin {
+    /// Returns a text that stays the same when the command is repeated, even if its time is relative.
+    pub(super) fn as_typed(&self) -> String {
+        json!([self.source.from, self.name, self.cluster, self.at.as_ref().map(|at| &at.text)]).to_string()
+    }
+
+    /// Returns the origin with its time fixed to a point that it has selected before.
+    pub(super) fn fixed_to(&self, point: Rfc3339) -> Origin {
+        let is_fixed = self.name.is_some() && self.at.is_none();
+        Origin { at: (!is_fixed).then(|| Moment { text: point.to_string(), ns: point.0 }), ..self.clone() }
+    }
+
+    fn at_ns(&self) -> Option<i64> {
+        self.at.as_ref().map(|at| at.ns)
+    }
+
     /// Creates the data directory `data`, and prints any warnings about the chosen point.
     pub(super) async fn restore_into(&self, data: &Path) -> Result<Restored, Failure> {
         self.restore_regrouped(data, None).await
@@ -64,14 +92,14 @@ impl Origin {
         }
         let store = self.source.open()?;
         let catalog = Catalog::list(&*store, &base.cluster).await?;
-        Ok(catalog.check_holes(&*store, base, self.at.unwrap_or(i64::MAX)).await?)
+        Ok(catalog.check_holes(&*store, base, self.at_ns().unwrap_or(i64::MAX)).await?)
     }
 
     async fn restore_regrouped(&self, data: &Path, groups: Option<u16>) -> Result<Restored, Failure> {
         let regroup = groups.map(|groups| Regroup { groups, services: crate::linked::services() });
         let (store, secrets) = (self.source.open()?, inspect::secrets(&self.secret_file)?);
         let wanted =
-            Wanted { name: self.name.clone(), cluster: self.cluster.clone().unwrap_or_default(), at_ns: self.at };
+            Wanted { name: self.name.clone(), cluster: self.cluster.clone().unwrap_or_default(), at_ns: self.at_ns() };
         let (verifying, restoring) =
             (Mutex::new(Some(progress_bar("verifying"))), LazyLock::new(|| progress_bar("restoring")));
         let verified =

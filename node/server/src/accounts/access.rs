@@ -8,8 +8,9 @@ use super::end_users::limits::Limits;
 use super::end_users::sessions::Sessions;
 use super::guest::Guest;
 use super::meter::Meter;
+use super::restores::accounts::ReadSuccessorRequest;
 use super::tenant::{LOOKUP_TIMEOUT, TRUSTED, Tenant, Tenants};
-use super::{scope, secret, storage};
+use super::{ask, scope, secret, storage};
 use crate::log_throttle::LogThrottle;
 use crate::status::Status;
 use actors::call::Dispatch;
@@ -21,7 +22,10 @@ use std::net::IpAddr;
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 use subtle::ConstantTimeEq;
-use wire::Error;
+use wire::{Error, Format};
+
+/// How often an account can be deleted and restored before its first public links stop working.
+const SUCCESSORS_MAX: usize = 16;
 
 /// This node's rules for authenticating callers.
 pub struct Access {
@@ -190,9 +194,21 @@ impl Access {
     }
 
     /// Returns an anonymous caller for a public route of `account`. Its calls count against that account's quotas.
-    /// Fails with 401 if there is no such account.
+    /// Fails with 401 if there is no such account. The links of a deleted account lead to the one that it was restored as.
     pub async fn visitor(&self, account: &str) -> Result<Caller, Error> {
-        Ok(Caller::new(Proof::Anonymous { tenant: self.tenant(account).await? }))
+        let mut tenant = self.tenant(account).await?;
+        for _ in 0..SUCCESSORS_MAX {
+            if !tenant.latest().account.deleted || !self.tenants.as_ref().is_some_and(|all| all.is_active(Format::V6)) {
+                break;
+            }
+            let request = ReadSuccessorRequest { account: tenant.name.to_string() };
+            let successor = Box::pin(ask(&*tenant.inside, &request, Instant::now() + LOOKUP_TIMEOUT)).await?.successor;
+            if successor.is_empty() {
+                break;
+            }
+            tenant = self.tenant(&successor).await?;
+        }
+        Ok(Caller::new(Proof::Anonymous { tenant }))
     }
 
     /// Returns the caller for a call that a function or app makes.

@@ -7,7 +7,7 @@
 use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest, LogV2Request};
-use super::{Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, pause, scope, secret, storage};
+use super::{Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, pause, restores, scope, secret, storage};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::CallId;
@@ -111,6 +111,9 @@ async fn to_registry(
         "Whoami" => return Ok(Answer::Reply(wire::endpoint::encode(&by)?.into())),
         "Usage" | "ListTokens" => meter.report(inside, Some(&account)).await,
         _ => {}
+    }
+    if let Some(suspends) = request["suspended"].as_bool().filter(|_| active >= Format::V6) {
+        restores::lock::check_suspension(inside, &call, &account, suspends).await?;
     }
     let affects_links = name == "Delete" || request["suspended"] == false || request["stop_timers"] == true;
     // A request type that lacks these fields ignores them.

@@ -61,7 +61,7 @@ pub fn service() -> Service {
     service_support_data::store::declare(super::restores::declare(service))
 }
 
-fn find(rows: &impl Read) -> Result<Option<Account>> {
+pub(super) fn find(rows: &impl Read) -> Result<Option<Account>> {
     let implicit =
         || BUILT_IN.contains(&rows.key()).then(|| Account { account: rows.key().into(), ..Account::default() });
     Ok(rows.get(&ACCOUNT)?.or_else(implicit))

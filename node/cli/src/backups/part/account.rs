@@ -1,94 +1,213 @@
 //! Restores a whole account: it is exported from the scratch node, and imported into the suspended account.
 
-use super::{Report, Restorer, find_account};
-use crate::account_data::{self, Pass};
+use super::later::{self, Present};
+use super::{Backup, Report, Restorer};
+use crate::account_data::calls::{concurrently, find_account, items, read_rows, step, text};
+use crate::account_data::{self, Lock, Pass, addresses};
 use crate::failure::Failure;
-use crate::output;
 use crate::spinner::Spinner;
-use actors::system::account_data::{EraseRequest, StoredRequest};
-use actors::system::parked::ParkedRequest;
-use node_server::accounts::api::{Account, CreateRequest, EXISTS, UpdateRequest};
+use actors::system::account_data::{EraseRequest, Portable, StoredRequest};
+use node_server::accounts::TRUSTED;
+use node_server::accounts::api::{Account, CreateRequest, EXISTS, UpdateRequest, UpdateV2Request};
 use node_server::accounts::restores::api::{CheckNewAccountRequest, RecordRestoreRequest};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How long a restore waits for the steps of workflows that may finish in spite of the suspension.
 const STEPS_WAIT: Duration = Duration::from_secs(30);
+/// The most addresses in a report for people.
+const PRINTED_MAX: usize = 100;
 
-pub async fn restore(restorer: &Restorer<'_>, unfinished: &[RecordRestoreRequest]) -> Result<Report, Failure> {
-    let (live, source, name) = (&restorer.live, restorer.account, restorer.name(restorer.account));
+pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
+    let (live, lock, source) = (&restorer.live, restorer.lock, restorer.account);
+    let (name, earlier) = (restorer.name(source), restorer.earlier.as_ref());
     account_data::refuse_own_account(live, name, "--account").await?;
-    let earlier = unfinished.iter().find(|restore| restore.account == name && restore.part.is_empty());
-    check(restorer, name, earlier).await?;
+    if !lock.is_upgraded {
+        return Err(Failure::Run("upgrade every node first, or restore with the release that the cluster runs".into()));
+    }
+    if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied) {
+        return finish_copied(restorer, earlier).await;
+    }
+    check(restorer, name).await?;
 
-    let backup = restorer.open(Some(&|_, _| true)).await?;
+    let backup = restorer.open(restorer.repeated(), Some(&|_, _| true)).await?;
     let (dir, spinner) = (backup.scratch.path("export"), Spinner::start("reading the account"));
     let manifest = account_data::export_quiet(&backup.client, source, &dir).await?;
     manifest.check_format(account_data::active_format(live).await?)?;
-    let parked = backup.client.call(ParkedRequest { account: source.into(), limit: 1, ..Default::default() }).await?;
-    let pass = Pass { client: live, dir: &dir, manifest: &manifest, account: name, dry_run: true, paused: true };
+    let pass = Pass { lock, dir: &dir, manifest: &manifest, keeps: &|_, _| true, dry_run: true, paused: true };
     pass.all().await?;
     drop(spinner);
 
-    let account = check(restorer, name, earlier).await?;
+    let account = check(restorer, name).await?;
     let was_suspended = account.as_ref().is_some_and(|account| account.suspended);
     let suspends = !was_suspended || earlier.is_some_and(|restore| restore.suspends);
+    let is_erased = was_suspended && earlier.is_some_and(|restore| restore.erased);
     let warning = format!("account {name} may be incomplete, and stays suspended");
-    let record = backup.record(name, String::new()).suspends(suspends);
-    let writing = restorer.begin(record, warning).await?;
+    let record = backup.record(name, String::new()).suspends(suspends).erased(is_erased);
+    let mut writing = restorer.begin(record, warning).await?;
     if account.is_none() {
         let (description, quotas) = (backup.account.description.clone(), backup.account.quotas.clone());
-        live.call(CreateRequest { account: name.into(), description, quotas, by: None }).await?;
+        lock.call(CreateRequest { account: name.into(), description, quotas, by: None }).await?;
     }
-    let set_suspended = |suspended| live.call(UpdateRequest { account: name.into(), suspended, ..Default::default() });
     let spinner = Spinner::start("writing the account");
-    set_suspended(Some(true)).await?;
-    account_data::wait_for_suspension().await;
-    account_data::wait_for_jobs(live, name, "actor", STEPS_WAIT).await?;
-    if !restorer.asked.replace
-        && let Err(failure) = refuse_data(restorer, name).await
-    {
+    lock.call(UpdateV2Request::default().account(name.into()).suspended(Some(true)).stop_timers(true)).await?;
+    if !is_erased {
+        account_data::wait_for_suspension().await;
+        account_data::wait_for_jobs(live, name, "actor", STEPS_WAIT).await?;
+    }
+    if let Err(failure) = refuse_data(restorer, name).await {
         // The account has been written to since it was checked, so cancel the restore.
-        set_suspended(suspends.then_some(false)).await?;
+        put_into_service(lock, suspends).await?;
         writing.finish(false).await?;
         return Err(failure);
     }
-    live.call(EraseRequest { account: name.into() }).await?;
-    let imported = Pass { dry_run: false, ..pass }.all().await?;
-    set_suspended(suspends.then_some(false)).await?;
-    writing.finish(imported.timers > 0).await?;
+    let owner = address_owner(restorer).await?;
+    let present = match &owner {
+        Some(original) if original.account != name => read_present(restorer, &backup, original).await?,
+        _ if is_erased => later::load(lock).await?,
+        _ => match &account {
+            Some(account) => read_present(restorer, &backup, account).await?,
+            None => None,
+        },
+    };
+    if !is_erased {
+        later::save(lock, present.as_ref()).await?;
+        writing.advance(|record| record.erased(true)).await?;
+    }
+    let report = write(restorer, &backup, pass, owner, present).await?;
+    writing.advance(|record| record.erased(false).copied(true).paused(report.paused > 0)).await?;
+    later::save(lock, None).await?;
+    put_into_service(lock, suspends).await?;
+    let report = with_advice(report, &writing.record);
+    writing.finish(report.paused > 0).await?;
     drop(spinner);
+    Ok(report)
+}
+
+/// Finishes a restore that was interrupted after it had copied everything. The account may have new writes already.
+async fn finish_copied(restorer: &Restorer<'_>, earlier: &RecordRestoreRequest) -> Result<Report, Failure> {
+    let lock = restorer.lock;
+    let stored = restorer.live.call(StoredRequest { account: lock.account.clone() }).await?.services;
+    let addresses = addresses::bind(lock, |name| stored.iter().any(|usage| usage.service == name), false, &[]).await?;
+    later::save(lock, None).await?;
+    put_into_service(lock, earlier.suspends).await?;
+    Ok(with_advice(Report { addresses, ..restorer.finish_earlier(earlier, &lock.account).await? }, earlier))
+}
+
+/// Replaces the data of the suspended account. `owner` has the public addresses of the account in the backup.
+async fn write(
+    restorer: &Restorer<'_>,
+    backup: &Backup,
+    pass: Pass<'_>,
+    owner: Option<Account>,
+    present: Option<Present>,
+) -> Result<Report, Failure> {
+    let (lock, source, name, manifest) =
+        (restorer.lock, restorer.account, restorer.name(restorer.account), pass.manifest);
+    let is_copy = owner.as_ref().is_some_and(|owner| owner.account != name);
+    let keeps = |service: &str, row: &Portable| match row.shared {
+        true => !is_copy || !addresses::SERVICES.contains(&service),
+        false => !present.as_ref().is_some_and(|present| present.has_ended(service, row)),
+    };
+    lock.call(EraseRequest { account: name.into() }).await?;
+    let imported = Pass { dry_run: false, keeps: &keeps, ..pass }.all().await?;
+    if let Some(present) = &present {
+        present.mark_steps(lock, &backup.client, source).await?;
+    }
+
+    // A domain was verified for one account of one cluster, so neither a copy nor a namesake in another cluster gets it.
+    let has_domains = !is_copy && owner.is_some_and(|owner| name != source || owner.created == backup.account.created);
+    let domains = match has_domains && manifest.has_rows("app") {
+        true => step(&backup.client, source, "app.Attached", json!({})).await?,
+        false => Value::Null,
+    };
+    let mut addresses =
+        addresses::bind(lock, |service| manifest.has_rows(service), is_copy, items(&domains["attachments"])).await?;
+    let (mut taken, mut links) = (BTreeSet::from_iter(imported.taken), vec![]);
+    let moves = |row: &Portable| row.shared && (is_copy || taken.contains(&("url".into(), row.entity.clone())));
+    read_rows(&backup.client, source, "url", |row| links.extend(moves(&row).then_some(row))).await?;
+    addresses.extend(concurrently(links.into_iter().map(|link| addresses::move_link(lock, link))).await?);
+    taken.retain(|(service, _)| !addresses::SERVICES.contains(&service.as_str()));
 
     let what = if name == source { format!("account {name}") } else { format!("account {source} as {name}") };
     let mut report = backup.report(name, name, &what);
     report.copied = manifest.services.iter().map(|service| service.rows).sum();
-    (report.paused, report.skipped) = (imported.timers, imported.taken.len() as u64);
+    (report.paused, report.skipped) = (imported.timers, taken.len() as u64);
     if !report.expired.is_empty() {
         let counts: Vec<_> = report.expired.iter().map(|(service, rows)| format!("{rows} in {service}")).collect();
         report.lines.push(format!("rows that have expired since then are left out: {}", counts.join(", ")));
     }
-    if let Some(first) = imported.taken.first() {
-        report.lines.push(format!("left out, because another account owns it: {first} ({} in all)", report.skipped));
+    if let Some((service, first)) = taken.first() {
+        report
+            .lines
+            .push(format!("left out, because another account owns it: {service} {first:?} ({} in all)", taken.len()));
     }
-    if report.paused > 0 {
+    if present.is_none() && ["user", "actor"].into_iter().any(|service| manifest.has_rows(service)) {
+        report.lines.push(
+            "Its later data is gone, so sessions that ended since work again, and `once` steps can repeat.".into(),
+        );
+    }
+    Ok(Report { addresses, ..report })
+}
+
+/// Returns the account of this cluster that has the public addresses of the account in the backup. If that was deleted
+/// and has no living successor, the restored account becomes its successor.
+async fn address_owner(restorer: &Restorer<'_>) -> Result<Option<Account>, Failure> {
+    let mut name = restorer.account.to_string();
+    while !name.is_empty() {
+        if let Some(account) = find_account(&restorer.live, &name).await? {
+            return Ok(Some(account));
+        }
+        let request = json!({ "account": name, "successor": restorer.lock.account });
+        name = text(&restorer.lock.step("account.NameSuccessor", request).await?["successor"]).into();
+    }
+    Ok(None)
+}
+
+/// Summarises an account, unless it is an empty one that was created to receive the data.
+async fn read_present(restorer: &Restorer<'_>, backup: &Backup, account: &Account) -> Result<Option<Present>, Failure> {
+    let (live, name) = (&restorer.live, &account.account);
+    let is_original = account.created.is_some() && account.created == backup.account.created;
+    if !is_original && live.call(StoredRequest { account: name.clone() }).await?.services.is_empty() {
+        return Ok(None);
+    }
+    Present::read(live, name).await.map(Some)
+}
+
+/// Lifts the restore's own suspension, and returns when every node serves the account.
+async fn put_into_service(lock: &Lock, has_suspended: bool) -> Result<(), Failure> {
+    if has_suspended {
+        lock.call(UpdateRequest { account: lock.account.clone(), suspended: Some(false), ..Default::default() })
+            .await?;
+        // tidy: sleep because nodes cache the account for `TRUSTED`, and read its links and domains as often
+        tokio::time::sleep(TRUSTED + TRUSTED / 4).await;
+    }
+    Ok(())
+}
+
+/// Adds the public addresses, and what the operator still has to do.
+fn with_advice(mut report: Report, record: &RecordRestoreRequest) -> Report {
+    let name = &record.account;
+    report.lines.extend(report.addresses.iter().take(PRINTED_MAX).map(ToString::to_string));
+    if report.addresses.len() > PRINTED_MAX {
+        report
+            .lines
+            .push(format!("and {} more addresses, which their services list", report.addresses.len() - PRINTED_MAX));
+    }
+    if record.paused {
         report.lines.push(format!(
             "Its timers and queued deliveries stay paused until you run: commons resume --account {name}"
         ));
     }
-    if !suspends {
+    if !record.suspends {
         report.lines.push(format!("It was suspended, and stays so until you run: commons account resume {name}"));
     }
-    if !parked.messages.is_empty() {
-        output::remark("warning: the account had parked messages, such as refused refunds, which are not restored");
-    }
-    Ok(report)
+    report
 }
 
 /// Fails unless the restore may write the account `name`. Returns the account if it exists.
-async fn check(
-    restorer: &Restorer<'_>,
-    name: &str,
-    earlier: Option<&RecordRestoreRequest>,
-) -> Result<Option<Account>, Failure> {
+async fn check(restorer: &Restorer<'_>, name: &str) -> Result<Option<Account>, Failure> {
     let Some(account) = find_account(&restorer.live, name).await? else {
         return match restorer.live.call(CheckNewAccountRequest::default().account(name.into())).await {
             Err(client::Error::Answered(error)) if error.is(&EXISTS) => {
@@ -99,7 +218,7 @@ async fn check(
     };
     if !restorer.asked.replace {
         // Even an empty account may have tokens, whose holders would get the other account's data.
-        if name != restorer.account && earlier.is_none() {
+        if name != restorer.account && restorer.earlier.is_none() {
             let advice = "choose another name with --as, or add --replace to erase it and give its tokens this data";
             return Err(Failure::Run(format!("account {name} exists: {advice}")));
         }
@@ -108,7 +227,11 @@ async fn check(
     Ok(Some(account))
 }
 
+/// Fails if the account has data that the command may not erase.
 async fn refuse_data(restorer: &Restorer<'_>, name: &str) -> Result<(), Failure> {
+    if restorer.asked.replace || restorer.repeated().is_some_and(|earlier| earlier.erased) {
+        return Ok(());
+    }
     let stored = restorer.live.call(StoredRequest { account: name.into() }).await?;
     let Some(first) = stored.services.first() else { return Ok(()) };
     let advice = "choose another name with --as, or add --replace to erase all its data";

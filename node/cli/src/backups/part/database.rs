@@ -3,24 +3,33 @@
 //! `db` refuses all calls to the database from the moment at which it is emptied until the last row has arrived.
 
 use super::table::{check_copy, copy_rows, described, missing, normalized};
-use super::{Report, Restorer, found, step, text};
+use super::{Backup, Report, Restorer, found, replies, step, text};
+use crate::account_data::calls::read_rows;
 use crate::failure::Failure;
+use actors::system::account_data::Portable;
 use serde_json::json;
+use std::collections::BTreeSet;
+
+/// The start of the keys of the secrets in which `commons push` records the migrations that have run.
+const MIGRATIONS: &str = "commons-project/migrations/";
 
 pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Failure> {
     let (account, name, replace) = (restorer.account, restorer.name(source), restorer.asked.replace);
     let (_, normal) = (normalized(source)?, normalized(name)?);
-    let live = async |endpoint, request| step(&restorer.live, account, endpoint, request).await;
+    let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
     restorer.need_account().await?;
-    let exists = match live("db.LocateDatabase", json!({ "database": name })).await {
-        Err(client::Error::Answered(error)) if error.reason == "restoring" => false,
-        located => found(located)?.is_some(),
+    let (exists, is_incomplete) = match live("db.LocateDatabase", json!({ "database": name })).await {
+        Err(client::Error::Answered(error)) if error.reason == "restoring" => (false, true),
+        located => (found(located)?.is_some(), false),
     };
+    if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied && exists) {
+        return restorer.finish_earlier(earlier, name).await;
+    }
     if exists && !replace {
         let advice = "choose another name with --as, or add --replace to drop it";
         return Err(Failure::Run(format!("account {account} has a database {name}: {advice}")));
     }
-    let backup = restorer.open(None).await?;
+    let backup = restorer.open(restorer.repeated().filter(|_| is_incomplete), None).await?;
     let located = match step(&backup.client, account, "db.LocateDatabase", json!({ "database": source })).await {
         Err(client::Error::Answered(error)) if error.reason == "restoring" => {
             let advice = "choose an earlier time with --at; `commons doctor` shows the time of an unfinished restore";
@@ -30,9 +39,10 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     };
     let located = located.ok_or_else(|| missing(&backup, &format!("database {source}")))?;
     check_copy(restorer, &backup).await?;
+    let migrations = later_migrations(restorer, &backup).await?;
 
     let warning = format!("database {name} may refuse all calls");
-    let writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
+    let mut writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
     let begun = match live("db.BeginDatabaseRestore", json!({ "database": name, "replace": replace })).await {
         // Someone has created the database since the check above.
         Err(client::Error::Answered(error)) if error.reason == "already_exists" => {
@@ -43,7 +53,28 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     };
     let (from, to) = (text(&located["entity"]), text(&begun["entity"]));
     let copied = copy_rows(restorer, &backup, |entity| (entity == from).then(|| to.to_string())).await?;
+    let restored = |reply: Portable| (reply.entity == from).then(|| Portable { entity: to.into(), ..reply });
+    replies::replace(restorer, &backup, |reply| reply.entity == to, restored).await?;
+    replies::undo_invocations(restorer, &backup, to).await?;
+    writing.advance(|record| record.copied(true)).await?;
     live("db.FinishDatabaseRestore", json!({ "database": name })).await?;
     writing.finish(false).await?;
-    Ok(Report { copied, ..backup.report(account, name, &described("database", source, name, account)) })
+    let mut report = Report { copied, ..backup.report(account, name, &described("database", source, name, account)) };
+    if !migrations.is_empty() {
+        let advice =
+            "Migrations have run since then. To make the next push repeat one, delete the secret that names it:";
+        report.lines.extend([advice.to_string()].into_iter().chain(migrations));
+    }
+    Ok(report)
+}
+
+/// Returns the keys of the secrets that record the migrations since the restore point. They are not deleted, because a
+/// migration may also have changed data that is not restored.
+async fn later_migrations(restorer: &Restorer<'_>, backup: &Backup) -> Result<BTreeSet<String>, Failure> {
+    let mut keys = BTreeSet::new();
+    let key = |row: Portable| (row.table == "secret" && row.entity.starts_with(MIGRATIONS)).then_some(row.entity);
+    read_rows(&restorer.live, restorer.account, "secret", |row| keys.extend(key(row))).await?;
+    read_rows(&backup.client, restorer.account, "secret", |row| _ = key(row).is_some_and(|key| keys.remove(&key)))
+        .await?;
+    Ok(keys)
 }

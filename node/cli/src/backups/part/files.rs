@@ -25,7 +25,7 @@ pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Fa
     let is_file = |service: &str, row: &super::Parsed| {
         service == "space" && row.table == "object" && row.entity.starts_with(prefix)
     };
-    let backup = restorer.open(Some(&is_file)).await?;
+    let backup = restorer.open(None, Some(&is_file)).await?;
     let renamed = if new_prefix == prefix { String::new() } else { format!(" as {new_prefix:?}") };
     let mut report = backup.report(account, new_prefix, &format!("prefix {prefix:?} of account {account}{renamed}"));
     let (mut writing, mut cursor, spinner) = (None, String::new(), Spinner::start("copying"));
@@ -81,7 +81,7 @@ async fn copy(restorer: &Restorer<'_>, backup: &Backup, source: String, name: St
 
 async fn write(restorer: &Restorer<'_>, backup: &Backup, source: &str, name: &str) -> Result<Outcome, client::Error> {
     let read = async |endpoint, request| found(step(&backup.client, restorer.account, endpoint, request).await);
-    let live = async |endpoint, request| step(&restorer.live, restorer.account, endpoint, request).await;
+    let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
     let Some(head) = read("space.Head", json!({ "name": source })).await? else { return Ok(Outcome::Expired) };
     let file = &head["object"];
     let size = file["size"].as_u64().or_else(|| text(&file["size"]).parse().ok());

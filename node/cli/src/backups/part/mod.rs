@@ -2,33 +2,37 @@
 //!
 //! The whole backup is restored to a [scratch node](super::scratch), and the requested data is copied from there. Every
 //! check that does not need that node runs first. The cluster records the restore before its first write and after its
-//! last one, so an interrupted restore can be detected even if this process was killed.
+//! last one, so an interrupted restore can be detected and finished even if this process was killed.
 
 mod account;
 mod database;
 mod files;
+mod later;
+mod replies;
 mod table;
 
 use super::restore::Origin;
 use super::scratch::{Scratch, until_signal};
 use super::time::point;
-use crate::account_data;
+use crate::account_data::addresses::Address;
+use crate::account_data::calls::{find_account, found, step, text};
+use crate::account_data::{self, Lock, sha256};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use actors::env::{Env, SystemEnv};
 use clap::builder::NonEmptyStringValueParser;
 use client::Client;
-use node_server::accounts::api::{self as accounts, Account};
-use node_server::accounts::restores::api::{RecordRestoreRequest, RestoreStepRequest, RestoresRequest};
+use node_server::accounts::api::Account;
+use node_server::accounts::restores::api::{RecordRestoreRequest, RestoresRequest};
 use node_server::recovery::survey;
 use sdk::runtime::keys::{self, Parsed};
 use sdk::runtime::{TIMERS, value};
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use wire::{JsonObject, Rfc3339};
+use wire::Rfc3339;
 
 #[derive(clap::Args)]
 #[group(skip)]
@@ -69,10 +73,12 @@ struct Report {
     copied: u64,
     /// The number of timers that are paused.
     paused: u64,
-    /// The number of files or shared items, such as short links, that were left out because their names are in use.
+    /// The number of files or shared items that were left out because their names are in use.
     skipped: u64,
     /// The number of rows or files that have expired since the restore point, by service.
     expired: BTreeMap<String, u64>,
+    /// The account's public addresses, except for the short links that are unchanged.
+    addresses: Vec<Address>,
     /// Human-readable lines that say what was done and what is left to do.
     #[serde(skip)]
     lines: Vec<String>,
@@ -84,7 +90,13 @@ struct Restorer<'a> {
     asked: &'a Part,
     /// The account in the backup.
     account: &'a str,
+    /// The client for reading the running cluster. Writes are made through `lock`.
     live: Client,
+    lock: &'a Lock,
+    /// The digest of what the command restores, and from where.
+    command: String,
+    /// The record of an interrupted restore of the same target.
+    earlier: Option<RecordRestoreRequest>,
 }
 
 /// The running scratch node.
@@ -107,17 +119,27 @@ pub async fn restore(
     format: Format,
 ) -> Result<(), Failure> {
     let live = account_data::connect(target).await?;
-    // This fails unless the token is an operator's and every node is upgraded.
-    let unfinished = live.call(RestoresRequest::default()).await?.unfinished;
-    let restorer = Restorer { origin, asked, account, live };
-    let report = until_signal(async {
+    let name = |original: &str| asked.rename.clone().unwrap_or_else(|| original.into());
+    let (target, part) = match (&asked.table, &asked.database, &asked.files) {
+        (Some(table), _, _) => (account.to_string(), table::part(table, &name(table))?),
+        (_, Some(database), _) => (account.into(), format!("database {}", table::normalized(&name(database))?)),
+        (_, _, Some(_)) => (account.into(), "files".into()),
+        _ => (name(account), String::new()),
+    };
+    let lock = &Lock::take(&live, &target, &part).await?;
+    let report = lock.hold(until_signal(async {
+        // This fails unless the token is an operator's and every node is upgraded.
+        let unfinished = live.call(RestoresRequest::default()).await?.unfinished;
+        let earlier = unfinished.into_iter().find(|restore| restore.account == target && restore.part == part);
+        let command = sha256(json!([origin.as_typed(), account, asked.table, asked.database]).to_string().as_bytes());
+        let restorer = Restorer { origin, asked, account, live, lock, command, earlier };
         match (&asked.table, &asked.database, &asked.files) {
             (Some(name), _, _) => table::restore(&restorer, name).await,
             (_, Some(name), _) => database::restore(&restorer, name).await,
             (_, _, Some(prefix)) => files::restore(&restorer, prefix).await,
-            _ => account::restore(&restorer, &unfinished).await,
+            _ => account::restore(&restorer).await,
         }
-    });
+    }));
     output::show(format, &report.await?, |report| report.lines.join("\n"))
 }
 
@@ -134,10 +156,29 @@ impl Restorer<'_> {
         find_account(&self.live, account).await?.map(drop).ok_or(Failure::Run(why))
     }
 
-    /// Restores the backup to a scratch node.
-    async fn open(&self, expiring: Option<Expiring<'_>>) -> Result<Backup, Failure> {
+    /// Returns the record of the interrupted restore that this command repeats.
+    fn repeated(&self) -> Option<&RecordRestoreRequest> {
+        self.earlier.as_ref().filter(|earlier| earlier.command == self.command)
+    }
+
+    /// Finishes an interrupted restore whose data is complete and in service.
+    async fn finish_earlier(&self, earlier: &RecordRestoreRequest, name: &str) -> Result<Report, Failure> {
+        self.lock.call(earlier.clone().finished(true)).await?;
+        let point = point(earlier.point.0);
+        let lines = vec![format!("finished the interrupted restore of {name} to its state at {point}")];
+        Ok(Report { account: earlier.account.clone(), name: name.into(), point, lines, ..Report::default() })
+    }
+
+    /// Restores the backup to a scratch node. With `continues`, it takes the point of that interrupted restore, because
+    /// a later point would hold what the restore has left.
+    async fn open(
+        &self,
+        continues: Option<&RecordRestoreRequest>,
+        expiring: Option<Expiring<'_>>,
+    ) -> Result<Backup, Failure> {
         let mut scratch = Scratch::create(self.asked.scratch.as_deref())?;
-        let point_ns = self.origin.restore_into(&scratch.data()).await?.point_ns;
+        let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
+        let point_ns = fixed.as_ref().unwrap_or(self.origin).restore_into(&scratch.data()).await?.point_ns;
         let (mut expired, lapsed) = (BTreeMap::new(), point_ns + 1..=SystemEnv.wall_ns());
         if let Some(is_wanted) = expiring {
             // Count the expired rows before the scratch node starts, because it deletes them as soon as it runs.
@@ -165,10 +206,11 @@ impl Restorer<'_> {
 
     /// Records in the cluster that the restore has begun to write. If it does not finish, `state` is printed with
     /// the advice to run the command again.
-    async fn begin(&self, record: RecordRestoreRequest, state: String) -> Result<Writing, Failure> {
-        self.live.call(record.clone()).await?;
+    async fn begin(&self, record: RecordRestoreRequest, state: String) -> Result<Writing<'_>, Failure> {
+        let record = if self.lock.is_upgraded { record.command(self.command.clone()) } else { record };
+        self.lock.call(record.clone()).await?;
         let warning = format!("{state}; run this command again with {}", record.flags_to_repeat());
-        Ok(Writing { live: self.live.clone(), record, warning: Some(warning) })
+        Ok(Writing { lock: self.lock, record, warning: Some(warning) })
     }
 }
 
@@ -207,47 +249,35 @@ impl Backup {
 }
 
 /// A restore that has begun to write. Dropping it before it has finished tells the operator what state the data is in.
-struct Writing {
-    live: Client,
+struct Writing<'a> {
+    lock: &'a Lock,
     record: RecordRestoreRequest,
     warning: Option<String>,
 }
 
-impl Writing {
+impl Writing<'_> {
+    /// Records how far the restore has come.
+    async fn advance(
+        &mut self,
+        change: impl FnOnce(RecordRestoreRequest) -> RecordRestoreRequest,
+    ) -> Result<(), Failure> {
+        if self.lock.is_upgraded {
+            self.record = change(self.record.clone());
+            self.lock.call(self.record.clone()).await?;
+        }
+        Ok(())
+    }
+
     async fn finish(mut self, paused: bool) -> Result<(), Failure> {
         self.warning = Some("all data is restored, but `commons doctor` may report the restore as unfinished".into());
-        self.live.call(self.record.clone().finished(true).paused(paused)).await?;
+        self.lock.call(self.record.clone().finished(true).paused(paused)).await?;
         self.warning = None;
         Ok(())
     }
 }
 
-impl Drop for Writing {
+impl Drop for Writing<'_> {
     fn drop(&mut self) {
         self.warning.iter().for_each(|warning| output::remark(&format!("warning: {warning}")));
     }
-}
-
-/// Returns the account, unless it does not exist or is deleted.
-async fn find_account(client: &Client, account: &str) -> Result<Option<Account>, Failure> {
-    Ok(found(client.call(accounts::ReadRequest { account: account.into() }).await)?)
-}
-
-/// Calls a service's endpoint as `account`. Requests and responses are JSON, because the CLI links no service's types.
-async fn step(client: &Client, account: &str, endpoint: &str, request: Value) -> Result<Value, client::Error> {
-    let request = JsonObject(if let Value::Object(fields) = request { fields } else { Default::default() });
-    let step = RestoreStepRequest::default().account(account.into()).endpoint(endpoint.into()).request(request);
-    Ok(Value::Object(client.call(step).await?.response.0))
-}
-
-/// Turns a 404 into `None`.
-fn found<T>(answer: Result<T, client::Error>) -> Result<Option<T>, client::Error> {
-    match answer {
-        Err(client::Error::Answered(error)) if error.code == 404 => Ok(None),
-        answer => answer.map(Some),
-    }
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }

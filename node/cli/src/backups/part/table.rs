@@ -4,7 +4,8 @@
 //! replaces, so callers see either the old table or the whole new one.
 
 use super::super::scratch::{DELIVERY_WITHIN, poll};
-use super::{Backup, Report, Restorer, found, step, text};
+use super::{Backup, Report, Restorer, found, replies, step, text};
+use crate::account_data::calls::items;
 use crate::account_data::{self, sha256};
 use crate::failure::Failure;
 use crate::spinner::Spinner;
@@ -14,31 +15,43 @@ use serde_json::json;
 use std::time::Instant;
 
 const SERVICE: &str = "db";
+/// The entity that maps the names of tables to their ids.
+const DIRECTORY: &str = "tables";
 
-pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Failure> {
-    let (account, name) = (restorer.account, restorer.name(source));
+/// Checks the names, and returns the part of the account that restoring the table `source` as `name` writes.
+pub fn part(source: &str, name: &str) -> Result<String, Failure> {
     if let Some((database, _)) = source.split_once('/') {
         let advice = format!("restore it with --database {database} --as NAME, and copy the records that you need");
         return Err(Failure::Usage(format!("table {source} is part of a database: {advice}")));
     }
-    let (_, normal) = (normalized(source)?, normalized(name)?);
-    let live = async |endpoint, request| step(&restorer.live, account, endpoint, request).await;
+    Ok(format!("table {}", normalized(name)?))
+}
+
+pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Failure> {
+    let (account, name) = (restorer.account, restorer.name(source));
+    let (original, normal) = (normalized(source)?, normalized(name)?);
+    let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
     restorer.need_account().await?;
-    if found(live("db.Find", json!({ "table": name })).await)?.is_some() && !restorer.asked.replace {
+    let prefix = format!("restoring_{}_", &sha256(normal.as_bytes())[..16]);
+    let tables = live("db.ListTables", json!({})).await?;
+    let partial: Vec<_> = items(&tables["tables"]).iter().filter(|table| text(table).starts_with(&prefix)).collect();
+    let replaced = found(live("db.Find", json!({ "table": name })).await)?;
+    if replaced.is_some() && !restorer.asked.replace {
+        if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied && partial.is_empty()) {
+            return restorer.finish_earlier(earlier, name).await;
+        }
         let advice = "choose another name with --as, or add --replace to drop it";
         return Err(Failure::Run(format!("account {account} has a table {name}: {advice}")));
     }
-    let backup = restorer.open(None).await?;
+    let backup = restorer.open(None, None).await?;
     let located = found(step(&backup.client, account, "db.Find", json!({ "table": source })).await)?;
     let located = located.ok_or_else(|| missing(&backup, &format!("table {source}")))?;
     check_copy(restorer, &backup).await?;
 
-    let prefix = format!("restoring_{}_", &sha256(normal.as_bytes())[..16]);
     let temporary = format!("{prefix}{:016x}", rand::random::<u64>());
     let warning = format!("the restore has not finished, and repeating it drops the partial copy {temporary}");
-    let writing = restorer.begin(backup.record(account, format!("table {normal}")), warning).await?;
-    let tables = live("db.ListTables", json!({})).await?;
-    for left in tables["tables"].as_array().into_iter().flatten().filter(|table| text(table).starts_with(&prefix)) {
+    let mut writing = restorer.begin(backup.record(account, format!("table {normal}")), warning).await?;
+    for left in partial {
         found(live("db.DropTable", json!({ "table": left })).await)?;
     }
     let opened = live("db.Open", json!({ "table": temporary })).await?;
@@ -57,8 +70,22 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         copied += copy_rows(restorer, &backup, part).await?;
     }
     live("db.Advance", opened).await?;
+    // A write first stores the id of its table as a reply, and a retry goes to that id. Until the tables are swapped,
+    // a retry that has lost this reply finds the same id again.
+    let ids: Vec<&str> =
+        replaced.iter().map(|old| text(&old["table"])).chain((original == normal).then_some(from)).collect();
+    let is_pinned =
+        |reply: &Portable| reply.entity == DIRECTORY && ids.iter().any(|id| reply.content.0.ends_with(id.as_bytes()));
+    let restored = |reply: Portable| {
+        (original == normal && (is_pinned(&reply) || reply.entity.starts_with(from))).then_some(reply)
+    };
+    replies::undo_invocations(restorer, &backup, &normal).await?;
+    replies::replace(restorer, &backup, is_pinned, restored).await?;
+    writing.advance(|record| record.copied(true)).await?;
     let rename = if restorer.asked.replace { "db.Swap" } else { "db.RenameTable" };
     live(rename, json!({ "from": temporary, "to": name })).await?;
+    // The old table has accepted writes until now.
+    replies::replace(restorer, &backup, is_pinned, restored).await?;
     writing.finish(false).await?;
     Ok(Report { copied, ..backup.report(account, name, &described("table", source, name, account)) })
 }
@@ -116,7 +143,7 @@ pub(super) async fn copy_rows(
     let (account, service) = (restorer.account.to_string(), SERVICE.to_string());
     let mut request = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
     let template = ImportRequest { account, service, ..Default::default() };
-    let import = |rows: Vec<Portable>| account_data::send(&restorer.live, &template, rows.into_iter().map(Ok), false);
+    let import = |rows: Vec<Portable>| account_data::send(restorer.lock, &template, rows.into_iter().map(Ok), false);
     let mut moved = |row: Portable| {
         Some(Portable { entity: target(&row.entity)?, key_json: String::new(), value_json: String::new(), ..row })
     };

@@ -3,6 +3,9 @@
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Rfc3339, api_types};
 
+/// The start of the request ids of the calls that run under a restore's lock.
+pub const LOCKED_CALL: &str = "restore-lock-";
+
 const NAME: Bound = Bound::bytes(1, 64);
 const TEXT: Bound = Bound::bytes(0, 1024);
 
@@ -11,6 +14,7 @@ actors::system_endpoints! {
     "CheckNewAccount": CheckNewAccountRequest => RestoreDone { const SINCE: Format = Format::V5; };
     "RecordRestore": RecordRestoreRequest => RestoreDone { const SINCE: Format = Format::V5; };
     "RecordDrill": RecordDrillRequest => RestoreDone { const SINCE: Format = Format::V5; };
+    "LockRestore": LockRestoreRequest => LockRestoreResponse { const SINCE: Format = Format::V6; };
     "RestoreStep": RestoreStepRequest => RestoreStepResponse {
         const SINCE: Format = Format::V5;
         const SENSITIVE: bool = true;
@@ -54,6 +58,35 @@ api_types! {
         pub suspends: bool,
         /// Whether the finished restore has left timers paused.
         pub paused: bool,
+        /// A digest of what the command was asked to restore, by which it recognises that it is being repeated.
+        #[schemars(transform = NAME.on())]
+        pub command: String,
+        /// Whether the account's earlier data may be erased already, while the copy is incomplete.
+        pub erased: bool,
+        /// Whether all data is copied, and only has to be put into service.
+        pub copied: bool,
+    }
+
+    /// Takes, renews or releases the lock of a restore. Another restore can take it over six seconds after its last
+    /// renewal. A call with the request id `restore-lock-HOLDER-HEX` runs only while that holder has the lock.
+    pub struct LockRestoreRequest {
+        /// A random name for the command that holds the lock.
+        #[schemars(transform = NAME.on())]
+        pub holder: String,
+        /// The account to lock. Leave it empty to renew or release the lock.
+        #[schemars(transform = TEXT.on())]
+        pub account: String,
+        /// The part to lock. Empty means the whole account.
+        #[schemars(transform = TEXT.on())]
+        pub part: String,
+        /// Whether to release the lock.
+        pub release: bool,
+    }
+
+    /// Whether the lock was free.
+    pub struct LockRestoreResponse {
+        /// If another restore has the lock, the time when that ends unless it is renewed.
+        pub busy_until: Option<Rfc3339>,
     }
 
     /// Records that a drill, which is a test restore of a backup, has passed.

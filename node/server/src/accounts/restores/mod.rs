@@ -1,13 +1,13 @@
 //! The node's side of restoring one account, table or prefix into the running cluster. The command line drives such a
 //! restore. The cluster records how far it has come, so that `commons doctor` reports one that was interrupted.
 
+pub(super) mod accounts;
 pub mod api;
+pub(crate) mod lock;
 mod rows;
 
-pub(super) use rows::declare;
-
 use super::api::{NOT_FOUND, ReadRequest};
-use super::{ask, ask_for, callable, interceptor};
+use super::{SERVICE, SYSTEM, ask, ask_for, callable, interceptor};
 use actors::call::{Answer, Call, Dispatch};
 use actors::system::account_data::{ACCOUNT_BUSY, ResumeTimersRequest};
 use api::*;
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 use wire::endpoint::decode;
 use wire::error::reasons;
-use wire::{Endpoint, Error, JsonObject};
+use wire::{Endpoint, Error, Format, JsonObject};
 
 /// The endpoints that `_.RestoreStep` may call, and whether the audit log records the call. The log has one entry for a
 /// restore of files, and not one for each file.
@@ -37,15 +37,39 @@ const STEPS: &[(&str, bool)] = &[
     ("space.Piece", false),
     ("space.Begin", false),
     ("space.Part", false),
+    ("function.List", false),
+    ("function.Claim", false),
+    ("function.SetId", false),
+    ("function.Bind", false),
+    ("function.~UndoWrites", false),
+    ("app.List", false),
+    ("app.Claim", false),
+    ("app.SetId", false),
+    ("app.Bind", false),
+    ("app.~UndoWrites", false),
+    ("app.Attached", false),
+    ("app.ReadDomains", false),
+    ("app.Attach", true),
+    ("url.Note", false),
+    ("url.List", false),
+    ("actor.MarkRestored", false),
+    ("account.WriteNotes", false),
+    ("account.ReadNotes", false),
+    ("account.NameSuccessor", true),
 ];
 /// The time limit for reading the restores, because `commons doctor` must answer even if the registry's group has no
 /// leader.
 const PROBLEMS_WITHIN: Duration = Duration::from_secs(2);
 
+pub(super) fn declare(service: Service) -> Service {
+    accounts::declare(lock::declare(rows::declare(service)))
+}
+
 /// Returns the endpoints of `services` that [`step`] may call.
 pub(crate) fn steps(services: &[Service]) -> Vec<Endpoint> {
     let is_step = |endpoint: &&Endpoint| STEPS.iter().any(|(name, _)| is_named(endpoint, name));
-    services.iter().flat_map(Service::endpoints).filter(is_step).cloned().map(callable).collect()
+    let of_registry = accounts::endpoints();
+    services.iter().flat_map(Service::endpoints).chain(&of_registry).filter(is_step).cloned().map(callable).collect()
 }
 
 fn is_named(endpoint: &Endpoint, name: &str) -> bool {
@@ -53,17 +77,23 @@ fn is_named(endpoint: &Endpoint, name: &str) -> bool {
 }
 
 /// Answers `_.RestoreStep`.
-pub(crate) async fn step(inside: &dyn Dispatch, steps: &[Endpoint], call: Call) -> Result<RestoreStepResponse, Error> {
+pub(crate) async fn step(
+    inside: &dyn Dispatch,
+    steps: &[Endpoint],
+    active: Format,
+    call: Call,
+) -> Result<RestoreStepResponse, Error> {
     let RestoreStepRequest { account, endpoint, request } = decode(&call.body)?;
     let unknown = || reasons::BAD_FIELD.refuse(format!("endpoint: {endpoint:?} is not a step of a restore"));
     let endpoint = steps.iter().find(|step| is_named(step, &endpoint)).ok_or_else(unknown)?;
+    endpoint.check_format(active)?;
     // Rows must not be written for an account that does not exist, because it may be created later.
     ask(inside, &ReadRequest { account: account.clone() }, call.deadline).await?;
     let body = (endpoint.request_from_json)(Value::Object(request.0))?;
     endpoint.check(&body)?;
     let request_id = interceptor::separate(&call.account, &call.request_id);
     let inner = Call {
-        account: account.into(),
+        account: if endpoint.service == SERVICE { SYSTEM.into() } else { account.into() },
         endpoint: endpoint.clone(),
         request_id,
         body: body.into(),

@@ -8,13 +8,14 @@ use std::time::Duration;
 use wire::{Format, api_types, endpoints};
 
 /// The unfinished restores, by account and part.
-static UNFINISHED: Table<(String, String), RecordRestoreRequest> = Table::new("unfinished_restores").expiring();
+pub(super) static UNFINISHED: Table<(String, String), RecordRestoreRequest> =
+    Table::new("unfinished_restores").expiring();
 static PAUSED: Table<String, bool> = Table::new("paused_accounts");
 static DRILL: Row<Drill> = Row::new("drill");
 
 /// How long an unfinished restore of a table or of files is reported. The report can expire, because such a restore
 /// leaves the account usable.
-const PART_KEPT: Duration = Duration::from_secs(7 * 86_400);
+pub(super) const PART_KEPT: Duration = Duration::from_secs(7 * 86_400);
 const LISTED_MAX: usize = 1000;
 
 endpoints! { account since(Format::V5):
@@ -24,7 +25,7 @@ endpoints! { account since(Format::V5):
 }
 
 /// Returns the key of the entity that records the restores. No account can have this name.
-fn entity<R>(_: &R) -> String {
+pub(super) fn entity<R>(_: &R) -> String {
     "_restores".into()
 }
 

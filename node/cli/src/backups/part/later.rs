@@ -1,0 +1,129 @@
+//! What has happened in an account since the restore point, and must not be undone: sessions have ended, and steps with
+//! `once` have run.
+//!
+//! The restore erases the rows that show this. It therefore stores a summary in the registry first, where a repeated
+//! command finds it.
+
+use crate::account_data::calls::{concurrently, items, read_rows, text, value_of};
+use crate::account_data::{Lock, sha256};
+use crate::failure::Failure;
+use actors::system::account_data::Portable;
+use client::Client;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::Bytes;
+
+/// The tables of `user` whose rows let somebody in without a password.
+const CREDENTIALS: [&str; 4] = ["sessions", "magic_links", "sign_in_links", "reset_code"];
+const PAGE_BYTES: usize = 32 << 10;
+
+/// A summary of an account as it is before the restore.
+#[derive(Serialize, Deserialize)]
+pub struct Present {
+    /// The digests of the sessions, links and codes that are still valid.
+    credentials: BTreeSet<String>,
+    /// The runs of workflows, by entity.
+    runs: BTreeMap<String, Run>,
+}
+
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+struct Run {
+    /// The value that distinguishes the run from others with its id.
+    seed: String,
+    is_running: bool,
+    attempts: u64,
+    /// The steps with `once` that may have begun.
+    steps: BTreeSet<String>,
+    /// Whether an earlier restore has found that any step may have begun.
+    any_step: bool,
+}
+
+impl Present {
+    pub async fn read(client: &Client, account: &str) -> Result<Present, Failure> {
+        let mut credentials = BTreeSet::new();
+        read_rows(client, account, "user", |row| credentials.extend(credential(&row))).await?;
+        Ok(Present { credentials, runs: read_runs(client, account).await? })
+    }
+
+    /// Returns whether a row of the backup is a session, link or code that has been ended or used since.
+    pub fn has_ended(&self, service: &str, row: &Portable) -> bool {
+        service == "user" && credential(row).is_some_and(|digest| !self.credentials.contains(&digest))
+    }
+
+    /// Marks the steps with `once` that may have begun since the point at which `backup` has the account `source`.
+    pub async fn mark_steps(&self, lock: &Lock, backup: &Client, source: &str) -> Result<(), Failure> {
+        let (earlier, absent) = (read_runs(backup, source).await?, Run::default());
+        let entities: BTreeSet<&String> = earlier.keys().chain(self.runs.keys()).collect();
+        let marks = entities.into_iter().filter_map(|entity| {
+            let (then, now) = (earlier.get(entity).unwrap_or(&absent), self.runs.get(entity).unwrap_or(&absent));
+            let any_step = now.any_step || then.is_running && then.seed != now.seed;
+            let is_marked = (any_step || !now.steps.is_empty()) && (then.is_running || then != now);
+            is_marked.then(|| json!({ "entity": entity, "steps": now.steps, "any_step": any_step }))
+        });
+        concurrently(marks.map(|mark| lock.step("actor.MarkRestored", mark))).await?;
+        Ok(())
+    }
+}
+
+/// Stores the summary in the registry, or deletes the stored one.
+pub async fn save(lock: &Lock, present: Option<&Present>) -> Result<(), Failure> {
+    let all = present.map(serde_json::to_vec).transpose().map_err(unreadable)?.unwrap_or_default();
+    for (page, content) in all.chunks(PAGE_BYTES).chain(all.is_empty().then_some(&all[..])).enumerate() {
+        let request = json!({ "account": lock.account, "page": page, "content": Bytes(content.into()) });
+        lock.step("account.WriteNotes", request).await?;
+    }
+    Ok(())
+}
+
+/// Returns the summary that an interrupted restore has stored.
+pub async fn load(lock: &Lock) -> Result<Option<Present>, Failure> {
+    let mut all = vec![];
+    for page in 0_u32.. {
+        let mut notes = lock.step("account.ReadNotes", json!({ "account": lock.account, "page": page })).await?;
+        let Bytes(content) = serde_json::from_value(notes["content"].take()).map_err(unreadable)?;
+        if content.is_empty() {
+            break;
+        }
+        all.extend(content);
+    }
+    (!all.is_empty()).then(|| serde_json::from_slice(&all)).transpose().map_err(unreadable)
+}
+
+fn unreadable(why: serde_json::Error) -> Failure {
+    Failure::Run(format!("the notes of the restore are damaged: {why}"))
+}
+
+/// Returns the digest of a credential. That of a session ignores the content, which changes when it is extended.
+fn credential(row: &Portable) -> Option<String> {
+    let identity = if row.key.0.is_empty() { &row.content } else { &row.key };
+    let digest = || sha256(&[row.entity.as_bytes(), &identity.0].concat())[..24].to_string();
+    CREDENTIALS.contains(&row.table.as_str()).then(digest)
+}
+
+async fn read_runs(client: &Client, account: &str) -> Result<BTreeMap<String, Run>, Failure> {
+    let mut runs = BTreeMap::<String, Run>::new();
+    let visit = |row: Portable| {
+        if !row.entity.starts_with("workflow:") {
+            return;
+        }
+        let (value, run) = (value_of(&row), runs.entry(row.entity).or_default());
+        let attempts = value["attempts"].as_u64().unwrap_or_default();
+        match row.table.as_str() {
+            "state" => {
+                (run.seed, run.is_running, run.attempts) =
+                    (text(&value["seed"]).into(), value["status"] == "running", attempts)
+            }
+            "rows" if value["policy"]["once"] == true && attempts > 0 => {
+                _ = run.steps.insert(text(&value["name"]).into())
+            }
+            "restored" => {
+                run.steps.extend(items(&value["steps"]).iter().map(|step| text(step).to_string()));
+                run.any_step = value["any_step"] == true;
+            }
+            _ => {}
+        }
+    };
+    read_rows(client, account, "actor", visit).await?;
+    Ok(runs)
+}
