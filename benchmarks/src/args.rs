@@ -10,7 +10,7 @@ use std::time::Duration;
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
-    /// The cases to measure; by default all except `curves`, `dbimport`, `dbsize` and `actorsize`
+    /// The cases to measure; by default all except `curves`, `dbimport`, `dbref`, `dbsize` and `actorsize`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
     /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`
@@ -71,7 +71,7 @@ pub struct Args {
 
 impl Args {
     pub fn has(&self, id: &str) -> bool {
-        (self.ids.is_empty() && !["dbimport", "dbsize", "actorsize"].contains(&id)) || self.names(id)
+        (self.ids.is_empty() && !["dbimport", "dbref", "dbsize", "actorsize"].contains(&id)) || self.names(id)
     }
 
     pub fn names(&self, id: &str) -> bool {

@@ -82,6 +82,11 @@ pub const CASES: &[Case] = &[
     records("dbpage", "pages of 25", RecordCall::Page).aim_over_release(1.85, 4.6),
     records("dbsort", "pages of 25, filtered and sorted", RecordCall::SortedPage).aim_over_release(100.0, 250.0),
     Case {
+        ours: (ReferringRecords, Work::Records(RecordCall::PageByReference)),
+        theirs: (Records { is_end_user: true }, Work::Records(RecordCall::SortedPage)),
+        ..records("dbref", "pages of 25, filtered through a reference", RecordCall::PageByReference).aim(0.33, 0.5)
+    },
+    Case {
         theirs: (Scripts, Work::Invoke),
         ..case("actor", "actors in JavaScript", Scripts, Scripts, Work::Count).aim(0.5, 2.0)
     },

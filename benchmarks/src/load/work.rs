@@ -52,6 +52,7 @@ pub enum RecordCall {
     Get,
     Page,
     SortedPage,
+    PageByReference,
 }
 
 pub struct Worker<W> {

@@ -41,6 +41,8 @@ pub enum Kind {
     Records {
         is_end_user: bool,
     },
+    /// Like `Records` for a signed-in user, with up to a million records that refer to another table.
+    ReferringRecords,
     /// Actors in JavaScript and a trivial function, over HTTP.
     Scripts,
     /// Actors on one Rust worker, over HTTP.
@@ -65,7 +67,7 @@ impl fmt::Display for Kind {
             Kind::Rpc(_) => "our RPC",
             Kind::Archiving(_) => "our RPC, archiving",
             Kind::Http => "our HTTP",
-            Kind::Records { is_end_user: true } => "our end user",
+            Kind::Records { is_end_user: true } | Kind::ReferringRecords => "our end user",
             Kind::Records { is_end_user: false } => "our token, no rule",
             Kind::Scripts => "our function",
             Kind::Worker | Kind::CappedWorkers(1) => "one worker",
@@ -106,6 +108,7 @@ impl Store {
                 Store::Rpc(ours)
             }
             Kind::Http => Store::Http(Commons::start(bench, binary, 1).await?),
+            Kind::ReferringRecords => Store::Records(records::Records::start_referring(bench, binary).await?),
             Kind::Records { is_end_user } => Store::Records(records::Records::start(bench, binary, is_end_user).await?),
             Kind::Scripts => Store::Actors(actors::Actors::in_scripts(bench, binary).await?),
             Kind::Worker => Store::Actors(actors::Actors::on_workers(bench, binary, 1, false).await?),

@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 use std::path::Path;
 
 const RECORDS_MAX: u64 = 100_000;
+const REFERRING_MAX: u64 = 1_000_000;
+const TASKS_PER_PROJECT: u64 = 50;
 const OWNERS: u64 = 20;
 const BATCH: u64 = 100;
 const PAGE: usize = 25;
@@ -70,6 +72,38 @@ impl Records {
         Ok(Records { commons, table, token, owner, owned: records / BATCH * BATCH / OWNERS, is_end_user })
     }
 
+    /// Starts a node with tasks that refer to projects, whose names are indexed. Both tables are under the rule.
+    pub async fn start_referring(bench: &Bench, binary: &Path) -> Result<Records> {
+        let commons = Commons::start(bench, binary, 1).await?;
+        let (owner, token) = sign_up(&commons).await?;
+        let client = commons.client(&commons.account_token).await?;
+        let rules = json!({"read": "owner == $user"});
+        let tables = json!({
+            "projects": {"rules": rules, "indexes": [{"fields": ["name"]}]},
+            "tasks": {"rules": rules, "indexes": [{"fields": ["owner"]}], "references": {"project": "projects cascade"}},
+        });
+        client.call_json("db", "SetSchema", &json!({"database": "app", "tables": tables})).await?;
+        let owned_projects = bench.args.keys.min(REFERRING_MAX) / TASKS_PER_PROJECT / OWNERS;
+        let projects = owned_projects * OWNERS;
+        for (table, count) in [("app/projects", projects), ("app/tasks", projects * TASKS_PER_PROJECT)] {
+            let write = |n: u64| {
+                let of = if n.is_multiple_of(OWNERS) { owner.clone() } else { format!("user-{}", n % OWNERS) };
+                if table == "app/projects" {
+                    return json!({"id": format!("p{n}"), "record": {"owner": of, "name": format!("Project {n}")}});
+                }
+                let mut record = task(&of, n);
+                record["project"] = format!("p{}", n % projects).into();
+                json!({"id": format!("t{n}"), "record": record})
+            };
+            for first in (0..count).step_by(BATCH as usize) {
+                let writes: Value = (first..count.min(first + BATCH)).map(write).collect();
+                client.call_json("db", "Batch", &json!({"table": table, "writes": writes})).await?;
+            }
+        }
+        let owned = owned_projects * TASKS_PER_PROJECT;
+        Ok(Records { commons, table: "app/tasks", token, owner, owned, is_end_user: true })
+    }
+
     pub async fn writers(&self, count: usize) -> Result<Vec<RecordWriter>> {
         let own = if self.is_end_user { String::new() } else { format!("owner == '{}'", self.owner) };
         let writer = async |_| {
@@ -111,6 +145,10 @@ impl Writer for RecordWriter {
             }
             RecordCall::Get => (json!({"table": self.table, "id": format!("t{}", chance % self.owned * OWNERS)}), 1),
             RecordCall::Page => (json!({"table": self.table, "query": self.own}), PAGE),
+            RecordCall::PageByReference => {
+                let project = chance % (self.owned / TASKS_PER_PROJECT) * OWNERS;
+                (json!({"table": self.table, "query": format!("project.name == 'Project {project}'")}), PAGE)
+            }
             RecordCall::SortedPage => {
                 let query = format!("{}{}status == 'done'", self.own, if self.own.is_empty() { "" } else { " and " });
                 (json!({"table": self.table, "query": query, "orderBy": "score"}), PAGE)
