@@ -165,7 +165,9 @@ class Postgres:
             return [row[0] for row in self.run(query)]
 
 
-class Databases(PeerTest):
+class WithPostgres(PeerTest):
+    """Starts PostgreSQL and a node with the same users."""
+
     @classmethod
     def setUpClass(cls) -> None:
         apt("postgresql")
@@ -188,6 +190,18 @@ class Databases(PeerTest):
         headers = {"Authorization": f"Bearer {self.tokens[user]}"} if user else {}
         return json.loads(self.node.send(f"db/{endpoint}", request, headers)[1])
 
+    def reset(self, statements: list[str], **schema: Any) -> None:
+        """Gives both sides an empty database with a new schema, and signs the users in."""
+        sign_in = {user: {"email": f"{user}@example.com", "password": "a password"} for user in USERS}
+        self.tokens = {user: self.node.call("user/SignIn", **sign_in[user])["access_token"] for user in USERS}
+        self.postgres.run("DROP SCHEMA public CASCADE; CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO end_user")
+        for statement in statements:
+            self.postgres.run(statement)
+        self.call("", "DropDatabase", database="app")
+        self.node.call("db/SetSchema", database="app", **schema)
+
+
+class Databases(WithPostgres):
     def compare_reads(self, rng: random.Random, user: str, table: str) -> int:
         """Compares a sorted page with its expanded references, and a count. Returns the size of the page."""
         bound, expand = rng.randrange(-1, 3), ["team"] if table != "teams" else []
@@ -205,15 +219,8 @@ class Databases(PeerTest):
         return len(expected)
 
     def run_seed(self, rng: random.Random, seen: Counter[str]) -> None:
-        sign_in = {user: {"email": f"{user}@example.com", "password": "a password"} for user in USERS}
-        self.tokens = {user: self.node.call("user/SignIn", **sign_in[user])["access_token"] for user in USERS}
         tables, statements = schema(rng)
-        self.postgres.run("DROP SCHEMA public CASCADE; CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO end_user")
-        for statement in statements:
-            self.postgres.run(statement)
-        self.call("", "DropDatabase", database="app")
-        lookups = {name: text for name, (text, _) in LOOKUPS.items()}
-        self.node.call("db/SetSchema", database="app", lookups=lookups, tables=tables)
+        self.reset(statements, lookups={name: text for name, (text, _) in LOOKUPS.items()}, tables=tables)
         for _ in range(CALLS):
             stored = {table: self.postgres.select("", f"SELECT id FROM {table} ORDER BY id") for table in COLUMNS}
             user = rng.choice([*USERS, ""])
