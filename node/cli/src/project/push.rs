@@ -142,12 +142,13 @@ impl Pusher<'_> {
         // New code may rely on migrated data, and a migration may need what is about to be removed.
         let (removals, steps): (Vec<_>, Vec<_>) =
             plan.steps.into_iter().partition(|step| step.action == Action::Remove);
-        let (mut code, data): (Vec<_>, Vec<_>) =
+        let (mut code, mut data): (Vec<_>, Vec<_>) =
             steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
         // Apps that use a placeholder address go last. That address may fail an app's health check, which must not keep
         // the other apps from being created.
         code.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
-        data.into_iter().try_for_each(|step| self.take(step))?;
+        data.iter_mut().try_for_each(|step| self.take(step))?;
+        let migrates = !pending.migrations.is_empty() && !asked.watch;
         for migration in pending.migrations {
             // With --watch, migrations do not run, because a file is saved many times before it is finished.
             match asked.watch {
@@ -155,20 +156,49 @@ impl Pusher<'_> {
                 false => self.migrate(migration)?,
             }
         }
-        code.into_iter().chain(removals.into_iter().rev()).try_for_each(|step| self.take(step))?;
-        Ok(is_final)
+        let mut failures = vec![];
+        for step in
+            data.iter_mut().filter(|step| !self.is_dry && matches!(step.action, Action::Create | Action::Update))
+        {
+            failures.extend(self.review(step, migrates)?);
+        }
+        code.iter_mut().try_for_each(|step| self.take(step))?;
+        removals.into_iter().rev().try_for_each(|mut step| self.take(&mut step))?;
+        // A second pass applies the failed entries again, and reports them.
+        if failures.is_empty() || !is_final {
+            return Ok(is_final);
+        }
+        failures.iter().for_each(|failure| self.remark(failure));
+        let changes = count(self.changes, "change");
+        Err(Failure::Run(format!(
+            "made {changes}, but a unique index is not enforced. Remove the duplicates, by hand or in a migration, and push again"
+        )))
     }
 
-    fn take(&mut self, mut step: Step) -> Result<()> {
+    /// Warns of the records that do not fit an applied entry, and returns its failures. Migrations may have repaired
+    /// those records, so after them the entry is first applied again.
+    fn review(&self, step: &mut Step, has_migrated: bool) -> Result<Vec<String>> {
+        let path = dotted(&step.entry.path);
+        let has_findings = step.entry.live.iter().any(|live| !live.failures.is_empty() || !live.warnings.is_empty());
+        if has_migrated && has_findings {
+            let _spinner = Spinner::start("checking records");
+            self.apply(step).map_err(|why| self.stopped(&path, &why))?;
+        }
+        let Some(live) = &step.entry.live else { return Ok(vec![]) };
+        live.warnings.iter().for_each(|warning| self.remark(&format!("warning: {path}: {warning}")));
+        Ok(live.failures.iter().map(|why| format!("{path}: {why}")).collect())
+    }
+
+    fn take(&mut self, step: &mut Step) -> Result<()> {
         let path = dotted(&step.entry.path);
         if !self.is_dry {
             let _spinner = Spinner::start("pushing");
-            self.apply(&mut step).map_err(|why| self.stopped(&path, &why))?;
+            self.apply(step).map_err(|why| self.stopped(&path, &why))?;
         }
         if self.api.is_simulation() {
             return Ok(());
         }
-        let Step { action, entry, details, .. } = &mut step;
+        let Step { action, entry, details, .. } = step;
         let verb = match action {
             Action::Create => Some("create"),
             Action::Update => Some("update"),

@@ -195,7 +195,7 @@ impl Project {
             own.map(move |(field, _)| format!("{}?: {}[]", json!(format!("{short}.{field}")), child.type_name))
         });
         let all: Vec<String> = parents.chain(children).collect();
-        (!all.is_empty()).then(|| format!("_expand?: {{ {} }}", all.join("; ")))
+        (!all.is_empty()).then(|| format!("_expand?: {{ {}; _truncated?: string[] }}", all.join("; ")))
     }
 }
 

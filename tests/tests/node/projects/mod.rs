@@ -1,6 +1,7 @@
 //! Tests `commons push` and `commons pull` against a real node.
 
 mod apps;
+mod databases;
 mod migrations;
 mod round_trip;
 mod safety;

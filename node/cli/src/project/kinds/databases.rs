@@ -7,7 +7,7 @@ use crate::project::{Object, Result, render};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-/// How long a push waits for indexes to be built and records to be checked.
+/// How long a push waits for indexes to be built and records to be checked. Unique indexes have no limit.
 const READY_WITHIN: Duration = Duration::from_secs(10);
 const READ_EVERY: Duration = Duration::from_millis(100);
 
@@ -16,7 +16,7 @@ pub static DATABASES: Kind = Kind {
     path: &["databases", "*"],
     sections: &[&["lookups"], &["tables"], &["tables", "*"]],
     endpoints: &["db.SetSchema"],
-    keys: || words(&["lookups", "tables"]),
+    keys: || words(&["strict", "lookups", "tables"]),
     normal,
     list: |api| api.names("db.ListDatabases", json!({}), "databases").map(simple),
     read: |api, names| each(names, |name| read(api, &name[0])),
@@ -37,14 +37,38 @@ fn read(api: &Api, database: &str) -> Result<Option<Live>> {
     for table in tables(&mut live.value).filter_map(|(_, table)| table.as_object_mut()) {
         table.retain(|_, value| !value.is_null());
     }
-    live.problem = items(&reply["states"]).find_map(failed_index);
+    for table in declared(&reply) {
+        let (place, misfits) = (format!("tables.{}: ", text(table, "name")), text(table, "misfit_count"));
+        review_indexes(&mut live, table, &place);
+        if misfits != "0" {
+            live.warnings.push(format!("{place}{misfits} records do not fit. db.ValidateRecords lists them"));
+        }
+    }
     Ok(Some(live))
 }
 
-/// Describes an index of a table whose build has failed.
-pub fn failed_index(table: &Value) -> Option<String> {
-    let failed = items(&table["indexes"]).find(|index| index["failure"] != "" && table["in_schema"] != false)?;
-    Some(format!("the index {} could not be built: {}", text(failed, "field"), text(failed, "failure")))
+/// Returns the states of the tables that a database's schema names.
+fn declared(described: &Value) -> impl Iterator<Item = &Value> {
+    items(&described["states"]).filter(|table| table["in_schema"] == true)
+}
+
+/// Adds a table's failed and unfinished indexes to `live`. Each message starts with `place`.
+pub fn review_indexes(live: &mut Live, table: &Value, place: &str) {
+    for index in items(&table["indexes"]) {
+        let (name, failure) = (text(index, "field"), text(index, "failure"));
+        if !failure.is_empty() {
+            let why = format!("{place}the index {name} could not be built: {failure}");
+            live.problem = Some(why.clone());
+            let list = if index["unique"] == true { &mut live.failures } else { &mut live.warnings };
+            list.push(why);
+        } else if is_building(index) && index["unique"] == true {
+            live.problem.get_or_insert(format!("{place}the unique index {name} is not ready yet"));
+        }
+    }
+}
+
+fn is_building(index: &Value) -> bool {
+    index["ready"] != true && index["failure"] == ""
 }
 
 fn tables(database: &mut Object) -> impl Iterator<Item = (&String, &mut Value)> {
@@ -124,35 +148,23 @@ fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
         entry.warnings.extend(strings(&reply["warnings"]));
         return Ok(());
     }
-    // A database with a failed index never becomes ready.
-    let has_ended =
-        |reply: &Value| reply["ready"] == true || items(&reply["states"]).any(|table| failed_index(table).is_some());
-    let described = until_ready(api, entry, "db.DescribeDatabase", "database", has_ended)?;
-    for table in items(&described["states"]).filter(|table| table["in_schema"] == true) {
-        let (name, misfits) = (text(table, "name"), text(table, "misfit_count"));
-        entry.warnings.extend(failed_index(table).map(|why| format!("tables.{name}: {why}")));
-        if misfits != "0" {
-            entry.warnings.push(format!("tables.{name}: {misfits} records do not fit. db.ValidateRecords lists them"));
-        }
-    }
-    Ok(())
+    until_ready(api, entry, "db.DescribeDatabase", "database").map(drop)
 }
 
-/// Calls `endpoint` with the entry's name in `field` until the reply is ready, and returns the last reply.
-pub fn until_ready(
-    api: &Api,
-    entry: &mut Entry,
-    endpoint: &str,
-    field: &str,
-    is_ready: fn(&Value) -> bool,
-) -> Result<Value> {
+/// Calls `endpoint`, which describes a database or a table, with the entry's name in `field` until the background work
+/// has ended. Returns the last reply.
+pub fn until_ready(api: &Api, entry: &mut Entry, endpoint: &str, field: &str) -> Result<Value> {
     let began = Instant::now();
     loop {
         let reply = api.call(endpoint, json!({ field: entry.name[0] }))?;
-        if is_ready(&reply) || api.is_rehearsal() {
+        let indexes = declared(&reply).chain([&reply]).flat_map(|table| items(&table["indexes"]));
+        let building: Vec<&Value> = indexes.filter(|index| is_building(index)).collect();
+        let has_ended = building.is_empty() && declared(&reply).all(|table| text(table, "unchecked") == "0");
+        let must_wait = building.iter().any(|index| index["unique"] == true) && !api.is_simulation();
+        if has_ended || api.is_rehearsal() {
             return Ok(reply);
         }
-        if began.elapsed() > READY_WITHIN {
+        if began.elapsed() > READY_WITHIN && !must_wait {
             entry.warnings.push(format!("indexes are still being built. {endpoint} shows the progress"));
             return Ok(reply);
         }

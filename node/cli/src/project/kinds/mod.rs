@@ -145,6 +145,10 @@ pub struct Live {
     pub hidden: Vec<&'static str>,
     /// Why the entry must be applied again even if it matches the file.
     pub problem: Option<String>,
+    /// Why the entry is not in force as it is declared. If that remains so after the migrations, the push fails.
+    pub failures: Vec<String>,
+    /// The warnings about the entry's records. A push shows those that remain after the migrations.
+    pub warnings: Vec<String>,
     /// Why removing the entry would lose data.
     pub in_use: Option<String>,
 }

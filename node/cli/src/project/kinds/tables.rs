@@ -1,7 +1,7 @@
 //! `[tables.NAME]` for standalone tables, and `[search.NAME]` for the indexes of `search`. Removing either resets its
 //! settings and keeps its records.
 
-use super::databases::{failed_index, keep_indexes, normal, until_ready};
+use super::databases::{keep_indexes, normal, review_indexes, until_ready};
 use super::{BASE, Context, Entry, Kind, Live, Name, each, mistake, number, simple, words};
 use crate::function::text;
 use crate::project::api::{Api, items, strings};
@@ -49,7 +49,9 @@ fn read_table(api: &Api, table: &str) -> Result<Option<Live>> {
     let parts = [("rules", rules), ("indexes", indexes.into()), ("search", search)];
     let value = parts.into_iter().chain(LIMITS.map(|key| (key, number(&reply[key]))));
     let value = value.map(|(key, value)| (key.to_string(), value)).collect();
-    Ok(Some(Live { value, problem: failed_index(&reply), ..Live::default() }))
+    let mut live = Live { value, ..Live::default() };
+    review_indexes(&mut live, &reply, "");
+    Ok(Some(live))
 }
 
 fn prepare_table(entry: &mut Entry, context: &Context) -> Result<()> {
@@ -98,8 +100,16 @@ fn apply_table(api: &Api, entry: &mut Entry) -> Result<()> {
     let name = |index: &Value| strings(&index["fields"]).join(",");
     let has_failed =
         |index: &Value| items(&described["indexes"]).any(|is| is["field"] == name(index) && is["failure"] != "");
+    let drop_index = |name: &String| call("indexes", "db.DropIndex", &json!({ "field": name })).map(drop);
+    let mut replaced = vec![];
     for index in items(old).filter(|index| !items(new).any(|new| new == *index) || has_failed(index)) {
-        call("indexes", "db.DropIndex", &json!({ "field": name(index) }))?;
+        // A unique index stays until the unique indexes that may replace it are ready.
+        let is_enforced = index["unique"] == true && !has_failed(index);
+        let is_redefined = items(new).any(|new| name(new) == name(index));
+        match is_enforced && !is_redefined && items(new).any(|new| new["unique"] == true) {
+            true => replaced.push(name(index)),
+            false => drop_index(&name(index))?,
+        }
     }
     for index in items(new) {
         call("indexes", "db.CreateIndex", index)?;
@@ -108,10 +118,10 @@ fn apply_table(api: &Api, entry: &mut Entry) -> Result<()> {
         call("search", "db.ConfigureSearch", &json!({ "fields": wanted["search"] }))?;
     }
     entry.warnings.extend(strings(&reply["warnings"]));
-    let is_ready =
-        |table: &Value| items(&table["indexes"]).all(|index| index["ready"] == true || index["failure"] != "");
-    let described = until_ready(api, entry, "db.DescribeTable", "table", is_ready)?;
-    entry.warnings.extend(failed_index(&described));
+    let described = until_ready(api, entry, "db.DescribeTable", "table")?;
+    if items(&described["indexes"]).all(|index| index["ready"] == true || index["unique"] != true) {
+        replaced.iter().try_for_each(drop_index)?;
+    }
     Ok(())
 }
 

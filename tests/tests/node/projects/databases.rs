@@ -1,0 +1,90 @@
+//! What a push does about unique indexes that fail and about misspelt fields.
+
+use super::*;
+use std::time::Duration;
+use tests::wait;
+
+#[tokio::test]
+async fn a_failed_unique_index_fails_the_push_unless_a_migration_removes_the_duplicates() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "unique").await?;
+    let set_index = |field: &str, more: &str| {
+        let indexes = format!("indexes = [{{ fields = [\"{field}\"], unique = true }}]");
+        project.write(
+            "commons.toml",
+            format!("[tables.plain]\n{indexes}\n[databases.app.tables.people]\n{indexes}\n{more}"),
+        )
+    };
+    let create = async |mail: &str| {
+        let mut reasons = vec![];
+        for table in ["plain", "app/people"] {
+            let created = project.call("db.Create", json!({ "table": table, "record": { "mail": mail } })).await;
+            reasons.extend(created.err().map(|error| format!("{error:#}").contains("not_unique")));
+        }
+        reasons
+    };
+    set_index("mail", "")?;
+    project.done("push")?;
+    for mail in ["a", "A", "b"] {
+        assert!(create(mail).await.is_empty());
+    }
+    set_index("lower(mail)", "schema.properties.mail.not.const = \"A\"")?;
+    let failed = project.run("push --prune")?;
+    assert_eq!(failed.code, Some(1), "{failed:?}");
+    assert_has(
+        &failed.err,
+        &["tables.plain: the index lower(mail)", "tables.people: the index lower(mail)", "do not fit"],
+    );
+    assert_eq!(create("b").await, [true; 2], "the old indexes still hold");
+
+    let migration = r#"export async function migrate() {
+        for (const table of ["plain", "app/people"]) {
+            const { records } = await commons.call("db", "Read", { table, query: "mail == 'A'" });
+            await commons.call("db", "Delete", { table, id: records[0].id });
+        }
+    }"#;
+    project.write("migrations/1-duplicates.js", migration)?;
+    let repaired = project.run("push --prune")?;
+    assert!(repaired.code == Some(0) && !repaired.err.contains("warning"), "{repaired:?}");
+    assert_eq!(create("B").await, [true; 2], "the new indexes hold");
+    assert_eq!(project.done("push --prune")?, "");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_misspelt_field_gets_a_warning_and_is_refused_in_a_strict_database() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "typos").await?;
+    let set = |is_strict: bool, field: &str| {
+        let function = "[functions.read]\nfile = \"read.js\"\nscopes = [\"db\"]";
+        let table = format!(
+            "schema = {{ properties.title = {{}}, additionalProperties = false }}\nrules.read = \"{field} == 1\""
+        );
+        project.write(
+            "commons.toml",
+            format!("{function}\n[databases.app]\nstrict = {is_strict}\n[databases.app.tables.posts]\n{table}"),
+        )
+    };
+    let read = json!({ "table": "app/posts", "query": "titel == 1" });
+    project.write("read.js", format!("export default () => commons.call('db', 'Read', {read})"))?;
+    set(false, "titel")?;
+    assert_has(&project.run("push")?.err, &["warning: databases.app", "titel", "made 2 changes"]);
+    let (token, request) = (project.http.token.clone().unwrap_or_default(), read.to_string());
+    let call = || commons_in(vec![], ["--node", &project.node, "--token", &token, "call", "db", "Read", &request]);
+    assert_has(&call()?.err, &["warning:", "title"]);
+    project.call("function.Call", json!({ "name": "read", "request": {} })).await?;
+    let is_logged = || async {
+        Ok(project.call("function.Logs", json!({ "name": "read" })).await?.to_string().contains("titel").then_some(()))
+    };
+    wait::until("the warning in the log", Duration::from_secs(60), is_logged).await?;
+
+    set(true, "titel")?;
+    assert_has(&project.refused("push")?, &["titel", "nothing was changed"]);
+    set(true, "title")?;
+    assert_has(&project.done("push")?, &["strict"]);
+    assert_eq!(call()?.code, Some(1));
+    let copy = project.with_folder("copy");
+    copy.done("pull")?;
+    assert_has(&std::fs::read_to_string(copy.folder.join("commons.toml"))?, &["[databases.app]\nstrict = true"]);
+    node.check_no_panic()
+}
