@@ -171,6 +171,16 @@ def methods(path: str, operation: Json, schemas: Json) -> list[str]:
     return found
 
 
+def aliases(names: list[str]) -> list[str]:
+    """Declares the names that extended types had in earlier releases, such as `ReadV2Request` for `ReadV3Request`."""
+    newest: dict[str, str] = {}
+    for name in sorted(names):
+        if parts := re.fullmatch(r"(.*?)V(\d+)((?:[A-Z].*)?)", name):
+            versions = ["", *(f"V{version}" for version in range(2, int(parts[2])))]
+            newest |= {f"{parts[1]}{version}{parts[3]}": name for version in versions}
+    return [f"{old}: _t.TypeAlias = {new}" for old, new in newest.items() if old not in names]
+
+
 def service_module(tag: Json, paths: Json, schemas: Json) -> str:
     prefix = f"{tag['name']}."
     own = {name.removeprefix(prefix): schema for name, schema in schemas.items() if name.startswith(prefix)}
@@ -185,7 +195,7 @@ def service_module(tag: Json, paths: Json, schemas: Json) -> str:
         if "x-commons-kind" in operation and tag["name"] in operation["tags"]:
             members += methods(path, operation, schemas)
     head = f"{BANNER}\n{docstring(tag['description'])}\n\n{IMPORTS}"
-    types = [declaration(name, schema) for name, schema in own.items()]
+    types = [declaration(name, schema) for name, schema in own.items()] + aliases(list(own))
     base = {"actor": "ActorService", "workflow": "WorkflowService"}.get(tag["name"], "Service")
     return "\n\n\n".join([head, *types, block(f"class Endpoints(_client.{base})", members, "\n\n")]) + "\n"
 

@@ -6,6 +6,7 @@ use crate::direct::{Direct, Target};
 use crate::link::CallResult;
 use crate::pool::Pool;
 use crate::session::{Session, Ticket};
+use crate::warnings::Warnings;
 use serde_json::Value;
 use std::any::TypeId;
 use std::collections::BTreeMap;
@@ -50,6 +51,7 @@ pub(crate) struct Inner {
     pub direct: Arc<Direct>,
     session: Arc<Session>,
     budget: Budget,
+    warnings: Warnings,
     /// The schema hash of each request type. It is cached because computing it builds the whole schema.
     hashes: RwLock<BTreeMap<TypeId, u64>>,
 }
@@ -82,7 +84,7 @@ impl Client {
     pub(crate) fn new(pool: Pool, deadline: Duration) -> Client {
         let (session, budget) = (Session::new(), Budget::new());
         let (pool, direct) = (Arc::new(pool), Arc::new(Direct::new()));
-        let inner = Inner { pool, direct, session, budget, hashes: RwLock::default() };
+        let inner = Inner { pool, direct, session, budget, warnings: Warnings::default(), hashes: RwLock::default() };
         Client {
             inner: Arc::new(inner),
             deadline: deadline.min(DEADLINE_MAX),
@@ -146,7 +148,9 @@ impl Client {
         let is_read = service == "_";
         let reply = self.run(&envelope, is_read).await?;
         let stale = reply.stale;
-        decode_json(reply).map(|reply| Reply { reply, stale })
+        let reply = decode_json(reply)?;
+        self.inner.warnings.log(service, endpoint, &reply);
+        Ok(Reply { reply, stale })
     }
 
     /// The former name of [`Client::call_detailed`].
@@ -165,6 +169,7 @@ impl Client {
     pub(crate) async fn read_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Value, Error> {
         let client = Client { request_id: None, stale_ok: false, ..self.clone() };
         decode_json(client.run(&client.by_name(service, endpoint, request), true).await?)
+            .inspect(|reply| self.inner.warnings.log(service, endpoint, reply))
     }
 
     /// Returns a client for attempt `n` of an operation. Its request id is derived from the caller's, if there is one.

@@ -47,6 +47,7 @@ mod session;
 mod stream;
 mod tls;
 mod transaction;
+mod warnings;
 mod worker;
 pub mod workflow;
 

@@ -99,10 +99,13 @@ export function pagedItem(request, reply, schemas) {
 }
 
 /**
- * Pairs the name that an extended type had, such as `db.ReadRequest`, with its name now, such as `db.ReadV2Request`.
+ * Pairs each name that an extended type had, such as `db.ReadRequest`, with its name now, such as `db.ReadV2Request`.
  * @param {Schemas} schemas
  */
 export function aliases(schemas) {
-  const pairs = Object.keys(schemas).map((name) => [name.replace(/V\d+(?=[A-Z]|$)/, ""), name]);
+  const pairs = Object.keys(schemas).flatMap((name) => {
+    const [, head, version = 1, tail] = /^(.*?)V(\d+)((?:[A-Z].*)?)$/.exec(name) ?? [];
+    return Array.from({ length: Number(version) - 1 }, (_, at) => [`${head}${at ? `V${at + 1}` : ""}${tail}`, name]);
+  });
   return Object.entries(Object.fromEntries(pairs.filter(([plain]) => !(plain in schemas))));
 }

@@ -80,6 +80,7 @@ export class Streams {
           wasLive = true;
           for await (const item of stream?.items ?? []) {
             position?.record(item);
+            this.#transport.reportWarnings(item, endpoint);
             yield item;
           }
           return;

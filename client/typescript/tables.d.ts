@@ -20,8 +20,10 @@ type Patch<Name> = Partial<Omit<Row<Name>, "_expand">>;
 type Field<Name> = Exclude<keyof Row<Name> & string, "_expand">;
 type Path<Name> = Field<Name> | `${Field<Name>}.${string}`;
 /** Only the first field of an order is checked, and only if it is not in a function or in quotes. */
-type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"instant(" | "lower(" | "`" | '"'}${string}`;
-type Expansion<Name> = Row<Name> extends { _expand?: infer All } ? (unknown extends All ? string : keyof All & string) : never;
+type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"count(" | "instant(" | "lower(" | "unaccent(" | "`" | '"'}${string}`;
+type Relation<Name> = Row<Name> extends { _expand?: infer All } ? (unknown extends All ? string : Exclude<keyof All & string, "_truncated">) : never;
+/** Only the first step of a nested expansion is checked. */
+type Expansion<Name> = Relation<Name> | `${Relation<Name>}.${string}`;
 
 interface TypedChanges<Name> {
   unset?: Field<Name>[];

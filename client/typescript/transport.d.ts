@@ -13,6 +13,8 @@ export interface Options {
   storage?: { getItem(key: string): string | null; setItem(key: string, value: string): void; removeItem(key: string): void } | null;
   /** Called when a node ignored unknown fields of a request to an endpoint such as `db/Read`. Default: `console.warn`, once for each. */
   onIgnoredFields?: (fields: string[], endpoint: string) => void;
+  /** Called for each warning in a reply of `db`, such as one about a misspelt field. Default: `console.warn`, once for each. */
+  onWarning?: (warning: string, endpoint: string) => void;
 }
 
 export interface CallOptions {
@@ -73,6 +75,7 @@ export class Transport {
   /** Makes one try to open a stream over HTTP. */
   stream(path: string, body: string, attempt: Attempt, signal?: AbortSignal): Promise<AsyncGenerator<any, void>>;
   reportIgnored(fields: string[] | undefined, endpoint: string): void;
+  reportWarnings(reply: object, endpoint: string): void;
   retry<T>(options: TransportOptions, run: (attempt: Attempt) => Promise<T>): Promise<T>;
 }
 

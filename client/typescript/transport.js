@@ -26,15 +26,24 @@ export const nodeError = (object) => new CommonsError(object);
 
 export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
-/** Returns a listener that logs each distinct set of ignored fields once. */
-function warnOnce() {
+/** Returns a listener that logs each distinct message once. `describe` makes a message of what the listener gets. */
+function warnOnce(describe) {
   const logged = new Set();
-  return (fields, endpoint) => {
-    const message = `commons: ${endpoint} ignored unknown fields: ${fields.join(", ")}`;
+  return (what, endpoint) => {
+    const message = `commons: ${endpoint} ${describe(what)}`;
     if (logged.has(message) || logged.size >= WARNINGS_MAX) return;
     logged.add(message);
     console.warn(message);
   };
+}
+
+/** Calls a listener. The call that it hears of may have run, so its error must neither fail nor repeat that call. */
+function tellListener(listener, what, endpoint) {
+  try {
+    listener(what, endpoint);
+  } catch (error) {
+    console.error(error);
+  }
 }
 
 export class Transport {
@@ -43,9 +52,10 @@ export class Transport {
   #timeoutMs;
   #fetch;
   #onIgnoredFields;
+  #onWarning;
   #current = 0;
 
-  constructor({ url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch, onIgnoredFields = warnOnce() } = {}) {
+  constructor({ url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch, onIgnoredFields, onWarning } = {}) {
     this.#urls = [url].flat().map((one) => one.replace(/\/+$/, ""));
     if (!this.#urls.length || !this.#urls.every((one) => /^https?:\/\/./.test(one))) {
       throw new TypeError("url: must be one or more addresses that begin with http:// or https://");
@@ -55,7 +65,8 @@ export class Transport {
     this.#token = token;
     this.#timeoutMs = timeoutMs;
     this.#fetch = fetch.bind(globalThis);
-    this.#onIgnoredFields = onIgnoredFields;
+    this.#onIgnoredFields = onIgnoredFields ?? warnOnce((fields) => `ignored unknown fields: ${fields.join(", ")}`);
+    this.#onWarning = onWarning ?? warnOnce((warning) => `warns: ${warning}`);
   }
 
   get url() {
@@ -64,7 +75,9 @@ export class Transport {
 
   async read(path, request, options = {}) {
     const body = encode(request);
-    return this.retry(options, async (attempt) => (await this.#post(path, body, attempt)).json());
+    const reply = await this.retry(options, async (attempt) => (await this.#post(path, body, attempt)).json());
+    this.reportWarnings(reply, path.slice("/v1/".length));
+    return reply;
   }
 
   write(path, request, options = {}) {
@@ -76,13 +89,11 @@ export class Transport {
   }
 
   reportIgnored(fields, endpoint) {
-    if (!fields?.length) return;
-    try {
-      this.#onIgnoredFields(fields, endpoint);
-    } catch (error) {
-      // The call may have run, so an error of the listener must neither fail nor repeat it.
-      console.error(error);
-    }
+    if (fields?.length) tellListener(this.#onIgnoredFields, fields, endpoint);
+  }
+
+  reportWarnings(reply, endpoint) {
+    if (endpoint.startsWith("db/")) for (const warning of reply?.warnings ?? []) tellListener(this.#onWarning, warning, endpoint);
   }
 
   async retry({ idempotencyKey, signal, session, isPaid, timeoutMs = this.#timeoutMs }, run) {

@@ -3,7 +3,7 @@
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { decode, encode, wellFormed } from "./encoding.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
-import { Permits, inTurn, pending, request, send } from "./host.js";
+import { Permits, host, inTurn, pending, request, send } from "./host.js";
 
 /** The host allows this many fetches and streams to be open. */
 const openStreams = new Permits(16);
@@ -11,6 +11,9 @@ const REDIRECTS = [301, 302, 303, 307, 308];
 const WITHOUT_BODY = [204, 205, 304];
 /** The number 0 is the visitor's. */
 let lastStream = 0;
+const WARNINGS_MAX = 100;
+/** The warnings that this instance has logged. @type {Set<string>} */
+const logged = new Set();
 
 /** @typedef {import("./host.js").Reply} Reply */
 /** @typedef {Pick<AbortSignal, "throwIfAborted" | "addEventListener" | "removeEventListener" | "reason">} Signal */
@@ -160,12 +163,26 @@ export function failureOf(service, endpoint) {
 /** @param {unknown} body */
 export const jsonOf = (body) => JSON.stringify(body, (_, value) => (typeof value === "bigint" ? String(value) : value));
 
+/**
+ * Parses a reply or an item of a stream, and logs the warnings of `db` in it.
+ * @param {string} service @param {string} endpoint @param {Reply} reply
+ */
+function parseReply(service, endpoint, reply) {
+  const parsed = JSON.parse(decode(reply.body));
+  for (const warning of (service === "db" && parsed.warnings) || []) {
+    if (logged.has(warning) || logged.size >= WARNINGS_MAX) continue;
+    logged.add(warning);
+    host("log", '"warn"', `db.${endpoint}: ${warning}`);
+  }
+  return parsed;
+}
+
 /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
 export async function call(service, endpoint, body = {}, options = {}) {
   const failure = failureOf(service, endpoint);
   const reply = await request("call", [service, endpoint, options.key ?? ""].map(wellFormed), jsonOf(body));
   if (reply.error) throw failure(reply.error);
-  return JSON.parse(decode(reply.body));
+  return parseReply(service, endpoint, reply);
 }
 
 /**
@@ -180,7 +197,7 @@ export function stream(service, endpoint, body = {}, options = {}) {
     /** @param {ReadableStreamDefaultController<unknown>} controller */
     const pull = async (controller) => {
       const reply = await opened.read();
-      if (reply.hasMore) controller.enqueue(JSON.parse(decode(reply.body)));
+      if (reply.hasMore) controller.enqueue(parseReply(service, endpoint, reply));
       else controller.close();
     };
     // Nothing is read ahead, because an item counts as consumed when the next one is asked for.

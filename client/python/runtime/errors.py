@@ -1,6 +1,8 @@
-"""The error that every failed call raises, and the warning about ignored fields."""
+"""The error that every failed call raises, and the warnings about calls that succeeded."""
 
+import functools
 import inspect
+import logging
 import warnings
 from typing import Any, Literal
 
@@ -49,6 +51,18 @@ def warn_of_ignored(endpoint: str, fields: str) -> None:
     while frame is not None and frame.f_globals.get("__name__", "").partition(".")[0] == package:
         level, frame = level + 1, frame.f_back
     warnings.warn(f"{endpoint} ignored unknown fields: {fields}", IgnoredFieldsWarning, stacklevel=level)
+
+
+def log_warnings(path: str, reply: object) -> None:
+    """Logs the warnings in a reply of `db`. The `warnings` module is not used, because a filter can make it raise."""
+    if path.startswith("/v1/db/") and isinstance(reply, dict):
+        for warning in reply.get("warnings", []):
+            _log_once(f"{path.removeprefix('/v1/')} warns: {warning}")
+
+
+@functools.lru_cache(maxsize=100)
+def _log_once(message: str) -> None:
+    logging.getLogger("commons_client").warning("%s", message)
 
 
 def from_json(value: Any) -> CommonsError | None:

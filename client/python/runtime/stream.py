@@ -95,6 +95,7 @@ class Stream(Generic[T]):
             if advance and self._request is not None:
                 self._request = advance(self._request, item)
             self._pause_s = FIRST_PAUSE_S
+            errors.log_warnings(self._path, item)
             return item
         raise StopIteration
 

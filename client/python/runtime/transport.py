@@ -184,7 +184,9 @@ def _attempt(
         if ignored := response.getheader("Commons-Ignored-Fields"):
             errors.warn_of_ignored(path.removeprefix("/v1/"), ignored)
         if response.status == 200:
-            return take(Exchange(node, connection, sock, response))
+            reply = take(Exchange(node, connection, sock, response))
+            errors.log_warnings(path, reply)
+            return reply
         raise _refusal(node, response.status, response.read())
     except BaseException as cause:
         connection.close()

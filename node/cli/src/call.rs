@@ -129,10 +129,17 @@ async fn send(mut client: Client, call: &Call, prepared: PreparedCall, format: F
         client = client.stale_ok();
     }
     let PreparedCall { service, endpoint, request } = prepared;
+    let warn = |reply: &Value| {
+        if service == "db" {
+            output::warnings(reply);
+        }
+    };
     if endpoint.kind == Kind::Stream {
         let mut items = client.stream_json(&service, &endpoint.name, &request).await?;
         while let Some(item) = items.next().await {
-            output::show_item(format, &item?, table::show)?;
+            let item = item?;
+            warn(&item);
+            output::show_item(format, &item, table::show)?;
         }
         return Ok(());
     }
@@ -142,5 +149,6 @@ async fn send(mut client: Client, call: &Call, prepared: PreparedCall, format: F
     if told.stale {
         output::remark("this reply may be out of date: the node answered from its local data");
     }
+    warn(&told.reply);
     output::show(format, &told.reply, table::show)
 }

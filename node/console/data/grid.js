@@ -2,7 +2,7 @@
 
 import { fill, h, href, prose } from "../lib/dom.js";
 import { live } from "../lib/live.js";
-import { button, field, form, input, table } from "../lib/widgets.js";
+import { button, field, form, input, notice, table } from "../lib/widgets.js";
 
 /** @typedef {Record<string, any>} Row An item of a reply. */
 /** @typedef {Record<string, string>} Values The fields of a form. */
@@ -18,7 +18,7 @@ import { button, field, form, input, table } from "../lib/widgets.js";
 /**
  * @typedef {object} Grid
  * @property {string} label
- * @property {(request: Row, signal: AbortSignal) => Promise<{ rows: Row[], cursor?: string, note?: string }>} load
+ * @property {(request: Row, signal: AbortSignal) => Promise<{ rows: Row[], cursor?: string, note?: string, warnings?: string[] }>} load
  *   Reads a page. The request has `limit`, `cursor` and the filters that are not empty.
  * @property {Column[] | ((rows: Row[]) => Column[])} columns
  * @property {(row: Row) => string} key Identifies a row, and names it for screen readers.
@@ -63,7 +63,7 @@ export function grid(signal, { label, load, columns, key, none, filters, apply =
 
   const view = live(signal, everyMs, async (/** @type {AbortSignal} */ signal) => {
     const here = trail;
-    const { rows, cursor, note } = await load({ ...filter, limit: PAGE_ROWS, cursor: here.at(-1) }, signal);
+    const { rows, cursor, note, warnings = [] } = await load({ ...filter, limit: PAGE_ROWS, cursor: here.at(-1) }, signal);
     const shown = Array.isArray(columns) ? [...columns] : rows.length > 0 ? columns(rows) : [];
     if (selected) shown.unshift(selected.column(rows));
     if (actions) shown.push(["Actions", buttons, "actions"]);
@@ -71,6 +71,7 @@ export function grid(signal, { label, load, columns, key, none, filters, apply =
     const nothing = isPaged ? "This page is empty." : Object.keys(filter).length > 0 ? "Nothing matches the filter." : none;
     const status = [note, isPaged && `Page ${here.length + 1}`].filter(Boolean).join(" · ");
     return [
+      warnings.map((warning) => notice("warn", warning, undefined)),
       table({ label, rows, columns: shown, key, none: nothing }),
       below?.(),
       h("div.row.pager",

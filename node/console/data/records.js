@@ -67,7 +67,7 @@ export function recordGrid(signal, table, [name, id]) {
  * @param {Table} table
  * @param {Row} request
  * @param {AbortSignal} [signal]
- * @returns {Promise<{ rows: Row[], cursor: string }>}
+ * @returns {Promise<{ rows: Row[], cursor: string, warnings: string[] }>}
  */
 export async function readRows(table, request, signal) {
   const expand = fieldsOf(table).filter(({ target }) => target).map(({ name }) => name).slice(0, EXPANDED_MAX);
@@ -81,7 +81,7 @@ export async function readRows(table, request, signal) {
     // In a standalone table, `_expand` is an ordinary field.
     return { record: table.database ? record : found, related, version: page.versions[at] };
   });
-  return { rows, cursor: page.cursor };
+  return { rows, cursor: page.cursor, warnings: page.warnings ?? [] };
 }
 
 /**

@@ -10,13 +10,14 @@ import { cell, grid, link } from "./grid.js";
 
 /** @import { Field, Table } from "./definition.js" */
 /** @import { Row, Values } from "./grid.js" */
-/** @typedef {(shown: Table, change: { definition?: Row, lookups?: Row }) => Promise<void>} Save */
+/** @typedef {(shown: Table, change: { definition?: Row, lookups?: Row, strict?: boolean }) => Promise<void>} Save */
 
 const TYPES = ["string", "integer", "number", "boolean", "array", "object"];
 const EFFECTS = [["restrict", "Refuse the deletion"], ["cascade", "Delete this record too"], ["unset", "Remove the field"]];
 const STANDALONE = "A standalone table has no schema. The tables of a database have one: choose “New table” and a name such as `shop/orders`.";
 const SETTER_HELP = "`fixed`, `server`, `creator`, `created_at`, `updated_at` or a rule. If it is empty, whoever may write the record sets it.";
 const DEFINITION_HELP = "It has the shape that `db.SetSchema` takes: `schema`, `references`, `fields`, `rules`, `indexes`, `search` and `topic`.";
+const STRICT_HELP = "A strict database refuses a query, a rule or an index with a misspelt field. Any other only warns of it.";
 const LOOKUP_HELP = 'The lists that rules can test with `in`, such as `"joined": "members.team where user == $user"`.';
 
 /**
@@ -61,12 +62,17 @@ export function schemaCards(signal, table) {
     const shown = table;
     ask(title, "Save", jsonField("JSON", "json", value, help), ({ json }) => save(shown, { [part]: parseObject("The text", json) }));
   };
+  const editOptions = () => {
+    const box = field("Strict", input({ name: "strict", type: "checkbox", checked: Boolean(table.described?.strict) }), STRICT_HELP);
+    ask(`Options of ${table.database}`, "Save", box, ({ strict }) => save(table, { strict: Boolean(strict) }));
+  };
   return [
     card("Fields", fields,
       button("Edit as JSON", () => editJson(`Definition of ${table.name}`, "definition", table.definition ?? {}, DEFINITION_HELP)),
       button("Add a field", () => editField(table, undefined, save)),
     ),
     card(`Lookups of ${table.database}`, lookups,
+      button("Database options", editOptions),
       button("Edit lookups", () => editJson(`Lookups of ${table.database}`, "lookups", table.described?.lookups, LOOKUP_HELP))),
     h("p.muted", "If a project file describes this database, make the same change there, or the next push undoes it."),
   ];

@@ -67,11 +67,12 @@ function trialCards(signal, table, typed, first) {
     filters: [h("div.main", field("User's email or id", who, "")), table.database && field("Address", proof, ""), filterField("Query", "query")],
     apply: "Try",
     async load({ query, limit, cursor: after }, signal) {
-      const [{ rows, cursor }, { note, ...user }] = await Promise.all([readRows(table, { query, limit, cursor: after }, signal), caller(signal)]);
+      const [{ rows, cursor, warnings }, { note, ...user }] = await Promise.all([readRows(table, { query, limit, cursor: after }, signal), caller(signal)]);
       const records = rows.map((row) => row.record);
       const [read, update, remove] = await Promise.all(["read", "update", "delete"].map((operation) =>
         tryRule({ table: table.name, rule: typed()[operation], ...user }, operation, records, signal)));
-      return { rows: rows.map((row, at) => ({ ...row, read: read[at], update: update[at], delete: remove[at] })), cursor, note };
+      const tried = rows.map((row, at) => ({ ...row, read: read.allowed[at], update: update.allowed[at], delete: remove.allowed[at] }));
+      return { rows: tried, cursor, note, warnings: [...warnings, ...read.warnings, ...update.warnings, ...remove.warnings] };
     },
     columns(rows) {
       const [title, ...rest] = recordColumns(table, rows);
@@ -87,8 +88,8 @@ function trialCards(signal, table, typed, first) {
   const tryCreate = async (/** @type {Values} */ { record }) => {
     const { note, ...user } = await caller(signal);
     const request = { table: table.name, rule: typed().create, is_new: true, ...user };
-    const [isAllowed] = await tryRule(request, "create", [parseObject("The record", record)], signal);
-    return [verdict(isAllowed), h("small", note)];
+    const { allowed, warnings } = await tryRule(request, "create", [parseObject("The record", record)], signal);
+    return [verdict(allowed[0]), h("small", note), warnings.map((text) => notice("warn", text, undefined))];
   };
   const creation = form("stack.padded", async (/** @type {Values} */ values) => fill(outcome, await tryCreate(values).catch(failure)),
     jsonField("New record", "record", {}, "It gets its defaults and the fields that `db` sets. Nothing is written."),
@@ -120,14 +121,15 @@ async function identify(who, proof, signal) {
  * @param {string} operation
  * @param {Row[]} records
  * @param {AbortSignal} signal
- * @returns {Promise<boolean[]>}
+ * @returns {Promise<{ allowed: boolean[], warnings: string[] }>}
  */
 async function tryRule(request, operation, records, signal) {
-  if (records.length === 0) return [];
+  if (records.length === 0) return { allowed: [], warnings: [] };
+  const named = (/** @type {string} */ text) => text.replace(/^rule\b/, `The ${operation} rule`);
   const groups = JSON.stringify(records).length > REQUEST_CHARS_MAX ? records.map((record) => [record]) : [records];
   const replies = await Promise.all(groups.map((records) => call("db/TryRule", { ...request, records }, signal))).catch((error) => {
-    error.message = error.message.replace(/^rule\b/, `The ${operation} rule`);
+    error.message = named(error.message);
     throw error;
   });
-  return replies.flatMap((reply) => reply.allowed);
+  return { allowed: replies.flatMap((reply) => reply.allowed), warnings: (replies[0].warnings ?? []).map(named) };
 }

@@ -36,6 +36,20 @@ export async function run(url: string, token: string, id: string) {
   await lostAnswers(url, token, id);
   await streams(commons, id);
   await ignoredFields(url, token, id);
+  await warnings(url, token);
+}
+
+async function warnings(url: string, token: string) {
+  const reported: string[] = [];
+  const commons = new Commons({ url, token, onWarning: (warning, endpoint) => reported.push(`${endpoint} ${warning.includes("title")}`) });
+  const schema = { properties: { title: {} }, additionalProperties: false };
+  await commons.db.setSchema({ database: "typos", tables: { posts: { schema } } });
+  const request = { table: "typos/posts", query: "titel == 1" };
+  await commons.db.read(request);
+  const changes = await commons.db.watch({ ...request, existing: true });
+  await changes.next();
+  await changes.return();
+  equal(reported, ["db/Read true", "db/Watch true"]);
 }
 
 async function ignoredFields(url: string, token: string, id: string) {

@@ -71,6 +71,14 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(str(caught.warning), "db/Batch ignored unknown fields: writes[].colour")
         self.assertEqual((caught.filename, reply["ids"]), (__file__, ["a"]))
 
+    def test_warnings_of_a_read_are_logged_once(self):
+        schema = {"properties": {"title": {}}, "additionalProperties": False}
+        self.commons.db.set_schema(database="typos", tables={"posts": {"schema": schema}})
+        with self.assertLogs("commons_client") as caught:
+            replies = [self.commons.db.read(table="typos/posts", query="titel == 1") for _ in range(2)]
+        self.assertEqual(caught.output, [f"WARNING:commons_client:db/Read warns: {replies[1]['warnings'][0]}"])
+        self.assertEqual(commons_client.db.ReadV2Request(table="a"), {"table": "a"})
+
     def test_a_call_to_a_language_model_is_not_repeated_after_a_lost_reply(self):
         self.proxy.break_after = 0
         error = self.failure(self.proxied.ai.chat, prompt="")
