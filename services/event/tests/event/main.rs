@@ -252,5 +252,5 @@ fn a_topic_whose_positions_are_ahead_of_the_clock_repeats_none_after_it_is_delet
     }
     events.advance(20 * DAY);
     events.sweep().unwrap();
-    assert_eq!(events.row_count(), 0);
+    assert_eq!(events.row_count(), 1, "only the history number is left");
 }
