@@ -25,6 +25,7 @@ pub mod http;
 pub mod load;
 pub mod npm;
 pub mod partial_partitions;
+pub mod partial_restores;
 pub mod place;
 pub mod port;
 pub mod providers;

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 use tests::backups::{restore, run_cli};
 use tests::http::Http;
+use tests::partial_restores::{self, Target};
 use tests::place::{self, TempDir};
 use tests::{Node, Setup, Verb, cli, wait};
 use tokio::net::TcpListener;
@@ -51,6 +52,13 @@ async fn backups_stay_consistent_during_wallet_transfers_and_faults() -> Result<
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restore_points_stay_consistent_during_wallet_transfers_and_kills() -> Result<()> {
     tests::archive::under_kills(std::env::var("ARCHIVE_KILLS").map_or(Ok(1), |kills| kills.parse())?).await
+}
+
+/// `cargo xtask test --full` kills the command at every stage, and kills nodes too.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_partial_restore_is_whole_after_a_kill_halfway() -> Result<()> {
+    partial_restores::killed_at(&[(Target::Account, &["Erase", "sessions"]), (Target::Table, &["db.Swap"])], false)
+        .await
 }
 
 #[tokio::test]

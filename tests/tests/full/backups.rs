@@ -9,3 +9,8 @@ async fn a_hundred_backups_stay_consistent_during_wallet_transfers_and_faults() 
 async fn restore_points_stay_consistent_during_wallet_transfers_and_twenty_kills() -> anyhow::Result<()> {
     tests::archive::under_kills(20).await
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_partial_restore_is_whole_after_a_kill_at_each_stage() -> anyhow::Result<()> {
+    tests::partial_restores::killed_at(tests::partial_restores::STAGES, true).await
+}

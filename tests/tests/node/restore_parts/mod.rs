@@ -1,5 +1,7 @@
 //! `commons restore --account` and `commons backup drill`, against a running node.
 
+mod whole;
+
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use services::space;
@@ -185,10 +187,9 @@ async fn an_interrupted_restore_says_so_and_can_be_repeated_and_other_accounts_s
     site.refuses("--account shop", "--replace")?;
     // After this backup, the newest restore point is from a time when the account's restore was unfinished.
     site.back_up()?;
-    site.refuses("--account shop --replace", &at)?;
-    site.restore(&format!("--account shop --replace {at}"))?;
-    let is_admitted = || async { Ok(balance(shop).await.ok()) };
-    ensure!(wait::until("the end of the suspension", TIMEOUT, is_admitted).await? == "70");
+    site.refuses("--account shop --replace --at now", &at)?;
+    site.restore("--account shop --replace")?;
+    ensure!(balance(shop).await? == "70");
     let later =
         async |http| call(http, "cache/Get", json!({"key": "later"})).await.is_ok_and(|got| got["value"] == "x");
     ensure!(!later(shop).await && later(other).await && balance(other).await? == "75");

@@ -1,0 +1,205 @@
+//! What comes with the data of a partial restore: its lock, public addresses, request ids and steps with `once`.
+
+use super::*;
+
+const CREDIT: &str = "await commons.call('wallet', 'Credit', {amount: 1, reference: 'r'})";
+
+/// Returns the path of a URL.
+fn path(url: &Value) -> Result<String> {
+    Ok(format!("/{}", url.as_str().and_then(|url| url.splitn(4, '/').nth(3)).context("expected a URL")?))
+}
+
+#[tokio::test]
+async fn a_lock_keeps_out_other_restores_and_a_holder_that_has_lost_it_cannot_write() -> Result<()> {
+    let site = Site::start().await?;
+    let operator = site.node.caller();
+    credit(&site.shop, 70).await?;
+    let lock = |holder: &str, part: &str| json!({"holder": holder, "account": "shop", "part": part});
+    for (holder, part, is_free) in [("a", "table x", true), ("b", "table y", true), ("c", "table y", false)] {
+        ensure!(call(&operator, "_/LockRestore", lock(holder, part)).await?["busy_until"].is_null() == is_free);
+    }
+    let args = site.args("restore --account shop --replace");
+    let other = tokio::task::spawn_blocking(move || cli::commons(args.iter().map(String::as_str)));
+    wait::until("the other restore to give up", TIMEOUT, || async {
+        call(&operator, "_/LockRestore", json!({"holder": "a"})).await.map(|_| other.is_finished().then_some(()))
+    })
+    .await?;
+    let output = other.await??;
+    ensure!(output.code == Some(1) && output.err.contains("another restore or import is writing"), "{output:?}");
+
+    call(&operator, "_/LockRestore", json!({"holder": "a", "release": true})).await?;
+    wait::until("the end of the abandoned lease", TIMEOUT, || async {
+        Ok(call(&operator, "_/LockRestore", lock("c", "")).await?["busy_until"].is_null().then_some(()))
+    })
+    .await?;
+    call(&operator, "_/RecordRestore", json!({"account": "shop"})).await?;
+    let resumed = operator.call("/v1/account/Update", &json!({"account": "shop", "suspended": false})).await?;
+    ensure!(resumed.text().contains("is being restored"), "{}", resumed.text());
+    let late = operator.call_with_id("/v1/_/Erase", &json!({"account": "shop"}), "restore-lock-b-1").await?;
+    ensure!(late.text().contains("has lost its lock") && balance(&site.shop).await? == "70", "{}", late.text());
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_copy_gets_addresses_of_its_own_and_a_deleted_account_gets_its_own_back() -> Result<()> {
+    let site = Site::start().await?;
+    let (shop, operator, visitor) = (&site.shop, site.node.caller(), Http::new(site.node.http(), None));
+    let source = format!("export default async () => {{ {CREDIT}; return {{}} }}");
+    shop.deploy("pay", &source, json!({})).await?;
+    call(shop, "app/Run", json!({"name": "site", "source": "export default () => new Response('welcome')"})).await?;
+    wait::until("the app", TIMEOUT, || async { Ok((visitor.get("/apps/site/").await?.code == 200).then_some(())) })
+        .await?;
+    // The domain is attached without the check of its TXT record.
+    let request =
+        json!({"attachment": {"domain": "shop.example", "account": "shop", "name": "site", "id": "site"}, "limit": 1});
+    call(&operator, "_/RestoreStep", json!({"account": "shop", "endpoint": "app.Attach", "request": request})).await?;
+    call(shop, "url/Create", json!({"id": "sale", "destinationURL": "https://example.com/"})).await?;
+    let file = call(shop, "space/Create", json!({"name": "a.txt", "object": "aGk=", "visibility": "public"})).await?;
+    credit(shop, 70).await?;
+    site.back_up()?;
+    call(shop, "function/Delete", json!({"name": "pay"})).await?;
+
+    let report = site.command("restore --account shop --as copy -o json")?.json()?;
+    let addresses = report["addresses"].as_array().context("no addresses")?;
+    let paths = addresses.iter().map(|one| path(&one["address"])).collect::<Result<Vec<_>>>()?;
+    ensure!(paths.len() == 3 && paths[0] == "/fn/pay-copy" && paths[2].starts_with("/u/sale-"), "{report}");
+    for (path, code) in [(&*paths[0], 200), ("/apps/site-copy/", 200), (&paths[2], 302), ("/fn/pay", 404)] {
+        ensure!(visitor.get(path).await?.code == code, "{path}");
+    }
+    let copy = operator.new_token("copy", &["*"]).await?;
+    ensure!(balance(&copy).await? == "71" && balance(shop).await? == "70");
+    ensure!(call(&copy, "url/List", json!({})).await?["urlPairs"][0]["shortURL"] == addresses[2]["address"]);
+
+    let export = site.node.path("export").display().to_string();
+    site.run(&["export", "--account", "copy", &export])?;
+    call(&operator, "_/Erase", json!({"account": "copy"})).await?;
+    ensure!(site.run(&["import", "--account", "local", &export])?.contains("/fn/pay-copy"));
+    ensure!(visitor.get("/fn/pay-copy").await?.code == 200 && balance(&operator).await? == "72");
+
+    site.run(&["account", "delete", "shop", "--yes"])?;
+    let file = path(&file["url"])?;
+    ensure!(visitor.get(&file).await?.code == 404);
+    let report = site.restore("--account shop --as again")?;
+    ensure!(report.contains("/fn/pay\n") && report.contains("domain site: shop.example"), "{report}");
+    for (path, code) in [("/fn/pay", 200), ("/apps/site/", 200), ("/u/sale", 302), (&file, 200)] {
+        ensure!(visitor.get(path).await?.code == code, "{path}");
+    }
+    let page = visitor.raw(b"GET / HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n").await?;
+    ensure!(page.text().contains("welcome"), "{page:?}");
+    let again = operator.new_token("again", &["*"]).await?;
+    ensure!(balance(&again).await? == "71");
+    ensure!(call(&again, "app/Domains", json!({})).await?["domains"][0]["domain"] == "shop.example");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_step_with_once_that_may_have_run_since_the_point_becomes_unknown() -> Result<()> {
+    let site = Site::start().await?;
+    let step = format!("await flow.step('ship', async () => {{ {CREDIT} }}, {{once: true}})");
+    let source = format!("export const order = workflow(async flow => {{ await flow.waitFor('go'); {step} }})");
+    site.shop.call_compiled("/v1/workflow/Deploy", json!({"source": source})).await?.done()?;
+    let run = async |endpoint: &str, id: &str, mut body: Value| {
+        (body["name"], body["id"]) = ("order".into(), id.into());
+        call(&site.shop, &format!("workflow/{endpoint}"), body).await
+    };
+    let outcome = async |id: &str| {
+        wait::until("the end of the run", TIMEOUT, || async {
+            let mut shown = run("Status", id, json!({})).await?;
+            Ok((shown["status"] != "running").then(|| shown["steps"][1]["status"].take()))
+        })
+        .await
+    };
+    let ship = async |id: &str| {
+        run("Start", id, json!({})).await?;
+        run("Signal", id, json!({"signal": "go"})).await?;
+        outcome(id).await
+    };
+    for id in ["shipped", "deleted", "waiting"] {
+        run("Start", id, json!({})).await?;
+    }
+    site.back_up()?;
+    for id in ["shipped", "deleted", "later"] {
+        ensure!(ship(id).await? == "completed");
+    }
+    run("Delete", "deleted", json!({})).await?;
+
+    // The second restore replaces only what the first has left.
+    for _ in 0..2 {
+        site.restore("--account shop --replace")?;
+    }
+    site.run(&["resume", "--account", "shop"])?;
+    for (id, expected) in
+        [("shipped", "unknown"), ("deleted", "unknown"), ("later", "unknown"), ("waiting", "completed")]
+    {
+        ensure!(ship(id).await? == expected, "{id}");
+    }
+    ensure!(balance(&site.shop).await? == "1");
+    run("Retry", "shipped", json!({"force": true})).await?;
+    ensure!(outcome("shipped").await? == "completed" && balance(&site.shop).await? == "2");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_calls_since_the_point_of_a_restored_database_can_be_sent_again() -> Result<()> {
+    let site = Site::start().await?;
+    let shop = &site.shop;
+    for database in ["main", "other"] {
+        call(shop, "db/SetSchema", json!({"database": database, "tables": {"t": {}}})).await?;
+    }
+    let create = "await commons.call('db', 'Create', {table: body.table, record: {id: crypto.randomUUID()}})";
+    let source = format!("export default async ({{body}}) => {{ if (body.pays) {CREDIT}; return {create} }}");
+    shop.deploy("order", &source, json!({})).await?;
+    let order = async |id: &str, table: &str, pays: bool| {
+        let request = json!({"name": "order", "request": {"table": table, "pays": pays}});
+        shop.call_with_id("/v1/function/Call", &request, id).await
+    };
+    let record = json!({"table": "main/t", "record": {"n": 1}});
+    let direct = async |id: &str| shop.call_with_id("/v1/db/Create", &record, id).await;
+    let count = async || anyhow::Ok(call(shop, "db/Count", json!({"table": "main/t"})).await?["count"].take());
+    let before = (order("a", "main/t", false).await?.done()?, direct("b").await?.done()?);
+    site.back_up()?;
+    order("c", "Main/t", false).await?.done()?;
+    direct("d").await?.done()?;
+    order("paid", "main/t", true).await?.done()?;
+    let elsewhere = order("e", "other/t", false).await?.done()?;
+    call(shop, "secret/Set", json!({"key": "commons-project/migrations/7", "value": "{}"})).await?;
+    let request = json!({"database": "main", "replace": true});
+    let begin = json!({"account": "shop", "endpoint": "db.BeginDatabaseRestore", "request": request});
+    call(&site.node.caller(), "_/RestoreStep", begin).await?;
+    let refused = direct("f").await?.json()?;
+    ensure!(refused["reason"] == "restoring" && refused["outcome"] == "not_run", "{refused}");
+
+    ensure!(site.restore("--account shop --database main --replace")?.contains("commons-project/migrations/7"));
+    ensure!((order("a", "main/t", false).await?.done()?, direct("b").await?.done()?) == before);
+    ensure!(order("e", "other/t", false).await?.done()? == elsewhere);
+    let paid = order("paid", "main/t", true).await?;
+    ensure!(paid.code == 422 && paid.text().contains("a restore has undone"), "{}", paid.text());
+    ensure!(count().await? == 2 && balance(shop).await? == "1");
+    for _ in 0..2 {
+        order("c", "Main/t", false).await?.done()?;
+        direct("d").await?.done()?;
+        direct("f").await?.done()?;
+        ensure!(count().await? == 5);
+    }
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn parked_messages_are_restored_with_their_account() -> Result<()> {
+    let site = Site::start().await?;
+    let operator = site.node.caller();
+    // No service of the catalogue parks a message by itself, so this is the stored form of one.
+    let credit = ("Credit", "default", Bytes(br#"{"amount":7,"reference":"refund"}"#.into()));
+    let message = ("shop", 1_u32, credit, None::<()>, 17_i64);
+    let parked = (("wallet", 1_u64), message, wire::error::reasons::BAD_FIELD.because("refused"), 17_i64);
+    let (key, content) = (Bytes(wire::endpoint::encode(&1_u64)?), Bytes(wire::endpoint::encode(&parked)?));
+    let rows = [json!({"table": "~parked", "entity": "default", "key": key, "content": content})];
+    call(&operator, "_/Import", json!({"account": "shop", "service": "wallet", "rows": rows})).await?;
+    site.back_up()?;
+    site.restore("--account shop --as copy")?;
+    let listed = call(&operator, "_/Parked", json!({"account": "copy"})).await?;
+    call(&operator, "_/RetryParked", json!({"ids": [listed["messages"][0]["id"]]})).await?;
+    let copy = operator.new_token("copy", &["*"]).await?;
+    wait::until("the refund", TIMEOUT, || async { Ok(balance(&copy).await.ok().filter(|sum| sum == "7")) }).await?;
+    site.node.check_no_panic()
+}
