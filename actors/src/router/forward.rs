@@ -237,11 +237,6 @@ fn schema_in_format_4(call: &Call) -> Option<u64> {
     request.pointer(field).is_none_or(|value| *value == default).then_some(schema)
 }
 
-/// Returns whether a call failed because no node is configured to run `service`, as opposed to none being reachable.
-pub fn is_run_nowhere(service: &str, error: &Error) -> bool {
-    error.is(&reasons::NOT_RUN) && error.detail == not_running(service).detail
-}
-
 fn not_running(service: &str) -> Error {
     let detail = format!(
         "no node of this cluster runs the service {service}: start one with --services {service}, or without --services"

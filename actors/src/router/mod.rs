@@ -33,7 +33,6 @@ mod tests;
 mod watches;
 
 pub use crate::groups::view::GroupEntry;
-pub use forward::is_run_nowhere;
 pub use invocations::Invocations;
 pub use start::{IdleConfig, StartError};
 

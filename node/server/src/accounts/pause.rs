@@ -8,7 +8,6 @@ use super::tenant::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE, Tenants};
 use super::{SYSTEM, ask, ask_as, lock, storage};
 use actors::call::Dispatch;
 use actors::holds::{Hold, Holds};
-use actors::router::is_run_nowhere;
 use sdk::Resources;
 use service_url::PauseRequest;
 use std::collections::BTreeMap;
@@ -97,8 +96,8 @@ pub(super) async fn update_links(
         ask_as(inside, account.into(), RequestId::None, &PauseRequest::default().is_paused(is_paused), deadline).await
     };
     match update.await {
-        // A cluster need not run `url`.
-        Err(error) if !(error.is(&NO_SUCH_SERVICE) || error.is(&NO_SUCH_ENDPOINT) || is_run_nowhere("url", &error)) => {
+        // A binary need not have `url`. If it has, this command runs whichever services the nodes are told to run.
+        Err(error) if !(error.is(&NO_SUCH_SERVICE) || error.is(&NO_SUCH_ENDPOINT)) => {
             let detail =
                 format!("the account is changed, but its short links may not be ({}): try again", error.detail);
             Err(Error { detail, outcome: Outcome::Unknown, ..error })
