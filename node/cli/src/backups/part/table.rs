@@ -36,10 +36,11 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let tables = live("db.ListTables", json!({})).await?;
     let partial: Vec<_> = items(&tables["tables"]).iter().filter(|table| text(table).starts_with(&prefix)).collect();
     let replaced = found(live("db.Find", json!({ "table": name })).await)?;
+    let is_swapped = replaced.is_some() && partial.is_empty();
+    if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied && is_swapped) {
+        return restorer.finish_earlier(earlier, name).await;
+    }
     if replaced.is_some() && !restorer.asked.replace {
-        if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied && partial.is_empty()) {
-            return restorer.finish_earlier(earlier, name).await;
-        }
         let advice = "choose another name with --as, or add --replace to drop it";
         return Err(Failure::Run(format!("account {account} has a table {name}: {advice}")));
     }

@@ -59,7 +59,7 @@ api_types! {
         /// Whether the finished restore has left timers paused.
         pub paused: bool,
         /// A digest of what the command was asked to restore, by which it recognises that it is being repeated.
-        #[schemars(transform = NAME.on())]
+        #[schemars(transform = TEXT.on())]
         pub command: String,
         /// Whether the account's earlier data may be erased already, while the copy is incomplete.
         pub erased: bool,
