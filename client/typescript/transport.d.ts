@@ -39,8 +39,8 @@ export class CommonsError extends Error {
   readonly source: "service" | "cluster" | "client";
   /** The likely cause and its remedy, if the node gave one. The wording may change. */
   readonly hint: string | undefined;
-  /** The index of the refused write or check, and the rule that refused it, if the node named them. */
-  readonly failedAt?: { write?: number; check?: number; rule?: string };
+  /** The index of the refused write or check, the rule that refused it, and the bad fields of a record, if the node named them. */
+  readonly failedAt?: { write?: number; check?: number; rule?: string; fields?: { field: string; keyword: string; problem: string }[] };
   /** When trying again may help; 0 if the node did not say. */
   readonly retryAfterMs: number;
   /** The key that the call was sent with. */

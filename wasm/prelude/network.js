@@ -157,7 +157,7 @@ export class CommonsError extends Error {
 export function failureOf(service, endpoint) {
   const error = new CommonsError();
   return (/** @type {import("./host.js").HostError} */ fields) =>
-    Object.assign(error, fields, { message: `${service}.${endpoint}: ${fields.detail}` });
+    Object.assign(error, fields, { message: `${service}.${endpoint}: ${fields.detail}` }, fields.failed_at && { failedAt: fields.failed_at });
 }
 
 /** @param {unknown} body */

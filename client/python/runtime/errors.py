@@ -25,7 +25,7 @@ class CommonsError(Exception):
     hint: str = ""
     """Advice for people, if there is any."""
     failed_at: dict[str, Any] | None = None
-    """The index of the refused `write` or `check`, and the `rule` that refused it, if the node named them."""
+    """The index of the refused `write` or `check`, the `rule` that refused it, and the bad `fields`, if known."""
     retry_after_ms: int = 0
     """The milliseconds after which a retry may succeed, or 0 if that is unknown."""
     request_id: str | None = None

@@ -17,6 +17,7 @@ mod wasi;
 pub mod worker;
 
 use wasmtime::{Config, Engine, Result};
+use wire::failed_at::FailedAt;
 
 /// The native stack that a guest may use. QuickJS reaches its own limit first, and then throws a `RangeError`.
 const GUEST_STACK_BYTES: usize = 4 << 20;
@@ -29,4 +30,14 @@ fn engine() -> Result<Engine> {
     config.epoch_interruption(true).max_wasm_stack(GUEST_STACK_BYTES).async_stack_size(STACK_BYTES);
     config.native_unwind_info(false).generate_address_map(false);
     Engine::new(&config)
+}
+
+/// Returns the error of a host call as the guest sees it, with `failed_at` as a field.
+fn error_json(error: wire::Error) -> serde_json::Value {
+    let (error, failed_at) = FailedAt::detach(error);
+    let mut json = serde_json::json!(error);
+    if failed_at != FailedAt::default() {
+        json["failed_at"] = serde_json::json!(failed_at);
+    }
+    json
 }

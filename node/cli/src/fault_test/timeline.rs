@@ -73,7 +73,10 @@ pub fn quote(text: &str) -> String {
 pub fn result(result: &Result<String, wire::Error>) -> String {
     match result {
         Ok(reply) => quote(reply),
-        Err(error) => format!("error {} {}: {}", error.code, error.reason, quote(&error.detail)),
+        Err(error) => {
+            let error = wire::failed_at::FailedAt::strip(error.clone());
+            format!("error {} {}: {}", error.code, error.reason, quote(&error.detail))
+        }
     }
 }
 

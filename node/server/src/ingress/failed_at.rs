@@ -15,6 +15,12 @@ pub(super) fn detach<T>(answer: Result<T, Error>, service: &str, active: Format)
     }
 }
 
+/// Attaches `failed_at` again for a call of deployed code. The engine shows it to the code as a field of the error.
+pub(super) fn for_guest(error: Error, failed_at: FailedAt, active: Format) -> Error {
+    let is_shown = active >= Format::V6 && error.code < 500 && failed_at != FailedAt::default();
+    FailedAt::attach(error, is_shown, |attached| *attached = failed_at)
+}
+
 /// The fallback for a cluster that may have nodes of release 0.1.2 or earlier, whose errors have only a message.
 fn from_released_text(service: &str, error: &Error) -> FailedAt {
     let position = |list: &str| {

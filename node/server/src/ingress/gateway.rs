@@ -168,8 +168,8 @@ async fn enter(
         (invoker, id) => CallId::guest(id, origin(invoker, active)).into(),
     };
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    let response = ingress.enter(&resolved, request).await?;
-    Ok((resolved, response))
+    let (response, failed_at) = ingress.enter_detailed(&resolved, request).await;
+    Ok((resolved, response.map_err(|error| super::failed_at::for_guest(error, failed_at, active))?))
 }
 
 fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {

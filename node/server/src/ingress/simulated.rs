@@ -117,5 +117,6 @@ async fn enter(
         }
         None => dispatcher.call(call).await,
     };
-    Ok((resolved, answer.map_err(FailedAt::strip).map_err(at_endpoint)?))
+    let for_guest = |(error, failed_at)| super::failed_at::for_guest(error, failed_at, ACTIVE);
+    Ok((resolved, answer.map_err(FailedAt::detach).map_err(for_guest).map_err(at_endpoint)?))
 }

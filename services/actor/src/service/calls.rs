@@ -92,7 +92,7 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         time: CALL_TIME,
         ..load::guest_call(&job, split(&entity).0)
     };
-    let answer = match load::gateway(&job)?.call(call).await {
+    let answer = match load::gateway(&job)?.call(call).await.map_err(wire::failed_at::FailedAt::strip) {
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later.
         Err(error) if is_temporary(&error) => {

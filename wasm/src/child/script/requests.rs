@@ -182,7 +182,7 @@ impl Requests {
                     json!({ "ticket": ticket, "status": status, "headers": headers, "url": url, "hasMore": has_more });
                 (head, reply.response.body.0)
             }
-            Err(error) => (json!({ "ticket": ticket, "error": error }), vec![]),
+            Err(error) => (json!({ "ticket": ticket, "error": crate::child::error_json(error) }), vec![]),
         }))
     }
 }
