@@ -11,7 +11,7 @@ pub const BAD_SCHEMA: Reason = Reason::bad_request("bad_schema");
 pub const NO_DATABASE: Reason = Reason::not_found("no_database");
 /// The database is being restored from a backup.
 pub const RESTORING: Reason = Reason::conflict("restoring");
-/// A reference or a lookup uses the table. Remove that reference or lookup from the schema first.
+/// A reference or a lookup uses the table, and must be removed from the schema first, or a deletion is running in it.
 pub const TABLE_IN_USE: Reason = Reason::conflict("table_in_use");
 /// `expand` would read more than 10,000 rows or 4 MiB for one page. Ask for a smaller page.
 pub const EXPANSION_TOO_LARGE: Reason = Reason::too_large("expansion_too_large");
@@ -69,7 +69,8 @@ api_types! {
         pub ready: bool,
         /// The state of each table, in the order of their names.
         pub states: Vec<TableStatus>,
-        /// The latest calls of `DeleteWhere` that went on in the background, oldest first.
+        /// The latest calls of `DeleteWhere` that went on in the background, oldest first, and then the calls of `Delete`
+        /// whose large cascades are still running.
         pub deletions: Vec<DeletionStatus>,
     }
 
@@ -232,6 +233,18 @@ api_types! {
     pub struct LookupResponse {
         /// The values that are strings.
         pub values: Vec<String>,
+        /// Whether the database has yet to be told with `NoteFiles` that the lookup opens files.
+        pub is_first_use: bool,
+    }
+
+    /// Records that a lookup opens files, which outlive the records that it names. Only services can send it.
+    pub struct NoteFilesRequest {
+        /// The name of the database.
+        #[schemars(transform = DATABASE.on())]
+        pub database: String,
+        /// The name of the lookup.
+        #[schemars(transform = FIELD.on())]
+        pub lookup: String,
     }
 
     /// Finds the entity of a database, for a restore. Only the node can send it.

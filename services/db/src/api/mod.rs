@@ -142,6 +142,8 @@ endpoints! { db:
 
     since(Format::V6) {
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
+        internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
+        internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");
     }
 }
 

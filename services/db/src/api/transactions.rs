@@ -4,11 +4,11 @@ use super::*;
 
 /// Something that the transaction read has changed. Read again, and send a new transaction.
 pub const CONFLICT: Reason = Reason::conflict("conflict");
-/// The record does not fit its table's schema. The detail names the field.
+/// The record does not fit its table's schema. The detail names one field, and `failed_at.fields` lists them all.
 pub const INVALID_RECORD: Reason = Reason::bad_request("invalid_record");
 /// The end user may not set or change the field that the detail names.
 pub const PROTECTED_FIELD: Reason = Reason::forbidden("protected_field");
-/// A field refers to a record that does not exist.
+/// A field refers to a record that does not exist, or the write concerns a record that is being deleted.
 pub const MISSING_REFERENCE: Reason = Reason::conflict("missing_reference");
 /// A record cannot be deleted, because another one has a `restrict` reference to it.
 pub const STILL_REFERENCED: Reason = Reason::conflict("still_referenced");

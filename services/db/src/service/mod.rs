@@ -172,7 +172,7 @@ pub fn service() -> Service {
         .command(part::store)
         .command(part::remove)
         .command(head::end)
-        .command(|tx, req| routing::timer(tx, req, part::build_indexes))
+        .command(|tx, req| routing::timer(tx, req, database::catalog::build_indexes))
         .query(|view, req| routing::query(view, req, head::look))
         .query(|view, req| by_kind(view, req, access::reads::step, database::reads::step))
         .query(directory::await_table)
@@ -211,6 +211,7 @@ pub fn service() -> Service {
             BAD_ID,
             BAD_TABLE,
             NOT_FOUND,
+            ALREADY_EXISTS,
             OTHER_VERSION,
             FULL,
             NOT_UNIQUE,
@@ -235,6 +236,7 @@ pub fn service() -> Service {
             RESTORING,
             INVALID_RECORD,
             STILL_REFERENCED,
+            FULL,
             TRANSACTION_TOO_LARGE,
         ])
         .refuses::<TruncateRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, TABLE_IN_USE])

@@ -4,7 +4,7 @@
 
 use sdk::end_user::EndUser;
 use sdk::{Cx, Error, Result};
-use service_db::{LookupRequest, NO_DATABASE, NOT_FOUND};
+use service_db::{LookupRequest, NO_DATABASE, NOT_FOUND, NoteFilesRequest};
 use std::collections::BTreeSet;
 
 /// The longest name of a database or a lookup.
@@ -44,6 +44,11 @@ pub async fn confirm(cx: &Cx, user: &EndUser, claimed: BTreeSet<Membership>) -> 
     let replies = cx.call_all(&requests).await;
     let mut confirmed = BTreeSet::new();
     for (claim, reply) in claimed.into_iter().zip(replies) {
+        if reply.as_ref().is_ok_and(|found| found.is_first_use) {
+            // An error is ignored: the next call tries again, and the files of a deleted id stay closed either way.
+            let note = NoteFilesRequest::default().database(claim.database.clone()).lookup(claim.lookup.clone());
+            let _ = cx.call(note).await;
+        }
         match reply {
             Ok(found) => confirmed.extend(found.values.contains(&claim.value).then_some(claim)),
             Err(error) if error.is(&NO_DATABASE) || error.is(&NOT_FOUND) => {}

@@ -11,7 +11,8 @@ api_types! {
         pub user: Option<Reader>,
     }
 
-    /// Works like `Apply` for deletions only, and also runs when the disk is full.
+    /// Works like `Apply` for deletions only, and also runs when the disk is full. If a single deletion goes on in steps,
+    /// the reply has the ids of the record and of its cascade, and no version.
     pub struct ApplyErasureRequest {
         /// The deletions.
         pub apply: ApplyRequest,
@@ -65,7 +66,29 @@ api_types! {
         pub table: String,
     }
 
-    /// Deletes the next batch of records for `DeleteWhere`.
+    /// Asks whether the large cascade of a `Delete` has ended.
+    pub struct AwaitCascadeRequest {
+        /// The name of the database.
+        #[schemars(transform = DATABASE.on())]
+        pub database: String,
+        /// The id of the cascade.
+        #[schemars(transform = KEY.on())]
+        pub id: String,
+    }
+
+    /// How a large cascade has ended.
+    pub struct CascadeOutcome {
+        /// Whether it has ended.
+        pub done: bool,
+        /// The version at which it deleted the requested record, or 0.
+        pub version: i64,
+        /// The reason why it was refused, or empty.
+        pub reason: String,
+        /// The message of that refusal.
+        pub detail: String,
+    }
+
+    /// Runs the next step of a `DeleteWhere` or of a large cascade.
     pub struct DeleteMoreRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]
@@ -102,7 +125,7 @@ addressed! {
     step.part: BoundStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
-    database: DeleteMoreRequest;
+    database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

@@ -92,7 +92,10 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
             section.put(&INCARNATION, &incarnation)?;
             restore::advance(&mut section, inner::AdvanceRequest::default())?;
         }
-        deletion::cancel(tx, None, "the database was restored")?;
+        for table in schema.tables.values() {
+            catalog::retire_indexes(&mut tx.section(&table.name), table)?;
+        }
+        deletion::resume(tx)?;
         tx.delete(&RESTORE)?;
     }
     Ok(DatabaseLocation { entity: tx.key().into() })

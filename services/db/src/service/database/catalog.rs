@@ -1,12 +1,12 @@
 //! Stores the schema of a database, and brings its tables in line with it.
 
-use super::misfits;
 use super::schema::{Schema, Source, TableSchema, bad};
+use super::{marks, misfits};
 use crate::api::{inner::*, *};
-use crate::service::index::{self, FieldIndex, State};
+use crate::service::index::{FieldIndex, State, replacement};
 use crate::service::table::head::TableState;
 use crate::service::table::kind::is_name;
-use crate::service::table::part::Part;
+use crate::service::table::part::{self, PART, Part};
 use crate::service::table::rules::{RULES, StoredRules};
 use lru::LruCache;
 use sdk::prelude::*;
@@ -146,7 +146,8 @@ pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaRespons
     Ok(reply)
 }
 
-/// Makes `source` the schema. If the schema is unchanged, this only restarts the builds of failed indexes.
+/// Makes `source` the schema. If the schema is unchanged, this only restarts the builds of failed indexes, and the
+/// checks of tables whose records have been repaired.
 pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetSchemaResponse> {
     let text = serde_json::to_string(&source).map_err(|why| bad("tables", why))?;
     if text.len() > SCHEMA_BYTES_MAX {
@@ -156,6 +157,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
     let changed = old.is_none_or(|old| old.source != schema.source);
     if changed {
         schema.compile()?;
+        old.map_or(Ok(()), |old| marks::check_schema(tx, old, &schema))?;
         tx.put(&DATABASE, &Sha256::digest(&text).into())?;
         tx.put(&SCHEMA, &text)?;
     }
@@ -180,6 +182,8 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
         }
         align(&mut section, before, table)?;
         ready &= is_ready(&section)?;
+        // This does not affect `ready`, because a caller may repeat the call until that is true.
+        misfits::recount(&mut section, table)?;
     }
     Ok(SetSchemaResponse { changed, ready, warnings })
 }
@@ -196,7 +200,8 @@ fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema) -> Result<
         tx.put(&RULES, &StoredRules { rules: table.rules.clone(), read_since: 0 })?;
     }
     let mut state = TableState::load(tx)?;
-    index::reconcile(tx, &mut state.own.indexes, &table.indexes, &mut state.head.indexes_made)?;
+    let before = old.map_or(&[][..], |old| &old.indexes[..]);
+    replacement::reconcile(tx, &mut state.own.indexes, before, &table.indexes, &mut state.head.indexes_made)?;
     if let Some(outdated) = state.own.search_index().filter(|index| index.field != table.search) {
         state.own.drop_index(tx, outdated.number)?;
     }
@@ -213,6 +218,23 @@ fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema) -> Result<
         misfits::start(tx, table, &state)?;
     }
     state.save(tx).map(|_| ())
+}
+
+/// Continues the builds of a table's indexes. In a database, it then removes the indexes that they have replaced.
+pub fn build_indexes(tx: &mut Tx, req: BuildRequest) -> Result<Done> {
+    part::build_indexes(tx, req)?;
+    let schema = if check_open(tx).is_ok() { stored(tx)? } else { None };
+    match schema.as_ref().and_then(|schema| schema.tables.get(tx.section_name())) {
+        Some(table) => retire_indexes(tx, table).map(|()| Done {}),
+        None => Ok(Done {}),
+    }
+}
+
+pub fn retire_indexes(tx: &mut Tx, table: &TableSchema) -> Result<()> {
+    let mut part = Part::load(tx)?;
+    let count = part.indexes.len();
+    replacement::retire(tx, &mut part.indexes, &table.indexes)?;
+    if part.indexes.len() < count { tx.put(&PART, &part) } else { Ok(()) }
 }
 
 /// Returns whether the indexes of the table in this section are built and its records are checked.

@@ -1,17 +1,16 @@
 //! `DeleteWhere`, which deletes any number of records in steps. Each step is a small transaction.
 //!
-//! If a record's cascading deletions do not fit into one step, the record is pushed onto the stack `opened`. The
-//! records that refer to it are deleted or updated first, and may be pushed in turn. Every step therefore leaves all
-//! references intact. Before such a cascade begins, [`survey`](super::survey) checks that no `restrict` reference would
-//! stop it halfway.
+//! A record whose cascade does not fit into one step is deleted by [`cascade`], under the id of the deletion. The search
+//! for more records goes on when that has ended.
 
+use super::cascade::{self, STEP_RECORDS};
+pub use super::marks::STEP_PAUSE;
+use super::marks::{self, Cascade, timer};
 use super::references::{self, Plan};
 use super::schema::{OnDelete, Schema, Setter, TableSchema};
-use super::survey::{self, Survey};
 use super::transaction::{self, READ_BUDGET, Transaction};
 use super::{catalog, misfits};
 use crate::api::{inner::*, *};
-use crate::service::index;
 use crate::service::query::{self, Query, find};
 use crate::service::record::field;
 use crate::service::record::stored::Record;
@@ -25,16 +24,15 @@ use std::time::Duration;
 /// The deletions that did not finish in their first step and so continued in the background, by id.
 pub static DELETIONS: Table<String, Deletion> = Table::new("deletions").large();
 
-/// The most records that one step changes. Tests use few, so that small deletions take many steps.
-const STEP_RECORDS: Limit<usize> = Limit { normal: 200, in_tests: 8 };
 /// The limit on the total size of the index entries of the records that one step changes. A step that changes only one
 /// record is exempt.
 const STEP_ENTRIES_BYTES: usize = 1 << 20;
 /// After this many records are deleted, the rest are found by a table scan that keeps its position. A query starts from
 /// the beginning in every step, so the storage engine has to skip all the rows deleted so far.
 const SEARCHED_MAX: Limit<i64> = Limit { normal: 50_000, in_tests: 16 };
-/// The pause between steps, in which the shard serves other calls.
-pub const STEP_PAUSE: Duration = Duration::from_millis(2);
+/// How often a deletion looks whether the restore or the upgrade for which it waits has finished.
+const WAIT_PAUSE: Duration = Duration::from_secs(1);
+const STEP_FAILED: &str = "a step could not be committed";
 const RUNNING_MAX: usize = 10;
 /// The most deletions that are stored. When a new deletion needs room, the oldest finished one is removed.
 const KEPT_MAX: usize = 20;
@@ -50,22 +48,9 @@ pub struct Deletion {
     /// The `created` version up to which the table has been scanned. It is `None` while a query finds the records
     /// cheaply.
     scanned: Option<i64>,
-    /// The stack of records whose cascades did not fit into one step. Each but the first refers to the one before it.
-    opened: Vec<Opened>,
-    /// The progress of the search for `restrict` references in the cascades of the first record in `opened`.
-    survey: Survey,
-}
-
-#[derive(Serialize, Deserialize)]
-struct Opened {
-    table: String,
-    id: String,
-    /// The field that refers to the previous record.
-    field: String,
-}
-
-fn timer(id: &str) -> String {
-    format!("deletion {id}")
+    /// Where release 0.1.2 was within a large cascade. This release finds its root again, and begins a new cascade.
+    opened: Vec<(String, String, String)>,
+    survey: Vec<(String, String, usize, Bytes)>,
 }
 
 fn all(rows: &impl Read) -> Result<Vec<Deletion>> {
@@ -74,35 +59,48 @@ fn all(rows: &impl Read) -> Result<Vec<Deletion>> {
     for Deletion { status, .. } in &mut all {
         // A timer is removed if its command fails, for example because it would change too much at once.
         if !status.done && rows.timer(&timer(&status.id))?.is_none() {
-            (status.done, status.failure) = (true, "a step could not be committed".into());
+            (status.done, status.failure) = (true, STEP_FAILED.into());
         }
     }
     Ok(all)
 }
 
 pub fn statuses(rows: &impl Read) -> Result<Vec<DeletionStatus>> {
-    Ok(all(rows)?.into_iter().map(|deletion| deletion.status).collect())
+    let mut statuses: Vec<_> = all(rows)?.into_iter().map(|deletion| deletion.status).collect();
+    for Cascade { id, table, .. } in marks::running(rows)?.into_iter().filter(|it| !it.is_part_of_query) {
+        let failure = if rows.timer(&timer(&id))?.is_none() { STEP_FAILED } else { "" };
+        statuses.push(DeletionStatus::default().id(id).table(table).failure(failure.into()));
+    }
+    Ok(statuses)
 }
 
-/// Ends the running deletions of one table, or of all.
-pub fn cancel(tx: &mut Tx, table: Option<&str>, why: &str) -> Result<()> {
+/// Ends the running deletions of a table that is being dropped. No other table refers to it.
+pub fn cancel(tx: &mut Tx, schema: &Schema, table: &str) -> Result<()> {
+    let outcome = cascade::refused(NO_TABLE.because("the table was dropped"));
+    for cascade in marks::running(tx)?.iter().filter(|cascade| cascade.table == table) {
+        cascade::end(tx, schema, cascade, &outcome)?;
+    }
     for mut deletion in all(tx)? {
-        if !deletion.status.done && table.is_none_or(|table| table == deletion.status.table) {
-            (deletion.status.done, deletion.status.failure) = (true, why.into());
-            save(tx, &deletion)?;
+        if !deletion.status.done && table == deletion.status.table {
+            (deletion.status.done, deletion.status.failure) = (true, outcome.detail.clone());
+            save(tx, &deletion, STEP_PAUSE)?;
         }
     }
     Ok(())
 }
 
-fn save(tx: &mut Tx, deletion: &Deletion) -> Result<()> {
+/// Continues the deletions that were running when the backup of a restored database was taken.
+pub fn resume(tx: &mut Tx) -> Result<()> {
+    for Deletion { status, .. } in all(tx)?.iter().filter(|deletion| !deletion.status.done) {
+        marks::continue_after(tx, &status.id, STEP_PAUSE)?;
+    }
+    marks::resume(tx)
+}
+
+fn save(tx: &mut Tx, deletion: &Deletion, pause: Duration) -> Result<()> {
     let id = &deletion.status.id;
     tx.put_at(&DELETIONS, id, deletion)?;
-    if deletion.status.done {
-        return tx.cancel_timer(&timer(id));
-    }
-    let next = DeleteMoreRequest { database: catalog::name(tx).into(), id: id.clone() };
-    tx.set_timer(&timer(id), tx.now().plus(STEP_PAUSE), next)
+    if deletion.status.done { tx.cancel_timer(&timer(id)) } else { marks::continue_after(tx, id, pause) }
 }
 
 pub fn delete_where(tx: &mut Tx, req: DeleteWhereRequest) -> Result<DeleteWhereResponse> {
@@ -114,46 +112,57 @@ pub fn delete_where(tx: &mut Tx, req: DeleteWhereRequest) -> Result<DeleteWhereR
     let until = TableState::load(&tx.read_section(&table))?.head.version;
     let (status, began) = (DeletionStatus::default().id(tx.new_id()).table(table), tx.now());
     let (query, params) = (req.query, req.params);
-    let mut deletion =
-        Deletion { status, began, query, params, until, scanned: None, opened: vec![], survey: Survey::default() };
-    if let Some(refusal) = step(tx, &schema, &mut deletion)? {
-        return Err(refusal);
-    }
+    let mut deletion = Deletion { status, began, query, params, until, scanned: None, opened: vec![], survey: vec![] };
+    let pause = step(tx, &schema, &mut deletion)??;
     let DeletionStatus { id, deleted, done, .. } = deletion.status.clone();
     if done {
         return Ok(DeleteWhereResponse { id: String::new(), deleted, done });
     }
-    let (ended, running): (Vec<_>, Vec<_>) = statuses(tx)?.into_iter().partition(|status| status.done);
+    let (ended, running): (Vec<_>, Vec<_>) = all(tx)?.into_iter().map(|it| it.status).partition(|status| status.done);
     if running.len() >= RUNNING_MAX {
         return Err(FULL.because(format!("a database runs at most {RUNNING_MAX} deletions at once")));
     }
     if let Some(oldest) = ended.first().filter(|_| ended.len() + running.len() >= KEPT_MAX) {
         tx.delete_at(&DELETIONS, &oldest.id)?;
     }
-    save(tx, &deletion).map(|()| DeleteWhereResponse { id, deleted, done })
+    save(tx, &deletion, pause).map(|()| DeleteWhereResponse { id, deleted, done })
 }
 
-pub fn delete_more(tx: &mut Tx, req: DeleteMoreRequest) -> Result<Done> {
-    let Some(mut deletion) = tx.get_at(&DELETIONS, &req.id)? else { return Ok(Done {}) };
-    // This fails during a restore, and so ends a deletion that was running when the backup was taken.
-    let schema = catalog::load(tx)?;
-    if let Some(refusal) = step(tx, &schema, &mut deletion)? {
-        (deletion.status.done, deletion.status.failure) = (true, refusal.detail);
+pub fn delete_more(tx: &mut Tx, DeleteMoreRequest { id, .. }: DeleteMoreRequest) -> Result<Done> {
+    if tx.get(&catalog::RESTORE)?.is_some() {
+        return marks::continue_after(tx, &id, WAIT_PAUSE).map(|()| Done {});
     }
-    save(tx, &deletion).map(|()| Done {})
+    let (schema, mut pause, mut outcome) = (catalog::load(tx)?, STEP_PAUSE, None);
+    if let Some(cascade) = marks::running(tx)?.into_iter().find(|cascade| cascade.id == id) {
+        outcome = cascade::advance(tx, &schema, cascade)?;
+        if outcome.is_none() {
+            return marks::continue_after(tx, &id, pause).map(|()| Done {});
+        }
+    }
+    let Some(mut deletion) = tx.get_at(&DELETIONS, &id)? else { return Ok(Done {}) };
+    match outcome {
+        Some(outcome) if outcome.reason.is_empty() => deletion.status.deleted += i64::from(outcome.version > 0),
+        Some(refused) => (deletion.status.done, deletion.status.failure) = (true, refused.detail),
+        None => match step(tx, &schema, &mut deletion)? {
+            Ok(next) => pause = next,
+            Err(refusal) => (deletion.status.done, deletion.status.failure) = (true, refusal.detail),
+        },
+    }
+    save(tx, &deletion, pause).map(|()| Done {})
 }
 
-/// Runs one step of a deletion. Returns the refusal that ends the deletion, if there is one. The writes that the step
-/// made before that refusal are safe to commit.
-fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Option<Error>> {
+/// Runs one step of a deletion. Returns the pause before the next one, or the refusal that ends the deletion. The writes
+/// that the step made before that refusal are safe to commit.
+fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Result<Duration>> {
+    (deletion.opened, deletion.survey) = (vec![], vec![]);
     let transaction = Transaction::new(schema, None);
-    let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false };
-    let refusal = match step.run(tx) {
-        Ok(()) => None,
-        Err(error) if error.is_refusal() && !step.is_writing => Some(transaction::explained(error, false)),
+    let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false, pause: STEP_PAUSE };
+    let next = match step.run(tx) {
+        Ok(()) => Ok(step.pause),
+        Err(error) if error.is_refusal() && !step.is_writing => Err(transaction::explained(error, false)),
         Err(error) => return Err(error),
     };
-    step.transaction.finish(tx).map(|()| refusal)
+    step.transaction.finish(tx).map(|()| next)
 }
 
 /// Returns whether the query tests a field that an `unset` reference changes. The deletion could then make more records
@@ -173,19 +182,13 @@ struct Step<'a> {
     /// Whether the changes for one record and its cascades are only partly written. An error must then roll back the
     /// whole command.
     is_writing: bool,
+    pause: Duration,
 }
 
 impl<'a> Step<'a> {
     fn run(&mut self, tx: &mut Tx) -> Result<()> {
         let table = catalog::defined(tx, self.schema, &self.deletion.status.table)?;
         let query = query::parse("", &self.deletion.query, &self.deletion.params.0)?;
-        self.close_outdated(tx, &query)?;
-        if !self.deletion.opened.is_empty() {
-            return match self.deletion.survey.is_done() {
-                true => self.empty_opened(tx),
-                false => self.deletion.survey.advance(tx, self.schema, STEP_RECORDS.get()),
-            };
-        }
         let (until, spares_changed) = (self.deletion.until, is_changed_by_unset(table, &query));
         let is_due = |record: &Record| (if spares_changed { record.version } else { record.created }) <= until;
         let (records, is_last) = self.candidates(&tx.read_section(&table.name), &query, is_due)?;
@@ -195,7 +198,7 @@ impl<'a> Step<'a> {
                 && is_due(&record)
                 && query::matches(&query, &record.document()?)
             {
-                if !self.delete(tx, table, record, "")? {
+                if !self.delete(tx, table, record)? {
                     return Ok(());
                 }
                 self.deletion.status.deleted += 1;
@@ -231,28 +234,24 @@ impl<'a> Step<'a> {
     }
 
     /// Deletes a record with its cascades and returns true, or returns false if the step must end before that.
-    fn delete(&mut self, tx: &mut Tx, table: &'a TableSchema, record: Record, field: &str) -> Result<bool> {
+    fn delete(&mut self, tx: &mut Tx, table: &'a TableSchema, record: Record) -> Result<bool> {
         let (id, room) = (record.id.clone(), STEP_RECORDS.get() - self.transaction.changed);
         let plan = transaction::charge(&mut self.transaction.budget, &record)
             .and_then(|()| references::plan(tx, self.schema, (table, record), room, &mut self.transaction.budget))
             .and_then(|plan| self.reserve(tx, &plan).map(|()| plan));
         match plan {
             Ok(plan) => self.carry_out(tx, plan).map(|()| true),
-            Err(error) if !error.is(&TRANSACTION_TOO_LARGE) && !error.is(&NEEDS_INDEX) => Err(error),
+            Err(error) if !transaction::is_too_large(&error) => Err(error),
             Err(_) if self.transaction.changed > 0 => Ok(false),
-            Err(_) => self.open(tx, table, id, field).map(|()| false),
+            Err(_) => self.begin_cascade(tx, table, id).map(|()| false),
         }
     }
 
     /// Fails if the changes in `plan` would exceed the limits of this step. Without this check, a command that changes
     /// too much would be refused as a whole.
     fn reserve(&mut self, tx: &Tx, plan: &Plan) -> Result<()> {
-        let deleted = plan.deleted.iter().map(|(table, record)| (table, record));
-        for (table, record) in deleted.chain(plan.updated.iter().map(|(table, record, _)| (table, record))) {
-            self.entries_bytes += index::entries_bytes(&Part::load(&tx.read_section(&table.name))?.indexes, record)?;
-        }
-        let records = self.transaction.changed + plan.deleted.len() + plan.updated.len();
-        if records > 1 && self.entries_bytes > STEP_ENTRIES_BYTES {
+        self.entries_bytes += plan.entries_bytes(tx)?;
+        if self.transaction.changed + plan.records() > 1 && self.entries_bytes > STEP_ENTRIES_BYTES {
             return Err(transaction::too_large("bytes"));
         }
         self.transaction.check_room(plan)
@@ -265,83 +264,13 @@ impl<'a> Step<'a> {
         Ok(())
     }
 
-    fn open(&mut self, tx: &Tx, table: &'a TableSchema, id: String, field: &str) -> Result<()> {
-        survey::check_unrestricted(tx, self.schema, table, &id)?;
-        if self.deletion.opened.is_empty() {
-            self.deletion.survey = Survey::of(&table.name, &id);
+    /// A node of an earlier release would ignore the marks, so a large cascade waits for the end of an upgrade.
+    fn begin_cascade(&mut self, tx: &mut Tx, table: &TableSchema, root: String) -> Result<()> {
+        if !tx.is_active(sdk::Format::V6) {
+            self.pause = WAIT_PAUSE;
+            return references::check_unprotected(tx, self.schema, &table.name, &root);
         }
-        self.deletion.opened.push(Opened { table: table.name.clone(), id, field: field.into() });
-        if self.deletion.opened.len() > survey::DEPTH_MAX || self.referring(tx)?.is_none() {
-            return Err(survey::too_deep());
-        }
-        Ok(())
-    }
-
-    /// Removes from `opened` the records that no longer need to be deleted, because they have changed since the last
-    /// step.
-    fn close_outdated(&mut self, tx: &Tx, query: &Query) -> Result<()> {
-        let opened = &mut self.deletion.opened;
-        for at in 0..opened.len() {
-            let Opened { table, id, field } = &opened[at];
-            let document = part::record(&tx.read_section(table), id)?.map(|record| record.document()).transpose()?;
-            let is_current = document.is_some_and(|document| match at.checked_sub(1).map(|at| &opened[at]) {
-                None => query::matches(query, &document),
-                Some(parent) => {
-                    let reference = self.schema.tables.get(table).and_then(|table| table.references.get(field));
-                    reference.is_some_and(|to| to.table == parent.table && to.on_delete == OnDelete::Cascade)
-                        && document.data.get(field).is_some_and(|id| *id == parent.id)
-                }
-            });
-            if !is_current {
-                opened.truncate(at);
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns a batch of records that refer to the last record in `opened`, all through the same field. Records that
-    /// are in `opened` themselves are excluded.
-    fn referring(&self, tx: &Tx) -> Result<Option<(&'a TableSchema, &'a str, Vec<Record>)>> {
-        let opened = &self.deletion.opened;
-        let Some(parent) = opened.last() else { return Ok(None) };
-        for (child, field, reference) in self.schema.referrers(&parent.table) {
-            if reference.on_delete == OnDelete::Restrict {
-                continue;
-            }
-            let find = |limit| references::referring(tx, (child, reference), &parent.id, limit, &mut { READ_BUDGET });
-            // If the records are very large, only a few fit into the read budget, so retry with a small limit.
-            let mut found = find(STEP_RECORDS.get() + opened.len()).or_else(|_| find(8))?;
-            found.retain(|record| !opened.iter().any(|it| it.table == child.name && it.id == record.id));
-            if !found.is_empty() {
-                return Ok(Some((child, field, found)));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Deletes the records that refer to the last record in `opened`, or unsets their references. If none are left, it
-    /// removes that record from `opened`.
-    fn empty_opened(&mut self, tx: &mut Tx) -> Result<()> {
-        let Some((table, field, records)) = self.referring(tx)? else {
-            self.deletion.opened.pop();
-            return Ok(());
-        };
-        for Record { id, .. } in records {
-            let Some(record) = part::record(&tx.read_section(&table.name), &id)? else { continue };
-            if table.references[field].on_delete == OnDelete::Cascade {
-                if !self.delete(tx, table, record, field)? {
-                    break;
-                }
-                continue;
-            }
-            let data = references::without(table, &record, &[field], tx.now())?;
-            let plan = Plan { deleted: vec![], updated: vec![(table, record, data)] };
-            if self.transaction.changed == STEP_RECORDS.get() || self.reserve(tx, &plan).is_err() {
-                break;
-            }
-            self.carry_out(tx, plan)?;
-        }
-        Ok(())
+        let (id, table) = (self.deletion.status.id.clone(), table.name.clone());
+        Cascade { id, is_part_of_query: true, table, root, ..Default::default() }.begin(tx, self.schema)
     }
 }

@@ -1,7 +1,7 @@
 //! Computes the fields of a written record: the caller's changes, the defaults, and the fields that the server sets.
 
 use super::schema::{Setter, TableSchema};
-use super::validator::fill_defaults;
+use super::validator::{Defaults, fill_defaults};
 use crate::api::*;
 use crate::service::query::rule::User;
 use crate::service::record::decimal;
@@ -51,17 +51,29 @@ pub fn check_operators(write: &TableWrite) -> Result<()> {
 /// Returns the record that has only the table's defaults.
 pub fn defaults(table: &TableSchema) -> Data {
     let mut data = Data::new();
-    table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data));
+    table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::All));
     data
+}
+
+/// Returns a stored record with the defaults of the fields that have become required since it was written.
+pub fn completed(table: &TableSchema, old: &Data) -> Data {
+    let mut data = old.clone();
+    table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::Required));
+    data
+}
+
+/// Returns whether a write sets or unsets a top-level field.
+pub fn is_named(write: &TableWrite, name: &str) -> bool {
+    write.record.0.contains_key(name) || write.unset.iter().any(|other| other == name)
 }
 
 /// Returns the record that the caller asks for. A new record also gets its defaults.
 pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) -> Result<Data> {
-    let mut data = old.cloned().unwrap_or_default();
+    let mut data = old.map(|old| completed(table, old)).unwrap_or_default();
     data.retain(|name, _| !write.unset.contains(name));
     data.extend(write.record.0.clone());
     if let (None, Some(schema)) = (old, &table.json_schema) {
-        fill_defaults(schema, &mut data);
+        fill_defaults(schema, &mut data, Defaults::All);
     }
     for (name, by) in &write.increment.0 {
         let sum = sum(data.get(name).unwrap_or(&Value::Null), by);

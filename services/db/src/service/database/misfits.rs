@@ -6,6 +6,7 @@ use crate::api::{inner::*, *};
 use crate::service::index::BUILD_PAUSE;
 use crate::service::record::stored::{self, RECORDS, Record, place};
 use crate::service::table::head::TableState;
+use crate::service::table::part;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 
@@ -37,6 +38,21 @@ pub fn start(tx: &mut Tx, table: &TableSchema, state: &TableState) -> Result<()>
     }
     tx.put(&PROGRESS, &Progress { until: state.head.version, unchecked: state.head.count, ..Default::default() })?;
     check_later(tx)
+}
+
+/// Checks the table in this section again if records that did not fit may have been repaired.
+pub fn recount(tx: &mut Tx, table: &TableSchema) -> Result<()> {
+    let Some(progress) = tx.get(&PROGRESS)?.filter(|it| it.unchecked == 0 && it.misfit_count > 0) else {
+        return Ok(());
+    };
+    let (state, mut listed) = (TableState::load(tx)?, vec![]);
+    for misfit in &progress.misfits {
+        listed.extend(part::record(tx, &misfit.id)?);
+    }
+    let has_unlisted = progress.misfit_count > progress.misfits.len() as i64;
+    let is_outdated =
+        (has_unlisted && state.head.version > progress.until) || misfits(tx, table, &listed)? != progress.misfits;
+    if is_outdated { start(tx, table, &state) } else { Ok(()) }
 }
 
 pub fn forget(tx: &mut Tx) -> Result<()> {

@@ -12,24 +12,27 @@
 //! | [`transaction`] | Decides and makes writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
 //! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
 //! | [`reads`] | Runs queries under the read rule, and expands references. |
-//! | [`misfits`], [`deletion`], [`survey`] | Check and delete records in the background. |
+//! | [`misfits`], [`deletion`] | Check and delete records in the background. |
+//! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
 
 pub mod address_use;
 pub mod admin;
+mod cascade;
 pub mod catalog;
 pub mod checks;
 pub mod deletion;
 pub mod events;
 mod examples;
 pub mod fields;
+mod marks;
 pub mod misfits;
 pub mod permissions;
 pub mod reads;
 pub mod references;
 pub mod routing;
 pub mod schema;
-mod survey;
+mod tombstones;
 pub mod transaction;
 mod trial;
 pub mod validator;
@@ -74,6 +77,12 @@ pub fn register(service: Service) -> Service {
         .row(&catalog::INCARNATION)
         .row(&misfits::PROGRESS)
         .table(&deletion::DELETIONS)
+        .row(&marks::CASCADES)
+        .table(&marks::MARKS)
+        .table(&cascade::STACK)
+        .table(&cascade::OUTCOMES)
+        .table(&tombstones::TOMBSTONES)
+        .row(&tombstones::OPENS_FILES)
         .command(catalog::set_schema)
         .command(transaction::transact)
         .query(admin::describe)
@@ -97,8 +106,10 @@ pub fn register(service: Service) -> Service {
         .command(admin::begin_restore)
         .command(admin::finish_restore)
         .query(address_use::of_rule)
+        .query(cascade::outcome)
+        .command(tombstones::note_files)
         .user_handler(Audience::Anybody, transaction::user_transact)
-        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING])
+        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)
         .refuses::<DescribeDatabaseRequest>(MISSING)
         .refuses::<ExportDatabaseRequest>(&[BAD_CURSOR, NO_DATABASE, RESTORING])

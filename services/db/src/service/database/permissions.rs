@@ -1,7 +1,7 @@
 //! Evaluates the rules of a database for one end user, against the rows that the current command or query sees.
 
-use super::catalog;
 use super::schema::Schema;
+use super::{catalog, tombstones};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::not_allowed;
 use crate::service::query::find::Budget;
@@ -98,5 +98,6 @@ pub fn lookup(view: &View, req: LookupRequest) -> Result<LookupResponse> {
         let value = Value::from(req.value);
         Ok(Vec::from_iter(lookup.has(section, part, &user, &value, &mut { PROBE_BUDGET })?.then_some(value)))
     })?;
-    Ok(LookupResponse { values: values.iter().filter_map(Value::as_str).map(String::from).collect() })
+    let values = values.iter().filter_map(Value::as_str).map(String::from).collect();
+    tombstones::for_files(view, &schema, &req.lookup, values)
 }

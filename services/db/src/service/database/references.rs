@@ -4,11 +4,19 @@ use super::fields::{self, Data};
 use super::schema::{OnDelete, Reference, Schema, TableSchema};
 use super::transaction::too_large;
 use crate::api::*;
+use crate::service::index::{self, arrays::Extra};
 use crate::service::query::find::{self, Budget};
+use crate::service::query::plan::{self as planner, Goal};
+use crate::service::query::{self, walk};
 use crate::service::record::stored::{self, Record};
 use crate::service::table::part::{self, Part};
 use sdk::prelude::*;
+use service_support_query::sort_key::{Direction, SortKey};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+/// The most rows and bytes of one [`Position::read`].
+const PAGE: Budget = Budget { rows: 200, bytes: 512 << 10 };
 
 /// Describes the first reference in `new` whose target does not exist. References that are the same in `old` are
 /// skipped.
@@ -24,7 +32,7 @@ pub fn dangling(rows: &impl Read, table: &TableSchema, old: Option<&Data>, new: 
 }
 
 /// Returns up to `limit` records of `child` that refer to `id`.
-pub fn referring(
+fn referring(
     rows: &impl Read,
     (child, reference): (&TableSchema, &Reference),
     id: &str,
@@ -35,19 +43,105 @@ pub fn referring(
     find::records(&section, &Part::load(&section)?, &find::equals(&reference.path, id.into()), limit, budget)
 }
 
-pub fn still_referenced(table: &TableSchema, child: &TableSchema, field: &str) -> Error {
-    STILL_REFERENCED
-        .because(format!("{}.{field} still refers to a record of {} that would be deleted", child.name, table.name))
+/// A position among the records that refer to one record through one field.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Position {
+    /// The ids of the query plans that remain to be read, with the current one last. It is empty at the start.
+    plans: Vec<i64>,
+    /// The key of the last row that the caller has handled.
+    pub after: Bytes,
+    /// Whether an update of another field can move a record behind this position.
+    pub can_miss_updates: bool,
+    pub is_at_end: bool,
 }
 
-/// Returns `record` without the fields in `names`. It fails if removing them makes a valid record violate its schema.
-pub fn without(table: &TableSchema, record: &Record, names: &[&str], now: Time) -> Result<Data> {
-    let old = stored::object(&record.json)?;
+/// A row that was read in search of referring records. Without an index, most rows do not refer.
+pub struct Candidate {
+    pub key: Bytes,
+    pub record: Record,
+    pub refers: bool,
+}
+
+impl Position {
+    /// Returns the next rows, of which up to `limit` refer to `id`. The caller advances `after`.
+    pub fn read(
+        &mut self,
+        rows: &impl Read,
+        (child, reference): (&TableSchema, &Reference),
+        id: &str,
+        mut limit: usize,
+    ) -> Result<Vec<Candidate>> {
+        let (section, query) = (rows.read_section(&child.name), find::equals(&reference.path, id.into()));
+        let (part, goal) = (Part::load(&section)?, Goal { query: &query, order: None, search: None });
+        let resumed = self.plans.last().map(|plan| planner::resumed(&section, &part, &goal, *plan));
+        let plan = match resumed.filter(|plan| !plan.as_ref().is_err_and(|error| error.is(&INDEX_DROPPED))) {
+            Some(plan) => plan?,
+            None => {
+                let plan = planner::cheapest(&section, planner::candidates(&section, &part, &goal)?)?;
+                let extra = (plan.extra != Extra::Nothing).then(|| planner::join_id(plan.id, plan.extra));
+                (self.plans, self.after) = (extra.into_iter().chain([plan.id]).collect(), Bytes::default());
+                self.can_miss_updates = plan.index.as_ref().is_some_and(|index| *index != reference.path);
+                plan
+            }
+        };
+        let (mut page, mut budget) = (vec![], PAGE);
+        let last = Some(SortKey(self.after.0.clone())).filter(|key| !key.0.is_empty());
+        walk::walk(&section, &plan, Direction::Ascending, last.as_ref(), limit, &mut |mut found| {
+            let Some(record) = found.record(&section, &plan)? else { return Ok(ControlFlow::Continue(())) };
+            let document = record.document()?;
+            let refers = query::matches(&query, &document) && !found.is_repeat(&plan, &document, &record.id);
+            limit -= usize::from(refers);
+            let is_full = limit == 0 || budget.spend(1, record.json.len()).is_err();
+            page.push(Candidate { key: Bytes(found.key.0), record, refers });
+            Ok(if is_full { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
+        })?;
+        if page.is_empty() {
+            self.plans.pop();
+            (self.after, self.is_at_end) = (Bytes::default(), self.plans.is_empty());
+        }
+        Ok(page)
+    }
+}
+
+/// Returns `table` and the tables to which its deletions can cascade.
+pub fn reach<'a>(schema: &'a Schema, table: &'a str) -> BTreeSet<&'a str> {
+    let (mut found, mut waiting) = (BTreeSet::from([table]), vec![table]);
+    while let Some(table) = waiting.pop() {
+        for (child, _, reference) in schema.referrers(table) {
+            if reference.on_delete == OnDelete::Cascade && found.insert(&child.name) {
+                waiting.push(&child.name);
+            }
+        }
+    }
+    found
+}
+
+/// Fails if a short search finds a `restrict` reference to the record in a table that its cascade cannot reach.
+pub fn check_unprotected(rows: &impl Read, schema: &Schema, table: &str, id: &str) -> Result<()> {
+    let reach = reach(schema, table);
+    for (child, field, reference) in schema.referrers(table) {
+        if reference.on_delete == OnDelete::Restrict
+            && !reach.contains(&*child.name)
+            && Position::default().read(rows, (child, reference), id, 1)?.iter().any(|row| row.refers)
+        {
+            return Err(still_referenced(table, child, field));
+        }
+    }
+    Ok(())
+}
+
+pub fn still_referenced(table: &str, child: &TableSchema, field: &str) -> Error {
+    STILL_REFERENCED
+        .because(format!("{}.{field} still refers to a record of {table} that would be deleted", child.name))
+}
+
+/// Returns a record without the fields in `names`. It fails if removing them makes a valid record violate its schema.
+pub fn without(table: &TableSchema, id: &str, old: &Data, names: &[&str], now: Time) -> Result<Data> {
     let mut new = old.clone();
     new.retain(|name, _| !names.contains(&name.as_str()));
-    fields::stamp(table, Some(&old), &Data::new(), &mut new, None, now);
-    match table.problem(&record.id, &new)? {
-        Some(problem) if table.problem(&record.id, &old)?.is_none() => {
+    fields::stamp(table, Some(old), &Data::new(), &mut new, None, now);
+    match table.problem(id, &new)? {
+        Some(problem) if table.problem(id, old)?.is_none() => {
             Err(INVALID_RECORD.because(format!("a reference of {} cannot be unset: {problem}", table.name)))
         }
         _ => Ok(new),
@@ -60,6 +154,21 @@ pub struct Plan<'a> {
     pub deleted: Vec<(&'a TableSchema, Record)>,
     /// The records that lose references, with their new fields.
     pub updated: Vec<(&'a TableSchema, Record, Data)>,
+}
+
+impl Plan<'_> {
+    pub fn records(&self) -> usize {
+        self.deleted.len() + self.updated.len()
+    }
+
+    /// Estimates the size of the index entries of the records that the plan changes.
+    pub fn entries_bytes(&self, rows: &impl Read) -> Result<usize> {
+        let (deleted, mut bytes) = (self.deleted.iter().map(|(table, record)| (table, record)), 0);
+        for (table, record) in deleted.chain(self.updated.iter().map(|(table, record, _)| (table, record))) {
+            bytes += index::entries_bytes(&Part::load(&rows.read_section(&table.name))?.indexes, record)?;
+        }
+        Ok(bytes)
+    }
 }
 
 /// Plans a deletion that may change up to `room` records.
@@ -100,7 +209,7 @@ pub fn plan<'a>(
                 let key = (&*child.name, found.id.clone());
                 match reference.on_delete {
                     _ if gone.contains(&key) => {}
-                    OnDelete::Restrict => return Err(still_referenced(table, child, field)),
+                    OnDelete::Restrict => return Err(still_referenced(&table.name, child, field)),
                     _ => unset.entry(key).or_insert((child, found, vec![])).2.push(field),
                 }
             }
@@ -111,7 +220,7 @@ pub fn plan<'a>(
     }
     let mut updated = vec![];
     for (table, record, names) in unset.into_values() {
-        let data = without(table, &record, &names, rows.now())?;
+        let data = without(table, &record.id, &stored::object(&record.json)?, &names, rows.now())?;
         updated.push((table, record, data));
     }
     Ok(Plan { deleted, updated })

@@ -81,7 +81,7 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     source.tables.shift_remove(&name);
     source.left_out.remove(&name);
     tx.section(&name).delete_all()?;
-    deletion::cancel(tx, Some(&name), "the table was dropped")?;
+    deletion::cancel(tx, &old, &name)?;
     catalog::replace(tx, Some(&old), source).map(|_| DropTableResponse {})
 }
 
@@ -96,7 +96,8 @@ pub fn add_index(tx: &mut Tx, req: AddIndexRequest) -> Result<CreateIndexRespons
     }
     set_indexes(tx, req.table, listed)?;
     let indexes = Part::load(&tx.read_section(&table.name))?.indexes;
-    Ok(CreateIndexResponse { ready: indexes.iter().any(|index| index.field == req.field && index.shown().ready) })
+    let created = indexes.iter().find(|index| index.field == req.field && index.unique == req.unique);
+    Ok(CreateIndexResponse { ready: created.is_some_and(|index| index.shown().ready) })
 }
 
 pub fn end_index(tx: &mut Tx, req: EndIndexRequest) -> Result<Done> {

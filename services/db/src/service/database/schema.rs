@@ -13,6 +13,7 @@ use service_support_query::lint;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::error::reasons::STORAGE;
+use wire::failed_at::BadField;
 
 const TABLES_MAX: usize = 100;
 const LOOKUPS_MAX: usize = 32;
@@ -174,10 +175,28 @@ impl TableSchema {
 
     /// Returns why a record does not fit the JSON Schema or has a reference that is not an id, if that is so.
     pub fn problem(&self, id: &str, data: &Map<String, Value>) -> Result<Option<String>> {
-        let is_no_id = |field: &&String| data.get(*field).is_some_and(|value| !value.is_string() && !value.is_null());
-        if let Some(field) = self.references.keys().find(is_no_id) {
-            return Ok(Some(format!("{field}: a reference must be the id of a record, or null")));
+        if let Some(BadField { field, problem, .. }) = self.bad_references(data).next() {
+            return Ok(Some(format!("{field}: {problem}")));
         }
+        Ok(self.for_validation(id, data)?.and_then(|(validator, value)| validator.problem(value)))
+    }
+
+    /// Like [`TableSchema::problem`], but returns all problems.
+    pub fn bad_fields(&self, id: &str, data: &Map<String, Value>) -> Result<Vec<BadField>> {
+        let others = self.for_validation(id, data)?.map(|(validator, value)| validator.bad_fields(value));
+        Ok(self.bad_references(data).chain(others.unwrap_or_default()).collect())
+    }
+
+    fn bad_references(&self, data: &Map<String, Value>) -> impl Iterator<Item = BadField> {
+        let is_no_id = move |field: &&String| data.get(*field).is_some_and(|it| !it.is_string() && !it.is_null());
+        self.references.keys().filter(is_no_id).map(|field| BadField {
+            field: field.clone(),
+            keyword: "type".into(),
+            problem: "a reference must be the id of a record, or null".into(),
+        })
+    }
+
+    fn for_validation(&self, id: &str, data: &Map<String, Value>) -> Result<Option<(&Validator, Value)>> {
         let (Some(schema), Some(validator)) = (&self.json_schema, self.validator()) else { return Ok(None) };
         let validator = validator.map_err(|why| STORAGE.refuse(format!("a stored schema is invalid: {why}")))?;
         // A record's data has an `id` field only if the write included one. That must not affect validation, so the
@@ -188,7 +207,7 @@ impl TableSchema {
         } else {
             data.shift_remove("id");
         }
-        Ok(validator.problem(Value::Object(data)))
+        Ok(Some((validator, Value::Object(data))))
     }
 
     /// Adds an index for a reference or a lookup, unless the table has it.

@@ -9,7 +9,7 @@ use super::events::Events;
 use super::fields::{self, Data};
 use super::references::{self, Plan};
 use super::schema::{Schema, Setter, TableSchema};
-use super::{catalog, checks, permissions};
+use super::{catalog, checks, marks, permissions, tombstones};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, hide_table, not_allowed};
 use crate::service::query::find::Budget;
@@ -25,29 +25,38 @@ use crate::service::write::validation;
 use sdk::EndUser;
 use sdk::prelude::*;
 use serde_json::Value;
-use service_support_common::inner::call;
+use service_support_common::inner::{as_own, call};
 use service_support_common::versions;
 use std::collections::BTreeMap;
 use wire::exact;
-use wire::failed_at::FailedAt;
+use wire::failed_at::{BadField, FailedAt};
 
 /// The most records that a transaction changes, including those changed by `cascade` and `unset` references.
 pub const RECORDS_MAX: usize = 500;
 /// The most bytes of records that a transaction writes.
 const BYTES_MAX: usize = 1 << 20;
+/// A single deletion goes on in steps if the index entries of its cascade are larger than this.
+const ENTRIES_BYTES_MAX: usize = 2 << 20;
 /// What a transaction may read for its checks, rules and references.
 pub const READ_BUDGET: Budget = Budget { rows: 2000, bytes: 4 << 20 };
 
 /// Returns the error for the limit `records`, `bytes` or `reads`.
 pub fn too_large(limit: &str) -> Error {
     TRANSACTION_TOO_LARGE.because(match limit {
-        "records" => format!("a transaction changes at most {RECORDS_MAX} records, counting cascades: use DeleteWhere"),
+        "records" => {
+            format!("a transaction changes at most {RECORDS_MAX} records, counting cascades: Delete has no such limit")
+        }
         "bytes" => format!("a transaction writes at most {BYTES_MAX} bytes of records"),
         _ => format!(
             "a transaction reads at most {} rows or {} bytes: add an index, or wait until it is built",
             READ_BUDGET.rows, READ_BUDGET.bytes
         ),
     })
+}
+
+/// Returns whether the error says that a deletion does not fit into its transaction.
+pub fn is_too_large(error: &Error) -> bool {
+    error.is(&TRANSACTION_TOO_LARGE) || error.is(&NEEDS_INDEX)
 }
 
 /// Charges the budget for a record that was read by its id.
@@ -88,18 +97,53 @@ pub async fn batch(cx: &Cx, user: Option<&EndUser>, table: &str, writes: Vec<Wri
 async fn send(cx: &Cx, user: Option<&EndUser>, transaction: TransactRequest) -> Result<TransactResponse> {
     let only_deletes = transaction.writes.iter().all(|write| write.op == Op::Delete);
     let apply = ApplyRequest { transaction, user: user.map(rules::database_reader) };
-    if only_deletes { call(cx, ApplyErasureRequest { apply }).await } else { call(cx, apply).await }
+    if !only_deletes {
+        return call(cx, apply).await;
+    }
+    let database = apply.transaction.database.clone();
+    let mut reply = call(cx, ApplyErasureRequest { apply }).await?;
+    if reply.versions.is_empty()
+        && let Some(id) = reply.ids.pop()
+    {
+        let version = await_cascade(cx, AwaitCascadeRequest { database, id }).await;
+        reply.versions.push(version.map_err(|error| explained(error, user.is_some()))?);
+    }
+    Ok(reply)
+}
+
+/// Waits until a large cascade has ended, and returns the version at which its root was deleted.
+async fn await_cascade(cx: &Cx, request: AwaitCascadeRequest) -> Result<i64> {
+    // The cascade goes on whatever happens to this query.
+    let interrupted =
+        |error: Error| if error.is_refusal() { error } else { error.with_outcome(wire::Outcome::Unknown) };
+    let outcome = cx.follow(request, &CascadeOutcome::default()).await.map_err(as_own).map_err(interrupted)?;
+    if outcome.reason.is_empty() {
+        return Ok(outcome.version);
+    }
+    let reason = [INVALID_RECORD, NO_TABLE].into_iter().find(|reason| reason.word == outcome.reason);
+    Err(reason.unwrap_or(STILL_REFERENCED).because(outcome.detail))
 }
 
 pub fn transact(tx: &mut Tx, transaction: TransactRequest) -> Result<TransactResponse> {
     apply(tx, ApplyRequest { transaction, user: None })
 }
 
+/// A deletion that is alone in its transaction may go on in steps, because its handler waits for them.
 pub fn apply_erasure(tx: &mut Tx, req: ApplyErasureRequest) -> Result<TransactResponse> {
-    apply(tx, req.apply)
+    let TransactRequest { writes, checks, .. } = &req.apply.transaction;
+    let may_take_steps = writes.len() == 1 && checks.is_empty() && tx.is_active(sdk::Format::V6);
+    run(tx, req.apply, may_take_steps)
 }
 
-pub fn apply(tx: &mut Tx, ApplyRequest { transaction, user }: ApplyRequest) -> Result<TransactResponse> {
+pub fn apply(tx: &mut Tx, req: ApplyRequest) -> Result<TransactResponse> {
+    run(tx, req, false)
+}
+
+fn run(
+    tx: &mut Tx,
+    ApplyRequest { transaction, user }: ApplyRequest,
+    may_take_steps: bool,
+) -> Result<TransactResponse> {
     let TransactRequest { mut writes, checks, .. } = transaction;
     let (positions, is_end_user) = (Positions::in_command(tx, writes.len()), user.is_some());
     let of_write = |error, at: usize| positions.write(explained(error, is_end_user), at);
@@ -113,6 +157,7 @@ pub fn apply(tx: &mut Tx, ApplyRequest { transaction, user }: ApplyRequest) -> R
         (false, _) => error,
     })?;
     let mut transaction = Transaction::new(&schema, user.as_ref().map(permissions::user_of));
+    transaction.may_take_steps = may_take_steps;
     checks::run(tx, &schema, user.as_ref(), &checks, &mut transaction.budget)?;
     let mut reply = TransactResponse::default();
     for (at, mut write) in writes.into_iter().enumerate() {
@@ -122,6 +167,10 @@ pub fn apply(tx: &mut Tx, ApplyRequest { transaction, user }: ApplyRequest) -> R
         }
         reply.versions.push(transaction.write(tx, &write).map_err(|error| of_write(error, at))?);
         reply.ids.push(write.id);
+    }
+    if let Some(id) = transaction.cascade.take() {
+        reply.ids.push(id);
+        reply.versions.clear();
     }
     transaction.finish(tx).map(|()| reply)
 }
@@ -157,13 +206,27 @@ pub struct Transaction<'a> {
     recorders: BTreeMap<&'a str, Option<Recorder>>,
     recorded_bytes: u64,
     events: Events,
+    /// Whether a deletion that is too large begins a [cascade](super::cascade), and the id of that cascade.
+    may_take_steps: bool,
+    cascade: Option<String>,
 }
 
 impl<'a> Transaction<'a> {
     pub fn new(schema: &'a Schema, user: Option<User>) -> Transaction<'a> {
         let events = Events::new(user.as_ref().map_or("", |user| &user.id));
         let (budget, recorders) = (READ_BUDGET, BTreeMap::new());
-        Transaction { schema, user, budget, changed: 0, written_bytes: 0, recorders, recorded_bytes: 0, events }
+        Transaction {
+            schema,
+            user,
+            budget,
+            changed: 0,
+            written_bytes: 0,
+            recorders,
+            recorded_bytes: 0,
+            events,
+            may_take_steps: false,
+            cascade: None,
+        }
     }
 
     pub fn finish(self, tx: &mut Tx) -> Result<()> {
@@ -196,12 +259,27 @@ impl<'a> Transaction<'a> {
                 self.need(tx, &table.rules.delete, &write.id, &stored::object(&held.json)?)?;
                 charge(&mut self.budget, &held)?;
                 self.check_version(Some(&held), write)?;
-                let room = RECORDS_MAX.saturating_sub(self.changed);
-                let plan = references::plan(tx, self.schema, (table, held), room, &mut self.budget)?;
-                self.carry_out(tx, plan)
+                self.delete(tx, table, held)
             }
             (_, held) => self.put(tx, table, held, write),
         }
+    }
+
+    fn delete(&mut self, tx: &mut Tx, table: &'a TableSchema, record: Record) -> Result<i64> {
+        let (id, room) = (record.id.clone(), RECORDS_MAX.saturating_sub(self.changed));
+        let plan = references::plan(tx, self.schema, (table, record), room, &mut self.budget);
+        let takes_steps = self.may_take_steps
+            && match &plan {
+                Ok(plan) if plan.records() == 1 => false,
+                Ok(plan) => self.check_room(plan).is_err() || plan.entries_bytes(tx)? > ENTRIES_BYTES_MAX,
+                Err(error) => is_too_large(error),
+            };
+        if !takes_steps {
+            return self.carry_out(tx, plan?);
+        }
+        let user = self.user.as_ref().map_or("", |user| &user.id);
+        self.cascade = Some(marks::begin_or_join(tx, self.schema, &table.name, &id, user)?);
+        Ok(0)
     }
 
     fn check_version(&self, held: Option<&Record>, write: &TableWrite) -> Result<()> {
@@ -244,7 +322,19 @@ impl<'a> Transaction<'a> {
             self.check_fields(tx, table, write, old.as_ref(), &requested, &new)?;
         }
         if let Some(problem) = table.problem(id, &new)? {
-            return Err(INVALID_RECORD.because(problem));
+            let mut bad = table.bad_fields(id, &new)?;
+            // A user who cannot read the record learns only about the fields that they have written.
+            if let Some(old) = &old
+                && !self.allows(tx, &table.rules.read, id, old)?
+            {
+                bad.retain(|BadField { field, .. }| fields::is_named(write, field.split('.').next().unwrap_or(field)));
+            }
+            let error = INVALID_RECORD.because(problem);
+            return Err(FailedAt::attach(error, tx.is_active(sdk::Format::V6), |failed_at| failed_at.fields = bad));
+        }
+        marks::check_write(tx, table, id, old.as_ref(), &new)?;
+        if old.is_none() {
+            tombstones::claim(tx, self.schema, &table.name, id, self.user.as_ref())?;
         }
         let version = self.store(tx, table, id, held, &new)?;
         match references::dangling(tx, table, old.as_ref(), &new)? {
@@ -265,10 +355,9 @@ impl<'a> Transaction<'a> {
         requested: &Data,
         new: &Data,
     ) -> Result<()> {
-        let defaults = if old.is_none() { fields::defaults(table) } else { Data::new() };
-        let before = old.unwrap_or(&defaults);
+        let before = old.map_or_else(|| fields::defaults(table), |old| fields::completed(table, old));
         let id = &write.id;
-        let is_named = |name: &String| write.record.0.contains_key(name) || write.unset.contains(name);
+        let is_named = |name: &String| fields::is_named(write, name);
         let is_hidden = match old {
             Some(old) if table.fields.keys().any(is_named) => !self.allows(tx, &table.rules.read, id, old)?,
             _ => false,
@@ -304,6 +393,7 @@ impl<'a> Transaction<'a> {
     pub fn carry_out(&mut self, tx: &mut Tx, plan: Plan<'a>) -> Result<i64> {
         let mut first = None;
         for (table, record) in plan.deleted {
+            tombstones::leave(tx, self.schema, table, &record, self.user.as_ref())?;
             let mut section = tx.section(&table.name);
             let mut state = TableState::load(&section)?;
             let version = self.log(&mut section, table, &mut state, "delete", &record.id, Some(&record))?;
@@ -339,6 +429,9 @@ impl<'a> Transaction<'a> {
         self.written_bytes += json.len();
         if self.written_bytes > BYTES_MAX {
             return Err(too_large("bytes"));
+        }
+        if old.is_some() {
+            marks::note_update(tx, table, data)?;
         }
         let mut section = tx.section(&table.name);
         let mut state = TableState::load(&section)?;

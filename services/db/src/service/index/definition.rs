@@ -54,6 +54,11 @@ pub fn fields(name: &str) -> Vec<String> {
     keys::of(name).iter().map(Key::text).collect()
 }
 
+/// Returns the paths of an index's fields, without their functions.
+pub fn paths(name: &str) -> Vec<String> {
+    layout(name).iter().map(|key| field::path_of(&key.field).into()).collect()
+}
+
 /// Whether the index finds the records in which `field` has a given value.
 pub fn leads_with(name: &str, field: &str) -> bool {
     let layout = layout(name);

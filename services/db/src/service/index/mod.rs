@@ -15,6 +15,7 @@ pub mod arrays;
 pub mod definition;
 pub mod instants;
 pub mod postings;
+pub mod replacement;
 
 use super::record::document::Document;
 use super::record::field;
@@ -91,6 +92,13 @@ impl FieldIndex {
 
     pub fn through_arrays(&self) -> SortKey {
         SortKey([&self.number.to_be_bytes()[..], &[2]].concat())
+    }
+
+    /// Returns whether the index has a record whose first field is `text`.
+    pub fn has_first_value(&self, rows: &impl Read, text: &str) -> Result<bool> {
+        let Some(first) = definition::layout(&self.field).into_iter().next() else { return Ok(false) };
+        let value = SortKey::of(Some(&text.into())).directed(first.direction());
+        Ok(rows.scan(&ENTRIES).only(&self.by_value().then(&value)).first()?.is_some())
     }
 
     fn entries(&self, value: &SortKey, id: &str, created: i64) -> impl Iterator<Item = SortKey> + use<> {
@@ -207,28 +215,6 @@ pub fn changes_at_once(indexes: &[FieldIndex]) -> usize {
     let record_bytes: usize = indexes.iter().map(|index| definition::entries_bytes_max(&index.field)).sum();
     // A change deletes the old entries and writes the new ones.
     (ENTRIES_BYTES / (2 * record_bytes).max(1)).max(1)
-}
-
-/// Adds and removes indexes until `indexes` matches `wanted`, which gives each index's name and whether it is unique.
-/// The search index is left alone. New and failed indexes are built in the background, or at once if there are no
-/// records.
-pub fn reconcile(tx: &mut Tx, indexes: &mut Vec<FieldIndex>, wanted: &[(String, bool)], made: &mut i64) -> Result<()> {
-    let is_unique = |name: &str| wanted.iter().filter(|(other, _)| other == name).map(|(_, unique)| *unique).max();
-    let stays = |index: &FieldIndex| {
-        field::is_search(&index.field) || (!index.has_failed() && is_unique(&index.field) == Some(index.unique))
-    };
-    indexes.extract_if(.., |index| !stays(index)).try_for_each(|index| index.erase(tx))?;
-    let is_empty = tx.scan(&RECORDS).first()?.is_none();
-    for (name, _) in wanted {
-        if name != "id" && indexes.iter().all(|index| index.field != *name) {
-            *made += 1;
-            let mut index =
-                FieldIndex { unique: is_unique(name) == Some(true), ..FieldIndex::new(*made, name.clone()) };
-            if is_empty { index.build(tx) } else { build_later(tx) }?;
-            indexes.push(index);
-        }
-    }
-    Ok(())
 }
 
 /// Updates a record's entries in all indexes. Values are always read from the stored JSON text, so that the entries

@@ -13,12 +13,12 @@ pub mod lookup;
 pub mod merge;
 pub mod order;
 pub mod page;
-mod plan;
+pub mod plan;
 mod ranges;
 pub mod rule;
 pub mod step;
 mod values;
-mod walk;
+pub mod walk;
 
 use super::record::document::{Document, Object};
 use super::record::field;

@@ -8,6 +8,7 @@ use super::walk::{self, Found};
 use crate::api::{inner::*, *};
 use crate::service::index::postings;
 use crate::service::query::{self, NEVER, Query, order};
+use crate::service::record::decimal;
 use crate::service::record::document::Document;
 use crate::service::record::keys::{self, Key};
 use crate::service::record::stored::{Record, place};
@@ -248,7 +249,7 @@ pub fn add(totals: &mut AggregateResponse, more: &AggregateResponse) {
     if totals.count == 0 {
         *totals = more.clone();
     } else if more.count > 0 {
-        let (count, sum) = (totals.count.saturating_add(more.count), totals.sum + more.sum);
+        let (count, sum) = (totals.count.saturating_add(more.count), decimal::add(totals.sum, more.sum));
         let (min, max) = (totals.min.min(more.min), totals.max.max(more.max));
         *totals = AggregateResponse { count, sum, avg: sum / f64::from(count), min, max };
     }

@@ -36,11 +36,13 @@ fn a_new_schema_reports_its_progress_and_the_records_that_do_not_fit() {
     }
     assert_eq!(ids, ["7", "28"]);
     assert!(change(&table).warnings.iter().any(|warning| warning.contains("unique index is not enforced")));
+    settle(&s);
+    assert_eq!(describe(&s).states[0].misfit_count, 2);
     table["indexes"] = json!([]);
     assert!(change(&table).ready);
 }
 
-fn delete_where(s: &Sandbox, table: &str, query: &str) -> Result<DeleteWhereResponse> {
+pub(super) fn delete_where(s: &Sandbox, table: &str, query: &str) -> Result<DeleteWhereResponse> {
     s.ask::<DeleteWhereRequest>(json!({"table": table, "query": query}))
 }
 
@@ -105,7 +107,7 @@ fn projects() -> Sandbox {
     s
 }
 
-fn counts(s: &Sandbox) -> Vec<i64> {
+pub(super) fn counts(s: &Sandbox) -> Vec<i64> {
     describe(s).states.iter().map(|state| state.count).collect()
 }
 
@@ -136,14 +138,18 @@ fn delete_where_stops_at_a_record_that_a_restrict_reference_protects() {
 }
 
 #[test]
-fn delete_where_stops_at_a_large_reference_cycle_or_when_its_table_is_dropped() {
+fn delete_where_deletes_a_large_reference_cycle_and_stops_when_its_table_is_dropped() {
     let schema = json!({"tables": {"t": {"references": {"next": "t cascade"}}}});
     let s = with_schema(schema.clone());
-    write(&s, (0..20).map(|n| create("t", n, json!({}))));
-    write(&s, (0..20).map(|n| update("t", &n.to_string(), json!({"next": ((n + 1) % 20).to_string()}))));
+    let fill = || {
+        write(&s, (0..20).map(|n| create("t", n, json!({}))));
+        write(&s, (0..20).map(|n| update("t", &n.to_string(), json!({"next": ((n + 1) % 20).to_string()}))));
+    };
+    fill();
     delete_where(&s, "app/t", "id == '0'").unwrap();
     settle(&s);
-    assert!(describe(&s).deletions[0].failure.contains("cycle") && counts(&s) == [20]);
+    assert!(describe(&s).deletions[0].failure.is_empty() && counts(&s) == [0]);
+    fill();
     (0..10).for_each(|_| assert!(!delete_where(&s, "app/t", "exists(id)").unwrap().done));
     refused(delete_where(&s, "app/t", "exists(id)"), FULL, "10 deletions");
     s.ask::<DropTableRequest>(json!({"table": "app/t"})).unwrap();

@@ -1,8 +1,11 @@
 //! Tests of databases.
 
 mod background;
+mod cascades;
+mod constraints;
 mod json_schema;
 mod model;
+mod reused_ids;
 mod schemas;
 mod teams;
 mod transactions;

@@ -1,0 +1,154 @@
+//! Keeps an end user from inheriting what a deleted record has left behind by creating a record with its id.
+//!
+//! A cascade does not reach files, tables that are left out of the schema, or records that name the id without a
+//! reference. A deletion therefore leaves a *tombstone* if a lookup yields the table's ids, or a left-out table holds
+//! the id. While such data may exist, only the former owner or an ordinary token can use the id again.
+//!
+//! A database learns that a lookup opens files when it first does so. Until then another user can take the id, but the
+//! tombstone stays, and the lookup opens no files under it.
+
+use super::schema::{Schema, TableSchema};
+use super::{catalog, references};
+use crate::api::{inner::*, *};
+use crate::service::index::{State, definition};
+use crate::service::query::lookup::Lookup;
+use crate::service::query::rule::User;
+use crate::service::record::field;
+use crate::service::record::stored::Record;
+use crate::service::table::part::Part;
+use sdk::Format;
+use sdk::prelude::*;
+
+/// The end users who may use a deleted id again, by that id. It lies in the table's section.
+pub static TOMBSTONES: Table<String, Vec<String>> = Table::new("tombstones");
+/// This row exists in a table's section once a lookup of its ids has given access to files.
+pub static OPENS_FILES: Row<()> = Row::new("opens_files");
+
+/// Returns the table whose ids are the values of a lookup, if there is one.
+fn table_of_values<'a>(schema: &'a Schema, lookup: &Lookup) -> Option<&'a str> {
+    let table = schema.tables.get(&normalized(&lookup.table))?;
+    match field::path_of(&lookup.field) {
+        "id" => Some(&table.name),
+        path => table.references.values().find(|to| to.path == path).map(|to| &*to.table),
+    }
+}
+
+fn lookups_of<'a>(schema: &'a Schema, table: &str) -> Vec<(&'a String, &'a Lookup)> {
+    schema.lookups.iter().filter(|(_, lookup)| table_of_values(schema, lookup) == Some(table)).collect()
+}
+
+/// A left-out table has no definition, but it keeps the indexes that its references had.
+fn is_in_left_out_table(tx: &Tx, schema: &Schema, id: &str) -> Result<bool> {
+    for name in &schema.source.left_out {
+        let section = tx.read_section(name);
+        for index in Part::load(&section)?.indexes {
+            if index.state != State::Ready || index.has_first_value(&section, id)? {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Returns whether records refer to an id that no record has, as after their table was left out for a time.
+fn has_orphans(tx: &Tx, schema: &Schema, table: &str, id: &str) -> Result<bool> {
+    for (child, _, to) in schema.referrers(table) {
+        let section = tx.read_section(&child.name);
+        for index in Part::load(&section)?.indexes {
+            if definition::leads_with(&index.field, &to.path) && index.has_first_value(&section, id)? {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
+}
+
+/// Returns whether a lookup of the table's ids opens records that a deletion in the table does not affect.
+fn opens_unrelated_records(tx: &Tx, schema: &Schema, table: &str) -> Result<bool> {
+    let (lookups, reach) = (lookups_of(schema, table), references::reach(schema, table));
+    let uses_lookup = |rule: &String| {
+        let mut names = rule.split('$').skip(1).filter_map(|rest| rest.split(is_outside_name).next());
+        names.any(|name| lookups.iter().any(|(lookup, _)| *lookup == name))
+    };
+    for other in schema.tables.values() {
+        let is_related = reach.contains(&*other.name) || other.references.values().any(|to| to.table == table);
+        let is_opened = [&other.rules.read, &other.rules.update, &other.rules.delete].into_iter().any(uses_lookup);
+        if !is_related && is_opened && Part::load(&tx.read_section(&other.name))?.count > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn is_outside_name(c: char) -> bool {
+    !c.is_ascii_alphanumeric() && c != '_'
+}
+
+/// Leaves the tombstone of a deleted record, if it needs one. Its owners are the users that it names for a lookup such
+/// as `teams.id where owner == $user`, or else the user who deletes it.
+pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record, user: Option<&User>) -> Result<()> {
+    let lookups = lookups_of(schema, &table.name);
+    let is_needed = !lookups.is_empty()
+        || tx.read_section(&table.name).get(&OPENS_FILES)?.is_some()
+        || is_in_left_out_table(tx, schema, &record.id)?;
+    if !is_needed || !tx.is_active(Format::V6) {
+        return Ok(());
+    }
+    let (document, mut owners) = (record.document()?, vec![]);
+    for (name, lookup) in lookups.into_iter().filter(|(_, lookup)| lookup.field == "id") {
+        // The index of a lookup begins with the field that it compares with the caller.
+        if schema.source.lookups[name].as_str().is_some_and(|text| text.contains("$user"))
+            && let Some(field) = lookup.index().and_then(|index| definition::paths(&index).into_iter().next())
+        {
+            owners.extend(document.value(&field).and_then(|value| value.as_str().map(String::from)));
+        }
+    }
+    if owners.is_empty() {
+        owners.extend(user.map(|user| user.id.clone()));
+    }
+    let mut section = tx.section(&table.name);
+    // If the record had taken another user's id, each of them may have left something behind.
+    let earlier = section.get_at(&TOMBSTONES, &record.id)?;
+    owners.retain(|id| (1..=ID_BYTES_MAX).contains(&id.len()) && earlier.as_ref().is_none_or(|it| it.contains(id)));
+    section.put_at(&TOMBSTONES, &record.id, &owners)
+}
+
+/// Decides whether the caller may create a record with this id. A user may always use their own id.
+pub fn claim(tx: &mut Tx, schema: &Schema, table: &str, id: &String, user: Option<&User>) -> Result<()> {
+    let owners = tx.read_section(table).get_at(&TOMBSTONES, id)?;
+    let is_owner = |user: &User| owners.iter().flatten().any(|it| *it == user.id || it.to_lowercase() == user.email);
+    if user.is_none_or(|user| user.id == *id || is_owner(user)) {
+        return if owners.is_some() { tx.section(table).delete_at(&TOMBSTONES, id) } else { Ok(()) };
+    }
+    let has_remains = owners.is_some()
+        && (tx.read_section(table).get(&OPENS_FILES)?.is_some()
+            || is_in_left_out_table(tx, schema, id)?
+            || opens_unrelated_records(tx, schema, table)?);
+    if has_remains || has_orphans(tx, schema, table, id)? {
+        return Err(ALREADY_EXISTS.because("id: files or records of a deleted record may remain under it: use another"));
+    }
+    Ok(())
+}
+
+/// Returns the values of a lookup that open files, which are those without a tombstone.
+pub fn for_files(view: &View, schema: &Schema, lookup: &str, found: Vec<String>) -> Result<LookupResponse> {
+    let Some(table) = schema.lookups.get(lookup).and_then(|lookup| table_of_values(schema, lookup)) else {
+        return Ok(LookupResponse::default().values(found));
+    };
+    let (section, mut values) = (view.read_section(table), vec![]);
+    for value in found {
+        if value.len() > ID_BYTES_MAX || section.get_at(&TOMBSTONES, &value)?.is_none() {
+            values.push(value);
+        }
+    }
+    let is_first_use = !values.is_empty() && view.is_active(Format::V6) && section.get(&OPENS_FILES)?.is_none();
+    Ok(LookupResponse { values, is_first_use })
+}
+
+pub fn note_files(tx: &mut Tx, req: NoteFilesRequest) -> Result<Done> {
+    let schema = catalog::load(tx)?;
+    if let Some(table) = schema.lookups.get(&req.lookup).and_then(|lookup| table_of_values(&schema, lookup)) {
+        tx.section(table).put(&OPENS_FILES, &())?;
+    }
+    Ok(Done {})
+}

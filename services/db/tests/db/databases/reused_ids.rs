@@ -1,0 +1,68 @@
+//! Tests that nobody inherits records or files by using the id of a deleted record.
+
+use super::*;
+
+fn schema(tasks: Option<Value>) -> Value {
+    let teams = json!({"rules": {"create": "true", "delete": "true"}, "fields": {"owner": "creator"}});
+    let tables = Value::from_iter([("teams", teams)].into_iter().chain(tasks.map(|tasks| ("tasks", tasks))));
+    json!({"lookups": {"owned": "teams.id where owner == $user"}, "tables": tables})
+}
+
+fn found(s: &Sandbox, user: &str) -> Result<TransactResponse> {
+    transact(s, Some(user), &[create("teams", "sales", json!({}))])
+}
+
+/// Asks for access to the team's files as `space` does.
+fn opens_files(s: &Sandbox, user: &str) -> bool {
+    let request = json!({"database": "app", "lookup": "owned", "user": user, "value": "sales"});
+    let reply = s.ask::<LookupRequest>(request.clone()).unwrap();
+    if reply.is_first_use {
+        s.ask::<NoteFilesRequest>(request).unwrap();
+    }
+    !reply.values.is_empty()
+}
+
+#[test]
+fn only_the_former_owner_or_a_token_reuses_an_id_that_opened_files() {
+    let s = with_schema(schema(None));
+    found(&s, "ann").unwrap();
+    assert!(opens_files(&s, "ann"));
+    transact(&s, Some("bob"), &[delete("teams", "sales")]).unwrap();
+    refused(found(&s, "bob"), ALREADY_EXISTS, "deleted record");
+    let upsert = json!({"table": "app/teams", "record": {"id": "sales"}, "upsert": true});
+    refused(call::<UpdateRequest>(&s, Some(""), upsert), ALREADY_EXISTS, "deleted record");
+    found(&s, "ann").unwrap();
+    assert!(opens_files(&s, "ann"));
+    write(&s, [delete("teams", "sales"), create("teams", "sales", json!({"owner": "bob"}))]);
+    assert!(opens_files(&s, "bob"));
+}
+
+#[test]
+fn an_id_without_known_remains_can_be_reused_but_opens_no_files() {
+    let s = with_schema(schema(None));
+    found(&s, "ann").unwrap();
+    for _ in 0..2 {
+        write(&s, [delete("teams", "sales")]);
+        found(&s, "bob").unwrap();
+        assert!(!opens_files(&s, "bob"));
+    }
+}
+
+#[test]
+fn an_id_is_taken_while_records_that_no_cascade_reached_may_name_it() {
+    for references in [json!({"team": "teams cascade"}), json!({})] {
+        let full = schema(Some(json!({"rules": {"read": "team in $owned"}, "references": references})));
+        let s = with_schema(full.clone());
+        found(&s, "ann").unwrap();
+        write(&s, [create("tasks", "secret", json!({"team": "sales"}))]);
+        if references != json!({}) {
+            set_schema(&s, json!({"tables": schema(None)["tables"]})).unwrap();
+        }
+        transact(&s, Some("ann"), &[delete("teams", "sales")]).unwrap();
+        refused(found(&s, "bob"), ALREADY_EXISTS, "deleted record");
+        set_schema(&s, full).unwrap();
+        refused(found(&s, "bob"), ALREADY_EXISTS, "deleted record");
+        write(&s, [delete("tasks", "secret")]);
+        found(&s, "bob").unwrap();
+    }
+}
