@@ -10,6 +10,8 @@ pub(crate) mod bank_after_loss;
 #[cfg(test)]
 mod chains;
 mod counters;
+#[cfg(test)]
+mod deletions;
 mod edits;
 mod end_users;
 mod feed;

@@ -59,6 +59,20 @@ fn workflows_end_and_their_steps_take_effect_once() {
 }
 
 #[test]
+fn deletions_are_whole_under_concurrent_writes_and_lost_leaders() {
+    // The workload lowers the limits of `db` for its thread, which no other test may share.
+    let seeds = std::thread::spawn(|| {
+        let workloads = [crate::workload::Workload::new("deletions", super::deletions::run).within_ms(120_000)];
+        for seed in 0..if cfg!(feature = "long-tests") { 40 } else { 3 } {
+            if let Err(why) = run_with(Plan::of(seed), Trace::default(), &super::apps().0, &workloads) {
+                panic!("seed {seed}: {why}");
+            }
+        }
+    });
+    seeds.join().unwrap();
+}
+
+#[test]
 fn detects_that_transactions_without_read_checks_are_not_serializable() {
     let unchecked = crate::workload::Workload::new("unchecked", |run| super::transactions::run_with_checks(run, false));
     let why = run_with(Plan::of(0), Trace::default(), &super::apps().0, &[unchecked])

@@ -74,7 +74,7 @@ pub(super) async fn run_with_checks(run: Run, sends_checks: bool) -> Result<(), 
     Ok(())
 }
 
-fn typed<T: DeserializeOwned>(request: Value) -> T {
+pub(super) fn typed<T: DeserializeOwned>(request: Value) -> T {
     serde_json::from_value(request).expect("the workload's requests are valid")
 }
 
