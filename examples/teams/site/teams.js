@@ -82,7 +82,7 @@ function render() {
 
   $("#board").hidden = $("#people").hidden = !team;
   $("#task").hidden = !task;
-  $("#invite").hidden = !isOwner;
+  $("#invite").hidden = $("#delete-team").hidden = !isOwner;
   $("#new-task").hidden = $("#attach").hidden = !isEditor;
   $("#team-name").textContent = team?.name;
   $("#task-title").textContent = task?.title;
@@ -162,7 +162,7 @@ async function deleteFile({ team, file }) {
 }
 
 /**
- * The function `clean-up` deletes the task's comments and attachment records, but not the files.
+ * The references delete the task's comments and attachment records, but not the files.
  * @param {Row} task
  */
 async function deleteTask(task) {
@@ -170,6 +170,20 @@ async function deleteTask(task) {
   const attachments = where("attachments", "task", task.id);
   await remove("tasks", task.id);
   await Promise.all(attachments.map(deleteFile));
+}
+
+/** The files go first, because nobody has access to them once the team is gone. */
+async function deleteTeam() {
+  const { team } = opened();
+  if (!confirm(`Delete “${data.teams.get(team)?.name}” with all its tasks and files?`)) return;
+  for (;;) {
+    /** @type {{ objects: Row[] }} */
+    const { objects } = await commons.space.list({ prefix: `teams/${team}/` });
+    if (!objects.length) break;
+    await commons.space.deleteMany({ names: objects.map(({ name }) => name) });
+  }
+  await remove("teams", team);
+  location.hash = "";
 }
 
 function followTeam() {
@@ -233,6 +247,7 @@ onSubmit("#invite", (form) => create("members", { ...form, team: opened().team, 
 onSubmit("#new-task", (form) => create("tasks", { ...form, team: opened().team }));
 onSubmit("#new-comment", (form) => create("comments", { ...form, ...opened() }));
 onSubmit("#attach", attach);
+$("#delete-team").onclick = () => deleteTeam().catch(report);
 $("#sign-out").onclick = () => commons.auth.signOut().catch(report);
 addEventListener("hashchange", ({ oldURL }) => {
   if (new URL(oldURL).hash.split("/")[0] !== location.hash.split("/")[0] && commons.auth.user) followTeam();

@@ -45,7 +45,24 @@ export async function anOutsiderCannotKeepATaskFromBeingDeleted(t) {
   t.equal(await count(olga, "comments"), 1);
 
   await olga.db.delete({ table: "app/tasks", id: task.id });
-  await t.advance("5m");
 
   for (const table of ["tasks", "comments", "attachments"]) t.equal(await count(t.owner, table), 0, table);
+}
+
+export async function onlyTheOwnerDeletesATeamAndNobodyInheritsItsFiles(t) {
+  const [olga, eve] = [await found(t, "olga", "red"), await found(t, "eve", "blue")];
+  await create(olga, "tasks", { team: "red", title: "Plan" });
+  await olga.space.create({ name: "teams/red/plan", object: btoa("secret") });
+  await t.rejects(eve.db.delete({ table: "app/teams", id: "red" }), "not_allowed");
+
+  await olga.db.delete({ table: "app/teams", id: "red" });
+
+  t.equal([await count(t.owner, "tasks"), await count(t.owner, "members")], [0, 1]);
+  await t.rejects(create(eve, "teams", { id: "red", name: "Mine" }), "already_exists");
+}
+
+export async function aFormLearnsOfEveryBadField(t) {
+  const olga = await found(t, "olga", "red");
+  const error = await create(olga, "tasks", { team: "red", title: "", done: "no" }).catch((error) => error);
+  t.equal(error.failedAt.fields.map(({ field }) => field).sort(), ["done", "title"]);
 }

@@ -181,9 +181,12 @@ withPage(async (olga, refusals) => {
   const [, deleted] = await Promise.all([press(olga, `Delete ${MARKUP}`), olga.waitForResponse((response) => /space\/Delete$/.test(response.url()))]);
   assert.ok(deleted.ok());
   await shows(olga, "tasks", ["Secret fuel", "Afterwards"]);
-  // A function deletes the task's records, and the attachments last.
-  for (let attempt = 0; attempt < 300 && (await first("attachments")); attempt++) await pause(200);
   assert.deepEqual([await first("comments"), await first("attachments"), (await post(token, "space/List")).objects], [undefined, undefined, []]);
+  const { team } = await first("tasks", "title == 'Afterwards'");
+  assert.ok(!(await post(token, "space/Create", { name: `teams/${team}/left`, object: "AA==" })).reason);
+  await press(olga, "Delete this team");
+  await shows(olga, "teams", []);
+  assert.deepEqual([await first("tasks", "title == 'Afterwards'"), (await post(token, "space/List")).objects], [undefined, []]);
   assert.equal((await post(token, "email/Outbox")).mails.length, 1);
   assert.doesNotMatch(frames.get(eve).join(), /Secret|launch|Afterwards|olga/);
   assert.doesNotMatch(frames.get(bob).join(), /Afterwards|Look around/);
