@@ -42,6 +42,8 @@ export function refine([document, ...more]) {
   }
   // The description leaves this field out, because only a call with `any_status` gets it.
   Object.assign(schemas["function.CallResponse"]?.properties ?? {}, { status: { type: "integer", format: "int32" } });
+  // Likewise, a count has this field only if there are warnings.
+  Object.assign(schemas["db.CountV3Response"]?.properties ?? {}, { warnings: { type: "array", items: { type: "string" } } });
   for (const [name, schema] of Object.entries(schemas)) {
     for (const [pattern, field, typescript] of OWN_OBJECTS) {
       const property = pattern.test(name) ? schema.properties?.[field] : undefined;

@@ -14,7 +14,7 @@ use crate::registry::ServiceEntry;
 use crate::registry::codec::{Codec, has_context};
 use crate::system::account_data::ACCOUNT_SERVICE;
 use sdk::Error;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -34,6 +34,14 @@ const FUNCTION_SCHEMAS_V4: [(&str, u64, &str, &str); 4] = [
     ("Update", 0xbeef_c768_c84f_f474, "/respond_early", "null"),
     ("Call", 0x4540_31c8_f871_00b4, "/any_status", "false"),
     ("Call~User", 0xc7b2_411f_aa3d_11ac, "/request/any_status", "false"),
+];
+
+/// The endpoints of `db` for end users that older nodes lack. Each has the version that those nodes know, and the
+/// format that added it. Until then, ingress refuses the requests that the earlier version cannot carry.
+const DB_USER_VERSIONS: [(&str, &str, Format); 3] = [
+    ("AggregateV3~User", "AggregateV2~User", Format::V5),
+    ("ReadV3~User", "ReadV2~User", Format::V6),
+    ("CountV3~User", "CountV2~User", Format::V6),
 ];
 
 /// Forwards calls, and balances them over the nodes that run their service.
@@ -80,17 +88,17 @@ impl Forwarder {
     /// Runs the call on a node that runs its service.
     pub(super) async fn call(&self, service: &Arc<ServiceEntry>, call: Call) -> Result<Answer, Error> {
         let endpoint = call.endpoint.clone();
-        if (endpoint.service, endpoint.name) != ("db", "AggregateV3~User") || self.cluster.meta().active >= Format::V5 {
+        let is_too_new = |(name, _, since): &(&str, &str, Format)| {
+            (endpoint.service, endpoint.name) == ("db", *name) && self.cluster.meta().active < *since
+        };
+        let Some((_, earlier, _)) = DB_USER_VERSIONS.into_iter().find(is_too_new) else {
             return self.call_any_node(service, call).await;
-        }
-        // Release 0.1.1 has only the earlier version, which lacks groups. Ingress refuses them before format 5.
-        let earlier = service.endpoint("AggregateV2~User")?.0.clone();
+        };
+        let earlier = service.endpoint(earlier)?.0.clone();
         let body = (earlier.request_from_json)((endpoint.request_to_json)(&call.body)?)?.into();
         let answer = self.call_any_node(service, Call { endpoint: earlier.clone(), body, ..call }).await?;
         let Answer::Reply(reply) = answer else { return Ok(answer) };
-        let mut totals = (earlier.response_to_json)(&reply)?;
-        totals["groups"] = json!([]);
-        Ok(Answer::Reply((endpoint.response_from_json)(totals)?.into()))
+        Ok(Answer::Reply((endpoint.response_from_json)((earlier.response_to_json)(&reply)?)?.into()))
     }
 
     async fn call_any_node(&self, service: &Arc<ServiceEntry>, call: Call) -> Result<Answer, Error> {

@@ -75,7 +75,7 @@ async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
             return violation(format!("{name} changed the record of {other}: {stolen:?}"));
         }
         let page =
-            must_succeed("a read", me.call(&format!("read-{n}"), ReadV2Request::default().table(table())).await)?;
+            must_succeed("a read", me.call(&format!("read-{n}"), ReadV3Request::default().table(table())).await)?;
         let is_current = |found: &JsonObject| found.0["owner"] == name && found.0["n"] == n;
         if page.records.len() != 2 || !page.records.iter().all(is_current) {
             return violation(format!(

@@ -40,6 +40,9 @@ api_types! {
         /// `unset`), `search` (a list of fields) and a `topic` for its changes.
         #[schemars(transform = SCHEMA.on())]
         pub tables: JsonObject,
+        /// Whether names, types and keywords that do not fit the schema are refused, here and in every query. Otherwise
+        /// they get `warnings`.
+        pub strict: bool,
     }
 
     /// The schema applies to every write from now on.
@@ -72,6 +75,8 @@ api_types! {
         /// The latest calls of `DeleteWhere` that went on in the background, oldest first, and then the calls of `Delete`
         /// whose large cascades are still running.
         pub deletions: Vec<DeletionStatus>,
+        /// The option of `SetSchema`.
+        pub strict: bool,
     }
 
     /// The state of a table in a database.
@@ -208,6 +213,8 @@ api_types! {
         pub deleted: i64,
         /// Whether all matching records are deleted.
         pub done: bool,
+        /// The names and types in the request that do not fit the database's schema.
+        pub warnings: Vec<String>,
     }
 
     /// Evaluates a lookup for an end user. Only services can send it.

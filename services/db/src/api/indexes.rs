@@ -73,5 +73,9 @@ api_types! {
         pub min: f64,
         /// The largest number.
         pub max: f64,
+        /// The first of the values that are text, up to 256 bytes of it. It is null if there are none.
+        pub min_text: Option<String>,
+        /// The last of the values that are text, likewise.
+        pub max_text: Option<String>,
     }
 }

@@ -48,5 +48,7 @@ api_types! {
         pub record_version: i64,
         /// Identifies the table whose versions these are.
         pub table_id: String,
+        /// In the first item, what in the query does not fit the database's schema.
+        pub warnings: Vec<String>,
     }
 }

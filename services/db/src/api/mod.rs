@@ -63,6 +63,8 @@ endpoints! { db:
     extends(WatchRequest) reads Stream WatchV2(WatchV2Request)              -> ChangeV2;
     extends(AggregateRequest) since(Format::V5) reads Handler AggregateV3(AggregateV3Request) -> AggregateV3Response;
     extends(CreateIndexRequest) since(Format::V5) Handler CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse;
+    extends(ReadRequest) since(Format::V6) reads Handler ReadV3(ReadV3Request)                -> ReadV3Response;
+    extends(CountRequest) since(Format::V6) reads Handler CountV3(CountV3Request)             -> CountV3Response;
 
     internal Command Open(OpenRequest)     -> Found, key(directory, "the caller's tables");
     internal frees Command Pin(PinRequest) -> Found, key(directory, "the caller's tables");
@@ -141,6 +143,7 @@ endpoints! { db:
     }
 
     since(Format::V6) {
+        internal Query CheckedStep(CheckedStepRequest)         -> CheckedStep, key(of_table, "the step's table");
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
         internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
         internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");

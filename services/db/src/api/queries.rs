@@ -1,4 +1,4 @@
-//! The second version of `Read`, whose documentation describes the query language.
+//! The later versions of `Read`, whose documentation describes the query language.
 
 use super::*;
 
@@ -10,7 +10,11 @@ api_types! {
     /// missing, null or of another type does not match, and neither does its negation. `field == null` matches a null
     /// or missing field. A path through an array matches if any item does. A name that is not a plain word goes in
     /// backticks or double quotes, as in `"first name"`. `instant(field)` compares RFC 3339 strings as points in time.
-    pub struct ReadV2Request {
+    ///
+    /// In a database, a path follows references, as in `author.name == 'Ann'`. `any(comments.post, likes > 3)` tests
+    /// the records that refer to this one, and `count(comments.post)` counts them. A field can be compared with
+    /// another, or with `$now`.
+    pub struct ReadV3Request {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
@@ -28,7 +32,8 @@ api_types! {
         pub limit: i32,
         /// Up to four fields to sort by, as in `status, due desc`. `instant(field)` sorts RFC 3339 times, and
         /// `lower(field)` ignores case. The default is the order of creation. Types sort as null, strings (by their
-        /// first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id.
+        /// first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id. A field can end in
+        /// `nulls first` or `nulls last`, and `unaccent(field)` ignores case and accents.
         #[serde(rename = "orderBy")]
         #[schemars(transform = ANY_FIELD.on())]
         pub order_by: String,
@@ -47,7 +52,45 @@ api_types! {
         pub params: JsonObject,
         /// In a database, the references to follow. `team` adds the record that this field refers to as `_expand.team`,
         /// and `comments.task` the first 100 records of `comments` whose `task` refers to this one. Records that the
-        /// caller may not read are left out.
+        /// caller may not read are left out. A path such as `comments.task.author` expands the added records in turn.
+        #[schemars(transform = EXPAND.on())]
+        pub expand: Vec<String>,
+    }
+
+    /// Read one record by its id, or a page of those that match a query, without getting warnings.
+    pub struct ReadV2Request {
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = COUNT.on())]
+        pub offset: i32,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = COUNT.on())]
+        pub limit: i32,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[serde(rename = "orderBy")]
+        #[schemars(transform = ANY_FIELD.on())]
+        pub order_by: String,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = ORDER.on())]
+        pub order: String,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = FIELDS.on())]
+        pub fields: Vec<String>,
+        /// This has the same meaning as in [`ReadV3Request`].
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+        /// This has the same meaning as in [`ReadV3Request`].
         #[schemars(transform = EXPAND.on())]
         pub expand: Vec<String>,
     }

@@ -173,15 +173,24 @@ pub struct ReadRequest {
     pub fields: Vec<String>,
 }
 
-/// A page of records.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ReadResponse {
-    /// The records. Each has its id in `id`, or in `_id` if its data has a different `id`.
-    pub records: Vec<JsonObject>,
-    /// The version of each record.
-    pub versions: Vec<i64>,
-    /// The cursor for the next page. It is empty on the last page.
-    pub cursor: String,
+wire::extended_types! {
+    /// A page of records.
+    #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+    pub struct ReadResponse {
+        /// The records. Each has its id in `id`, or in `_id` if its data has a different `id`.
+        pub records: Vec<JsonObject>,
+        /// The version of each record.
+        pub versions: Vec<i64>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
+    }
+
+    /// A page of records.
+    pub struct ReadV3Response {
+        ..,
+        /// What in the request does not fit the schema, and which expansions lack records.
+        pub warnings: Vec<String>,
+    }
 }
 
 wire::extended_types! {
@@ -205,13 +214,35 @@ wire::extended_types! {
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
     }
+
+    /// Count the records of a table, or those that match a query.
+    pub struct CountV3Request {
+        ..,
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a
+        /// query.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
 }
 
-/// The result of a count.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct CountResponse {
-    /// The number of records.
-    pub count: i32,
+wire::extended_types! {
+    /// The result of a count.
+    #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+    pub struct CountResponse {
+        /// The number of records.
+        pub count: i32,
+    }
+
+    /// The result of a count. If the query does not fit the database's schema, it also has `warnings`, as in `Read`.
+    pub struct CountV3Response {
+        ..,
+        /// The names and types in the request that do not fit the database's schema.
+        // The field is not in the schema, because every reply would then include it, and programs compare the whole
+        // reply with M3O's `{"count":2}`.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        #[schemars(skip)]
+        pub warnings: Vec<String>,
+    }
 }
 
 wire::extended_types! {
@@ -261,6 +292,12 @@ wire::extended_types! {
         ..,
         /// The groups, sorted by their keys. The list is empty without `group_by`.
         pub groups: Vec<Group>,
+        /// The first of the values that are text, up to 256 bytes of it. It is null if there are none.
+        pub min_text: Option<String>,
+        /// The last of the values that are text, likewise.
+        pub max_text: Option<String>,
+        /// The names and types in the request that do not fit the database's schema.
+        pub warnings: Vec<String>,
     }
 }
 

@@ -72,6 +72,8 @@ api_types! {
     pub struct TryRuleResponse {
         /// Whether the rule admits each record, in the order of the request.
         pub allowed: Vec<bool>,
+        /// The names and types in the request that do not fit the database's schema.
+        pub warnings: Vec<String>,
     }
 
     /// The rules of a table. An empty rule allows nobody.

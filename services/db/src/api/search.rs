@@ -57,5 +57,7 @@ api_types! {
         pub total: i32,
         /// The cursor for the next page. It is empty on the last page.
         pub cursor: String,
+        /// The names and types in the request that do not fit the database's schema.
+        pub warnings: Vec<String>,
     }
 }

@@ -65,6 +65,16 @@ pub fn of_records(service: Service) -> Service {
             CountResponse { count: 2 },
         )
         .example(
+            "Sort the records without a value last",
+            ReadV3Request::default().table(table()).order_by("age desc nulls last".into()).query("age > 18".into()),
+            ReadV3Response::default().records(vec![user("1", "Jane", 43), user("3", "Ann", 30)]).versions(vec![2, 4]),
+        )
+        .example(
+            "Count the records that lack a field",
+            CountV3Request::default().table(table()).query("email == null".into()),
+            CountV3Response::default().count(3),
+        )
+        .example(
             "Summarise the ages that are at least a given minimum",
             AggregateV2Request {
                 table: table(),
@@ -95,7 +105,9 @@ pub fn of_records(service: Service) -> Service {
                     avg: 43.0,
                     min: 43.0,
                     max: 43.0,
+                    ..Default::default()
                 }],
+                ..Default::default()
             },
         )
         .example("Delete a record", DeleteRequest { table: table(), id: "2".into(), if_version: 0 }, DeleteResponse {})

@@ -154,6 +154,8 @@ pub fn service() -> Service {
         .stream(watch::watch)
         .handler(groups::aggregate)
         .handler(indexes::create_index_v2)
+        .handler(reads::read_v3)
+        .handler(reads::count_v3)
         .command(directory::open)
         .command(directory::pin)
         .query(directory::find)
@@ -206,6 +208,7 @@ pub fn service() -> Service {
         ])
         .refuses::<ReadRequest>(READ_ERRORS)
         .refuses::<ReadV2Request>(READ_ERRORS)
+        .refuses::<ReadV3Request>(READ_ERRORS)
         .refuses::<UpdateRequest>(&[
             BAD_RECORD,
             BAD_ID,
@@ -242,6 +245,7 @@ pub fn service() -> Service {
         .refuses::<TruncateRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, TABLE_IN_USE])
         .refuses::<CountRequest>(COUNT_ERRORS)
         .refuses::<CountV2Request>(COUNT_ERRORS)
+        .refuses::<CountV3Request>(COUNT_ERRORS)
         .refuses::<RenameTableRequest>(&[BAD_TABLE, NO_TABLE, ALREADY_EXISTS])
         .refuses::<DropTableRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, TABLE_IN_USE])
         .refuses::<BatchRequest>(&[
@@ -328,6 +332,8 @@ fn open_to_end_users(service: Service) -> Service {
         .user_handler(Audience::Anybody, reads::user_count)
         .user_handler(Audience::Anybody, groups::user_aggregate)
         .handler(earlier::user_aggregate)
+        .handler(earlier::user_read)
+        .handler(earlier::user_count)
         .user_handler(Audience::Anybody, search::user_search)
         .user_stream(Audience::Anybody, watch::user_watch)
 }

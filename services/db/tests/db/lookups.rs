@@ -1,11 +1,11 @@
-//! Tests of the language of a database's rules, and of lookups, on the rows of a standalone table.
+//! Tests of the language of a database's rules, and of lookups.
 
 use super::*;
 use service_db::internals::query::find::{self, Budget};
-use service_db::internals::query::lookup::{self, Lookup};
+use service_db::internals::query::lookup::{self, Lookup, Resolved};
 use service_db::internals::query::merge;
+use service_db::internals::query::related::{Operand, Relations};
 use service_db::internals::query::rule::{self, User};
-use service_db::internals::record::document::Document;
 use service_db::internals::table::part::Part;
 
 fn user(id: &str, email: &str) -> User {
@@ -34,20 +34,22 @@ fn reads_and_writes_agree_on_what_a_rule_allows() {
         {"user": "ann", "team": "a", "email": "Ann@X.org"}, {"user": "ann", "team": 1}, {"user": "ann", "team": null},
         {"user": "ann", "team": ["b"]}, {"user": "ann", "team": "\0nobody"}, {"user": "bob", "team": "b"},
     ]);
-    let sandbox = holding(0, members);
-    let lookup = |name: &str| {
-        Lookup::parse(match name {
-            "joined" => "members.team where user == $user",
-            "invited" => "members.team where email == $user.email",
-            "addresses" => "members.lower(email)",
-            _ => "members.user where team == 'b'",
-        })
-        .unwrap()
-    };
+    let lookups = json!({
+        "joined": "members.team where user == $user",
+        "invited": "members.team where email == $user.email",
+        "addresses": "members.lower(email)",
+        "admins": "members.user where team == 'b'",
+    });
     let records = json!({
         "a": {"team": "a", "to": "ANN@x.org"}, "b": {"team": "b", "to": ["Ann@x.org"]}, "c": {"team": 1, "to": "annex"},
         "d": {"team": "1"}, "e": {}, "f": {"team": ["a"]}, "g": {"links": [{"team": "a"}]},
     });
+    let (sandbox, tables) = (Sandbox::new(service()), json!({"members": {}, "t": {}}));
+    sandbox.ask::<SetSchemaRequest>(json!({"database": "app", "lookups": lookups, "tables": tables})).unwrap();
+    let mut writes =
+        Vec::from_iter(members.as_array().unwrap().iter().map(|it| json!({"table": "members", "record": it})));
+    writes.extend(records.as_object().unwrap().iter().map(|(id, it)| json!({"table": "t", "id": id, "record": it})));
+    sandbox.ask::<TransactRequest>(json!({"database": "app", "writes": writes})).unwrap();
     let users = [user("ann", "ann@x.org"), user("bob", ""), User::default()];
     for (text, expected) in [
         ("team in $joined", ["ac", "b", ""]),
@@ -67,19 +69,16 @@ fn reads_and_writes_agree_on_what_a_rule_allows() {
         ("any(links, team in $joined)", ["g", "", ""]),
         ("not any(links, team in $joined)", ["", "g", ""]),
     ] {
+        sandbox.ask::<SetRulesRequest>(json!({"table": "app/t", "read": text, "update": text})).unwrap();
         for (user, expected) in users.iter().zip(expected) {
-            let parsed = rule::parse(text, user, &["joined", "invited", "addresses", "admins"]).unwrap();
-            let (mut read, mut written) = (String::new(), String::new());
-            with_rows(&sandbox, |rows, part| {
-                let mut values = |name: &str| Ok(lookup::keys(&lookup(name).values(rows, part, user)?));
-                let bound = rule::bind(parsed.clone(), &mut values).unwrap();
-                let mut probe = |name: &str, value: &Value| lookup(name).has(rows, part, user, value, &mut budget(10));
-                for (id, data) in records.as_object().unwrap() {
-                    let record = Document { id: id.as_str().into(), data: data.as_object().unwrap().clone() };
-                    read.extend(query::matches(&bound, &record).then_some(id.as_str()));
-                    written.extend(rule::allows(&parsed, &record, &mut probe).unwrap().then_some(id.as_str()));
-                }
-            });
+            let caller = end_user(&user.id).proved_email(user.email.clone());
+            let page = sandbox.call_as_user(&caller, ReadV3Request::default().table("app/t".into())).unwrap();
+            let read: String = page.records.iter().filter_map(|record| record.0["id"].as_str()).collect();
+            let may_write = |id: &&str| {
+                let (table, id, unset) = ("app/t".into(), id.to_string(), vec!["other".into()]);
+                sandbox.call_as_user(&caller, UpdateRequest { table, id, unset, ..Default::default() }).is_ok()
+            };
+            let written: String = records.as_object().unwrap().keys().map(String::as_str).filter(may_write).collect();
             assert_eq!((&*read, &*written), (expected, expected), "{text} for {:?}", user.id);
         }
     }
@@ -129,13 +128,15 @@ fn a_lookup_with_too_many_values_cannot_be_listed_but_testing_one_value_reads_on
     let (sandbox, ann) = (holding(0, json!([])), user("ann", ""));
     let joined = Lookup::parse("members.team where user == $user").unwrap();
     sandbox.ask::<CreateIndexRequest>(json!({"field": joined.index()})).unwrap();
+    let ((condition, is_known), field) = (joined.condition_for(&ann).unwrap(), Operand::Field(joined.field));
+    let joined = Resolved { name: joined.table, table: String::new(), field, condition, is_known };
     create_all(&sandbox, (0..LOOKUP_VALUES_MAX).map(|team| json!({"user": "ann", "team": team})));
-    assert_eq!(with_rows(&sandbox, |rows, part| joined.values(rows, part, &ann)).unwrap().len(), LOOKUP_VALUES_MAX);
+    assert_eq!(with_rows(&sandbox, |rows, _| joined.values(rows)).unwrap().len(), LOOKUP_VALUES_MAX);
     upsert(&sandbox, json!({"id": "last", "user": "ann", "team": -1}));
     with_rows(&sandbox, |rows, part| {
-        assert!(joined.values(rows, part, &ann).unwrap_err().is(&LOOKUP_TOO_LARGE));
-        assert!(joined.has(rows, part, &ann, &json!(1500), &mut budget(1)).unwrap());
-        assert!(!joined.has(rows, part, &ann, &json!(-2), &mut budget(0)).unwrap());
+        assert!(joined.values(rows).unwrap_err().is(&LOOKUP_TOO_LARGE));
+        assert!(joined.has(&Relations::new(rows, budget(1)), &json!(1500)).unwrap());
+        assert!(!joined.has(&Relations::new(rows, budget(0)), &json!(-2)).unwrap());
         let count = |field: &str, limit| {
             find::records(rows, part, &find::equals(field, "ann".into()), limit, &mut budget(3))
                 .map(|found| found.len())
@@ -157,7 +158,10 @@ fn a_sorted_page_under_a_team_rule_examines_one_page_of_rows() {
     let asked = query::parse("", "status == 1", &Default::default()).unwrap();
     let both = service_support_query::syntax::Expr::All(vec![teams, asked]);
     let first = inner::StepRequest { order_by: "due".into(), ..Default::default() };
-    let page = with_rows(&sandbox, |rows, part| merge::here(rows, part, first, &both, 5, &mut budget(100))).unwrap();
+    let page = with_rows(&sandbox, |rows, part| {
+        merge::here(rows, part, first, (&both, &Default::default()), 5, &mut budget(100))
+    })
+    .unwrap();
     // It reads the page, the row that follows, and the next entry of each of the other two teams.
     assert_eq!((page.hits.len(), page.plan.examined), (5, 8));
 }

@@ -87,7 +87,15 @@ fn a_count_that_an_index_covers_reads_no_records() {
     let work = |text: &str| {
         let query = query::parse("", text, &Default::default()).unwrap();
         let (stepped, bytes) = sandbox.view(&part, |view| {
-            step::measured(view, &part::Part::load(view).unwrap(), &Default::default(), &query, "").unwrap()
+            step::measured(
+                view,
+                &part::Part::load(view).unwrap(),
+                &Default::default(),
+                (&query, &Default::default()),
+                "",
+                query::related::STEP_BUDGET,
+            )
+            .unwrap()
         });
         (stepped.totals.count, bytes > 0)
     };

@@ -110,6 +110,18 @@ pub fn parse_with_any<T>(
     })
 }
 
+/// Reads a condition that is an argument of one of a language's own functions.
+pub fn parse_argument<T>(
+    input: &mut &str,
+    params: &Params,
+    comparison: ParseComparison<T>,
+    array: ParsePath,
+) -> Parsed<Expr<T>> {
+    // The depth of the enclosing query is not known, so only a few more levels are allowed.
+    let mut grammar = Grammar { params, mixing: Mixing::AndFirst, comparison, array: Some(array), comparisons: 0 };
+    grammar.expr(input, DEPTH_MAX / 2)
+}
+
 struct Grammar<'a, T> {
     params: &'a Params,
     mixing: Mixing,
@@ -207,7 +219,7 @@ fn edge(input: &mut &str) -> Parsed<()> {
 }
 
 /// Skips white space, and consumes an operator if one comes next.
-fn operator(input: &mut &str) -> Parsed<Option<Operator>> {
+pub fn operator(input: &mut &str) -> Parsed<Option<Operator>> {
     let side =
         alt(("<=".value(Side::AtMost), ">=".value(Side::AtLeast), "<".value(Side::Below), ">".value(Side::Above)));
     let any = alt(("==".value(Operator::Equal), "!=".value(Operator::Unequal), side.map(Operator::Beside)));

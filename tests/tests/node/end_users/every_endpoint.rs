@@ -67,13 +67,14 @@ async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
     let schema = json!({"database": "app", "lookups": {"joined": "members.team where user == $user"}, "tables": {
         "members": {},
         "ruled": {"rules": rules, "search": ["text"], "references": {"board": "boards cascade"}},
-        "boards": {"rules": {"read": "true"}},
+        "boards": {"rules": {"read": "true"}, "references": {"pinned": "ruled unset", "note": "closed unset"}},
         "closed": {},
     }});
     for (path, body) in [
         ("db/SetSchema", schema),
         ("db/Create", json!({"table": "app/members", "record": {"team": "intruder", "user": "intruder"}})),
         ("db/Create", json!({"table": "app/boards", "record": {"id": "public"}})),
+        ("db/Create", json!({"table": "app/boards", "record": {"id": "quiet"}})),
         ("db/SetRules", json!({"table": "ruled", "read": own, "create": own, "update": own, "delete": own})),
         ("db/ConfigureSearch", json!({"table": "ruled", "fields": ["text"]})),
         ("search/SetRules", json!({"index": "ruled", "read": own})),
@@ -103,6 +104,8 @@ async fn store_victims_data(owner: &Http) -> Result<()> {
     let mut on_board = record.clone();
     on_board["board"] = "public".into();
     call(owner, "db/Create", json!({"table": "app/ruled", "record": on_board})).await?;
+    let pins = json!({"id": "public", "pinned": "victim", "note": "victim"});
+    call(owner, "db/Update", json!({"table": "app/boards", "record": pins})).await?;
     for name in [FILE, TEAM_FILE, "closed.png"] {
         call(owner, "space/Create", json!({"name": name, "object": PIXEL})).await?;
         call(owner, "image/Upload", json!({"name": name, "base64": PIXEL, "visibility": "private"})).await?;
@@ -267,6 +270,34 @@ async fn differences(endpoint: &Endpoint, with_victim: &[Http], without_victim: 
     Ok(found)
 }
 
+/// Asks about the victim's records through the references of the public boards. Returns each request with its reply.
+async fn through_references(caller: &Http) -> Result<Vec<(Value, Value)>> {
+    let mut all = vec![];
+    for (endpoint, mut request) in [
+        ("Read", json!({"query": "pinned.text startswith 'diary' or note.n == 7"})),
+        ("Read", json!({"orderBy": "pinned.text", "limit": 1})),
+        ("Read", json!({"orderBy": "note.n desc"})),
+        ("Read", json!({"orderBy": "count(ruled.board)"})),
+        ("Read", json!({"expand": ["ruled.board", "pinned.board", "note"]})),
+        ("Count", json!({"query": "pinned.id == null and note.n == null"})),
+        ("Count", json!({"query": "pinned.board.id == id"})),
+        ("Count", json!({"query": "any(ruled.board, n == 7)"})),
+        ("Count", json!({"query": "count(ruled.board) == 0"})),
+        ("Aggregate", json!({"field": "pinned.text"})),
+        ("Aggregate", json!({"field": "note.n", "group_by": ["pinned.text"]})),
+    ] {
+        request["table"] = "app/boards".into();
+        // The boards' own references and versions are public, and differ between the accounts.
+        if endpoint == "Read" {
+            request["fields"] = json!(["id"]);
+        }
+        let mut reply = call(caller, &format!("db/{endpoint}"), request.clone()).await?;
+        reply["versions"] = Value::Null;
+        all.push((request, reply));
+    }
+    Ok(all)
+}
+
 #[tokio::test]
 async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() -> Result<()> {
     let node = node().await?;
@@ -304,7 +335,14 @@ async fn end_users_cannot_read_count_or_change_data_unless_a_rule_allows_it() ->
     // The replies prove nothing if the intruder was signed out, or if the rules hide the data from everybody.
     assert_eq!(reason(&with_victim[1], "user/Read", json!({})).await?, "");
     let (victim, _) = authenticate(&with_victim[0], "SignIn", "victim").await?;
-    let expand = json!({"table": "app/boards", "expand": ["ruled.board"]});
+    let expand = json!({"table": "app/boards", "expand": ["ruled.board"], "fields": ["id"]});
+    for (with_victim, without_victim) in with_victim.iter().zip(&without_victim) {
+        let replies = through_references(with_victim).await?;
+        assert_eq!(replies, through_references(without_victim).await?);
+        for (hidden, whole) in replies.iter().zip(&through_references(&owner).await?) {
+            assert_ne!(hidden, whole, "the request does not reach the victim's records");
+        }
+    }
     for caller in &with_victim {
         assert!(!call(caller, "db/Read", expand.clone()).await?.to_string().contains("victim"));
     }

@@ -19,15 +19,18 @@ pub(crate) struct StreamUser {
     inside: Arc<dyn Dispatch>,
     /// The table of a `db.Watch`, whose rules see only the user's id and proved address. Other streams see everything.
     table: Option<String>,
+    /// Whether the watch's query may follow references.
+    has_paths: bool,
     /// Until when the table's rule is known not to use the address.
     unused_until: Instant,
 }
 
 impl StreamUser {
     pub fn new(user: Arc<EndUser>, call: &Call, inside: Arc<dyn Dispatch>) -> StreamUser {
-        let table = || Some((call.endpoint.request_to_json)(&call.body).ok()?["table"].as_str()?.to_string());
-        let table = if call.endpoint.service == "db" { table() } else { None };
-        StreamUser { user, account: call.account.clone(), inside, table, unused_until: Instant::now() }
+        let watch = if call.endpoint.service == "db" { (call.endpoint.request_to_json)(&call.body).ok() } else { None };
+        let text = |field: &str| Some(watch.as_ref()?[field].as_str()?.to_string());
+        let (table, has_paths) = (text("table"), text("query").is_some_and(|query| query.contains('.')));
+        StreamUser { user, account: call.account.clone(), inside, table, has_paths, unused_until: Instant::now() }
     }
 
     /// Returns whether the stream is known to be right for the user's `current` details.
@@ -44,7 +47,8 @@ impl StreamUser {
             return Ok(());
         }
         if let Some(table) = self.table.clone() {
-            let (request, asked) = (UsesAddressRequest::default().table(table), Instant::now());
+            let (request, asked) =
+                (UsesAddressRequest::default().table(table).has_paths(self.has_paths), Instant::now());
             let reply = ask_as(&*self.inside, self.account.clone(), RequestId::None, &request, asked + LOOKUP_TIMEOUT);
             if Box::pin(reply).await.is_ok_and(|reply| !reply.uses_address) {
                 self.unused_until = asked + TRUSTED;

@@ -33,12 +33,30 @@ api_types! {
         /// The id of the table.
         #[schemars(transform = KEY.on())]
         pub table: String,
+        /// Whether the watcher's query may follow references, so that the rules of other tables apply too.
+        pub has_paths: bool,
     }
 
     /// Whether a read rule depends on the user's address.
     pub struct AddressUse {
         /// Whether the rule or one of its lookups uses `$user.email`.
         pub is_used: bool,
+    }
+
+    /// Works like [`BoundStepRequest`] for a table of a database, and also returns the warnings for the request.
+    pub struct CheckedStepRequest {
+        /// The step to take.
+        pub step: StepRequest,
+        /// The query's parameters, its end user and its other inputs.
+        pub bindings: Bindings,
+    }
+
+    /// The result of a step, with the warnings for its request.
+    pub struct CheckedStep {
+        /// The result of the step.
+        pub stepped: Stepped,
+        /// What in the request does not fit the schema.
+        pub warnings: Vec<String>,
     }
 
     /// Reads the current [`Access`] of a caller who watches a table of a database.
@@ -48,6 +66,12 @@ api_types! {
         pub table: String,
         /// The end user who watches. It is absent for an ordinary token.
         pub reader: Option<Reader>,
+        /// The watcher's query.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// The values of the query's parameters.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
     }
 
     /// A table's version, and a digest with which a watcher detects that its access to the table has changed.
@@ -57,6 +81,13 @@ api_types! {
         /// A digest that identifies the table. For an end user it also covers the read rule and the values of the
         /// rule's lookups.
         pub digest: String,
+        /// A digest that changes with the related records and the time that the query and the rule depend on. It is
+        /// empty if they depend on neither.
+        pub related: String,
+        /// Whether the query or the rule uses `$now`.
+        pub uses_time: bool,
+        /// The warnings for the query.
+        pub warnings: Vec<String>,
     }
 
     /// Checks the next batch of a table's records against its schema.
@@ -122,7 +153,7 @@ addressed! {
     table: RetainRequest EditTableRequest AccessRequest CheckRecordsRequest ValidateRecordsRequest DeleteWhereRequest;
     table: TryRuleRequest RuleUsesAddressRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
-    step.part: BoundStepRequest;
+    step.part: BoundStepRequest CheckedStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest;

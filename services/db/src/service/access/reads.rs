@@ -3,6 +3,7 @@
 use super::rules;
 use crate::api::{inner::*, *};
 use crate::service::query::NEVER;
+use crate::service::query::related::Derived;
 use crate::service::query::step::{execute, others};
 use crate::service::table::head::TableState;
 use sdk::prelude::*;
@@ -30,5 +31,6 @@ fn run(view: &View, req: StepRequest, mut bindings: Bindings) -> Result<Stepped>
     if is_own_rule && !others.is_empty() {
         return Err(RULES_CHANGED.because("the query spans several parts: resend it with the table's read rule"));
     }
-    Ok(Stepped { others, scan_rows: state.head.scan_rows, ..execute(view, &state.own, &req, &query, &bindings.text)? })
+    let stepped = execute(view, &state.own, &req, (&query, &Derived::new()), &bindings.text)?;
+    Ok(Stepped { others, scan_rows: state.head.scan_rows, ..stepped })
 }

@@ -5,8 +5,9 @@
 //! [`guard`](super::guard) applies the rules to writes.
 
 use crate::api::{inner::*, *};
-use crate::service::query::{self, ALWAYS, Query};
+use crate::service::query::{self, ALWAYS, Query, terms};
 use crate::service::table::head::TableState;
+use crate::service::table::kind::Kind;
 use crate::service::table::rules::{RULE_CHANGE, RULES, StoredRules};
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
@@ -31,21 +32,25 @@ pub fn parse(rule: &str, user: &str) -> Result<Query> {
 
 /// Parses the condition of a request, without adding the read rule or simplifying the result. `user` is absent for an
 /// ordinary token.
-pub fn parse_asked(id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
+pub fn parse_asked(kind: Kind, id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
     match user {
-        Some(user) if id.is_empty() && !query.trim().is_empty() => query::parse_unsimplified(user, query, params),
-        _ => query::parse(id, query, params),
+        _ if !id.is_empty() || query.trim().is_empty() => query::parse(id, query, params),
+        _ if kind == Kind::Database => terms::parse_query(query, params, user),
+        Some(user) => query::parse_unsimplified(user, query, params),
+        None => query::parse(id, query, params),
     }
 }
 
 /// Refuses the condition of a request if it is invalid, or if some node of the cluster could not parse it.
-pub fn check_asked(cx: &Cx, id: &str, query: &str, params: &Params, user: Option<&EndUser>) -> Result<()> {
-    query::check_supported(&parse_asked(id, query, params, user.map(|user| &*user.id))?, cx.is_active(Format::V5))
+pub fn check_asked(cx: &Cx, table: &str, id: &str, query: &str, params: &Params, user: Option<&EndUser>) -> Result<()> {
+    let asked = parse_asked(Kind::of(table), id, query, params, user.map(|user| &*user.id))?;
+    query::check_supported(&asked, cx.is_active(Format::V5))
 }
 
 /// Returns the condition for the records that a request asks for and that its caller may read.
 pub fn condition(id: &str, query: &str, bindings: &Bindings) -> Result<Query> {
-    let asked = parse_asked(id, query, &bindings.params.0, bindings.reader.as_ref().map(|reader| &*reader.user))?;
+    let user = bindings.reader.as_ref().map(|reader| &*reader.user);
+    let asked = parse_asked(Kind::Standalone, id, query, &bindings.params.0, user)?;
     match &bindings.reader {
         Some(Reader { user, rule, .. }) => Ok(query::simplify(Expr::All(vec![parse(rule, user)?, asked]))),
         None => Ok(asked),

@@ -1,6 +1,6 @@
 //! Tells a node whether a watch must end because its user's address has changed.
 
-use super::catalog;
+use super::{catalog, permissions};
 use crate::api::inner::{AddressUse, RuleUsesAddressRequest};
 use crate::service::query::rule::{self, User};
 use crate::service::table::kind::{Kind, Target};
@@ -14,18 +14,21 @@ pub async fn of_table(cx: Cx, req: UsesAddressRequest) -> Result<UsesAddressResp
         Kind::Standalone => false,
         // An older node cannot be asked, so assume that the rule uses the address.
         Kind::Database if !cx.is_active(sdk::Format::V6) => true,
-        Kind::Database => call(&cx, RuleUsesAddressRequest { table: name }).await?.is_used,
+        Kind::Database => call(&cx, RuleUsesAddressRequest { table: name, has_paths: req.has_paths }).await?.is_used,
     };
     Ok(UsesAddressResponse::default().uses_address(uses_address))
 }
 
 pub fn of_rule(view: &View, req: RuleUsesAddressRequest) -> Result<AddressUse> {
     let schema = catalog::load(view)?;
-    let text = &catalog::defined(view, &schema, &req.table)?.rules.read;
-    let names: Vec<&str> = schema.lookups.keys().map(String::as_str).collect();
-    let used = rule::lookups(&rule::parse(text, &User::default(), &names)?);
-    let mut lookups = used.iter().filter_map(|name| schema.source.lookups.get(name)?.as_str());
+    let own = catalog::defined(view, &schema, &req.table)?;
     // This also matches inside a string literal, which only makes the client open its stream again.
     let has_address = |text: &str| text.to_lowercase().contains("$user.email");
-    Ok(AddressUse { is_used: has_address(text) || lookups.any(has_address) })
+    let mut is_used = false;
+    for table in schema.tables.values().filter(|table| req.has_paths || table.name == own.name) {
+        let used = rule::lookups(&permissions::parse(&schema, &table.rules.read, &User::default())?);
+        let mut lookups = used.iter().filter_map(|name| schema.source.lookups.get(name)?.as_str());
+        is_used |= has_address(&table.rules.read) || lookups.any(has_address);
+    }
+    Ok(AddressUse { is_used })
 }

@@ -29,7 +29,8 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         });
     }
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
-    Ok(DescribeDatabaseResponse { lookups, tables, ready, states, deletions: deletion::statuses(view)? })
+    let (deletions, strict) = (deletion::statuses(view)?, schema.source.strict);
+    Ok(DescribeDatabaseResponse { lookups, tables, ready, states, deletions, strict })
 }
 
 pub fn list() -> Listing<ListDatabasesRequest, [u8; 32]> {

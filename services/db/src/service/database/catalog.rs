@@ -1,7 +1,7 @@
 //! Stores the schema of a database, and brings its tables in line with it.
 
 use super::schema::{Schema, Source, TableSchema, bad};
-use super::{marks, misfits};
+use super::{deletion, marks, misfits, review};
 use crate::api::{inner::*, *};
 use crate::service::index::{FieldIndex, State, replacement};
 use crate::service::table::head::TableState;
@@ -132,7 +132,7 @@ pub fn set_schema(tx: &mut Tx, req: SetSchemaRequest) -> Result<SetSchemaRespons
     let old = stored(tx)?;
     let earlier = old.iter().flat_map(|old| old.names());
     let left_out = earlier.filter(|name| !tables.contains_key(*name)).map(String::from).collect();
-    replace(tx, old.as_deref(), Source { lookups: req.lookups.0, tables, left_out })
+    replace(tx, old.as_deref(), Source { lookups: req.lookups.0, tables, left_out, strict: req.strict })
 }
 
 pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaResponse> {
@@ -158,10 +158,11 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
     if changed {
         schema.compile()?;
         old.map_or(Ok(()), |old| marks::check_schema(tx, old, &schema))?;
+        old.map_or(Ok(()), |old| deletion::check_schema(tx, old, &schema))?;
         tx.put(&DATABASE, &Sha256::digest(&text).into())?;
         tx.put(&SCHEMA, &text)?;
     }
-    let (mut ready, mut warnings) = (true, schema.warnings.clone());
+    let (mut ready, mut warnings) = (true, [review::check(tx, old, &schema)?, schema.warnings.clone()].concat());
     for table in schema.tables.values() {
         let mut section = tx.section(&table.name);
         for index in Part::load(&section)?.indexes {

@@ -9,9 +9,11 @@ use super::marks::{self, Cascade, timer};
 use super::references::{self, Plan};
 use super::schema::{OnDelete, Schema, Setter, TableSchema};
 use super::transaction::{self, READ_BUDGET, Transaction};
-use super::{catalog, misfits};
+use super::{catalog, conditions, misfits};
 use crate::api::{inner::*, *};
-use crate::service::query::{self, Query, find};
+use crate::service::query::Query;
+use crate::service::query::find::{self, Budget};
+use crate::service::query::related::{Related, Relations};
 use crate::service::record::field;
 use crate::service::record::stored::Record;
 use crate::service::table::head::TableState;
@@ -32,6 +34,8 @@ const STEP_ENTRIES_BYTES: usize = 1 << 20;
 const SEARCHED_MAX: Limit<i64> = Limit { normal: 50_000, in_tests: 16 };
 /// How often a deletion looks whether the restore or the upgrade for which it waits has finished.
 const WAIT_PAUSE: Duration = Duration::from_secs(1);
+/// What one step may read of related records. It ends when it has used a tenth of that.
+const RELATED: Budget = Budget { rows: 20_000, bytes: 32 << 20 };
 const STEP_FAILED: &str = "a step could not be committed";
 const RUNNING_MAX: usize = 10;
 /// The most deletions that are stored. When a new deletion needs room, the oldest finished one is removed.
@@ -51,6 +55,21 @@ pub struct Deletion {
     /// Where release 0.1.2 was within a large cascade. This release finds its root again, and begins a new cascade.
     opened: Vec<(String, String, String)>,
     survey: Vec<(String, String, usize, Bytes)>,
+}
+
+impl Deletion {
+    fn condition(&self, schema: &Schema) -> Result<Query> {
+        conditions::of_deletion(schema, &self.status.table, &self.query, &self.params, self.began)
+    }
+}
+
+/// Refuses a schema under which the query of a running deletion would match other records.
+pub fn check_schema(tx: &Tx, old: &Schema, new: &Schema) -> Result<()> {
+    let changes = |it: &Deletion| matches!((it.condition(old), it.condition(new)), (Ok(old), Ok(new)) if old != new);
+    if all(tx)?.iter().any(|deletion| !deletion.status.done && changes(deletion)) {
+        return Err(TABLE_IN_USE.because("the query of a deletion follows a reference that would change: wait for it"));
+    }
+    Ok(())
 }
 
 fn all(rows: &impl Read) -> Result<Vec<Deletion>> {
@@ -103,12 +122,13 @@ fn save(tx: &mut Tx, deletion: &Deletion, pause: Duration) -> Result<()> {
     if deletion.status.done { tx.cancel_timer(&timer(id)) } else { marks::continue_after(tx, id, pause) }
 }
 
-pub fn delete_where(tx: &mut Tx, req: DeleteWhereRequest) -> Result<DeleteWhereResponse> {
+pub fn delete_where(tx: &mut Tx, mut req: DeleteWhereRequest) -> Result<DeleteWhereResponse> {
     if req.query.trim().is_empty() {
         return Err(BAD_QUERY.because("query: must not be empty. To delete every record, give exists(id)"));
     }
     let schema = catalog::load_for(tx, &req.table)?;
     let table = catalog::defined(tx, &schema, &req.table)?.name.clone();
+    let warnings = conditions::check_deletion(tx, &schema, &table, &mut req)?;
     let until = TableState::load(&tx.read_section(&table))?.head.version;
     let (status, began) = (DeletionStatus::default().id(tx.new_id()).table(table), tx.now());
     let (query, params) = (req.query, req.params);
@@ -116,7 +136,7 @@ pub fn delete_where(tx: &mut Tx, req: DeleteWhereRequest) -> Result<DeleteWhereR
     let pause = step(tx, &schema, &mut deletion)??;
     let DeletionStatus { id, deleted, done, .. } = deletion.status.clone();
     if done {
-        return Ok(DeleteWhereResponse { id: String::new(), deleted, done });
+        return Ok(DeleteWhereResponse { id: String::new(), deleted, done, warnings });
     }
     let (ended, running): (Vec<_>, Vec<_>) = all(tx)?.into_iter().map(|it| it.status).partition(|status| status.done);
     if running.len() >= RUNNING_MAX {
@@ -125,7 +145,7 @@ pub fn delete_where(tx: &mut Tx, req: DeleteWhereRequest) -> Result<DeleteWhereR
     if let Some(oldest) = ended.first().filter(|_| ended.len() + running.len() >= KEPT_MAX) {
         tx.delete_at(&DELETIONS, &oldest.id)?;
     }
-    save(tx, &deletion, pause).map(|()| DeleteWhereResponse { id, deleted, done })
+    save(tx, &deletion, pause).map(|()| DeleteWhereResponse { id, deleted, done, warnings })
 }
 
 pub fn delete_more(tx: &mut Tx, DeleteMoreRequest { id, .. }: DeleteMoreRequest) -> Result<Done> {
@@ -169,9 +189,13 @@ fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Result<
 /// match: deleting the folders without a parent leaves their children without a parent. Such a deletion therefore skips
 /// every record that has changed since it began.
 fn is_changed_by_unset(table: &TableSchema, query: &Query) -> bool {
+    let compares_fields = query.contains(&|part| matches!(Related::of(part), Some(Related::Compared(..))));
     let tests = |path: &str| query.contains(&|part| matches!(part, Expr::Is(is) if field::path_of(&is.field) == path));
     let tests_time = table.fields.iter().any(|(name, setter)| matches!(setter, Setter::UpdatedAt) && tests(name));
-    table.references.values().any(|to| to.on_delete == OnDelete::Unset && (tests_time || tests(&to.path)))
+    table
+        .references
+        .values()
+        .any(|to| to.on_delete == OnDelete::Unset && (compares_fields || tests_time || tests(&to.path)))
 }
 
 struct Step<'a> {
@@ -188,15 +212,18 @@ struct Step<'a> {
 impl<'a> Step<'a> {
     fn run(&mut self, tx: &mut Tx) -> Result<()> {
         let table = catalog::defined(tx, self.schema, &self.deletion.status.table)?;
-        let query = query::parse("", &self.deletion.query, &self.deletion.params.0)?;
+        let (query, mut related) = (self.deletion.condition(self.schema)?, RELATED);
         let (until, spares_changed) = (self.deletion.until, is_changed_by_unset(table, &query));
         let is_due = |record: &Record| (if spares_changed { record.version } else { record.created }) <= until;
         let (records, is_last) = self.candidates(&tx.read_section(&table.name), &query, is_due)?;
         for Record { id, created, .. } in records {
+            if related.rows < RELATED.rows / 10 * 9 || related.bytes < RELATED.bytes / 10 * 9 {
+                return Ok(());
+            }
             // An earlier cascade of this step may have deleted or changed the record.
             if let Some(record) = part::record(&tx.read_section(&table.name), &id)?
                 && is_due(&record)
-                && query::matches(&query, &record.document()?)
+                && Relations::within(&*tx, &mut related, |relations| relations.matches(&query, &record.document()?))?
             {
                 if !self.delete(tx, table, record)? {
                     return Ok(());

@@ -7,11 +7,12 @@
 //! | Module | Job |
 //! |---|---|
 //! | [`schema`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
+//! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
 //! | [`catalog`] | Stores the schema, and brings the tables in line with it. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
 //! | [`transaction`] | Decides and makes writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
 //! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
-//! | [`reads`] | Runs queries under the read rule, and expands references. |
+//! | [`reads`], [`expand`] | Run queries under the read rule, and add related records. |
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
@@ -21,17 +22,23 @@ pub mod admin;
 mod cascade;
 pub mod catalog;
 pub mod checks;
+pub mod conditions;
 pub mod deletion;
 pub mod events;
 mod examples;
+pub mod expand;
 pub mod fields;
 mod marks;
 pub mod misfits;
+mod names;
 pub mod permissions;
 pub mod reads;
 pub mod references;
+pub mod resolver;
+mod review;
 pub mod routing;
 pub mod schema;
+mod shape;
 mod tombstones;
 pub mod transaction;
 mod trial;
@@ -105,6 +112,7 @@ pub fn register(service: Service) -> Service {
         .query(admin::locate)
         .command(admin::begin_restore)
         .command(admin::finish_restore)
+        .query(reads::checked_step)
         .query(address_use::of_rule)
         .query(cascade::outcome)
         .command(tombstones::note_files)

@@ -1,18 +1,20 @@
 //! Evaluates the rules of a database for one end user, against the rows that the current command or query sees.
 
+use super::resolver::{Author, Findings, Resolver};
 use super::schema::Schema;
 use super::{catalog, tombstones};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::not_allowed;
 use crate::service::query::find::Budget;
-use crate::service::query::lookup::{self as lookups, Lookup};
+use crate::service::query::lookup as lookups;
+use crate::service::query::related::Relations;
 use crate::service::query::rule::{self, Keys, User};
 use crate::service::query::{ALWAYS, Query};
 use crate::service::record::document::Document;
-use crate::service::table::part::Part;
 use sdk::prelude::*;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The read budget for testing whether a lookup contains one value. It matters while the lookup's index is still being
 /// built.
@@ -22,82 +24,98 @@ pub fn user_of(reader: &Reader) -> User {
     User { id: reader.user.clone(), email: reader.email.clone() }
 }
 
-fn parse(schema: &Schema, text: &str, user: &User) -> Result<Query> {
+pub fn parse(schema: &Schema, text: &str, user: &User) -> Result<Query> {
     rule::parse(text, user, &schema.lookups.keys().map(String::as_str).collect::<Vec<_>>())
 }
 
-/// Calls `read` with a lookup, and the rows and state of its table.
-fn with_lookup<T>(
-    rows: &impl Read,
-    schema: &Schema,
-    name: &str,
-    read: impl FnOnce(&Lookup, &View, &Part) -> Result<T>,
-) -> Result<T> {
-    let lookup = schema.lookups.get(name).ok_or_else(|| NOT_FOUND.because(format!("there is no lookup {name}")))?;
-    let section = rows.read_section(&normalized(&lookup.table));
-    read(lookup, &section, &Part::load(&section)?)
-}
-
-/// Returns whether the rule `text` admits `document`. Each value is tested with one probe of its lookup's index.
+/// Returns whether the rule `text` of `table` admits `document`. Each value is tested with one probe of its lookup's
+/// index. The rule sees all related records, whatever their own rules say.
 pub fn allows(
     rows: &impl Read,
     schema: &Schema,
     user: &User,
-    text: &str,
+    (table, text): (&str, &str),
     document: &Document,
     budget: &mut Budget,
 ) -> Result<bool> {
-    rule::allows(&parse(schema, text, user)?, document, &mut |name, value| {
-        with_lookup(rows, schema, name, |lookup, section, part| lookup.has(section, part, user, value, budget))
-    })
+    let mut resolver = Resolver::new(schema, rows.now(), Author::Rule(user));
+    let rule = rule::bind_user(parse(schema, text, user)?, &mut |name, value| {
+        let lookup = resolver.lookup(name, user)?;
+        Ok(lookup.answer(value, Relations::within(rows, budget, |relations| lookup.has(relations, value))?))
+    })?;
+    let rule = resolver.query(table, rule)?;
+    Relations::within(rows, budget, |relations| relations.matches(&rule, document))
 }
 
 /// The read rules as they apply to one caller. This type caches the values of lookups, so it must not be used across
 /// writes.
 pub struct Visibility<'a> {
-    schema: &'a Schema,
+    pub schema: &'a Schema,
     /// The end user, or `None` for an ordinary token.
     user: Option<User>,
+    rules: BTreeMap<&'a str, Arc<Query>>,
     /// The values of the lookups that the rules have needed so far.
     pub values: BTreeMap<String, Keys>,
+    /// The tables to which the rules and the caller's queries have followed references so far.
+    pub related: BTreeSet<String>,
+    pub uses_time: bool,
 }
 
 impl<'a> Visibility<'a> {
     pub fn new(schema: &'a Schema, reader: Option<&Reader>) -> Visibility<'a> {
-        Visibility { schema, user: reader.map(user_of), values: BTreeMap::new() }
+        let (rules, values, related) = Default::default();
+        Visibility { schema, user: reader.map(user_of), rules, values, related, uses_time: false }
+    }
+
+    pub fn depend_on(&mut self, findings: &Findings) {
+        self.related.extend(findings.followed.iter().map(|followed| followed.table.clone()));
+        self.uses_time |= findings.uses_time;
+    }
+
+    /// Whether a record can start or stop matching although neither it nor a lookup's table is written.
+    pub fn is_indirect(&self) -> bool {
+        self.uses_time || !self.related.is_empty()
     }
 
     /// Returns the condition for the records of `table` that the caller may read, or `None` if it has no read rule.
-    pub fn rule(&mut self, rows: &impl Read, table: &str) -> Result<Option<Query>> {
-        let (Some(user), schema) = (&self.user, self.schema) else { return Ok(Some(ALWAYS)) };
+    pub fn rule(&mut self, rows: &impl Read, table: &str) -> Result<Option<Arc<Query>>> {
+        let (Some(user), schema) = (&self.user, self.schema) else { return Ok(Some(Arc::new(ALWAYS))) };
         let Some(table) = schema.tables.get(table).filter(|table| !table.rules.read.is_empty()) else {
             return Ok(None);
         };
+        if let Some(known) = self.rules.get(&*table.name) {
+            return Ok(Some(known.clone()));
+        }
+        let mut resolver = Resolver::new(schema, rows.now(), Author::Rule(user));
         let bound = rule::bind(parse(schema, &table.rules.read, user)?, &mut |name| {
             if !self.values.contains_key(name) {
-                let values = with_lookup(rows, schema, name, |lookup, rows, part| lookup.values(rows, part, user))?;
-                self.values.insert(name.into(), lookups::keys(&values));
+                self.values.insert(name.into(), lookups::keys(&resolver.lookup(name, user)?.values(rows)?));
             }
             Ok(self.values[name].clone())
-        });
-        bound.map(Some)
+        })?;
+        // The records behind a lookup matter only through its values.
+        resolver.findings.followed.clear();
+        let (rule, findings) = (Arc::new(resolver.query(&table.name, bound)?), resolver.findings);
+        self.depend_on(&findings);
+        self.rules.insert(&table.name, rule.clone());
+        Ok(Some(rule))
     }
 
     /// Like [`Visibility::rule`], but refuses a table that has no read rule.
-    pub fn need_rule(&mut self, rows: &impl Read, table: &str) -> Result<Query> {
+    pub fn need_rule(&mut self, rows: &impl Read, table: &str) -> Result<Arc<Query>> {
         self.rule(rows, table)?.ok_or_else(not_allowed)
     }
 }
 
 pub fn lookup(view: &View, req: LookupRequest) -> Result<LookupResponse> {
     let (schema, user) = (catalog::load(view)?, User { id: req.user, email: req.email });
-    let values = with_lookup(view, &schema, &req.lookup, |lookup, section, part| {
-        if req.value.is_empty() {
-            return lookup.values(section, part, &user);
-        }
+    let lookup = Resolver::new(&schema, view.now(), Author::Rule(&user)).lookup(&req.lookup, &user)?;
+    let values = if req.value.is_empty() {
+        lookup.values(view)?
+    } else {
         let value = Value::from(req.value);
-        Ok(Vec::from_iter(lookup.has(section, part, &user, &value, &mut { PROBE_BUDGET })?.then_some(value)))
-    })?;
+        Vec::from_iter(lookup.has(&Relations::new(view, PROBE_BUDGET), &value)?.then_some(value))
+    };
     let values = values.iter().filter_map(Value::as_str).map(String::from).collect();
     tombstones::for_files(view, &schema, &req.lookup, values)
 }

@@ -4,7 +4,7 @@
 //! the entity's rows, or edits the schema. [`by_kind`] passes every other request to the code for standalone tables.
 
 use super::events::Events;
-use super::{catalog, deletion, misfits};
+use super::{catalog, deletion, misfits, review};
 use crate::api::{inner::*, *};
 use crate::service::index::definition;
 use crate::service::table::kind::Kind;
@@ -77,6 +77,7 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     let old = catalog::load(tx)?;
     let name = catalog::existing(tx, &old, &req.table)?;
     old.check_unused(&name)?;
+    review::check_unread(&old, &name)?;
     let mut source = old.source.clone();
     source.tables.shift_remove(&name);
     source.left_out.remove(&name);

@@ -9,7 +9,6 @@ use crate::service::record::field;
 use crate::service::table::kind::is_name;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
-use service_support_query::lint;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::error::reasons::STORAGE;
@@ -31,6 +30,9 @@ pub struct Source {
     pub tables: Map<String, Value>,
     /// The tables that an earlier schema listed and this one does not, and that have not been dropped.
     pub left_out: BTreeSet<String>,
+    /// Whether mistaken paths are refused. Only format 6 has this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub strict: bool,
 }
 
 #[derive(Default, Deserialize)]
@@ -155,6 +157,12 @@ impl Schema {
         self.tables.values().flat_map(of).filter(|(_, _, to)| to.table == table).collect()
     }
 
+    /// Returns the normalised name of the table `child` and its reference `field`, if that refers to `table`.
+    pub fn referrer(&self, table: &str, child: &str, field: &str) -> Option<(&str, &Reference)> {
+        let child = self.tables.get(&normalized(child))?;
+        child.references.get(field).filter(|to| to.table == table).map(|to| (&*child.name, to))
+    }
+
     /// Fails if a lookup, or a reference of another table, names `table`.
     pub fn check_unused(&self, table: &str) -> Result<()> {
         if let Some((child, field, _)) = self.referrers(table).into_iter().find(|(child, ..)| child.name != table) {
@@ -253,8 +261,16 @@ impl Parser<'_> {
         }
         let text = text.as_str().filter(|text| text.len() <= RULE_BYTES_MAX);
         let text = text.ok_or_else(|| bad(&place, format!("must be a string of at most {RULE_BYTES_MAX} bytes")))?;
-        let lookup = Lookup::parse(text).map_err(|error| bad(&place, error.detail))?;
-        self.known_table(&place, &lookup.table).map(|_| lookup)
+        let mut lookup = Lookup::parse(text).map_err(|error| bad(&place, error.detail))?;
+        let own = self.known_table(&place, &lookup.table)?;
+        for (table, definition) in &self.source.tables {
+            for (field, to) in definition["references"].as_object().into_iter().flatten() {
+                let to = to.as_str().and_then(|to| to.split_whitespace().next()).map(normalized);
+                lookup.links.extend((*table == own).then(|| field.clone()));
+                lookup.links.extend((to.as_ref() == Some(&own)).then(|| format!("{table}.{field}")));
+            }
+        }
+        Ok(lookup)
     }
 
     fn rule(&mut self, place: &str, text: &str) -> Result<String> {
@@ -262,9 +278,8 @@ impl Parser<'_> {
             return Err(bad(place, format!("a rule has at most {RULE_BYTES_MAX} bytes")));
         }
         let names: Vec<&str> = self.source.lookups.keys().map(String::as_str).collect();
-        let parsed = rule::parse(text.trim(), &User::default(), &names)
+        rule::parse(text.trim(), &User::default(), &names)
             .map_err(|error| bad(place, error.detail.trim_start_matches("query: ")))?;
-        self.warnings.extend(lint::warnings(place, &parsed, |is| field::path_of(&is.field)));
         for (name, written) in &self.source.lookups {
             let lookup = written.as_str().and_then(|written| Lookup::parse(written).ok());
             let keeps_case = lookup.is_some_and(|lookup| field::lower_path(&lookup.field).is_none());

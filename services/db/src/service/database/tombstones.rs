@@ -26,11 +26,11 @@ pub static OPENS_FILES: Row<()> = Row::new("opens_files");
 
 /// Returns the table whose ids are the values of a lookup, if there is one.
 fn table_of_values<'a>(schema: &'a Schema, lookup: &Lookup) -> Option<&'a str> {
-    let table = schema.tables.get(&normalized(&lookup.table))?;
-    match field::path_of(&lookup.field) {
-        "id" => Some(&table.name),
-        path => table.references.values().find(|to| to.path == path).map(|to| &*to.table),
+    let (mut table, mut rest) = (schema.tables.get(&normalized(&lookup.table))?, Some(field::path_of(&lookup.field)));
+    while let Some((name, more)) = rest.filter(|path| *path != "id").map(field::split_first) {
+        (table, rest) = (schema.tables.get(&table.references.get(&*name)?.table)?, more);
     }
+    Some(&table.name)
 }
 
 fn lookups_of<'a>(schema: &'a Schema, table: &str) -> Vec<(&'a String, &'a Lookup)> {

@@ -237,14 +237,14 @@ impl<'a> Transaction<'a> {
     }
 
     /// Returns whether the caller passes `rule` for a record.
-    fn allows(&mut self, tx: &Tx, rule: &str, id: &str, data: &Data) -> Result<bool> {
+    fn allows(&mut self, tx: &Tx, table: &TableSchema, rule: &str, id: &str, data: &Data) -> Result<bool> {
         let Some(user) = &self.user else { return Ok(true) };
         let document = Document { id: id.into(), data: data.clone() };
-        permissions::allows(tx, self.schema, user, rule, &document, &mut self.budget)
+        permissions::allows(tx, self.schema, user, (&table.name, rule), &document, &mut self.budget)
     }
 
-    fn need(&mut self, tx: &Tx, rule: &str, id: &str, data: &Data) -> Result<()> {
-        if self.allows(tx, rule, id, data)? { Ok(()) } else { Err(not_allowed()) }
+    fn need(&mut self, tx: &Tx, table: &TableSchema, rule: &str, id: &str, data: &Data) -> Result<()> {
+        if self.allows(tx, table, rule, id, data)? { Ok(()) } else { Err(not_allowed()) }
     }
 
     /// Returns the write's version.
@@ -256,7 +256,7 @@ impl<'a> Transaction<'a> {
             (Op::Update, None) => Err(not_found()),
             (Op::Delete, None) => versions::check(None, false, write.if_version).map(|()| 0),
             (Op::Delete, Some(held)) => {
-                self.need(tx, &table.rules.delete, &write.id, &stored::object(&held.json)?)?;
+                self.need(tx, table, &table.rules.delete, &write.id, &stored::object(&held.json)?)?;
                 charge(&mut self.budget, &held)?;
                 self.check_version(Some(&held), write)?;
                 self.delete(tx, table, held)
@@ -302,12 +302,12 @@ impl<'a> Transaction<'a> {
             held.as_ref().filter(|_| write.op != Op::Create).map(|held| stored::object(&held.json)).transpose()?;
         let rule = if old.is_some() { &table.rules.update } else { &table.rules.create };
         if let Some(old) = &old {
-            self.need(tx, rule, id, old)?;
+            self.need(tx, table, rule, id, old)?;
             held.iter().try_for_each(|held| charge(&mut self.budget, held))?;
             // The user must also pass the read rule, because whether an increment succeeds reveals something about the
             // stored value.
             if fields::has_operators(write) {
-                self.need(tx, &table.rules.read, id, old)?;
+                self.need(tx, table, &table.rules.read, id, old)?;
             }
         }
         let requested = match fields::requested(table, old.as_ref(), write) {
@@ -316,7 +316,7 @@ impl<'a> Transaction<'a> {
         };
         let mut new = requested.clone();
         fields::stamp(table, old.as_ref(), &write.record.0, &mut new, self.user.as_ref(), tx.now());
-        self.need(tx, rule, id, &new)?;
+        self.need(tx, table, rule, id, &new)?;
         self.check_version(held.as_ref(), write)?;
         if self.user.is_some() {
             self.check_fields(tx, table, write, old.as_ref(), &requested, &new)?;
@@ -325,7 +325,7 @@ impl<'a> Transaction<'a> {
             let mut bad = table.bad_fields(id, &new)?;
             // A user who cannot read the record learns only about the fields that they have written.
             if let Some(old) = &old
-                && !self.allows(tx, &table.rules.read, id, old)?
+                && !self.allows(tx, table, &table.rules.read, id, old)?
             {
                 bad.retain(|BadField { field, .. }| fields::is_named(write, field.split('.').next().unwrap_or(field)));
             }
@@ -359,7 +359,7 @@ impl<'a> Transaction<'a> {
         let id = &write.id;
         let is_named = |name: &String| fields::is_named(write, name);
         let is_hidden = match old {
-            Some(old) if table.fields.keys().any(is_named) => !self.allows(tx, &table.rules.read, id, old)?,
+            Some(old) if table.fields.keys().any(is_named) => !self.allows(tx, table, &table.rules.read, id, old)?,
             _ => false,
         };
         let is_changed = |name: &String| requested.get(name) != before.get(name) || (is_hidden && is_named(name));
@@ -369,8 +369,10 @@ impl<'a> Transaction<'a> {
                 (Setter::Creator, None) => self.user.as_ref().is_some_and(|user| {
                     !user.id.is_empty() && requested.get(name).and_then(Value::as_str) == Some(&user.id)
                 }),
-                (Setter::Rule(rule), None) => self.allows(tx, rule, id, new)?,
-                (Setter::Rule(rule), Some(old)) => self.allows(tx, rule, id, old)? && self.allows(tx, rule, id, new)?,
+                (Setter::Rule(rule), None) => self.allows(tx, table, rule, id, new)?,
+                (Setter::Rule(rule), Some(old)) => {
+                    self.allows(tx, table, rule, id, old)? && self.allows(tx, table, rule, id, new)?
+                }
                 _ => false,
             };
             if !is_allowed {

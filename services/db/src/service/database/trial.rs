@@ -1,7 +1,8 @@
 //! `TryRule`, which evaluates a rule for a given user with the code that judges that user's calls, and writes nothing.
 
+use super::resolver::{Author, Resolver};
 use super::transaction::{READ_BUDGET, explained};
-use super::{catalog, fields, permissions, routing};
+use super::{catalog, conditions, fields, permissions, routing};
 use crate::api::*;
 use crate::service::access::rules;
 use crate::service::query::{self, rule::User};
@@ -10,32 +11,36 @@ use sdk::prelude::*;
 use serde_json::{Map, Value};
 
 pub fn try_rule(view: &View, req: TryRuleRequest) -> Result<TryRuleResponse> {
-    let allowed = routing::by_kind(view, req, |_, req| standalone(&req), |view, req| with_schema(view, &req));
-    match allowed {
-        Ok(allowed) => Ok(TryRuleResponse { allowed }),
+    let tried = routing::by_kind(view, req, |_, req| standalone(&req), |view, req| with_schema(view, &req));
+    match tried {
+        Ok(reply) => Ok(reply),
         Err(error) if error.is(&BAD_QUERY) => Err(BAD_RULE.because(error.detail.replacen("query", "rule", 1))),
         Err(error) => Err(explained(error, false)),
     }
 }
 
-fn standalone(req: &TryRuleRequest) -> Result<Vec<bool>> {
+fn standalone(req: &TryRuleRequest) -> Result<TryRuleResponse> {
     let rule = rules::parse(req.rule.trim(), &req.user)?;
-    Ok(req.records.iter().map(|record| query::matches(&rule, &document(record.0.clone()))).collect())
+    let allowed = req.records.iter().map(|record| query::matches(&rule, &document(record.0.clone())));
+    Ok(TryRuleResponse::default().allowed(allowed.collect()))
 }
 
-fn with_schema(view: &View, req: &TryRuleRequest) -> Result<Vec<bool>> {
+fn with_schema(view: &View, req: &TryRuleRequest) -> Result<TryRuleResponse> {
     let schema = catalog::load(view)?;
     let table = catalog::defined(view, &schema, &req.table)?;
     let (user, mut budget) = (User { id: req.user.clone(), email: req.email.to_lowercase() }, READ_BUDGET);
+    let mut resolver = Resolver::new(&schema, view.now(), Author::NewSchema);
+    resolver.at("rule", BAD_RULE).query(&table.name, permissions::parse(&schema, &req.rule, &user)?)?;
+    let warnings = conditions::warnings(view, &schema, &resolver.findings)?;
     let judge = |record: &JsonObject| {
         let mut data = record.0.clone();
         if req.is_new {
             data = fields::requested(table, None, &TableWrite::default().record(record.clone()))?;
             fields::stamp(table, None, &record.0, &mut data, Some(&user), view.now());
         }
-        permissions::allows(view, &schema, &user, &req.rule, &document(data), &mut budget)
+        permissions::allows(view, &schema, &user, (&table.name, &req.rule), &document(data), &mut budget)
     };
-    req.records.iter().map(judge).collect()
+    Ok(TryRuleResponse { allowed: req.records.iter().map(judge).collect::<Result<_>>()?, warnings })
 }
 
 /// Builds a document whose id comes from `_id` or `id`, as in a reply of `Read`. A record without an id gets a

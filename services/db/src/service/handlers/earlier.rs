@@ -1,28 +1,39 @@
-//! Compatibility with release 0.1.1. A node of that release forwards an end user's `Aggregate` call to the internal
-//! endpoint `AggregateV2~User`. This module still answers that endpoint, although `AggregateV3` has replaced
-//! `AggregateV2`.
+//! Compatibility with earlier releases. Their nodes forward an end user's call to an internal endpoint that is named
+//! after the newest version that they know, such as `ReadV2~User`. This module still answers those endpoints, although
+//! third versions have replaced them.
 
 use super::reads;
-use crate::api::{AggregateResponse, AggregateV2Request};
+use crate::api::*;
 use sdk::EndUser;
 use sdk::prelude::*;
 use wire::endpoint::{Request, kind};
 
-#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
-pub struct UserAggregateRequest {
-    pub user: EndUser,
-    pub request: AggregateV2Request,
+macro_rules! forwarded {
+    ($($endpoint:literal: $handler:ident($name:ident, $request:ty) -> $response:ty = $run:path;)+) => {$(
+        #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+        pub struct $name {
+            pub user: EndUser,
+            pub request: $request,
+        }
+
+        impl Request for $name {
+            type Response = $response;
+            type Kind = kind::Handler;
+            const SERVICE: &'static str = "db";
+            const ENDPOINT: &'static str = $endpoint;
+            const INTERNAL: bool = true;
+            const READS: bool = true;
+        }
+
+        pub async fn $handler(cx: Cx, req: $name) -> Result<$response> {
+            $run(&cx, Some(&req.user), req.request).await
+        }
+    )+};
 }
 
-impl Request for UserAggregateRequest {
-    type Response = AggregateResponse;
-    type Kind = kind::Handler;
-    const SERVICE: &'static str = "db";
-    const ENDPOINT: &'static str = "AggregateV2~User";
-    const INTERNAL: bool = true;
-    const READS: bool = true;
-}
-
-pub async fn user_aggregate(cx: Cx, req: UserAggregateRequest) -> Result<AggregateResponse> {
-    reads::aggregate_as(&cx, Some(&req.user), req.request).await
+forwarded! {
+    "AggregateV2~User": user_aggregate(UserAggregateRequest, AggregateV2Request) -> AggregateResponse
+        = reads::aggregate_as;
+    "ReadV2~User": user_read(UserReadRequest, ReadV2Request) -> ReadResponse = reads::read_v2_as;
+    "CountV2~User": user_count(UserCountRequest, CountV2Request) -> CountResponse = reads::count_v2_as;
 }

@@ -1,13 +1,10 @@
 //! The handlers of `Aggregate` that can group the records.
 
-use super::formats::{check_supported, need_format_5};
+use super::formats::need_format_5;
 use super::reads;
 use crate::api::{inner::*, *};
-use crate::service::access::rules;
-use crate::service::query::groups::{Totals, check_sum};
-use crate::service::query::merge;
+use crate::service::query::groups::{Texts, Totals, check_sum};
 use crate::service::record::field;
-use crate::service::table::kind::{Kind, Target};
 use sdk::EndUser;
 use sdk::prelude::*;
 
@@ -21,37 +18,41 @@ pub async fn user_aggregate(cx: Cx, user: EndUser, req: AggregateV3Request) -> R
 
 async fn aggregate_as(cx: &Cx, user: Option<&EndUser>, req: AggregateV3Request) -> Result<AggregateV3Response> {
     let AggregateV3Request { table, query, field, params, group_by } = req;
-    if group_by.is_empty() {
-        return Ok(reply(reads::aggregate_as(cx, user, AggregateV2Request { table, query, field, params }).await?));
+    let is_grouped = !group_by.is_empty();
+    if is_grouped {
+        need_format_5(cx, "group_by")?;
     }
-    need_format_5(cx, "group_by")?;
-    let total_of = if field.is_empty() { field } else { field::canonical_path(&field)? };
+    let total_of = if is_grouped && field.is_empty() { field } else { field::canonical_path(&field)? };
     let fields = group_by.iter().map(|field| grouping(field)).collect::<Result<Vec<_>>>()?;
-    check_supported(cx, &total_of)?;
-    rules::check_asked(cx, "", &query, &params.0, user)?;
-    let kind = Kind::of(&table);
-    let run = async {
-        let (part, bindings) = reads::bind(cx, user, Target::resolve(cx, table)?, params).await?;
-        merge::run(cx, StepRequest { part, query, total_of, fields, ..Default::default() }, &bindings, 0).await
-    };
-    let found = kind.if_there(run.await)?.unwrap_or_default();
-    check_sum(&found.totals)?;
-    let group = |Totals { values, records, numbers }| {
+    // A node of format 5 ignores text, so the first and the last could be those of only some records.
+    let has_texts = cx.is_active(sdk::Format::V6);
+    let first = StepRequest { query, total_of, fields, ..Default::default() };
+    let found = reads::totals(cx, user, table, params, first).await?;
+    let (mut reply, mut all) = (AggregateV3Response::from(found.totals).warnings(found.warnings), Texts::default());
+    for Totals { values, records, numbers, texts } in found.groups.into_totals() {
         check_sum(&numbers)?;
+        all.merge(&texts);
         let AggregateResponse { count, sum, avg, min, max } = numbers;
         let key = JsonObject(group_by.iter().cloned().zip(values).collect());
-        Ok(Group { key, records, count, sum, avg, min, max })
-    };
-    let groups = found.groups.into_totals().map(group).collect::<Result<_>>()?;
-    Ok(reply(found.totals).groups(groups))
+        let (min_text, max_text) = texts.0.filter(|_| has_texts).unzip();
+        reply.groups.extend(is_grouped.then_some(Group {
+            key,
+            records,
+            count,
+            sum,
+            avg,
+            min,
+            max,
+            min_text,
+            max_text,
+        }));
+    }
+    (reply.min_text, reply.max_text) = all.0.filter(|_| has_texts).unzip();
+    Ok(reply)
 }
 
 /// Returns the canonical text of a field to group by, which is a path or `lower(path)`.
 fn grouping(written: &str) -> Result<String> {
     let field = field::canonical(written)?;
     if field::lower_path(&field).is_some() { Ok(field) } else { field::canonical_path(written) }
-}
-
-fn reply(AggregateResponse { count, sum, avg, min, max }: AggregateResponse) -> AggregateV3Response {
-    AggregateV3Response { count, sum, avg, min, max, groups: vec![] }
 }

@@ -2,9 +2,10 @@
 //!
 //! A `user` is the end user who reads. It is absent for an ordinary token.
 
-use super::formats::check_supported;
+use super::formats::{self, check_order, check_supported};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, hide_table};
+use crate::service::database::expand;
 use crate::service::query::merge::{self, Merged};
 use crate::service::query::page::page_size;
 use crate::service::query::{groups, order};
@@ -38,16 +39,32 @@ pub async fn read(cx: Cx, req: ReadRequest) -> Result<ReadResponse> {
 }
 
 pub async fn read_v2(cx: Cx, req: ReadV2Request) -> Result<ReadResponse> {
+    read_v2_as(&cx, None, req).await
+}
+
+pub async fn read_v2_as(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<ReadResponse> {
+    let ReadV2Request { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand } = req;
+    let req = ReadV3Request { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand };
+    let ReadV3Response { records, versions, cursor, .. } = read_as(cx, user, req).await?;
+    Ok(ReadResponse { records, versions, cursor })
+}
+
+pub async fn read_v3(cx: Cx, req: ReadV3Request) -> Result<ReadV3Response> {
     read_as(&cx, None, req).await
 }
 
-pub async fn user_read(cx: Cx, user: EndUser, req: ReadV2Request) -> Result<ReadResponse> {
+pub async fn user_read(cx: Cx, user: EndUser, req: ReadV3Request) -> Result<ReadV3Response> {
     read_as(&cx, Some(&user), req).await
 }
 
-async fn read_as(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<ReadResponse> {
-    let (order_by, direction) = (req.order_by.clone(), Direction::named(&req.order)?);
-    shown(&Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default(), &order_by, direction)
+async fn read_as(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<ReadV3Response> {
+    let (order_by, direction, expands) = (req.order_by.clone(), Direction::named(&req.order)?, !req.expand.is_empty());
+    let found = Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default();
+    let mut reply = ReadV3Response::from(shown(&found, &order_by, direction)?).warnings(found.warnings);
+    if expands {
+        reply.warnings.extend(expand::warnings(&reply.records));
+    }
+    Ok(reply)
 }
 
 /// Converts a page to the form that callers receive. Its cursor is valid only for this sort order.
@@ -73,24 +90,25 @@ pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {
 pub async fn explain_v2(cx: Cx, req: ExplainV2Request) -> Result<ExplainResponse> {
     let ExplainV2Request { table, query, limit, order_by, order, params } = req;
     let found =
-        page(&cx, None, ReadV2Request { table, query, limit, order_by, order, params, ..Default::default() }).await?;
+        page(&cx, None, ReadV3Request { table, query, limit, order_by, order, params, ..Default::default() }).await?;
     Ok(ExplainResponse { returned: found.hits.len() as i32, ..found.plan })
 }
 
-async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<Merged> {
-    let ReadV2Request { table, id, query, offset, limit, order_by: written, order, cursor, fields, params, expand } =
+async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<Merged> {
+    let ReadV3Request { table, id, query, offset, limit, order_by: written, order, cursor, fields, params, expand } =
         req;
     // Without `expand`, an invalid name is reported only after the request's other errors.
-    let table = Target::resolve(cx, table);
+    let (name, table) = (table.clone(), Target::resolve(cx, table));
     if !expand.is_empty() && table.clone()?.kind == Kind::Standalone {
         return Err(BAD_PATH.because("expand: only the tables of a database have references"));
     }
     let limit = page_size(offset, limit)?;
-    rules::check_asked(cx, &id, &query, &params.0, user)?;
+    rules::check_asked(cx, &name, &id, &query, &params.0, user)?;
     let direction = Direction::named(&order)?;
     let (order_by, order) = order::requested(&written, &order)?;
     let fields = field::outermost_paths(&fields)?;
-    fields.iter().chain([&order_by]).try_for_each(|field| check_supported(cx, field))?;
+    fields.iter().try_for_each(|field| check_supported(cx, field))?;
+    check_order(cx, Kind::of(&name), &order_by)?;
     let after = Bytes(SortKey::from_cursor(&cursor, &written, direction)?.0);
     let mut first = StepRequest { id, query, order_by, order, fields, after, ..Default::default() };
     let table = table?;
@@ -103,11 +121,14 @@ async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<Mer
     first.part = part;
     if offset > 0 {
         // The skipped records may take up gigabytes, so only their keys are read to find where the page starts.
-        let mut skipped = merge::run(cx, StepRequest { keys_only: true, ..first.clone() }, &bindings, offset).await?;
-        let Some((last, _)) = skipped.beyond.and(skipped.hits.pop_last()) else { return Ok(Merged::default()) };
+        let mut skipped = formats::run(cx, StepRequest { keys_only: true, ..first.clone() }, &bindings, offset).await?;
+        let Some((last, _)) = skipped.beyond.take().and(skipped.hits.pop_last()) else {
+            skipped.hits.clear();
+            return Ok(skipped);
+        };
         first.after = last;
     }
-    merge::run(cx, first, &bindings, limit).await
+    formats::run(cx, first, &bindings, limit).await
 }
 
 /// Reads one record of a standalone table for an end user. The table's first part applies the read rule that it stores,
@@ -136,17 +157,25 @@ pub async fn count(cx: Cx, req: CountRequest) -> Result<CountResponse> {
 }
 
 pub async fn count_v2(cx: Cx, req: CountV2Request) -> Result<CountResponse> {
+    count_v2_as(&cx, None, req).await
+}
+
+pub async fn count_v2_as(cx: &Cx, user: Option<&EndUser>, req: CountV2Request) -> Result<CountResponse> {
+    let CountV2Request { table, query, params } = req;
+    Ok(CountResponse { count: count_as(cx, user, CountV3Request { table, query, params }).await?.count })
+}
+
+pub async fn count_v3(cx: Cx, req: CountV3Request) -> Result<CountV3Response> {
     count_as(&cx, None, req).await
 }
 
-pub async fn user_count(cx: Cx, user: EndUser, req: CountV2Request) -> Result<CountResponse> {
+pub async fn user_count(cx: Cx, user: EndUser, req: CountV3Request) -> Result<CountV3Response> {
     count_as(&cx, Some(&user), req).await
 }
 
-async fn count_as(cx: &Cx, user: Option<&EndUser>, req: CountV2Request) -> Result<CountResponse> {
-    let kind = Kind::of(&req.table);
-    let totals = totals(cx, user, req.table, req.query, req.params, String::new()).await;
-    Ok(CountResponse { count: kind.if_there(totals)?.unwrap_or_default().count })
+async fn count_as(cx: &Cx, user: Option<&EndUser>, req: CountV3Request) -> Result<CountV3Response> {
+    let found = totals(cx, user, req.table, req.params, StepRequest { query: req.query, ..Default::default() }).await?;
+    Ok(CountV3Response { count: found.totals.count, warnings: found.warnings })
 }
 
 pub async fn aggregate(cx: Cx, req: AggregateRequest) -> Result<AggregateResponse> {
@@ -159,29 +188,33 @@ pub async fn aggregate_v2(cx: Cx, req: AggregateV2Request) -> Result<AggregateRe
 }
 
 pub async fn aggregate_as(cx: &Cx, user: Option<&EndUser>, req: AggregateV2Request) -> Result<AggregateResponse> {
-    let field = field::canonical_path(&req.field)?;
-    check_supported(cx, &field)?;
-    let kind = Kind::of(&req.table);
-    let totals = kind.if_there(totals(cx, user, req.table, req.query, req.params, field).await)?.unwrap_or_default();
-    groups::check_sum(&totals).map(|()| totals)
+    let first = StepRequest { query: req.query, total_of: field::canonical_path(&req.field)?, ..Default::default() };
+    Ok(totals(cx, user, req.table, req.params, first).await?.totals)
 }
 
-async fn totals(
+/// Computes the totals and groups that `first` asks for.
+pub async fn totals(
     cx: &Cx,
     user: Option<&EndUser>,
     table: String,
-    query: String,
     params: JsonObject,
-    total_of: String,
-) -> Result<AggregateResponse> {
-    rules::check_asked(cx, "", &query, &params.0, user)?;
-    let (part, bindings) = bind(cx, user, Target::resolve(cx, table)?, params).await?;
-    if total_of.is_empty() && query.trim().is_empty() && rules::reads_all(bindings.reader.as_ref())? {
-        let count = call(cx, LookRequest { part }).await?.table.count;
-        return Ok(AggregateResponse { count, ..Default::default() });
-    }
-    let first = StepRequest { part, query, total_of, ..Default::default() };
-    Ok(merge::run(cx, first, &bindings, 0).await?.totals)
+    first: StepRequest,
+) -> Result<Merged> {
+    check_supported(cx, &first.total_of)?;
+    rules::check_asked(cx, &table, "", &first.query, &params.0, user)?;
+    let kind = Kind::of(&table);
+    let run = async {
+        let (part, bindings) = bind(cx, user, Target::resolve(cx, table)?, params).await?;
+        let counts_all = first.total_of.is_empty() && first.fields.is_empty() && first.query.trim().is_empty();
+        if counts_all && rules::reads_all(bindings.reader.as_ref())? {
+            let mut found = Merged::default();
+            found.totals.count = call(cx, LookRequest { part }).await?.table.count;
+            return Ok(found);
+        }
+        formats::run(cx, StepRequest { part, ..first }, &bindings, 0).await
+    };
+    let found = kind.if_there(run.await)?.unwrap_or_default();
+    groups::check_sum(&found.totals).map(|()| found)
 }
 
 pub async fn describe_table(cx: Cx, req: DescribeTableRequest) -> Result<DescribeTableResponse> {

@@ -2,12 +2,11 @@
 //! [text](crate::service::record::text), and whose planner may use the table's
 //! [search index](crate::service::index::postings).
 
-use super::reads;
+use super::{formats, reads};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, hide_table};
 use crate::service::database::routing;
 use crate::service::index::postings;
-use crate::service::query::merge;
 use crate::service::query::page::page_size;
 use crate::service::record::field;
 use crate::service::record::text::Wanted;
@@ -44,7 +43,7 @@ pub async fn user_search(cx: Cx, user: EndUser, req: SearchRequest) -> Result<Se
 async fn search_as(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result<SearchResponse> {
     let SearchRequest { table, text, query, params, limit, cursor, fields } = req;
     let (limit, fields) = (page_size(0, limit)?, field::outermost_paths(&fields)?);
-    rules::check_asked(cx, "", &query, &params.0, user)?;
+    rules::check_asked(cx, &table, "", &query, &params.0, user)?;
     let after = Bytes(SortKey::from_cursor(&cursor, &text, Direction::Descending)?.0);
     let table = Target::resolve(cx, table)?;
     let (kind, part) = (table.kind, table.find(cx).await?);
@@ -62,7 +61,7 @@ async fn search_as(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Resul
     }
     let order = "desc".into();
     let first = StepRequest { part, query, order_by: search, order, fields, after, ..Default::default() };
-    let found = merge::run(cx, first, &bindings, limit).await?;
+    let found = formats::run(cx, first, &bindings, limit).await?;
     let ReadResponse { records, versions, cursor } = reads::shown(&found, &bindings.text, Direction::Descending)?;
-    Ok(SearchResponse { records, versions, total: found.totals.count, cursor })
+    Ok(SearchResponse { records, versions, total: found.totals.count, cursor, warnings: found.warnings })
 }

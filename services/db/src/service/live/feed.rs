@@ -3,7 +3,7 @@
 
 use crate::api::{inner::*, *};
 use crate::service::access::rules;
-use crate::service::query::{self, ALWAYS, Query};
+use crate::service::query::{self, ALWAYS, Query, related};
 use crate::service::record::stored::Record;
 use crate::service::table::head::{self, TableState};
 use crate::service::table::history::{self, PAST};
@@ -42,9 +42,9 @@ pub fn effects(view: &View, req: EffectsRequest) -> Result<Effects> {
     Ok(Effects { effects: examine(view, &req.filter, conditions(&req.filter)?, &req.changes)? })
 }
 
-/// Returns whether this filter needs the content of records, and not only the change log.
-pub fn needs_records(filter: &Filter) -> Result<bool> {
-    Ok(filter.records || rules::condition("", &filter.query, &filter.bindings)? != ALWAYS)
+/// Returns whether an ordinary token's filter needs the content of records, and not only the change log.
+pub fn needs_records(filter: &Filter) -> bool {
+    filter.records || !filter.query.trim().is_empty()
 }
 
 /// Returns the query together with the rule, and the rule alone, for a standalone table.
@@ -122,7 +122,7 @@ impl Examiner<'_> {
     fn test(&self, condition: &Query, record: &Record) -> Result<bool> {
         let document = record.document()?;
         self.charge(query::cost(condition, &document, record.json.len()));
-        Ok(query::matches(condition, &document))
+        related::matches(self.view, condition, &document)
     }
 
     fn charge(&self, bytes: usize) {

@@ -12,8 +12,12 @@
 //!
 //! In a database, what a watcher may read also depends on lookups. Its `table_id` is therefore the digest of its
 //! [`Access`]. When that changes, the stream starts again with `truncate` and the records that are visible now.
+//!
+//! The change log says nothing about related records or the time. If the query or the rule depends on them, the watcher
+//! instead remembers what its client [holds](Held), runs the query again after each change, and sends the difference.
 
 use super::feed;
+use super::held::{self, Held};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, hide_table};
 use crate::service::query::merge;
@@ -26,6 +30,7 @@ use sdk::prelude::*;
 use sdk::{Closed, EndUser};
 use service_support_common::inner::{as_own, call};
 use service_support_common::test_limits::Limit;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// The existing records are read in pages of this size. Tests use a small size, so that a few records fill several
@@ -35,6 +40,19 @@ const PAGE_ROWS: Limit<i32> = Limit { normal: 1000, in_tests: 3 };
 pub const SYNC_AFTER: i64 = 100;
 /// How long one wait for changes lasts.
 const WAIT: Duration = Duration::from_secs(10);
+/// How often a query that uses `$now` runs again.
+const TICK: Duration = Duration::from_secs(1);
+/// A query that runs again first pauses this long for each row that it examined, but no longer than [`WAIT`].
+const PAUSE_PER_ROW: Duration = Duration::from_micros(100);
+
+/// What a run of the query sends.
+#[derive(Clone, Copy, PartialEq)]
+enum Sends {
+    Nothing,
+    Existing,
+    /// The differences, as changes with this version.
+    Changes(i64),
+}
 
 /// The reason why a watcher stops following a table.
 enum Stop {
@@ -73,6 +91,10 @@ struct Watcher {
     sent: i64,
     /// When the table is next asked to keep its history.
     renew_at: Time,
+    /// The digest of the [`Access`] under which the query is run again and again, once that has begun.
+    rerun_under: Option<String>,
+    /// The warnings for the next item.
+    warnings: Vec<String>,
 }
 
 pub async fn watch(cx: Cx, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
@@ -84,12 +106,25 @@ pub async fn user_watch(cx: Cx, user: EndUser, req: WatchV2Request, out: Sink<Ch
 }
 
 async fn watch_as(cx: Cx, user: Option<EndUser>, req: WatchV2Request, out: Sink<ChangeV2>) -> Result<()> {
-    rules::check_asked(&cx, "", &req.query, &req.params.0, user.as_ref())?;
+    rules::check_asked(&cx, &req.table, "", &req.query, &req.params.0, user.as_ref())?;
     let (position, sent, renew_at) = ((req.after > 0).then_some(req.after), req.after, cx.node_context().now());
     let (table, table_id) = (String::new(), String::new());
     let target = Target::resolve(&cx, req.table.clone())?;
-    let mut watcher =
-        Watcher { cx, out, req, user, target, table, table_id, is_outdated: false, position, sent, renew_at };
+    let mut watcher = Watcher {
+        cx,
+        out,
+        req,
+        user,
+        target,
+        table,
+        table_id,
+        is_outdated: false,
+        position,
+        sent,
+        renew_at,
+        rerun_under: None,
+        warnings: vec![],
+    };
     match watcher.run().await {
         Err(Stop::Failed(error)) => Err(error),
         Ok(()) | Err(Stop::Closed) => Ok(()),
@@ -136,7 +171,7 @@ impl Watcher {
         let is_other_table = self.table.is_empty() || !["", self.table.as_str()].contains(&self.req.table_id.as_str());
         if is_other_table && self.position.take().is_some() && !self.req.existing {
             // To an end user, a table without a read rule must look like a table that does not exist.
-            self.filter().await?;
+            self.filter(None).await?;
             return Err(CHANGES_GONE
                 .because("after: this version belongs to a table that no longer has this name")
                 .into());
@@ -155,13 +190,21 @@ impl Watcher {
         Ok(())
     }
 
-    /// Returns the filter under the table's current read rule.
-    async fn filter(&mut self) -> Result<Filter> {
+    fn access_request(&self) -> AccessRequest {
+        let (query, params) = (self.req.query.clone(), self.req.params.clone());
+        AccessRequest {
+            table: self.table.clone(),
+            reader: self.user.as_ref().map(rules::database_reader),
+            query,
+            params,
+        }
+    }
+
+    /// Returns the filter under the table's current read rule. `access` is absent for a standalone table.
+    async fn filter(&mut self, access: Option<Access>) -> Result<Filter> {
         let mut bindings = Bindings::default().params(self.req.params.clone());
-        let opened = if self.target.kind == Kind::Database {
+        let opened = if let Some(Access { version, digest, .. }) = access {
             bindings.reader = self.user.as_ref().map(rules::database_reader);
-            let request = AccessRequest { table: self.table.clone(), reader: bindings.reader.clone() };
-            let Access { version, digest } = call(&self.cx, request).await?;
             self.adopt(&digest)?;
             bindings.access = digest;
             version
@@ -200,8 +243,18 @@ impl Watcher {
 
     /// Follows the table for as long as its read rule stays the same.
     async fn follow(&mut self) -> Result<(), Stop> {
-        let filter = self.filter().await?;
-        let needs_history = self.user.is_none() && feed::needs_records(&filter)?;
+        let mut access = match self.target.kind {
+            Kind::Database => Some(call(&self.cx, self.access_request()).await?),
+            Kind::Standalone => None,
+        };
+        if let Some(access) = access.as_ref().filter(|_| self.table_id.is_empty()) {
+            self.warnings = access.warnings.clone();
+        }
+        if let Some(access) = access.take_if(|access| self.rerun_under.is_some() || !access.related.is_empty()) {
+            return self.rerun(access).await;
+        }
+        let filter = self.filter(access).await?;
+        let needs_history = self.user.is_none() && feed::needs_records(&filter);
         let reads_all = rules::reads_all(filter.bindings.reader.as_ref())?;
         self.retain_if(needs_history).await;
         if self.position.is_none() {
@@ -230,6 +283,87 @@ impl Watcher {
             let next = self.cx.follow_for(request.clone(), &nothing, WAIT);
             feed = self.out.unless_closed(next).await??.unwrap_or_default();
         }
+    }
+
+    /// Runs the query after each change of what it depends on, for as long as the caller's access stays the same.
+    async fn rerun(&mut self, mut access: Access) -> Result<(), Stop> {
+        let earlier = self.rerun_under.replace(access.digest.clone());
+        if self.user.is_none() && earlier.is_some_and(|earlier| earlier != access.digest) {
+            return Err(NO_TABLE.because("the table was dropped").into());
+        }
+        let request = self.access_request();
+        let bindings = Bindings::default().params(request.params.clone()).reader(request.reader.clone());
+        let bindings = bindings.access(access.digest.clone());
+        let mut held = self.first_result(&access, &bindings).await?;
+        self.out.live();
+        loop {
+            let next = self.cx.follow_for(request.clone(), &access, if access.uses_time { TICK } else { WAIT });
+            let Some(next) = self.out.unless_closed(next).await?? else { continue };
+            access = next;
+            let examined = self.run_query(&mut held, &bindings, Sends::Changes(access.version)).await?;
+            // tidy: sleep because a large query on a busy table would otherwise run without a break
+            self.out.unless_closed(self.cx.sleep((PAUSE_PER_ROW * examined).min(WAIT))).await?;
+        }
+    }
+
+    /// Returns the query's result, and sends it unless the client holds it or does not want it.
+    async fn first_result(&mut self, access: &Access, bindings: &Bindings) -> Result<Held, Stop> {
+        let is_opening = std::mem::replace(&mut self.table_id, access.digest.clone()).is_empty();
+        let (mut held, resumes) = (Held::new(&access.digest), is_opening && self.req.after > 0);
+        if resumes {
+            self.run_query(&mut held, bindings, Sends::Nothing).await?;
+            if held.table_id() == self.req.table_id {
+                return Ok(held);
+            }
+            if !self.req.existing {
+                return Err(CHANGES_GONE.because("after: the result has changed since this version").into());
+            }
+            held = Held::new(&access.digest);
+        }
+        let sends = if is_opening && !self.req.existing { Sends::Nothing } else { Sends::Existing };
+        self.run_query(&mut held, bindings, sends).await?;
+        self.table_id = held.table_id();
+        self.mark(access.version, "sync").await.map(|()| held)
+    }
+
+    /// Brings `held` up to date, and returns the number of rows that it examined.
+    async fn run_query(&mut self, held: &mut Held, bindings: &Bindings, sends: Sends) -> Result<u32, Stop> {
+        let (position, keys_only) = match sends {
+            Sends::Changes(version) => (version, !self.req.records && !self.req.existing),
+            _ => (0, sends == Sends::Nothing),
+        };
+        let (part, query) = (self.table.clone(), self.req.query.clone());
+        let mut step = StepRequest { part, query, keys_only, ..Default::default() };
+        let (mut found, mut examined) = (BTreeSet::new(), 0_u32);
+        loop {
+            let page = merge::run(&self.cx, step.clone(), bindings, PAGE_ROWS.get()).await?;
+            examined = examined.saturating_add(page.plan.examined as u32);
+            held::check_size(found.len() + page.hits.len())?;
+            if sends == Sends::Existing && found.is_empty() {
+                self.mark(0, "truncate").await?;
+            }
+            for (key, Hit { id, version, json, .. }) in page.hits {
+                if let Some(op) = held.put(&id, version).filter(|_| sends != Sends::Nothing) {
+                    let mut item = ChangeV2::default().version(position).op(op.into()).id(id.clone());
+                    if !keys_only {
+                        item = item.record(JsonObject(stored::object(&json)?)).record_version(version);
+                    }
+                    self.table_id = held.table_id();
+                    self.send(item).await?;
+                }
+                found.insert(id);
+                step.after = key;
+            }
+            if page.beyond.is_none() {
+                break;
+            }
+        }
+        for id in held.others(&found) {
+            held.remove(&id);
+            self.table_id = held.table_id();
+            self.send(ChangeV2::default().version(position).op("delete".into()).id(id)).await?;
+        }
+        Ok(examined)
     }
 
     async fn retain_if(&mut self, needs_history: bool) {
@@ -307,6 +441,7 @@ impl Watcher {
 
     async fn send(&mut self, item: ChangeV2) -> Result<(), Stop> {
         self.sent = item.version;
+        let item = item.warnings(std::mem::take(&mut self.warnings));
         Ok(self.out.send(item.table_id(self.table_id.clone())).await?)
     }
 }

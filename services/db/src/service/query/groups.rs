@@ -1,11 +1,10 @@
 //! The totals of `Aggregate` for each combination of the values of some fields.
 //!
 //! A step that computes totals groups the records by the `fields` of its request. It returns each group as a hit, whose
-//! key is the sort key of the group's values.
+//! key is the sort key of the group's values. Without such fields, one group carries the first and the last text.
 
 use super::step::add;
 use crate::api::{inner::*, *};
-use crate::service::record::document::Document;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
@@ -28,15 +27,35 @@ pub struct Totals {
     pub values: Vec<Value>,
     pub records: i32,
     pub numbers: AggregateResponse,
+    #[serde(default)]
+    pub texts: Texts,
+}
+
+/// The first and the last of some texts.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct Texts(pub Option<(String, String)>);
+
+impl Texts {
+    pub fn add(&mut self, text: &str) {
+        let text = &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
+        let (min, max) = self.0.get_or_insert_with(|| (text.into(), text.into()));
+        if text < min.as_str() {
+            *min = text.into();
+        } else if text > max.as_str() {
+            *max = text.into();
+        }
+    }
+
+    pub fn merge(&mut self, more: &Texts) {
+        more.0.iter().flat_map(|(min, max)| [min, max]).for_each(|text| self.add(text));
+    }
 }
 
 impl Groups {
-    /// Adds a record and the totals of its numbers. A missing value counts as null.
-    pub fn add_record(&mut self, group_by: &[String], document: &Document, numbers: &AggregateResponse) -> Result<()> {
-        let value = |field: &String| document.value(field).map_or(Value::Null, |value| value.into_owned());
-        let values: Vec<_> = group_by.iter().map(value).collect();
+    /// Adds a record that has these values in the fields to group by.
+    pub fn add_record(&mut self, values: Vec<Value>, numbers: AggregateResponse, texts: Texts) -> Result<()> {
         let key = SortKey(values.iter().flat_map(|value| SortKey::of(Some(value)).0).collect());
-        self.add(key, Totals { values, records: 1, numbers: numbers.clone() })
+        self.add(key, Totals { values, records: 1, numbers, texts })
     }
 
     /// Adds a group that a step has returned.
@@ -50,6 +69,7 @@ impl Groups {
             Entry::Occupied(mut known) => {
                 known.get_mut().records += more.records;
                 add(&mut known.get_mut().numbers, &more.numbers);
+                known.get_mut().texts.merge(&more.texts);
             }
             Entry::Vacant(new) => {
                 self.values_bytes += more.values.iter().map(|value| value.to_string().len()).sum::<usize>();

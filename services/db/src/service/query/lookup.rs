@@ -2,6 +2,7 @@
 //! `members.team where user == $user`. [Rules](super::rule) test whether a value is among them.
 
 use super::find::{self, Budget};
+use super::related::{Operand, Related, Relations};
 use super::rule::{self, Keys, User};
 use super::{Comparison, NOBODY, Query, Test, plan};
 use crate::api::{BAD_QUERY, LOOKUP_TOO_LARGE, LOOKUP_VALUES_MAX, NEEDS_INDEX};
@@ -9,7 +10,6 @@ use crate::service::index::definition;
 use crate::service::query;
 use crate::service::record::field;
 use crate::service::record::keys::KEYS_MAX;
-use crate::service::table::part::Part;
 use sdk::{Read, Result};
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
@@ -32,6 +32,8 @@ pub struct Lookup {
     pub field: String,
     /// The text of the condition.
     condition: String,
+    /// The references of the table, and each `table.field` that refers to it.
+    pub links: Vec<String>,
 }
 
 impl Lookup {
@@ -48,7 +50,7 @@ impl Lookup {
         let indent = " ".repeat(text.trim_end().chars().count() - rest.chars().count());
         let condition = if has_condition { indent + rest } else { "true".into() };
         rule::parse(&condition, &User::default(), &[])?;
-        Ok(Lookup { table: table.into(), field, condition })
+        Ok(Lookup { table: table.into(), field, condition, links: vec![] })
     }
 
     /// Returns the name of the index that the lookup needs. The index has the fields that the condition restricts to
@@ -65,31 +67,60 @@ impl Lookup {
             }
             let has_items = |key: &String| key.starts_with("items(");
             let fits = fields.len() < KEYS_MAX - 1 && !(has_items(&key) && fields.iter().any(has_items));
-            if fits && !fields.contains(&key) {
+            if fits && !fields.contains(&key) && !self.follows_link(&key) {
                 fields.push(key);
             }
         }
-        if self.field != "id" && !fields.contains(&self.field) {
+        if self.field != "id" && !fields.contains(&self.field) && !self.follows_link(&self.field) {
             fields.push(self.field.clone());
         }
         // If the whole name would be too long, the leading fields still help.
         (1..=fields.len()).rev().find_map(|count| definition::name(&fields[..count], false).ok())
     }
 
+    /// Whether an index key has a path that leads to other records, which no index of this table can serve.
+    fn follows_link(&self, key: &str) -> bool {
+        let path = field::path_of(key.strip_prefix("items(").and_then(|rest| rest.strip_suffix(')')).unwrap_or(key));
+        self.links.iter().any(|link| path.strip_prefix(link.as_str()).is_some_and(|rest| rest.starts_with('.')))
+    }
+
+    /// Returns the condition, which is not simplified, and whether the user has every attribute (id or email address)
+    /// that it uses.
+    pub fn condition_for(&self, user: &User) -> Result<(Query, bool)> {
+        let condition = rule::parse(&self.condition, user, &[])?;
+        let is_known = !query::depends_on_nobody(&condition);
+        Ok((condition, is_known))
+    }
+}
+
+/// A lookup for one user, with its paths resolved.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Resolved {
+    /// The table and the field, for messages.
+    pub name: String,
+    pub table: String,
+    pub field: Operand,
+    pub condition: Query,
+    /// Whether the user has every attribute that the condition uses.
+    pub is_known: bool,
+}
+
+impl Resolved {
     /// Returns the distinct values, sorted. They include null if the condition uses a user id or email address that the
     /// caller does not have.
-    pub fn values(&self, rows: &impl Read, part: &Part, user: &User) -> Result<Vec<Value>> {
-        let (condition, is_known) = self.condition_for(user)?;
-        let (mut values, mut budget) = (BTreeMap::new(), LISTING);
-        let listed = find::each(rows, part, &condition, EXPECTED_VALUES, &mut budget, &mut |_, document| {
-            if let Some(value) = document.value(&self.field).filter(|value| is_scalar(value) && !value.is_null()) {
-                values.insert(SortKey::of(Some(&value)), value.into_owned());
-            }
-            if values.len() > LOOKUP_VALUES_MAX { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    pub fn values(&self, rows: &impl Read) -> Result<Vec<Value>> {
+        let (relations, mut values, mut read) = (Relations::new(rows, LISTING), BTreeMap::new(), Ok(()));
+        let (rows, part) = relations.table(&self.table)?;
+        let listed = find::each(&rows, &part, &self.condition, EXPECTED_VALUES, &mut { LISTING }, &mut |_, record| {
+            read = relations.value(&self.field, record.object()).map(|value| {
+                let value = value.filter(|value| is_scalar(value) && !value.is_null());
+                values.extend(value.map(|value| (SortKey::of(Some(&value)), value)));
+            });
+            let is_done = read.is_err() || values.len() > LOOKUP_VALUES_MAX;
+            if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
-        let too_large =
-            |why: String| LOOKUP_TOO_LARGE.because(format!("the lookup of {}.{} {why}", self.table, self.field));
-        match listed {
+        let too_large = |why: String| LOOKUP_TOO_LARGE.because(format!("the lookup of {} {why}", self.name));
+        match listed.and(read) {
             Err(error) if error.is(&NEEDS_INDEX) => {
                 Err(too_large(format!("reads more than {} records or {} MiB", LISTING.rows, LISTING.bytes >> 20)))
             }
@@ -97,26 +128,33 @@ impl Lookup {
             Ok(()) if values.len() > LOOKUP_VALUES_MAX => {
                 Err(too_large(format!("has more than {LOOKUP_VALUES_MAX} values")))
             }
-            Ok(()) => Ok((!is_known).then_some(Value::Null).into_iter().chain(values.into_values()).collect()),
+            Ok(()) => Ok((!self.is_known).then_some(Value::Null).into_iter().chain(values.into_values()).collect()),
         }
     }
 
-    /// Returns whether `value` is among the [`values`](Self::values), however many there are.
-    pub fn has(&self, rows: &impl Read, part: &Part, user: &User, value: &Value, budget: &mut Budget) -> Result<bool> {
-        let (condition, is_known) = self.condition_for(user)?;
-        if value.is_null() || !is_scalar(value) || condition == query::NEVER {
-            return Ok(value.is_null() && !is_known);
+    /// Returns whether a record gives the lookup this value, however many values it has.
+    pub fn has(&self, relations: &Relations, value: &Value) -> Result<bool> {
+        if value.is_null() || !is_scalar(value) || self.condition == query::NEVER {
+            return Ok(false);
         }
-        let test = Test::Among(keys(std::slice::from_ref(value)));
-        let own = Expr::Is(Comparison { field: self.field.clone(), test, is_strict: true });
-        Ok(!find::records(rows, part, &Expr::All(vec![condition, own]), 1, budget)?.is_empty())
+        let query = Expr::All(vec![self.condition.clone(), equals(&self.field, value)]);
+        Ok(find::count(relations, &self.table, &query, 1)? > 0)
     }
 
-    /// Returns the simplified condition, and whether the user has every attribute (id or email address) that it uses.
-    fn condition_for(&self, user: &User) -> Result<(Query, bool)> {
-        let condition = rule::parse(&self.condition, user, &[])?;
-        let is_known = !query::depends_on_nobody(&condition);
-        Ok((query::simplify(condition), is_known))
+    /// Returns the result of `value in $lookup`, given that of [`has`](Self::has).
+    pub fn answer(&self, value: &Value, is_found: bool) -> Option<bool> {
+        (is_found || (self.is_known && is_scalar(value) && !value.is_null())).then_some(is_found)
+    }
+}
+
+fn equals(field: &Operand, value: &Value) -> Query {
+    match field {
+        Operand::Field(field) => {
+            let test = Test::Among(keys(std::slice::from_ref(value)));
+            Expr::Is(Comparison { field: field.clone(), test, is_strict: true })
+        }
+        Operand::Parent(link, inner) => Related::Parent(link.clone(), equals(inner, value)).into_query(),
+        Operand::Value(_) | Operand::Count(..) => query::NEVER,
     }
 }
 

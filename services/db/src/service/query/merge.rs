@@ -5,12 +5,15 @@ use super::Query;
 use super::find::Budget;
 use super::groups::Groups;
 use super::plan::split_id;
+use super::related::Derived;
 use super::step::{self, add};
 use crate::api::{inner::*, *};
 use crate::service::index::arrays::Extra;
+use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;
+use sdk::Format;
 use sdk::prelude::*;
-use service_support_common::inner::as_own;
+use service_support_common::inner::{as_own, call};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -26,6 +29,7 @@ pub struct Merged {
     pub totals: AggregateResponse,
     pub groups: Groups,
     pub plan: ExplainResponse,
+    pub warnings: Vec<String>,
     /// The examined rows that count towards the table's `scan_rows`.
     charged: i64,
     bytes: usize,
@@ -36,11 +40,16 @@ pub struct Merged {
 pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -> Result<Merged> {
     // Ask for one extra match, which shows whether there is another page.
     let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
-    let head = steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0);
+    let (head, warnings) = if Kind::of(&first.part) == Kind::Database && cx.is_active(Format::V6) {
+        let checked = call(cx, CheckedStepRequest { step: first.clone(), bindings: bindings.clone() }).await?;
+        (checked.stepped, checked.warnings)
+    } else {
+        (steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0), vec![])
+    };
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
-    let (mut merged, budget) = (Merged { plan, ..Default::default() }, head.scan_rows);
+    let (mut merged, budget) = (Merged { plan, warnings, ..Default::default() }, head.scan_rows);
     waiting.extend(merged.take(first, head, limit)?);
     while merged.charged <= budget {
         if waiting.is_empty() {
@@ -64,14 +73,15 @@ pub fn here(
     rows: &impl Read,
     part: &Part,
     first: StepRequest,
-    query: &Query,
+    wanted: (&Query, &Derived),
     limit: i32,
     budget: &mut Budget,
 ) -> Result<Merged> {
     let mut waiting = vec![StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first }];
-    let mut merged = Merged::default();
+    // Each step gets the same budget for related records, because its plan depends on that.
+    let (mut merged, related) = (Merged::default(), *budget);
     while let Some(request) = waiting.pop() {
-        let (answer, bytes) = step::measured(rows, part, &request, query, "")?;
+        let (answer, bytes) = step::measured(rows, part, &request, wanted, "", related)?;
         budget.spend(answer.plan.examined as usize, bytes)?;
         waiting.extend(merged.take(request, answer, limit)?);
     }

@@ -11,22 +11,28 @@ pub mod find;
 pub mod groups;
 pub mod lookup;
 pub mod merge;
+mod narrow;
 pub mod order;
 pub mod page;
 pub mod plan;
 mod ranges;
+pub mod related;
 pub mod rule;
 pub mod step;
+pub mod terms;
 mod values;
 pub mod walk;
 
 use super::record::document::{Document, Object};
 use super::record::field;
+use related::Related;
 use rule::Keys;
 use sdk::Result;
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, compare_numbers};
 use service_support_query::syntax::{self, Expr, Mixing, Operator, Params, Parsed, Side, is_scalar, sign, stop, word};
+use std::sync::Arc;
+use terms::Term;
 use winnow::ascii::multispace0;
 use winnow::combinator::{opt, preceded};
 use winnow::prelude::*;
@@ -35,7 +41,7 @@ use wire::error::reasons::UPGRADE_PENDING;
 use wire::exact;
 
 /// The maximum number of values in a list that is passed as a parameter.
-const LIST_MAX: usize = 2000;
+pub const LIST_MAX: usize = 2000;
 
 /// The value of `$user` for a caller who is not signed in. [`simplify`] removes every comparison with it.
 const NOBODY: &str = "\0nobody";
@@ -69,6 +75,10 @@ pub enum Test {
     Lookup(String, Option<Value>),
     /// The field is among the values of a lookup.
     Among(Keys),
+    /// Two [terms] are compared. The result is unknown until they are resolved.
+    Terms(Box<[Term; 2]>, Operator),
+    /// A test that only [`related::Relations`] can evaluate. Elsewhere its result is unknown.
+    Related(Arc<Related>),
 }
 
 /// Parses the condition of a request. An `id` takes precedence over the `query`.
@@ -89,15 +99,24 @@ pub fn parse_as(user: &str, query: &str, params: &Params) -> Result<Query> {
 /// Like [`parse_as`], but keeps the subexpressions that cannot affect this user. [`simplify`] the result before
 /// evaluating it.
 pub fn parse_unsimplified(user: &str, query: &str, params: &Params) -> Result<Query> {
+    syntax::parse_with_any(query, &with_user(params, user), Mixing::AndFirst, user_comparison, Some(field::parse_path))
+}
+
+fn with_user(params: &Params, user: &str) -> Params {
     let mut params = params.clone();
     params.insert("user".into(), if user.is_empty() { NOBODY } else { user }.into());
-    syntax::parse_with_any(query, &params, Mixing::AndFirst, user_comparison, Some(field::parse_path))
+    params
+}
+
+/// Returns the error for something that needs a format which is not active yet.
+pub fn pending(what: &str, format: u8) -> sdk::Error {
+    UPGRADE_PENDING.refuse(format!("{what} needs format {format}, which becomes active once every node is upgraded"))
 }
 
 /// Refuses a query that uses an addition of format 5 unless that format is active, because older nodes cannot parse it.
 pub fn check_supported(query: &Query, has_format_5: bool) -> Result<()> {
     if !has_format_5 && query.contains(&|part| matches!(part, Expr::Is(is) if field::lower_path(&is.field).is_some())) {
-        return Err(UPGRADE_PENDING.refuse("lower() needs format 5, which becomes active once every node is upgraded"));
+        return Err(pending("lower()", 5));
     }
     query.check_supported(has_format_5)
 }
@@ -174,7 +193,8 @@ fn names_nobody(test: &Test) -> bool {
         Test::In(values) => values.iter().any(|value| value == NOBODY),
         Test::Beside(_, value) | Test::Contains(value) => value == NOBODY,
         Test::StartsWith(start) => start == NOBODY,
-        Test::Exists | Test::Lookup(..) | Test::Among(_) => false,
+        Test::Terms(terms, _) => terms.iter().any(|term| matches!(term, Term::Count(_, of) if depends_on_nobody(of))),
+        Test::Exists | Test::Lookup(..) | Test::Among(_) | Test::Related(_) => false,
     }
 }
 
@@ -300,14 +320,19 @@ pub fn matches(query: &Query, document: &Document) -> bool {
 
 /// Evaluates a query. `None` is "unknown", which does not match, and stays unknown under `not`.
 pub fn holds(query: &Query, document: &Document) -> Option<bool> {
-    holds_in(query, document.object())
+    holds_in(query, document.object(), &|_, _, _| None)
 }
 
-fn holds_in(query: &Query, object: Object) -> Option<bool> {
+/// Evaluates a test that needs other records, given the field of its comparison.
+type TestRelated<'a> = &'a dyn Fn(&str, &Related, Object) -> Option<bool>;
+
+fn holds_in(query: &Query, object: Object, related: TestRelated) -> Option<bool> {
+    let holds_in = |query: &Query, object: Object| holds_in(query, object, related);
     match query {
         Expr::All(parts) => any(parts.iter().map(|part| holds_in(part, object).map(|yes| !yes))).map(|yes| !yes),
         Expr::Any(parts) => any(parts.iter().map(|part| holds_in(part, object))),
         Expr::Not(inner) => holds_in(inner, object).map(|yes| !yes),
+        Expr::Is(Comparison { field, test: Test::Related(test), .. }) => related(field, test, object),
         Expr::Is(Comparison { field, is_strict: true, .. }) if object.passes_through_array(field) => None,
         Expr::Is(Comparison { field, test, is_strict }) => match &object.values(field)[..] {
             [] => passes(test, &Value::Null, *is_strict),
@@ -344,6 +369,14 @@ fn is_among(keys: &Keys, value: &Value) -> Option<bool> {
     }
     let is_found = keys.contains(&SortKey::of(Some(value)));
     (is_found || !keys.first().is_some_and(SortKey::is_nothing)).then_some(is_found)
+}
+
+/// Compares two values without converting their types.
+fn compare(left: &Value, operator: Operator, right: Value) -> Option<bool> {
+    match operator {
+        Operator::Beside(side) => passes(&Test::Beside(side, right), left, true),
+        _ => passes(&Test::In(vec![right]), left, true).map(|is_equal| is_equal == (operator == Operator::Equal)),
+    }
 }
 
 fn passes(test: &Test, held: &Value, is_strict: bool) -> Option<bool> {

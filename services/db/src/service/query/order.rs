@@ -3,12 +3,17 @@
 //! Ties are sorted by id, in the direction of the last key. Steps receive an order whose last key ascends, together
 //! with a direction for the whole order. An order with one key is therefore encoded as in earlier releases, which
 //! allowed only one key.
+//!
+//! A *computed* key is one that no index can have: `count(path)`, `unaccent(path)`, or a key with `nulls first` or
+//! `nulls last`. The canonical form of the latter is `low(key)` or `high(key)`, after where its nulls belong.
 
 use crate::api::BAD_ORDER;
-use crate::service::record::document::Document;
+use crate::service::record::field;
 use crate::service::record::keys::{self, KEYS_MAX, Key};
 use sdk::Result;
+use serde_json::Value;
 use service_support_query::sort_key::{Direction, SortKey};
+use std::borrow::Cow;
 
 /// Converts the `order_by` and `order` of a request to the canonical form, in which the last key ascends.
 pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
@@ -16,7 +21,7 @@ pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
     let mut list = vec![];
     if !order_by.is_empty() {
         let invalid = |why: &str| BAD_ORDER.because(format!("invalid ordering: {order_by}{why}"));
-        list = keys::parse(order_by).ok().filter(|list| list.iter().all(|key| !key.has_items)).ok_or(invalid(""))?;
+        list = keys::items(order_by).map(parse_key).collect::<Option<_>>().ok_or_else(|| invalid(""))?;
         if list.len() > KEYS_MAX {
             return Err(invalid(&format!(" has more than {KEYS_MAX} keys")));
         }
@@ -25,8 +30,63 @@ pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
     Ok((keys::text(&list), if is_descending { "desc".into() } else { String::new() }))
 }
 
-/// Returns the position of a record in an order that has at least one key.
-pub fn position(order: &[Key], document: &Document, id: &str) -> SortKey {
-    let keys = order.iter().map(|key| document.key(&key.field).directed(key.direction()));
-    SortKey(keys.chain([SortKey::text(id)]).flat_map(|key| key.0).collect())
+fn parse_key(written: &str) -> Option<Key> {
+    let written = written.trim();
+    let nulls = |end: &str| keys::without(keys::without(written, end)?, " nulls");
+    let (first, last) = (nulls(" first"), nulls(" last"));
+    let key = Some(Key::split(first.or(last).unwrap_or(written))).filter(|key| !key.has_items)?;
+    let call = ["count", "unaccent"].into_iter().find_map(|name| Some((name, argument(&key.field, name)?)));
+    let mut field = match call {
+        Some((name, path)) => format!("{name}({})", field::canonical_path(path.trim()).ok()?),
+        None => field::canonical(&key.field).ok()?,
+    };
+    if first.or(last).is_some() {
+        field = format!("{}({field})", if last.is_some() == key.is_descending { "low" } else { "high" });
+    }
+    Some(Key { field, ..key })
+}
+
+/// Returns the argument if `field` is a call of the function `name`.
+pub fn argument<'a>(field: &'a str, name: &str) -> Option<&'a str> {
+    let (_, rest) = field.split_at_checked(name.len()).filter(|(start, _)| start.eq_ignore_ascii_case(name))?;
+    rest.strip_prefix('(')?.strip_suffix(')')
+}
+
+fn without_nulls(field: &str) -> &str {
+    argument(field, "low").or(argument(field, "high")).unwrap_or(field)
+}
+
+/// Returns the field or `count(path)` from whose value a key is made.
+pub fn source(key: &Key) -> &str {
+    let field = without_nulls(&key.field);
+    argument(field, "unaccent").unwrap_or(field)
+}
+
+pub fn is_count(key: &Key) -> bool {
+    argument(source(key), "count").is_some()
+}
+
+pub fn is_computed(key: &Key) -> bool {
+    source(key) != key.field || is_count(key)
+}
+
+/// Returns the position of a record in an order that has at least one key. `value` reads a key's [`source`].
+pub fn position<'a>(
+    order: &[Key],
+    id: &str,
+    value: impl Fn(&str) -> Result<Option<Cow<'a, Value>>>,
+) -> Result<SortKey> {
+    let mut position = SortKey::default();
+    for key in order {
+        let own = match value(source(key))?.as_deref() {
+            None if argument(&key.field, "low").is_some() => SortKey::of(Some(&Value::Null)),
+            Some(Value::Null) if argument(&key.field, "high").is_some() => SortKey::of(None),
+            Some(Value::String(text)) if argument(without_nulls(&key.field), "unaccent").is_some() => {
+                SortKey::text(&service_support_text::fold(&text[..text.floor_char_boundary(1024)]))
+            }
+            value => SortKey::of(value),
+        };
+        position.0.extend(own.directed(key.direction()).0);
+    }
+    Ok(position.then(&SortKey::text(id)))
 }

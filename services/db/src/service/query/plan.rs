@@ -228,8 +228,10 @@ fn by_creation(goal: &Goal, prefix: SortKey) -> Sequence {
 fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
     let index = ranges.index;
     // A rule's lookup can return a different number of values in the query's next step, and the plan's id must still
-    // mean the same plan. A query with a lookup therefore never counts as having a single value.
-    let has_lookup = |part: &Query| matches!(part, Expr::Is(Comparison { test: Test::Among(_), .. }));
+    // mean the same plan. A query with a lookup therefore never counts as having a single value. Neither does one
+    // with a test of related records, which may become such a list.
+    let has_lookup =
+        |part: &Query| matches!(part, Expr::Is(Comparison { test: Test::Among(_) | Test::Related(_), .. }));
     let is_one_value = ranges.points() == Some(1) && goal.search.is_none() && !goal.query.contains(&has_lookup);
     let run = ranges.runs(&[]).filter(|_| is_one_value && goal.order.is_none_or(<[Key]>::is_empty));
     let (spans, sequence) = match run.and_then(|mut runs| runs.pop()) {

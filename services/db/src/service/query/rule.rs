@@ -3,18 +3,18 @@
 //! Their comparisons are *strict*: a string never equals a number, `contains` takes only lists, and a path through an
 //! array is unknown outside `any(…)`.
 //!
-//! A parsed rule only names its lookups. A read [binds](bind) their values, and a write [probes](allows) them. A lookup
+//! A parsed rule only names its lookups. A read [binds](bind) their values, and a write probes them. A lookup
 //! that depends on something unknown about the caller has null among its values. As in SQL, a value that is not found
 //! is then unknown, so `not team in $banned` does not admit that caller.
 
+use super::terms::{self, Term};
 use super::{ALWAYS, Comparison, NEVER, NOBODY, Query, Test};
 use crate::service::query;
-use crate::service::record::document::{Document, Object};
 use crate::service::record::field;
 use sdk::Result;
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
-use service_support_query::syntax::{self, Expr, Mixing, Params, Parsed, is_scalar, stop, word};
+use service_support_query::syntax::{self, Expr, Mixing, Params, Parsed, stop, word};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -53,6 +53,9 @@ pub fn parse(text: &str, user: &User, lookups: &[&str]) -> Result<Query> {
 }
 
 fn comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
+    if let Some(compared) = terms::parse(input, params, comparison)? {
+        return Ok(compared);
+    }
     let start = *input;
     let subject = if word(input, "$user.email")? {
         Some(&params[OWN_ADDRESS])
@@ -123,6 +126,13 @@ fn replaced(query: Query, by: &mut dyn FnMut(Comparison) -> Query) -> Query {
         Expr::Any(parts) => Expr::Any(parts.into_iter().map(|part| replaced(part, by)).collect()),
         Expr::Not(inner) => Expr::Not(Box::new(replaced(*inner, by))),
         Expr::AnyItem(path, inner) => Expr::AnyItem(path, Box::new(replaced(*inner, by))),
+        Expr::Is(Comparison { field, test: Test::Terms(terms, operator), is_strict }) => {
+            let terms = (*terms).map(|term| match term {
+                Term::Count(path, inner) => Term::Count(path, replaced(inner, by)),
+                other => other,
+            });
+            Expr::Is(Comparison { field, test: Test::Terms(Box::new(terms), operator), is_strict })
+        }
         Expr::Is(comparison) => by(comparison),
     }
 }
@@ -133,6 +143,10 @@ pub fn lookups(query: &Query) -> BTreeSet<String> {
         Expr::All(parts) | Expr::Any(parts) => parts.iter().flat_map(lookups).collect(),
         Expr::Not(inner) | Expr::AnyItem(_, inner) => lookups(inner),
         Expr::Is(Comparison { test: Test::Lookup(name, _), .. }) => BTreeSet::from([name.clone()]),
+        Expr::Is(Comparison { test: Test::Terms(terms, _), .. }) => {
+            let of = |term: &Term| if let Term::Count(_, inner) = term { lookups(inner) } else { BTreeSet::new() };
+            terms.iter().flat_map(of).collect()
+        }
         Expr::Is(_) => BTreeSet::new(),
     }
 }
@@ -150,52 +164,26 @@ pub fn bind(query: Query, values: &mut dyn FnMut(&str) -> Result<Keys>) -> Resul
     let bound = lookups(&query).into_iter().map(named).collect::<Result<BTreeMap<_, _>>>()?;
     let mut convert = |comparison: Comparison| match &comparison.test {
         Test::Lookup(name, None) => Expr::Is(Comparison { test: Test::Among(bound[name].clone()), ..comparison }),
-        Test::Lookup(name, Some(value)) => match query::is_among(&bound[name], value).filter(|_| value != NOBODY) {
-            Some(true) => ALWAYS,
-            Some(false) => NEVER,
-            None => query::unknown(),
-        },
         _ => Expr::Is(comparison),
     };
-    Ok(query::simplify(replaced(query, &mut convert)))
+    bind_user(replaced(query, &mut convert), &mut |name, value| Ok(query::is_among(&bound[name], value)))
 }
 
-/// Returns whether a record matches a rule, without loading all values of the rule's lookups. `probe` says whether a
-/// lookup contains a given value.
-pub fn allows(query: &Query, document: &Document, probe: &mut dyn FnMut(&str, &Value) -> Result<bool>) -> Result<bool> {
-    let mut tested = BTreeMap::new();
-    collect(query, document.object(), &mut tested);
-    // Give each lookup only the values that the rule tests for this record. The result is the same as with all of the
-    // lookup's values.
-    let mut found = |name: &str| {
-        let mut values = tested.remove(name).unwrap_or_default();
-        values.insert(SortKey::of(Some(&Value::Null)), Value::Null);
-        let mut keys = BTreeSet::new();
-        for (key, value) in values {
-            if probe(name, &value)? {
-                keys.insert(key);
+/// Decides the comparisons that look for the user's id or address in a lookup, and simplifies the rule. `probe` says
+/// whether a lookup has a value.
+pub fn bind_user(query: Query, probe: &mut dyn FnMut(&str, &Value) -> Result<Option<bool>>) -> Result<Query> {
+    let mut failure = None;
+    let bound = replaced(query, &mut |comparison| match &comparison.test {
+        Test::Lookup(_, Some(value)) if value == NOBODY => query::unknown(),
+        Test::Lookup(name, Some(value)) => match probe(name, value) {
+            Ok(Some(true)) => ALWAYS,
+            Ok(Some(false)) => NEVER,
+            other => {
+                failure = failure.take().or(other.err());
+                query::unknown()
             }
-        }
-        Ok(Arc::new(keys))
-    };
-    Ok(query::matches(&bind(query.clone(), &mut found)?, document))
-}
-
-/// Collects the values that a rule looks for in each lookup.
-fn collect(query: &Query, object: Object, tested: &mut BTreeMap<String, BTreeMap<SortKey, Value>>) {
-    match query {
-        Expr::All(parts) | Expr::Any(parts) => parts.iter().for_each(|part| collect(part, object, tested)),
-        Expr::Not(inner) => collect(inner, object, tested),
-        Expr::AnyItem(path, inner) => {
-            let arrays = object.values(path);
-            let items = arrays.iter().filter_map(|array| array.as_array()).flatten().filter_map(Object::of_item);
-            items.for_each(|item| collect(inner, item, tested));
-        }
-        Expr::Is(Comparison { field, test: Test::Lookup(name, subject), .. }) => {
-            let value = subject.clone().or_else(|| object.value(field).map(|value| value.into_owned()));
-            let entry = value.filter(is_scalar).map(|value| (SortKey::of(Some(&value)), value));
-            tested.entry(name.clone()).or_default().extend(entry);
-        }
-        Expr::Is(_) => {}
-    }
+        },
+        _ => Expr::Is(comparison),
+    });
+    failure.map_or_else(|| Ok(query::simplify(bound)), Err)
 }

@@ -1,8 +1,11 @@
 //! One step of a query in one part of a table. A step reads a bounded number of rows from one snapshot, so that no scan
 //! holds a thread for long.
 
-use super::groups::Groups;
+use super::find::Budget;
+use super::groups::{Groups, Texts};
+use super::narrow;
 use super::plan::{self, Goal, PROBE_ROWS, Plan};
+use super::related::{Derived, Relations, STEP_BUDGET};
 use super::values::{self, Values};
 use super::walk::{self, Found};
 use crate::api::{inner::*, *};
@@ -16,8 +19,10 @@ use crate::service::record::text::{Text, Wanted};
 use crate::service::table::head::{STUBS, TableState};
 use crate::service::table::part::Part;
 use sdk::prelude::*;
+use serde_json::Value;
 use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::{Direction, SortKey};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use wire::exact;
@@ -34,7 +39,9 @@ const TOKEN_BYTES: usize = 32;
 /// The inputs of a step that do not depend on its plan.
 struct Task<'a> {
     req: &'a StepRequest,
-    query: &'a Query,
+    query: Cow<'a, Query>,
+    derived: &'a Derived,
+    relations: Relations<'a>,
     /// The words and the fields of a search.
     search: Option<(Wanted, Vec<String>)>,
     order: Vec<Key>,
@@ -62,17 +69,24 @@ pub fn others(view: &View, state: &TableState, query: &Query) -> Result<Vec<Othe
 }
 
 /// Runs one step of a query: a bounded scan for records that match `query` and, in a search, have the words of `text`.
-pub fn execute(rows: &impl Read, part: &Part, req: &StepRequest, query: &Query, text: &str) -> Result<Stepped> {
-    measured(rows, part, req, query, text).map(|(stepped, _)| stepped)
+pub fn execute(
+    rows: &impl Read,
+    part: &Part,
+    req: &StepRequest,
+    wanted: (&Query, &Derived),
+    text: &str,
+) -> Result<Stepped> {
+    measured(rows, part, req, wanted, text, STEP_BUDGET).map(|(stepped, _)| stepped)
 }
 
-/// Like [`execute`], and also returns the work as a number of bytes read.
+/// Like [`execute`], and also returns the work as a number of bytes read. `budget` limits the related records.
 pub fn measured(
     rows: &impl Read,
     part: &Part,
     req: &StepRequest,
-    query: &Query,
+    (query, derived): (&Query, &Derived),
     text: &str,
+    budget: Budget,
 ) -> Result<(Stepped, usize)> {
     if *query == NEVER {
         return Ok(Default::default());
@@ -80,22 +94,73 @@ pub fn measured(
     // In a search, `order_by` holds the name of the search index whose fields are scored.
     let search = (!text.is_empty()).then(|| (Wanted::parse(text), postings::fields(&req.order_by)));
     let order = if search.is_some() { vec![] } else { keys::of(&req.order_by) };
-    let task = Task { req, query, search, order, direction: Direction::named(&req.order)? };
-    let search = task.search.as_ref().map(|(wanted, _)| (&*req.order_by, wanted));
-    let goal = Goal { query, order: (req.want > 0 && search.is_none()).then_some(&task.order[..]), search };
-    let plan = match req.way {
-        0 => match task.choose(rows, plan::candidates(rows, part, &goal)?, part.count)? {
-            ControlFlow::Break(finished) => return Ok(finished),
-            ControlFlow::Continue(plan) => plan,
-        },
-        way => plan::resumed(rows, part, &goal, way)?,
+    let (relations, direction) = (Relations::new(rows, budget), Direction::named(&req.order)?);
+    let mut task = Task { req, query: Cow::Borrowed(query), derived, relations, search, order, direction };
+    let mut left = budget;
+    let (mut stepped, bytes) = match task.narrow(rows, part, &mut left)? {
+        Some(finished) => finished,
+        None => task.run(rows, part)?,
     };
-    let mut step = Step::new(&task, &plan);
-    step.read(rows, STEP_ROWS.get())?;
-    step.finish()
+    // Every step narrows the query in the same way, and only the first reports what that took.
+    if req.way != 0 {
+        return Ok((stepped, bytes));
+    }
+    stepped.plan.examined += (budget.rows - left.rows) as i32;
+    Ok((stepped, bytes + (budget.bytes - left.bytes)))
 }
 
 impl Task<'_> {
+    fn goal(&self) -> Goal<'_> {
+        let search = self.search.as_ref().map(|(wanted, _)| (&*self.req.order_by, wanted));
+        let has_order = self.req.want > 0 && search.is_none() && self.derived.is_empty();
+        Goal { query: &self.query, order: has_order.then_some(&self.order[..]), search }
+    }
+
+    /// [Narrows](narrow) the query. If many related records match, reading in the requested order soon fills the page.
+    /// That is tried before each longer list is made, and the step's result is returned if it succeeds.
+    fn narrow(&mut self, rows: &impl Read, part: &Part, budget: &mut Budget) -> Result<Option<(Stepped, usize)>> {
+        for (pass, most) in narrow::PASSES.get().into_iter().enumerate() {
+            if !narrow::may_help(rows, part, &self.query, most)? {
+                break;
+            }
+            let limit = most.min(self.relations.left().rows) / 4;
+            if pass > 0
+                && self.req.way == 0
+                && (1..limit).contains(&(self.req.want as usize))
+                && let Some(plan) = plan::candidates(rows, part, &self.goal())?.into_iter().find(Plan::is_ordered)
+            {
+                let mut trial = Step::new(self, &plan);
+                trial.read(rows, limit)?;
+                if trial.out.resume.0.is_empty() {
+                    return trial.finish().map(Some);
+                }
+            }
+            self.query = Cow::Owned(narrow::pass(rows, &self.query, most, budget)?);
+        }
+        Ok(None)
+    }
+
+    fn run(&self, rows: &impl Read, part: &Part) -> Result<(Stepped, usize)> {
+        let plan = match self.req.way {
+            0 => match self.choose(rows, plan::candidates(rows, part, &self.goal())?, part.count)? {
+                ControlFlow::Break(finished) => return Ok(finished),
+                ControlFlow::Continue(plan) => plan,
+            },
+            way => plan::resumed(rows, part, &self.goal(), way)?,
+        };
+        let mut step = Step::new(self, &plan);
+        step.read(rows, STEP_ROWS.get())?;
+        step.finish()
+    }
+
+    /// Returns the value of a field by which a record is sorted or grouped.
+    fn value<'d>(&self, document: &'d Document, field: &str) -> Result<Option<Cow<'d, Value>>> {
+        match self.derived.get(field) {
+            Some(operand) => Ok(self.relations.value(operand, document.object())?.map(Cow::Owned)),
+            None => Ok(document.value(field)),
+        }
+    }
+
     /// Returns the plan to follow, or the step's result if a trial run of a plan has already finished the query.
     ///
     /// If many records match, reading in the requested order soon fills the page. If few match, or if they all sort
@@ -141,14 +206,16 @@ impl<'a> Step<'a> {
 
     /// Continues reading where earlier pages and steps ended, until the step has examined `limit` rows.
     fn read(&mut self, rows: &impl Read, limit: usize) -> Result<()> {
-        let (Task { req, direction, .. }, plan) = (self.task, self.plan);
+        let (Task { req, direction, relations, .. }, plan) = (self.task, self.plan);
         let given = |key: Bytes| (!key.0.is_empty()).then_some(SortKey(key.0));
         let paged = || walk::key_at(plan, given(req.after.clone())?.directed(*direction));
         let last = given(std::mem::take(&mut self.out.resume)).or_else(paged);
         let expected = if plan.is_ordered() { req.want as usize } else { usize::MAX };
         let compared = walk::walk(rows, plan, *direction, last.as_ref(), expected, &mut |mut found| {
+            let before = relations.left();
             self.visit(rows, &mut found)?;
-            self.out.plan.examined += 1;
+            self.out.plan.examined += 1 + (before.rows - relations.left().rows) as i32;
+            self.bytes += before.bytes - relations.left().bytes;
             if self.is_full() && plan.is_ordered() {
                 return Ok(ControlFlow::Break(()));
             }
@@ -176,7 +243,7 @@ impl<'a> Step<'a> {
     }
 
     fn visit(&mut self, rows: &impl Read, found: &mut Found) -> Result<()> {
-        let Task { req, query, search, order, direction } = self.task;
+        let Task { req, query, search, order, direction, relations, .. } = self.task;
         if self.plan.is_exact && req.want == 0 && req.total_of.is_empty() && req.fields.is_empty() {
             self.out.totals.count += 1;
             return Ok(());
@@ -190,7 +257,7 @@ impl<'a> Step<'a> {
         let document = record.document()?;
         // Count the cost of evaluating the query too, because a long query takes as much work as a long record.
         self.bytes += query::cost(query, &document, record.json.len()).max(req.query.len());
-        if !query::matches(query, &document) || found.is_repeat(self.plan, &document, &record.id) {
+        if !relations.matches(query, &document)? || found.is_repeat(self.plan, &document, &record.id) {
             return Ok(());
         }
         if req.want == 0 {
@@ -206,7 +273,7 @@ impl<'a> Step<'a> {
             }
             (None, Some(position)) => position,
             (None, None) if order.is_empty() => place(record.created),
-            (None, None) => order::position(order, &document, &record.id),
+            (None, None) => order::position(order, &record.id, |field| self.task.value(&document, field))?,
         };
         let key = key.directed(*direction);
         if self.has_room_for(&key) {
@@ -222,13 +289,23 @@ impl<'a> Step<'a> {
     fn total(&mut self, document: &Document) -> Result<()> {
         let StepRequest { total_of, fields: group_by, .. } = self.task.req;
         let mut own = AggregateResponse { count: i32::from(total_of.is_empty()), ..Default::default() };
-        if !total_of.is_empty() {
-            for n in document.values(total_of).iter().filter_map(|value| exact::as_f64(value)) {
-                add(&mut own, &AggregateResponse { count: 1, sum: n, avg: n, min: n, max: n });
-            }
+        let values = match self.task.derived.get(total_of) {
+            Some(of) => self.task.relations.values(of, document.object())?.into_iter().map(Cow::Owned).collect(),
+            None if total_of.is_empty() => vec![],
+            None => document.values(total_of),
+        };
+        for n in values.iter().filter_map(|value| exact::as_f64(value)) {
+            add(&mut own, &AggregateResponse { count: 1, sum: n, avg: n, min: n, max: n });
         }
+        let mut texts = Texts::default();
+        values.iter().filter_map(|value| value.as_str()).for_each(|text| texts.add(text));
         add(&mut self.out.totals, &own);
-        if group_by.is_empty() { Ok(()) } else { self.groups.add_record(group_by, document, &own) }
+        if group_by.is_empty() && texts.0.is_none() {
+            return Ok(());
+        }
+        let key = |field: &String| Ok(self.task.value(document, field)?.map_or(Value::Null, Cow::into_owned));
+        let key = group_by.iter().map(key).collect::<Result<_>>()?;
+        self.groups.add_record(key, own, texts)
     }
 
     fn finish(mut self) -> Result<(Stepped, usize)> {

@@ -34,7 +34,7 @@ pub fn of_field(query: &Query, field: &str) -> Option<Values> {
             Test::Exists => {
                 Some(Values::Ranges(vec![Span { from: SortKey::of(Some(&Value::Null)).end(), to: SortKey::of(None) }]))
             }
-            Test::Contains(_) | Test::Lookup(..) => None,
+            Test::Contains(_) | Test::Lookup(..) | Test::Terms(..) | Test::Related(_) => None,
         },
         Expr::Is(_) | Expr::Not(_) | Expr::AnyItem(..) => None,
     }
@@ -80,7 +80,7 @@ pub fn are_decided_by(query: &Query, fields: &BTreeSet<String>) -> bool {
             Test::Beside(_, value) => is_exact(value),
             Test::StartsWith(start) => start.len() < SHORT_BYTES,
             Test::Among(_) | Test::Exists => true,
-            Test::Contains(_) | Test::Lookup(..) => false,
+            Test::Contains(_) | Test::Lookup(..) | Test::Terms(..) | Test::Related(_) => false,
         },
         _ => false,
     }

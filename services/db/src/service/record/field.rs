@@ -130,6 +130,14 @@ pub fn path_of(field: &str) -> &str {
     instant_path(field).or_else(|| lower_path(field)).unwrap_or(field)
 }
 
+/// Returns the canonical field that has the function of `field`, if any, and another path.
+pub fn with_path(field: &str, path: &str) -> String {
+    match field.split_once('(').filter(|_| path_of(field) != field) {
+        Some((function, _)) => format!("{function}({path})"),
+        None => path.into(),
+    }
+}
+
 /// Applies the function of a canonical field to a value at its path. `None` counts as missing.
 pub fn convert<'a>(field: &str, value: &'a Value) -> Option<Cow<'a, Value>> {
     if instant_path(field).is_some() {
@@ -166,8 +174,12 @@ pub fn instant(value: &Value) -> Option<Value> {
         _ if has_short_offset(text) => format!("{text}:00").into(),
         _ => text.into(),
     };
-    let ns = OffsetDateTime::parse(&text, &Rfc3339).ok()?.unix_timestamp_nanos();
-    Some(format!("t{:021}", ns + INSTANT_BIAS_NS).into())
+    Some(instant_at(OffsetDateTime::parse(&text, &Rfc3339).ok()?.unix_timestamp_nanos()))
+}
+
+/// Like [`instant`], for a number of nanoseconds since 1970.
+pub fn instant_at(ns: i128) -> Value {
+    format!("t{:021}", ns + INSTANT_BIAS_NS).into()
 }
 
 /// Whether a time ends in an offset of whole hours, as PostgreSQL prints it: `2025-04-02 09:15:00+00`.

@@ -24,11 +24,8 @@ impl Key {
     }
 
     /// Splits off the direction and `items()`, and leaves the field as it is written.
-    fn split(text: &str) -> Key {
-        let without = |end: &str| {
-            let (rest, last) = text.split_at_checked(text.len().checked_sub(end.len())?)?;
-            last.eq_ignore_ascii_case(end).then(|| rest.trim_end())
-        };
+    pub fn split(text: &str) -> Key {
+        let without = |end: &str| without(text, end);
         let (rest, is_descending) = (without(" desc").or(without(" asc")).unwrap_or(text), without(" desc").is_some());
         let call = rest.split_at_checked("items(".len()).filter(|(name, _)| name.eq_ignore_ascii_case("items("));
         let array = call.and_then(|(_, inner)| inner.strip_suffix(')')).map(str::trim);
@@ -41,8 +38,14 @@ impl Key {
     }
 }
 
+/// Returns `text` without its ending, if that is `end` in any case.
+pub fn without<'a>(text: &'a str, end: &str) -> Option<&'a str> {
+    let (rest, last) = text.split_at_checked(text.len().checked_sub(end.len())?)?;
+    last.eq_ignore_ascii_case(end).then(|| rest.trim_end())
+}
+
 /// Splits a list at the commas that are not within a quoted name.
-fn items(text: &str) -> impl Iterator<Item = &str> {
+pub fn items(text: &str) -> impl Iterator<Item = &str> {
     let mut quote = None;
     text.split(move |c: char| {
         match quote {

@@ -5,6 +5,8 @@ mod cascades;
 mod constraints;
 mod json_schema;
 mod model;
+mod path_model;
+mod paths;
 mod reused_ids;
 mod schemas;
 mod teams;

@@ -216,7 +216,10 @@ fn a_table_uses_the_address_only_through_its_read_rule_and_that_rules_lookups() 
         [("to == $user.email", true), ("team in $invited", true), ("team in $joined", false), ("true", false)]
     {
         let rules = json!({"read": read, "create": "to == $user.email"});
-        let s = with_schema(json!({"lookups": lookups, "tables": {"a": {"rules": rules}}}));
+        let s = with_schema(json!({"lookups": lookups, "tables": {"a": {"rules": rules}, "b": {}}}));
+        let of_other =
+            |has_paths| sdk::end_user::UsesAddressRequest::default().table("app/b".into()).has_paths(has_paths);
+        assert_eq!([true, false].map(|has_paths| s.call(of_other(has_paths)).unwrap().uses_address), [expected, false]);
         let ask = |table: &str| s.call(sdk::end_user::UsesAddressRequest::default().table(table.into())).unwrap();
         assert_eq!((ask("App/A").uses_address, ask("a").uses_address), (expected, false), "{read}");
     }

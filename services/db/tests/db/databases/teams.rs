@@ -156,11 +156,11 @@ fn a_member_loses_access_as_soon_as_their_removal_commits() {
     refused(transact(&s, Some("bob"), &[edit]), NOT_ALLOWED, "");
 }
 
-fn watch(s: &Sandbox, user: &str, request: Value) -> Result<Vec<ChangeV2>> {
+pub fn watch(s: &Sandbox, user: &str, request: Value) -> Result<Vec<ChangeV2>> {
     s.items_as_user(&person(user), serde_json::from_value::<WatchV2Request>(request).unwrap())
 }
 
-fn ops(items: &[ChangeV2]) -> String {
+pub fn ops(items: &[ChangeV2]) -> String {
     items.iter().map(|item| format!("{}{}", item.op, item.id)).collect::<Vec<_>>().join(" ")
 }
 

@@ -138,7 +138,7 @@ fn a_transaction_over_a_limit_reports_that_limit_and_writes_nothing() {
     let scan = json!({"database": "app", "checks": [{"table": "logs", "query": "n < 0"}]});
     refused(s.ask::<TransactRequest>(scan), TRANSACTION_TOO_LARGE, "2000 rows");
     refused(transact(&s, None, &[update("teams", "a", json!({"more": "x".repeat(10 << 10)}))]), BAD_RECORD, "larger");
-    let expand = json!({"table": "app/tasks", "expand": vec!["team"; 8]});
+    let expand = json!({"table": "app/tasks", "expand": ["team.tasks.team.team"]});
     refused(s.ask::<ReadV2Request>(expand), EXPANSION_TOO_LARGE, "limit");
     assert_eq!(describe(&s), before);
     write(&s, [delete("tasks", "0")]);

@@ -1,0 +1,140 @@
+//! `expand`, which adds related records to those of a page, under each table's read rule.
+
+use super::permissions::Visibility;
+use super::resolver::{DEPTH_MAX, suggest_link};
+use crate::api::{inner::*, *};
+use crate::service::query::find::{self, Budget};
+use crate::service::query::related::{Derived, Link, Relations};
+use crate::service::query::{NEVER, merge};
+use crate::service::record::document::Document;
+use crate::service::record::stored;
+use crate::service::table::part;
+use sdk::prelude::*;
+use serde_json::{Map, Value};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+/// The most referring records that one name in `expand` adds to a record.
+const CHILDREN_MAX: i32 = 100;
+const BUDGET: Budget = Budget { rows: 10_000, bytes: 4 << 20 };
+/// The entry of `_expand` that names the lists which lack records.
+const TRUNCATED: &str = "_truncated";
+
+/// One reference to follow, and what to follow from the records that it leads to.
+pub struct Expansion {
+    name: String,
+    link: Link,
+    is_backwards: bool,
+    nested: Vec<Expansion>,
+}
+
+/// Resolves the paths of a request's `expand`. Paths with the same start share an expansion.
+pub fn resolve(view: &View, table: &str, bindings: &Bindings, seen: &mut Visibility) -> Result<Vec<Expansion>> {
+    let (schema, mut all) = (seen.schema, Vec::<Expansion>::new());
+    for path in &bindings.expand {
+        let names: Vec<&str> = path.split('.').collect();
+        let (mut rest, mut from, mut level, mut depth) = (&names[..], table, &mut all, 0);
+        while let Some(first) = rest.first() {
+            let back = rest.get(1).and_then(|field| schema.referrer(from, first, field));
+            let forward = schema.tables.get(from).and_then(|from| from.references.get(*first));
+            let Some((to, reference)) = back.or(forward.map(|to| (&*to.table, to))) else {
+                let name = rest.join(".");
+                let advice = if bindings.reader.is_some() { String::new() } else { suggest_link(schema, from, &name) };
+                return Err(BAD_PATH.because(format!(
+                    "expand: {name} is not a reference of {from}, or a table.field that refers to it{advice}"
+                )));
+            };
+            if depth == DEPTH_MAX {
+                return Err(BAD_PATH.because(format!("expand: a path follows at most {DEPTH_MAX} references")));
+            }
+            let (own, others) = rest.split_at(if back.is_some() { 2 } else { 1 });
+            let name = own.join(".");
+            let at = level.iter().position(|known| known.name == name).unwrap_or(level.len());
+            if at == level.len() {
+                let rule = seen.rule(view, to)?.unwrap_or_else(|| Arc::new(NEVER));
+                let link = Link { table: to.into(), path: reference.path.clone(), rule };
+                level.push(Expansion { name, link, is_backwards: back.is_some(), nested: vec![] });
+            }
+            level = &mut level[at].nested;
+            (rest, from, depth) = (others, to, depth + 1);
+        }
+    }
+    Ok(all)
+}
+
+/// Adds `_expand` to the records of a page from the table in `section`.
+pub fn apply(section: &View, expansions: &[Expansion], hits: &mut [Hit]) -> Result<()> {
+    let relations = Relations::new(section, BUDGET);
+    for hit in hits {
+        // Read the whole record, because `hit` has only the requested fields, which may not include the references.
+        let Some(record) = part::record(section, &hit.id)? else { continue };
+        let related = related(&relations, expansions, &record.document()?);
+        let mut shown = stored::object(&hit.json)?;
+        shown.insert("_expand".into(), related.map_err(explained)?);
+        hit.json = Value::Object(shown).to_string();
+    }
+    Ok(())
+}
+
+fn explained(error: Error) -> Error {
+    if !error.is(&NEEDS_INDEX) {
+        return error;
+    }
+    let Budget { rows, bytes } = BUDGET;
+    EXPANSION_TOO_LARGE.because(format!("expand: the page needs over {rows} rows or {bytes} bytes: lower `limit`"))
+}
+
+fn related(relations: &Relations, expansions: &[Expansion], document: &Document) -> Result<Value> {
+    let (mut all, mut truncated) = (Map::new(), vec![]);
+    for Expansion { name, link, is_backwards, nested } in expansions {
+        let (section, part) = relations.table(&link.table)?;
+        if *is_backwards {
+            let query = link.visible(find::equals(&link.path, document.id.clone()));
+            let (before, mut left) = (relations.left(), relations.left());
+            let wanted = (&query, &Derived::new());
+            let found = merge::here(&section, &part, StepRequest::default(), wanted, CHILDREN_MAX, &mut left)?;
+            relations.spend(before.rows - left.rows, before.bytes - left.bytes)?;
+            truncated.extend(found.beyond.map(|_| name.as_str()));
+            let child =
+                |hit: Hit| shown(relations, nested, Document { id: hit.id.into(), data: stored::object(&hit.json)? });
+            all.insert(name.clone(), found.hits.into_values().map(child).collect::<Result<Value>>()?);
+        } else if let Some(Value::String(id)) = document.data.get(name)
+            && let Some(record) = part::record(&section, id)?
+        {
+            relations.spend(1, record.json.len())?;
+            let parent = record.document()?;
+            if relations.matches(&link.rule, &parent)? {
+                all.insert(name.clone(), shown(relations, nested, parent)?);
+            }
+        }
+    }
+    if !truncated.is_empty() {
+        all.insert(TRUNCATED.into(), truncated.into());
+    }
+    Ok(all.into())
+}
+
+fn shown(relations: &Relations, expansions: &[Expansion], document: Document) -> Result<Value> {
+    let related = (!expansions.is_empty()).then(|| related(relations, expansions, &document)).transpose()?;
+    let mut shown = document.shown(&[]);
+    if let Some(related) = related {
+        shown["_expand"] = related;
+    }
+    Ok(shown)
+}
+
+/// Returns a warning for each expansion that lacks records somewhere on a page.
+pub fn warnings(records: &[JsonObject]) -> Vec<String> {
+    fn collect<'a>(expanded: &'a Value, names: &mut BTreeSet<&'a str>) {
+        names.extend(expanded[TRUNCATED].as_array().into_iter().flatten().filter_map(Value::as_str));
+        for related in expanded.as_object().into_iter().flat_map(Map::values) {
+            for record in related.as_array().map_or(std::slice::from_ref(related), Vec::as_slice) {
+                collect(&record["_expand"], names);
+            }
+        }
+    }
+    let mut names = BTreeSet::new();
+    records.iter().filter_map(|record| record.0.get("_expand")).for_each(|expanded| collect(expanded, &mut names));
+    let warning = |name| format!("expand: {name} has only its first {CHILDREN_MAX} records. Read its table for all");
+    names.into_iter().map(warning).collect()
+}

@@ -1,0 +1,83 @@
+//! Looks up a path in the definition of one table, and says what is wrong with it.
+
+use super::schema::{Schema, Setter, TableSchema};
+use super::shape::{self, ANY, NULL, Shape, TEXT, Types};
+use crate::api::inner::normalized;
+use crate::service::record::field;
+use serde_json::Value;
+
+/// What a table's definition says about a path.
+pub struct Named {
+    /// The types that its value can have. There are none if the field cannot exist.
+    pub types: Types,
+    /// Whether the definition mentions the path's first name.
+    pub is_declared: bool,
+    /// What is wrong, and advice that reveals other names.
+    pub problem: Option<(String, String)>,
+}
+
+pub fn shape_of(table: &TableSchema) -> Shape<'_> {
+    Shape(table.json_schema.as_ref().unwrap_or(&Value::Null))
+}
+
+/// Looks up a canonical path. The entries of `fields` and `references` count as declarations.
+pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
+    let (mut names, mut rest) = (vec![], Some(path));
+    while let Some((name, more)) = rest.map(field::split_first) {
+        names.push(name.into_owned());
+        rest = more;
+    }
+    if path == "id" {
+        return Named { types: TEXT, is_declared: true, problem: None };
+    }
+    let others: Vec<&str> = table.fields.keys().chain(table.references.keys()).map(String::as_str).collect();
+    let mut named = in_json_schema(table, &names, &others);
+    if names.len() == 1 && named.types == ANY && table.references.contains_key(&names[0]) {
+        named.types = TEXT | NULL;
+    }
+    if !named.is_declared && names.len() > 1 {
+        let is_named = |child: &TableSchema| child.name == normalized(&names[0]);
+        if let Some((child, _, to)) = schema.referrers(&table.name).into_iter().find(|(child, ..)| is_named(child)) {
+            let back = format!("{}.{}", child.name, to.path);
+            let advice = format!(". For the records that refer to it, write any({back}, …) or count({back})");
+            named.problem = Some((format!("{} declares no field {}", table.name, names[0]), advice));
+        }
+    }
+    named
+}
+
+/// Whether `db` sets the field to a user's id or a time.
+pub fn is_stamped(table: &TableSchema, name: &str) -> bool {
+    matches!(table.fields.get(name), Some(Setter::Creator | Setter::CreatedAt | Setter::UpdatedAt))
+}
+
+/// Looks up a path in the table's JSON Schema. `others` are further top-level names that count as declared.
+pub fn in_json_schema(table: &TableSchema, names: &[String], others: &[&str]) -> Named {
+    let shape = shape_of(table);
+    let mut named = Named { types: shape.types(names), is_declared: false, problem: None };
+    for (at, name) in names.iter().enumerate() {
+        let mut known = shape.names(&names[..at]);
+        if at == 0 {
+            known.extend(others.iter().copied().chain(["id"]));
+        }
+        let is_known = known.contains(&name.as_str());
+        named.is_declared |= is_known;
+        let is_forbidden = named.types == 0 && shape.types(&names[..=at]) == 0;
+        if is_known && !is_forbidden {
+            continue;
+        }
+        // An open schema allows any name, so only one that is very near to a declared name is taken for a mistake.
+        let edits = if is_forbidden { 1 + name.len() / 3 } else { usize::from(name.len() >= 5) };
+        let advice = shape::nearest(name, known, edits).map(|meant| format!(". Did you mean {meant}?"));
+        if is_forbidden || advice.is_some() {
+            let verb = if is_forbidden { "has" } else { "declares" };
+            let problem = format!("{} {verb} no field {}", table.name, names[..=at].join("."));
+            named.problem = Some((problem, advice.unwrap_or_default()));
+            break;
+        }
+        if named.types != 0 {
+            break;
+        }
+    }
+    named
+}

@@ -1,0 +1,150 @@
+//! Checks the paths and keywords of a schema that is being set. A stored schema is never checked again, so it keeps
+//! opening whatever later releases find fault with.
+
+use super::names;
+use super::permissions;
+use super::resolver::{Author, Findings, Resolver};
+use super::schema::{Schema, Setter, TableSchema};
+use super::shape::{self, TEXT};
+use crate::api::*;
+use crate::service::index::postings;
+use crate::service::query::related::Related;
+use crate::service::query::rule::User;
+use crate::service::query::{self, Query};
+use crate::service::record::{field, keys};
+use sdk::Format;
+use sdk::prelude::*;
+use service_support_query::lint;
+use service_support_query::syntax::Expr;
+
+/// The most mistakes that one refusal lists.
+const LISTED_MAX: usize = 10;
+
+/// A rule or lookup, resolved.
+struct Reviewed {
+    place: String,
+    text: String,
+    findings: Findings,
+    /// The warnings about what may well be intended, which never refuse a schema.
+    remarks: Vec<String>,
+}
+
+/// Returns the warnings for `schema`, which replaces `old`. If the schema is strict, its mistakes are refused.
+pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec<String>> {
+    let reviewed = conditions(schema)?;
+    if !rows.is_active(Format::V6) {
+        check_supported(old, schema, &reviewed)?;
+    }
+    let (mut problems, mut remarks) = (vec![], vec![]);
+    for table in schema.tables.values() {
+        check_table(schema, table, &mut problems);
+    }
+    for one in reviewed {
+        problems.extend(one.findings.problems.into_iter().map(|error| error.detail));
+        remarks.extend(one.remarks);
+    }
+    if schema.source.strict && !problems.is_empty() {
+        problems.truncate(LISTED_MAX);
+        return Err(BAD_SCHEMA.because(problems.join("; ")));
+    }
+    Ok([problems, remarks].concat())
+}
+
+/// Refuses what an older node would fail to parse or would misread, unless the stored schema has it already.
+fn check_supported(old: Option<&Schema>, schema: &Schema, reviewed: &[Reviewed]) -> Result<()> {
+    if schema.source.strict && old.is_none_or(|old| !old.source.strict) {
+        return Err(query::pending("strict", 6));
+    }
+    let stored = old.and_then(|old| conditions(old).ok()).unwrap_or_default();
+    let is_stored = |new: &Reviewed| stored.iter().any(|old| old.place == new.place && old.text == new.text);
+    match reviewed.iter().find(|new| new.findings.needs_format_6 && !is_stored(new)) {
+        Some(new) => Err(query::pending(&new.place, 6)),
+        None => Ok(()),
+    }
+}
+
+/// Fails if a lookup, or a rule of another table, follows a reference to the records of `table`.
+pub fn check_unread(schema: &Schema, table: &str) -> Result<()> {
+    let reads = |one: &Reviewed| one.findings.followed.iter().any(|followed| followed.table == table);
+    let (own, all) = (format!("tables.{table}."), conditions(schema).unwrap_or_default());
+    match all.iter().find(|one| reads(one) && !one.place.starts_with(&own)) {
+        Some(one) => Err(TABLE_IN_USE.because(format!("{} reads table {table}", one.place))),
+        None => Ok(()),
+    }
+}
+
+fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
+    let (user, mut all) = (User::default(), vec![]);
+    let new_resolver = || Resolver::new(schema, Time::default(), Author::NewSchema);
+    for (name, text) in &schema.source.lookups {
+        let (place, mut resolver) = (format!("lookups.{name}"), new_resolver());
+        resolver.at(&place, BAD_SCHEMA).lookup(name, &user)?;
+        all.push(Reviewed { place, text: text.to_string(), findings: resolver.findings, remarks: vec![] });
+    }
+    for table in schema.tables.values() {
+        let Rules { read, create, update, delete } = &table.rules;
+        let rules = [("read", read), ("create", create), ("update", update), ("delete", delete)];
+        let of_fields = table.fields.iter().filter_map(|(name, setter)| match setter {
+            Setter::Rule(text) => Some((format!("fields.{name}"), text)),
+            _ => None,
+        });
+        for (name, text) in rules.into_iter().map(|(name, text)| (format!("rules.{name}"), text)).chain(of_fields) {
+            let (place, mut resolver) = (format!("tables.{}.{name}", table.name), new_resolver());
+            let rule = resolver.at(&place, BAD_SCHEMA).query(&table.name, permissions::parse(schema, text, &user)?)?;
+            let remarks = lint_all(&place, &rule);
+            all.push(Reviewed { place, text: text.clone(), findings: resolver.findings, remarks });
+        }
+    }
+    Ok(all)
+}
+
+/// Lints a rule, and each of its conditions on related records.
+fn lint_all(place: &str, rule: &Query) -> Vec<String> {
+    fn nested(place: &str, query: &Query) -> Vec<String> {
+        match (query, Related::of(query)) {
+            (Expr::All(parts) | Expr::Any(parts), _) => parts.iter().flat_map(|part| nested(place, part)).collect(),
+            (Expr::Not(inner), _) => nested(place, inner),
+            (_, Some(Related::Parent(_, inner) | Related::Children(_, inner))) => lint_all(place, inner),
+            _ => vec![],
+        }
+    }
+    [lint::warnings(place, rule, |is| field::path_of(&is.field)), nested(place, rule)].concat()
+}
+
+fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>) {
+    let (place, shape) = (format!("tables.{}", table.name), names::shape_of(table));
+    shape::unknown_keywords(&format!("{place}.schema"), shape.0, problems);
+    let required = shape.0["required"].as_array().into_iter().flatten().filter_map(|name| name.as_str());
+    let id = shape.0["properties"].get("id").map(|_| ("schema.properties", "id"));
+    let mut named: Vec<_> = required.map(|name| ("schema.required", name)).chain(id).collect();
+    named.extend(table.fields.keys().map(|name| ("fields", name.as_str())));
+    named.extend(table.references.keys().map(|name| ("references", name.as_str())));
+    for (part, name) in named {
+        let found = names::in_json_schema(table, &[name.into()], &[]);
+        let is_stamped = part == "fields" && names::is_stamped(table, name);
+        if let Some((problem, advice)) = found.problem {
+            let fails = found.types == 0 && (is_stamped || part == "schema.required");
+            let effect = if fails { ", so writes will fail" } else { "" };
+            problems.push(format!("{place}.{part}.{name}: {problem}{effect}{advice}"));
+        } else if found.types & TEXT == 0 && (is_stamped || ["references", "schema.properties"].contains(&part)) {
+            let declared = shape::describe(found.types);
+            problems.push(format!(
+                "{place}.{part}.{name}: is always text, but is declared as {declared}, so writes will fail. Give it \
+                 the type string"
+            ));
+        }
+    }
+    let mut resolver = Resolver::new(schema, Time::default(), Author::NewSchema);
+    let listed = schema.source.tables[&table.name]["indexes"].as_array().map_or(0, Vec::len);
+    resolver.at(&format!("{place}.indexes"), BAD_SCHEMA);
+    for key in table.indexes.iter().take(listed).flat_map(|(name, _)| keys::of(name)) {
+        resolver.own_field(&table.name, &key.field, "Index it in its own table");
+    }
+    resolver.at(&format!("{place}.search"), BAD_SCHEMA);
+    if !table.search.is_empty() {
+        for field in postings::fields(&table.search) {
+            resolver.own_field(&table.name, &field, "Search it in its own table");
+        }
+    }
+    problems.extend(resolver.findings.problems.into_iter().map(|error| error.detail));
+}

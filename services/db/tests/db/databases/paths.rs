@@ -1,0 +1,326 @@
+//! Tests of paths through references, and of the warnings for paths that do not fit the schema.
+
+use super::teams::{ops, watch};
+use super::*;
+use sdk::Format;
+use std::time::Duration;
+use wire::error::reasons::UPGRADE_PENDING;
+
+fn closed(properties: Value) -> Value {
+    json!({"properties": properties, "additionalProperties": false})
+}
+
+fn blog_schema(is_strict: bool) -> Value {
+    let (text, rule) = (json!({"type": "string"}), "post.deleted_at == null and post.author.name != 'Eve'");
+    json!({"strict": is_strict, "tables": {
+        "authors": {"schema": closed(json!({"name": text})), "indexes": [{"fields": ["name"]}]},
+        "posts": {
+            "schema": closed(json!({"author": text, "deleted_at": text, "likes": {"type": "integer"}})),
+            "references": {"author": "authors"},
+            "rules": {"read": "deleted_at == null", "update": "true"},
+        },
+        "comments": {"references": {"post": "posts cascade"}, "rules": {"read": rule, "create": rule}, "search": ["text"]},
+    }})
+}
+
+/// Ann has the post `p` with the comment 1, and the deleted post `q` with the comment 2.
+fn blog(is_strict: bool) -> Sandbox {
+    let s = Sandbox::new(service());
+    assert_eq!(set_schema(&s, blog_schema(is_strict)).unwrap().warnings, [""; 0]);
+    write(
+        &s,
+        [
+            create("authors", "a", json!({"name": "Ann"})),
+            create("posts", "p", json!({"author": "a", "likes": 1})),
+            create("posts", "q", json!({"author": "a", "deleted_at": "2025-12-22"})),
+            create("comments", 1, json!({"post": "p", "text": "nice"})),
+            create("comments", 2, json!({"post": "q", "text": "nice"})),
+        ],
+    );
+    s
+}
+
+fn delete_where(s: &Sandbox, table: &str, query: &str) -> Result<DeleteWhereResponse> {
+    s.ask::<DeleteWhereRequest>(json!({"table": format!("app/{table}"), "query": query}))
+}
+
+#[test]
+fn a_mistaken_read_gets_a_warning_or_in_a_strict_database_a_refusal() {
+    let (lenient, strict) = (blog(false), blog(true));
+    assert_eq!((describe(&lenient).strict, describe(&strict).strict), (false, true));
+    for (endpoint, mut request, reason, words) in [
+        ("Read", json!({"query": "deletedAt == null"}), BAD_QUERY, "no field deletedAt. Did you mean deleted_at?"),
+        ("Read", json!({"query": "likes.x == 1", "offset": 5}), BAD_QUERY, "posts has no field likes.x"),
+        ("Count", json!({"query": "author.nmae == 'Ann'"}), BAD_QUERY, "authors has no field nmae. Did you mean name?"),
+        ("Count", json!({"query": "author == 1"}), BAD_QUERY, "author is text, but is used as a number"),
+        ("Count", json!({"query": "likes > $now"}), BAD_QUERY, "likes is a number, but is used as text"),
+        ("Count", json!({"query": "comments.text == 'x'"}), BAD_QUERY, "write any(comments.post, …)"),
+        ("Read", json!({"orderBy": "Likes desc"}), BAD_ORDER, "Did you mean likes?"),
+        ("Read", json!({"fields": ["author.name"]}), BAD_PATH, "Use expand"),
+        ("Aggregate", json!({"field": "like"}), BAD_PATH, "field: posts has no field like"),
+        ("Aggregate", json!({"group_by": ["autor.name"]}), BAD_PATH, "Did you mean author?"),
+        ("TryRule", json!({"rule": "likes == '1'", "records": [{}]}), BAD_RULE, "likes is a number"),
+    ] {
+        request["table"] = "app/posts".into();
+        let reply = lenient.call_json(endpoint, request.clone()).unwrap();
+        assert!(reply["warnings"].to_string().contains(words), "{request}: {reply}");
+        refused(strict.call_json(endpoint, request), reason, words);
+    }
+    let count = |query: &str| strict.call_json("Count", json!({"table": "app/posts", "query": query}));
+    assert_eq!(count("likes == '1' and author.name == 'Ann'").unwrap(), json!({"count": 1}));
+    refused(count("author.name == Ann"), BAD_QUERY, "Put text in quotes");
+    refused(count("count(comments) > 1"), BAD_QUERY, "Did you mean comments.post?");
+}
+
+#[test]
+fn an_end_user_gets_no_suggestions_and_no_warnings_about_a_closed_table() {
+    let s = blog(false);
+    let request = json!({"table": "app/posts", "query": "like == 1 or author.nmae == 1 or author.name == 1"});
+    let expected = ["query: posts has no field like"];
+    assert_eq!(call::<ReadV3Request>(&s, Some("bob"), request.clone()).unwrap().warnings, expected);
+    assert_eq!(watch(&s, "bob", request).unwrap()[0].warnings, expected);
+}
+
+#[test]
+fn a_mistaken_schema_gets_a_warning_or_if_it_is_strict_a_refusal() {
+    let fields = json!({"is_admin": {"type": "boolean"}, "email": {}, "boss": {"type": "integer"}});
+    for (mut table, words) in [
+        (json!({"fields": {"isAdmin": "server"}}), "fields.isAdmin: t has no field isAdmin. Did you mean is_admin?"),
+        (json!({"fields": {"made": "created_at"}}), "t has no field made, so writes will fail"),
+        (json!({"fields": {"email": "isAdmin == true"}}), "fields.email: t has no field isAdmin"),
+        (json!({"rules": {"read": "deletedAt == null"}}), "rules.read: t has no field deletedAt"),
+        (json!({"indexes": [{"fields": ["lower(Email)"], "unique": true}]}), "Did you mean email?"),
+        (json!({"search": ["mail"]}), "search: t has no field mail"),
+        (json!({"references": {"boss": "t"}}), "references.boss: is always text"),
+        (json!({"references": {"email": "t"}, "indexes": [{"fields": ["email.boss"]}]}), "in its own table"),
+        (json!({"schema": {"properties": {"id": {"type": "integer"}}}}), "properties.id: is always text"),
+        (json!({"schema": {"properties": {"a": {"maxlength": 1}}}}), "Did you mean maxLength?"),
+        (json!({"schema": {"properties": {"a": {"unique": true}}}}), "Use a unique index"),
+        (json!({"schema": {"require": ["a"], "x-note": 1}}), "Did you mean required?"),
+        (json!({"schema": {"properties": fields}, "fields": {"isAdmin": "server"}}), "declares no field isAdmin"),
+        (json!({"schema": closed(json!({}))}), "lookups.all: t has no field email"),
+    ] {
+        if table["schema"].is_null() {
+            table["schema"] = closed(fields.clone());
+        }
+        let s = Sandbox::new(service());
+        let schema = |is_strict| json!({"strict": is_strict, "lookups": {"all": "t.email"}, "tables": {"t": table}});
+        refused(set_schema(&s, schema(true)), BAD_SCHEMA, words);
+        let warnings = set_schema(&s, schema(false)).unwrap().warnings;
+        assert!(warnings.len() == 1 && warnings[0].contains(words), "{table}: {warnings:?}");
+    }
+}
+
+#[test]
+fn names_are_found_behind_refs_alternatives_patterns_and_arrays() {
+    let s = with_tables(json!({"t": {"schema": {
+        "$defs": {"line": closed(json!({"sku": {"enum": ["jam"]}}))},
+        "allOf": [{"properties": {"lines": {"type": "array", "items": {"$ref": "#/$defs/line"}}, "free": {}}}],
+        "properties": {"one": {"anyOf": [{"type": "null"}, {"$ref": "#/$defs/line"}]}},
+        "patternProperties": {"^x_": {}},
+        "unevaluatedProperties": false,
+    }}}));
+    let warnings = |query: &str| s.ask::<CountV3Request>(json!({"table": "app/t", "query": query})).unwrap().warnings;
+    let valid = "lines.sku == 'a' or any(lines, sku == 'a') or one.sku == 'a' or x_1 == 1 or free.a.b == 1";
+    assert_eq!(warnings(valid), [""; 0]);
+    for query in ["lines.sk == 1", "any(lines, id == 'a')", "one.sku > 1", "one.x == 1", "y_1 == 1", "lines == 'a'"] {
+        assert_eq!(warnings(query).len(), 1, "{query}");
+    }
+}
+
+#[test]
+fn delete_where_never_deletes_a_record_for_lacking_a_forbidden_field() {
+    let s = blog(false);
+    for (table, query) in [
+        ("posts", "deletedAt == null"),
+        ("posts", "likes > 5 or not exists(deletedAt)"),
+        ("comments", "post.deletedAt in [null, 'x']"),
+        ("authors", "not any(posts.author, deletedAt > 'x')"),
+        ("authors", "count(posts.author, exists(deletedAt)) == 0"),
+    ] {
+        refused(delete_where(&s, table, query), BAD_QUERY, "Did you mean deleted_at?");
+    }
+    let harmless = delete_where(&s, "posts", "exists(legacy)").unwrap();
+    assert_eq!((harmless.deleted, harmless.warnings.len()), (0, 1));
+    assert_eq!(delete_where(&s, "comments", "post.id == null").unwrap().deleted, 0);
+    assert_eq!(delete_where(&s, "comments", "post.deleted_at < $now + 36500d").unwrap().deleted, 1);
+    assert_eq!(delete_where(&s, "posts", "count(comments.post) == 0").unwrap().deleted, 1);
+    assert_eq!(visible(&s, None, "posts") + &visible(&s, None, "comments"), "p1");
+}
+
+#[test]
+fn delete_where_spares_the_records_that_match_only_because_of_it() {
+    let s = with_tables(json!({"folders": {"references": {"parent": "folders"}}}));
+    write(&s, (0..20).map(|n| create("folders", n, json!({"parent": null}))));
+    write(&s, (0..20).map(|n| create("folders", 20 + n, json!({"parent": n.to_string()}))));
+    delete_where(&s, "folders", "count(folders.parent) == 0").unwrap();
+    settle(&s);
+    let left = records(&s, None, "folders");
+    assert!(left.len() == 20 && left.iter().all(|folder| folder["parent"].is_null()), "{left:?}");
+}
+
+#[test]
+fn a_reference_cannot_be_removed_while_a_deletion_follows_it() {
+    let s = with_tables(json!({"a": {}, "b": {"references": {"to": "a"}}}));
+    write(&s, (0..20).map(|n| create("b", n, json!({"to": null}))));
+    assert!(!delete_where(&s, "b", "to.id == null").unwrap().done);
+    refused(set_schema(&s, json!({"tables": {"a": {}, "b": {}}})), TABLE_IN_USE, "deletion");
+}
+
+#[test]
+fn a_rule_sees_hidden_records_and_the_earlier_writes_of_its_transaction() {
+    let s = blog(true);
+    assert_eq!(visible(&s, Some(""), "comments"), "1");
+    let search = json!({"table": "app/comments", "text": "nice", "query": "post.author == 'a'"});
+    assert_eq!([None, Some("")].map(|user| call::<SearchRequest>(&s, user, search.clone()).unwrap().total), [2, 1]);
+    let (hide, comment) =
+        (update("posts", "p", json!({"deleted_at": "x"})), create("comments", 3, json!({"post": "p"})));
+    refused(transact(&s, Some("bob"), &[hide.clone(), comment.clone()]), NOT_ALLOWED, "writes[1]");
+    transact(&s, Some("bob"), &[comment, hide]).unwrap();
+    assert_eq!(visible(&s, Some("bob"), "comments"), "");
+}
+
+#[test]
+fn the_absence_of_referring_records_does_not_admit_an_anonymous_caller() {
+    for rule in [
+        "not any(bans.room, user == $user)",
+        "count(bans.room, user == $user) == 0",
+        "not any(bans.room, id in $own)",
+        "count(bans.room, id in $own) < 1",
+    ] {
+        let rooms = json!({"rules": {"read": rule, "update": rule}});
+        let tables = json!({"rooms": rooms, "bans": {"references": {"room": "rooms"}}});
+        let s = with_schema(json!({"lookups": {"own": "bans.id where user == $user"}, "tables": tables}));
+        write(&s, [create("rooms", "r", json!({"n": 1})), create("bans", "b", json!({"room": "r", "user": "eve"}))]);
+        for user in ["ann", "eve", ""] {
+            let may_write = transact(&s, Some(user), &[update("rooms", "r", json!({"n": 2}))]).is_ok();
+            assert_eq!([visible(&s, Some(user), "rooms") == "r", may_write], [user == "ann"; 2], "{rule}: {user}");
+        }
+    }
+}
+
+#[test]
+fn a_lookup_follows_references_and_keeps_their_tables() {
+    let s = with_schema(json!({
+        "lookups": {"orgs": "members.team.org where user == $user and not any(team.bans.team, user == $user)"},
+        "tables": {"teams": {}, "members": {"references": {"team": "teams"}}, "bans": {"references": {"team": "teams"}}},
+    }));
+    write(&s, ["x", "y"].map(|id| create("teams", id, json!({"org": id}))));
+    let own = |(table, id): (&str, &str)| create(table, id, json!({"team": id, "user": "ann"}));
+    write(&s, [("members", "x"), ("members", "y"), ("bans", "y")].map(own));
+    let request = |value| json!({"database": "app", "lookup": "orgs", "user": "ann", "value": value});
+    assert_eq!(["", "x", "y"].map(|it| s.ask::<LookupRequest>(request(it)).unwrap().values.concat()), ["x", "x", ""]);
+    assert_eq!(describe(&s).states[1].indexes[0].field, "user");
+    refused(s.ask::<DropTableRequest>(json!({"table": "app/bans"})), TABLE_IN_USE, "lookups.orgs");
+}
+
+#[test]
+fn a_watch_notices_related_changes_and_resumes_only_with_the_same_result() {
+    let s = blog(true);
+    s.meanwhile(|s| write(s, [update("posts", "q", json!({"likes": 5}))]));
+    s.meanwhile(|s| write(s, [update("authors", "a", json!({"name": "Eve"}))]));
+    s.meanwhile(|s| write(s, [update("authors", "a", json!({"name": "Ann"}))]));
+    s.meanwhile(|s| write(s, ["1", "2"].map(|id| update("comments", id, json!({"text": "new"})))));
+    let items = watch(&s, "bob", json!({"table": "app/comments", "existing": true})).unwrap();
+    assert_eq!(ops(&items), "truncate create1 sync delete1 create1 update1");
+    let mut request = json!({"table": "app/comments", "after": items[5].version, "table_id": items[5].table_id});
+    s.meanwhile(|s| write(s, [update("posts", "p", json!({"deleted_at": "x"}))]));
+    assert_eq!(ops(&watch(&s, "bob", request.clone()).unwrap()), "delete1");
+    refused(watch(&s, "bob", request.clone()), CHANGES_GONE, "");
+    request["existing"] = true.into();
+    assert_eq!(ops(&watch(&s, "bob", request).unwrap()), "truncate sync");
+}
+
+#[test]
+fn rules_compare_two_fields_and_use_the_time() {
+    let s = with_schema(json!({"strict": true, "tables": {"t": {
+        "schema": {"required": ["spent", "budget"]},
+        "fields": {"made": "created_at"},
+        "rules": {"read": "made > $now - 1h", "create": "spent <= budget", "update": "$now-15m < made"},
+    }}}));
+    let attempt = |write: Value| transact(&s, Some("ann"), &[write]).is_ok();
+    assert_eq!([3, 2].map(|spent| attempt(create("t", 1, json!({"spent": spent, "budget": 2})))), [false, true]);
+    for is_allowed in [true, false] {
+        s.advance(Duration::from_secs(600));
+        assert_eq!(attempt(update("t", "1", json!({"spent": 0}))), is_allowed);
+    }
+    s.meanwhile(|s| s.advance(Duration::from_secs(3600)));
+    assert_eq!(ops(&watch(&s, "ann", json!({"table": "app/t"})).unwrap()), "sync delete1");
+    let own_time = json!({"table": "app/t", "query": "made > $now", "params": {"now": "0"}});
+    assert_eq!(
+        [None, Some("ann")].map(|user| call::<CountV3Request>(&s, user, own_time.clone()).unwrap().count),
+        [1, 0]
+    );
+}
+
+#[test]
+fn expansions_nest_and_say_when_they_are_shortened() {
+    let s = blog(true);
+    let request = json!({"table": "app/comments", "id": "1", "expand": ["post.author", "post.comments.post"]});
+    for (user, added, name) in [(None, 3..102, json!("Ann")), (Some("bob"), 102..103, Value::Null)] {
+        write(&s, added.map(|n| create("comments", n, json!({"post": "p"}))));
+        let page = call::<ReadV3Request>(&s, user, request.clone()).unwrap();
+        let of_post = &page.records[0].0["_expand"]["post"]["_expand"];
+        assert_eq!((&of_post["author"]["name"], of_post["comments.post"].as_array().unwrap().len()), (&name, 100));
+        assert_eq!(of_post.get("_truncated"), user.map(|_| json!(["comments.post"])).as_ref());
+        assert_eq!(page.warnings.len(), usize::from(user.is_some()));
+    }
+}
+
+#[test]
+fn orders_place_nulls_and_accents_and_totals_cover_text_and_decimals() {
+    let s = holding(
+        2,
+        json!([
+            {"id": "a", "v": "Zoe", "n": 0.1}, {"id": "b", "v": null, "n": 0.1}, {"id": "c", "v": "Émile", "n": 0.1},
+            {"id": "d"}, {"id": "e", "v": "ann"},
+        ]),
+    );
+    for (order, expected) in
+        [("v desc NULLS LAST", "ceadb"), ("v nulls first", "bdaec"), ("unaccent(v) nulls last", "ecabd")]
+    {
+        assert_eq!(ids(&s, json!({"orderBy": order, "limit": 2})), expected, "{order}");
+    }
+    s.refuses::<ReadRequest>(json!({"orderBy": "count(a.b)"}), BAD_ORDER, "database");
+    let [texts, numbers] = ["v", "n"].map(|field| s.ask::<AggregateV3Request>(json!({"field": field})).unwrap());
+    assert_eq!((texts.min_text.as_deref(), texts.max_text.as_deref()), (Some("Zoe"), Some("Émile")));
+    assert_eq!((numbers.sum, numbers.max_text, texts.groups), (0.3, None, vec![]));
+}
+
+/// The environment variable `DB_RECORDS` sets the size of the table. The number of rows examined must not depend on it.
+#[test]
+fn a_page_that_is_filtered_through_a_reference_examines_one_page_of_rows() {
+    let count = std::env::var("DB_RECORDS").map_or(900, |count| count.parse().unwrap());
+    // This test keeps a node's limits.
+    let (s, by_name) = (Sandbox::new(service_db::service()), json!([{"fields": ["name"]}]));
+    let tables = json!({"a": {"indexes": by_name}, "b": {"indexes": by_name, "references": {"to": "a"}}});
+    set_schema(&s, json!({"tables": tables})).unwrap();
+    write(&s, (0..200).map(|n| create("a", n, json!({"name": n}))));
+    write(&s, (0..count).map(|n: usize| create("b", n, json!({"name": n, "to": (n % 30).to_string()}))));
+    for (table, query, expected) in [
+        ("app/b", "to.name == 7", ("to", 25, 27)),
+        ("app/b", "to.name >= 7 and to.name < 9", ("to", 25, 29)),
+        ("app/b", "to.name >= 0", ("", 25, 52)),
+        ("app/b", "name == 7 and to.name >= 0", ("name", 1, 2)),
+        ("app/a", "any(b.to, name == 50)", ("id", 1, 2)),
+    ] {
+        let plan = s.ask::<ExplainRequest>(json!({"table": table, "query": query})).unwrap();
+        assert_eq!((&*plan.index, plan.returned, plan.examined), expected, "{query}");
+    }
+}
+
+#[test]
+fn what_an_older_node_would_misread_waits_for_format_6() {
+    let s = blog(false);
+    s.set_format(Format::V5);
+    set_schema(&s, blog_schema(false)).unwrap();
+    assert_eq!(visible(&s, Some("bob"), "comments"), "1");
+    assert_eq!(ids(&s, json!({"table": "app/comments", "query": "text != 'a.b'"})), "12");
+    refused(set_schema(&s, blog_schema(true)), UPGRADE_PENDING, "strict");
+    for text in ["author.name == 'Ann'", "likes < likes", "deleted_at < $now", "count(comments.post) > 0"] {
+        for (endpoint, key) in [("Read", "query"), ("Count", "query"), ("DeleteWhere", "query"), ("SetRules", "read")] {
+            refused(s.call_json(endpoint, json!({"table": "app/posts", key: text})), UPGRADE_PENDING, "format 6");
+        }
+    }
+    refused(s.call_json("Read", json!({"orderBy": "n nulls last"})), UPGRADE_PENDING, "format 6");
+}
