@@ -242,6 +242,13 @@ groups:
           summary: "{{ $labels.instance }} has stored rows that cannot be read"
           description: "Its log names the damage. It replaces its data by itself once the cluster can do without it."
 
+      - alert: CommonsReplicasDiffer
+        expr: max by (job) (commons_replicas_differing) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of a group have different rows"
+          description: "Run commons doctor, which names the replica and the command that replaces it."
+
       - alert: CommonsCertificateExpires
         expr: (commons_tls_expiry_timestamp_seconds > 0) - time() < 7 * 86400
         for: 1h

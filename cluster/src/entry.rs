@@ -23,6 +23,8 @@ use storage::state::Op;
 const VERSION: u8 = 1;
 const OPEN: u8 = 0;
 const EFFECTS: u8 = 1;
+/// The writer of the entries that [`Entry::marker`] creates.
+const MARKER: &str = "~compare";
 
 /// One entry, as proposed by a leader and applied by every replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,6 +65,19 @@ pub enum EntryError {
 }
 
 impl Entry {
+    /// Creates a *marker*, an entry without operations at which the replicas of a group can be compared. See
+    /// [`crate::runtime::ReplicaCell::on_marker`].
+    pub fn marker(id: u64) -> Entry {
+        Entry { fence: Fence { writer: MARKER.into(), epoch: id, n: 0 }, now_ns: 0, ops: Vec::new() }
+    }
+
+    /// Returns the id of an encoded marker, or `None` for any other entry.
+    pub(crate) fn marker_id(encoded: &[u8]) -> Option<u64> {
+        let [VERSION, OPEN, length, rest @ ..] = encoded else { return None };
+        let (writer, mut rest) = rest.split_at_checked(usize::from(*length))?;
+        rest.try_get_u64_le().ok().filter(|_| writer == MARKER.as_bytes())
+    }
+
     pub fn encode(&self) -> Bytes {
         let size: usize = self.ops.iter().map(op_size).sum();
         let mut out = BytesMut::with_capacity(27 + self.fence.writer.len() + size);

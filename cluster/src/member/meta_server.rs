@@ -3,7 +3,7 @@
 use super::{Member, MemberState, decode, encode, epoch, now_ns};
 use crate::group::Group;
 use crate::meta::request::{MetaRequest, MetaResponse};
-use crate::meta::{Meta, MetaError, controller, desired_state, update};
+use crate::meta::{Meta, MetaError, controller, desired_state, differences, update};
 use bytes::Bytes;
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId};
@@ -75,6 +75,17 @@ impl MemberState {
                     controller::plan(meta)
                 });
                 set.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
+            }
+            MetaRequest::Compared { group, found } => {
+                let recorded = self.update(move |meta| {
+                    differences::record(meta, group, found);
+                    Ok(())
+                });
+                recorded.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
+            }
+            MetaRequest::Replace { group, nodes } => {
+                let begun = self.update(move |meta| differences::replace(meta, group, &nodes));
+                begun.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
             }
             MetaRequest::Overview if self.leads_meta() => {
                 let (meta, now, controller) = (self.current_meta(), self.started.elapsed(), self.lock_controller());

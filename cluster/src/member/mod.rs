@@ -51,6 +51,8 @@ pub mod kind {
     pub const BACKUP: u8 = 8;
     /// A request for a node's spans, log lines or counters.
     pub const OBSERVE: u8 = 9;
+    /// A step of a comparison of replicas. Format 6 introduced it.
+    pub const COMPARE: u8 = 12;
 }
 
 /// Writes meta to the data directory.

@@ -5,6 +5,7 @@ pub mod absence;
 mod backups;
 pub mod controller;
 pub mod desired_state;
+pub mod differences;
 pub mod eviction;
 mod key;
 mod lease;
@@ -113,6 +114,8 @@ pub struct Meta {
     pub rebuilds: BTreeMap<GroupId, Rebuild>,
     /// The replicas that count towards node leases, once they are recorded (P29).
     pub voters: Option<Voters>,
+    /// The replicas whose rows differed in the latest comparison of their group.
+    pub differences: differences::Differences,
 }
 
 impl std::fmt::Debug for Meta {
@@ -153,6 +156,7 @@ impl Meta {
             absent,
             rebuilds,
             voters: None,
+            differences: BTreeMap::new(),
         }
     }
 

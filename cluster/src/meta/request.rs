@@ -3,6 +3,7 @@
 //! Variants are encoded by position, so new ones go at the end and are sent only when the cluster's active format
 //! includes them ([`wire::format`]). Existing variants keep their fields.
 
+use super::differences::Differences;
 use super::{DesiredState, Meta, NodeRow, desired_state};
 use crate::consensus::{Conf, GroupView, PeerState, Role};
 use crate::exclusions::Exclusion;
@@ -49,6 +50,10 @@ pub enum MetaRequest {
     /// Apply an eviction that all survivors have recorded, and that was planned on `meta`. It goes to the meta leader,
     /// or to the node that rebuilds the meta group. The response is meta. Format 4 introduced it.
     Evict { eviction: Eviction, meta: Box<Meta> },
+    /// Record the result of a comparison of a group's replicas. The response is meta. Format 6 introduced it.
+    Compared { group: GroupId, found: Differences },
+    /// Replace the differing replicas of a group on these nodes. The response is meta. Format 6 introduced it.
+    Replace { group: GroupId, nodes: BTreeSet<NodeId> },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

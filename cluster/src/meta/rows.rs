@@ -29,6 +29,8 @@ const REBUILDS: &str = "rebuilds";
 const FOUNDED: &str = "founded";
 const VOTERS: &str = "voters";
 const BACKUP_HEALTH: &str = "backup_health";
+/// Format 6 introduced this row.
+const DIFFERENCES: &str = "differences";
 const NODE: &str = "node/";
 
 /// The layout version of all rows except a wrapped data key.
@@ -54,6 +56,7 @@ impl Meta {
             absent,
             rebuilds,
             voters,
+            differences,
         } = self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
@@ -87,6 +90,9 @@ impl Meta {
         if let Some(voters) = voters {
             rows.insert(VOTERS.into(), row(voters)?);
         }
+        if !differences.is_empty() {
+            rows.insert(DIFFERENCES.into(), row(differences)?);
+        }
         for node in nodes {
             rows.insert(node_key(node.node), row(node)?);
         }
@@ -97,7 +103,7 @@ impl Meta {
     pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
         ops.extend(
-            [BACKUPS, BACKUP_HEALTH, FOUNDED, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS, VOTERS]
+            [BACKUPS, BACKUP_HEALTH, FOUNDED, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS, VOTERS, DIFFERENCES]
                 .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
         );
         ops.extend(self.rows()?.into_iter().map(|(name, row)| put(&name, row)));
@@ -124,6 +130,7 @@ impl Meta {
             absent: get(rows, ABSENT)?.unwrap_or_default(),
             rebuilds: get(rows, REBUILDS)?.unwrap_or_default(),
             voters: get(rows, VOTERS)?,
+            differences: get(rows, DIFFERENCES)?.unwrap_or_default(),
         })
     }
 }
@@ -196,6 +203,7 @@ mod tests {
         let rebuild = crate::meta::eviction::Rebuild { number: 1, from: None, into: wire::ids::ReplicaId(2) };
         meta.rebuilds.insert(wire::ids::GroupId(1), rebuild);
         meta.voters = Some(crate::meta::eviction::Voters { current: [rebuild.into].into(), next: None });
+        meta.differences.insert(rebuild.into, crate::meta::differences::Difference::Minority);
         meta
     }
 

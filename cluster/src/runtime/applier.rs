@@ -87,12 +87,19 @@ impl Applier {
                     // The replica was destroyed before the ready loop learnt of it, and no caller waits for these
                     // entries.
                     let Some(replica_applier) = self.replicas.get_mut(&group) else { continue };
-                    let is_watched = self.slots.get(&group).is_some_and(|slot| slot.is_watched());
-                    let changed = pending.changed.entry(group).or_insert_with(|| is_watched.then(Vec::new));
+                    let slot = self.slots.get(&group);
+                    let is_watched = slot.is_some_and(|slot| slot.is_watched());
                     for (committed, done) in entries {
+                        let marker = marker_id(&committed);
+                        let changed = pending.changed.entry(group).or_insert_with(|| is_watched.then(Vec::new));
                         pending.reached.insert(group, committed.index);
                         let how = replica_applier.apply(group, committed, &mut pending.round, changed.as_mut())?;
                         pending.settled.extend(done.map(|done| (done, how)));
+                        // A round ends at a marker, so that every replica can be read at that index.
+                        if let Some((id, slot)) = marker.zip(slot) {
+                            std::mem::take(&mut pending).write(&self.slots, &mut inputs)?;
+                            slot.reached_marker(id, &replica_applier.store);
+                        }
                     }
                 }
                 // The other jobs are rare, and need all earlier entries to be written first.
@@ -214,6 +221,13 @@ impl ReplicaApplier {
         };
         round.apply(&self.store, Applied { index: committed.index, term: committed.term, conf_state }, ops);
         Ok(how)
+    }
+}
+
+fn marker_id(committed: &Committed) -> Option<u64> {
+    match &committed.what {
+        EntryPayload::Entry(bytes) => Entry::marker_id(bytes),
+        EntryPayload::Nothing | EntryPayload::Members(_) => None,
     }
 }
 

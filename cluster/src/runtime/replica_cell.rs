@@ -3,8 +3,10 @@
 
 use bytes::Bytes;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, Weak};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock, Weak};
 use storage::replica::ReplicaStore;
+
+type OnMarker = Box<dyn Fn(u64, &ReplicaStore) + Send + Sync>;
 
 /// Holds this node's replica of one group, if it has one.
 #[derive(Default)]
@@ -14,6 +16,7 @@ pub struct ReplicaCell {
     waiting: AtomicUsize,
     /// The listeners, which are notified for as long as they exist.
     listeners: RwLock<Vec<Weak<dyn ChangeListener>>>,
+    on_marker: OnceLock<OnMarker>,
 }
 
 /// A listener that is notified of changes to a group's local rows, once the changes can be read.
@@ -49,6 +52,18 @@ impl ReplicaCell {
             true => self.waiting.fetch_add(1, Ordering::SeqCst),
             false => self.waiting.fetch_sub(1, Ordering::SeqCst),
         };
+    }
+
+    /// Registers a callback that receives the id of each marker entry. While it runs, the replica's rows are those at
+    /// the marker's index and the node applies nothing, so it must be quick. Only the first registration takes effect.
+    pub fn on_marker(&self, callback: impl Fn(u64, &ReplicaStore) + Send + Sync + 'static) {
+        self.on_marker.get_or_init(|| Box::new(callback));
+    }
+
+    pub(super) fn reached_marker(&self, id: u64, store: &ReplicaStore) {
+        if let Some(callback) = self.on_marker.get() {
+            callback(id, store);
+        }
     }
 
     pub(super) fn set(&self, store: Option<ReplicaStore>) {

@@ -100,6 +100,9 @@ pub enum Command {
     },
     /// Remove running or dead nodes from the cluster permanently
     Remove(crate::operate::RemoveArgs),
+    /// Compare the replicas of each group, and replace one that differs
+    #[command(subcommand)]
+    Replicas(crate::operate::ReplicasVerb),
     /// List the transfers and messages that were damaged by lost writes
     Losses(crate::operate::LossesArgs),
     /// List, retry or drop messages that their receiver refused

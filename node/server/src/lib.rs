@@ -15,6 +15,7 @@
 //! | `system` | the table of the operator's service `_` |
 //! | [`telemetry`] | metrics, traces and log lines |
 //! | [`recovery`] | replacing damaged engines, `commons repair`, `commons recover` and `commons restore` |
+//! | [`replicas`] | comparing the replicas of a group, and replacing one that differs |
 //! | [`error`] | why a node did not start |
 //! | [`assembly`] | the wiring of engines, consensus, network and actors |
 //! | [`settings`] | cluster settings and `commons config` |
@@ -49,6 +50,7 @@ pub mod ingress;
 pub mod limiter;
 mod log_throttle;
 pub mod recovery;
+pub mod replicas;
 pub mod request;
 pub mod settings;
 pub mod shutdown;

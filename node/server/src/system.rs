@@ -16,6 +16,7 @@ use crate::admin::api::{
 use crate::admin::force_remove::{ForceRemoveRequest, force_remove};
 use crate::admin::{self, groups::groups, look, look_or_survey, moves::moves, nodes::nodes, set_state};
 use crate::backups::Backups;
+use crate::replicas::api::{CompareReplicasRequest, ReplaceReplicasRequest};
 use crate::settings::api::{
     CheckProvidersRequest, CheckProvidersResponse, ProviderCheck, SetSettingRequest, SettingsRequest,
     UnsetSettingRequest,
@@ -117,6 +118,8 @@ table! { |node, call|
         reply(set_state(&node.member, request.node, Some(Leave), request.force).await?)
     };
     ForceRemoveRequest[unless_dry_run] => reply(force_remove(&node.status, decode(&call.body)?).await?);
+    CompareReplicasRequest => reply(node.replicas.compare(decode(&call.body)?).await?);
+    ReplaceReplicasRequest[whole] => reply(node.replicas.replace(decode(&call.body)?).await?);
 
     SettingsRequest => reply(node.settings.list(decode(&call.body)?, &call).await?);
     SetSettingRequest[key_only] => {
@@ -148,6 +151,7 @@ async fn doctor(node: &SystemParts, call: &Call) -> Result<DoctorResponse, Error
     }));
     response.findings.extend(certificates.into_iter().chain(node.backups.findings()).chain(node.domains.findings()));
     response.findings.extend(archive);
+    response.findings.extend(crate::replicas::findings(&node.replicas.meta()));
     response.findings.sort_by_key(|finding| finding.severity != "error");
     Ok(response)
 }
@@ -214,6 +218,7 @@ pub struct SystemParts {
     pub observer: Arc<Observer>,
     pub settings: Arc<SettingsAdmin>,
     pub backups: Arc<Backups>,
+    pub replicas: crate::replicas::Comparer,
     pub domains: Arc<crate::domains::Domains>,
     /// The names of this binary's services.
     pub services: Arc<[&'static str]>,

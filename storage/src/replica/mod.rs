@@ -34,7 +34,7 @@ mod store;
 mod tests;
 
 pub use error::Error;
-pub use hash::StateHash;
+pub use hash::{RowHasher, StateHash};
 pub use owner::{OwnerError, claim};
 pub use round::{Applied, Round};
 pub use rows::Rows;

@@ -30,6 +30,7 @@ mod photos;
 mod python;
 mod recover;
 mod remedies;
+mod replicas;
 mod rolling;
 mod routing;
 mod scaling;

@@ -9,6 +9,7 @@ mod observed;
 pub use observed::Observed;
 
 use super::absence::{self, Absence};
+use super::differences::{self, Difference};
 use super::request::{AgedReport, Directives, GroupReport, Overview, Report};
 use super::{DesiredState, Meta, NodeRow, desired_state};
 use crate::consensus::Conf;
@@ -117,6 +118,9 @@ fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
     let wanted = place(&node_specs(meta), &groups, meta.topology.replication.into(), &active_placement(meta));
     let is_degraded = absence::is_degraded(meta);
     for (group, nodes) in wanted {
+        if empty.is_none() && differences::delays_placement(meta, group) {
+            continue;
+        }
         let nodes = if is_degraded { absence::urgent_moves(meta, group, &nodes) } else { nodes };
         let active: Vec<Placement> =
             meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).copied().collect();
@@ -259,7 +263,11 @@ impl PlacementController {
         if now < self.stable_leaders.since + REBALANCE_DELAY {
             return directives;
         }
-        let plan = active_placement(meta);
+        let mut plan = active_placement(meta);
+        // A leader computes all writes and snapshots from its own rows, so it would pass wrong rows on.
+        for (placed, _) in differences::all(meta).filter(|(_, how)| *how == Difference::Minority) {
+            plan.entry(placed.group).or_default().retain(|node| *node != placed.node);
+        }
         let excluded = plan.values().flatten().filter(|node| !self.may_lead(meta, **node, now)).copied().collect();
         let wanted = leaders(&plan, &current, &excluded);
         directives.hand_over.extend(leads.into_iter().filter_map(|group| {

@@ -22,7 +22,8 @@ pub struct NodeFlags {
     /// How long an idle HTTP connection stays open; keep it above the load balancer's idle timeout [default: 75s]
     #[arg(long, value_name = "TIME", value_parser = keep_alive)]
     keep_alive: Option<Duration>,
-    /// The time between background checks of all stored rows for damage; 0 turns them off [default: 24h]
+    /// The time between background checks of all stored rows for damage and for differences between replicas; 0
+    /// turns them off [default: 24h]
     #[arg(long, value_name = "TIME", value_parser = duration)]
     scrub_interval: Option<Duration>,
     /// How long a stopping node goes on serving while /readyz fails, so that load balancers stop sending it calls

@@ -1,11 +1,12 @@
 //! This module implements the operator commands `nodes`, `groups`, `plan`, `moves`, `drain`, `undrain` and
-//! `doctor`. Its submodules implement `remove`, `losses`, `account`, `token`, `parked` and `tree`.
+//! `doctor`. Its submodules implement `remove`, `replicas`, `losses`, `account`, `token`, `parked` and `tree`.
 
 mod account;
 mod follow;
 mod losses;
 mod parked;
 mod remove;
+mod replicas;
 #[cfg(test)]
 mod tests;
 mod token;
@@ -15,6 +16,7 @@ pub use account::{AccountVerb, account};
 pub use losses::{LossesArgs, losses};
 pub use parked::parked;
 pub use remove::{RemoveArgs, remove};
+pub use replicas::{ReplicasVerb, replicas};
 pub use token::{Tokens, token};
 pub use tree::tree;
 

@@ -3,6 +3,7 @@
 
 mod peers;
 mod read_damage;
+pub(crate) mod row_hashes;
 pub(crate) mod scrub;
 
 pub(crate) use read_damage::RESTORE;
@@ -107,6 +108,7 @@ pub struct Assembled {
     pub(crate) settings: Arc<Replica>,
     reading_settings: tokio::task::JoinHandle<()>,
     pub backups: Arc<Backups>,
+    pub(crate) hasher: Arc<row_hashes::Hasher>,
     watch: disk::Watch,
     running: Running,
     living: tokio::task::JoinHandle<()>,
@@ -237,6 +239,7 @@ impl Opened {
         let identity = backups::Identity { node, cluster, token, keyring, data_key: key };
         let (agent, groups) = backups::agent(identity, seats(&running), &member, &network);
         let _ = incoming.backup.set(agent.clone());
+        let hasher = incoming.hasher.get_or_init(|| row_hashes::Hasher::new(groups.clone(), member.yields())).clone();
         let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
         let resources = sdk::Resources::default();
         let settings = Replica::new(&resources, &services, &member.meta().borrow());
@@ -287,6 +290,7 @@ impl Opened {
             settings,
             reading_settings,
             backups,
+            hasher,
             status,
             network,
             member,
@@ -310,10 +314,11 @@ impl Assembled {
     pub fn stop(self) {
         self.reading_settings.abort();
         self.backups.stop();
+        self.hasher.stop();
         self.router.stop();
         self.living.abort();
         self.network.stop();
-        drop((self.tenants, self.status, self.member, self.watch, self.incoming));
+        drop((self.tenants, self.status, self.member, self.watch, self.hasher, self.incoming));
         self.running.stop();
     }
 }

@@ -31,6 +31,7 @@ pub struct Incoming {
     pub member: OnceLock<Member>,
     pub router: OnceLock<Router>,
     pub backup: OnceLock<backup::cut::Agent>,
+    pub(super) hasher: OnceLock<Arc<super::row_hashes::Hasher>>,
     pub telemetry: OnceLock<OnTelemetry>,
 }
 
@@ -75,10 +76,11 @@ impl Inbound for PeerHandler {
         let starting = || reasons::NO_LEADER.refuse("this node is starting").retry_after_ms(100);
         let incoming = self.get()?;
         match what {
-            kind::ROUTER if incoming.refuses(from) => Err(starting()),
+            kind::ROUTER | kind::COMPARE if incoming.refuses(from) => Err(starting()),
             kind::ROUTER => incoming.router.get().ok_or_else(starting)?.remote(from, body, time_left).await,
             kind::META => incoming.member.get().ok_or_else(starting)?.answer(from, &body).await,
             kind::BACKUP => incoming.backup.get().ok_or_else(starting)?.serve(&body).await,
+            kind::COMPARE => incoming.hasher.get().ok_or_else(starting)?.serve(&body).await,
             kind::OBSERVE => incoming.telemetry.get().ok_or_else(starting)?(&body),
             // Answer as a cluster member regardless of the sender's address list, so that no second cluster is created
             // while this one exists.

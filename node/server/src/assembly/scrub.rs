@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use storage::state::{Engine, Error, Order};
+use storage::state::{Engine, Error, Order, View};
 
 /// The default time from the end of one pass to the start of the next.
 pub const INTERVAL: Duration = Duration::from_hours(24);
@@ -126,16 +126,30 @@ fn jittered(time: Duration) -> Duration {
 
 /// Reads rows from the key `from` on, which verifies their checksums. Returns the next key, or `None` at the end.
 fn read_slice(engine: &dyn Engine, from: &[u8]) -> Result<Option<Vec<u8>>, Error> {
-    let (mut bytes, mut next, mut result) = (0, None, Ok(()));
-    engine.view(&mut |view| {
-        result = view.visit(from..END, Order::Ascending, &mut |key, value| {
-            bytes += key.len() + value.len() + ROW_COST_BYTES;
-            if bytes < SLICE_BYTES {
-                return ControlFlow::Continue(());
-            }
-            next = Some([&key[..], &[0]].concat());
-            ControlFlow::Break(())
-        });
-    });
-    result.map(|()| next)
+    let mut result = Ok(None);
+    engine.view(&mut |view| result = visit_slice(view, from, &mut |_, _| ()).map(|slice| slice.next));
+    result
+}
+
+/// The rows that were read between two pauses.
+pub(super) struct Slice {
+    /// Their size, including the overhead that is counted for each.
+    pub bytes: usize,
+    /// The key at which the next slice starts, or `None` at the end.
+    pub next: Option<Vec<u8>>,
+}
+
+/// Passes one slice of rows to `row`, from the key `from` on.
+pub(super) fn visit_slice(view: &dyn View, from: &[u8], row: &mut dyn FnMut(&[u8], &[u8])) -> Result<Slice, Error> {
+    let mut slice = Slice { bytes: 0, next: None };
+    view.visit(from..END, Order::Ascending, &mut |key, value| {
+        row(&key, &value);
+        slice.bytes += key.len() + value.len() + ROW_COST_BYTES;
+        if slice.bytes < SLICE_BYTES {
+            return ControlFlow::Continue(());
+        }
+        slice.next = Some([&key[..], &[0]].concat());
+        ControlFlow::Break(())
+    })?;
+    Ok(slice)
 }

@@ -159,14 +159,15 @@ async fn stages(
     budget.provide(&node.resources);
     let domain_tasks = serve::start_domains(&node, &config, &listeners, &services);
     let scrubber = serve::scrubber(&node, &options);
-    let gauges = serve::gauges(budget, &listeners, scrubber.as_ref());
+    let comparisons = serve::start_comparisons(&node, &options);
+    let gauges = serve::gauges(&node, budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
     let (ingress, readiness) = serve::ingress_state(&config, options, &node, observer, &services, &token);
     node.resources.insert(Arc::new(crate::ingress::gateway::of(&ingress, node.resources.get())));
     address::publish(&config.data, config.listen);
     let served = serve::until_stopped(listeners, (ingress, readiness), &node, &services, keyring, stop, ready).await;
     address::withdraw(&config.data);
-    drop((scrubber, domain_tasks));
+    drop((scrubber, comparisons, domain_tasks));
     close(node).await;
     // The directory stays locked until the engines are closed.
     drop(folder);

@@ -8,6 +8,7 @@ use crate::assembly::Assembled;
 use crate::assembly::scrub::{self, Scrubber};
 use crate::domains;
 use crate::ingress::{Catalogue, DRAIN, Identity, IngressState, http, rpc};
+use crate::replicas::Comparer;
 use crate::settings::SettingsAdmin;
 use crate::shutdown;
 use crate::status::{NodeStatus, Status};
@@ -15,6 +16,7 @@ use crate::system::{SystemDispatch, SystemParts};
 use crate::telemetry::{CertificateCheck, NodeGauge, Observer};
 use actors::router::Invocations;
 use cluster::member::Member;
+use cluster::meta::differences;
 use cluster::transport::Network;
 use cluster::trust::Keyring;
 use sdk::Service;
@@ -30,9 +32,19 @@ const PEER_DRAIN: Duration = Duration::from_secs(3);
 /// How long a stopping node waits for other nodes to take over the groups that it leads.
 const HAND_OVER: Duration = Duration::from_secs(5);
 
+fn scrub_interval(options: &Options) -> Option<Duration> {
+    Some(options.scrub_interval.unwrap_or(scrub::INTERVAL)).filter(|interval| !interval.is_zero())
+}
+
+/// Compares replicas in the background until the result is dropped, unless scrubbing is turned off.
+pub fn start_comparisons(node: &Assembled, options: &Options) -> JoinSet<()> {
+    let meta_group = node.status.handles[&GroupId::META].clone();
+    scrub_interval(options).map(|interval| Comparer::of(node).run(meta_group, interval)).into_iter().collect()
+}
+
 /// Starts the background check of stored rows, unless it is turned off.
 pub fn scrubber(node: &Assembled, options: &Options) -> Option<Scrubber> {
-    let interval = Some(options.scrub_interval.unwrap_or(scrub::INTERVAL)).filter(|interval| !interval.is_zero())?;
+    let interval = scrub_interval(options)?;
     let status = node.status.clone();
     let is_redundant = move || status.ready().is_ok() && status.status()["tolerates_failures"].as_u64() > Some(0);
     let started = Scrubber::start(node.status.engine.clone(), interval, Box::new(is_redundant));
@@ -63,12 +75,16 @@ pub fn start_domains(node: &Assembled, config: &Config, listeners: &Listeners, s
 }
 
 /// Returns gauges for the parts of the node that the telemetry module has no access to.
-pub fn gauges(budget: Budget, listeners: &Listeners, scrubber: Option<&Scrubber>) -> Vec<NodeGauge> {
+pub fn gauges(node: &Assembled, budget: Budget, listeners: &Listeners, scrubber: Option<&Scrubber>) -> Vec<NodeGauge> {
     let mut gauges =
         vec![NodeGauge::new("memory_budget_bytes", "The memory that this node may use", move || budget.memory_bytes)];
     let help = "When the certificate of --tls-cert expires, in seconds since 1970, or 0 without one";
     let expiry = listeners.tls.as_ref().map(http::tls::Tls::expiry);
     gauges.push(NodeGauge::new("tls_expiry_timestamp_seconds", help, move || expiry.as_ref().map_or(0, |read| read())));
+    let (hasher, help) = (node.hasher.clone(), "Hashes of replicas that this node has computed since it started");
+    gauges.push(NodeGauge::new("replica_hashes", help, move || hasher.completed.load(Ordering::Relaxed)));
+    let (meta, help) = (node.member.meta(), "Replicas in the cluster whose rows differ from the others of their group");
+    gauges.push(NodeGauge::new("replicas_differing", help, move || differences::all(&meta.borrow()).count() as u64));
     if let Some(scrubber) = scrubber {
         let (progress, help) = (scrubber.progress.clone(), "Complete checks of all rows since this node started");
         gauges.push(NodeGauge::new("scrub_passes", help, move || progress.passes.load(Ordering::Relaxed)));
@@ -103,6 +119,7 @@ pub fn ingress_state(
         observer,
         settings: Arc::new(SettingsAdmin::new(services, Arc::new(node.router.clone()), node.settings.clone())),
         backups: node.backups.clone(),
+        replicas: Comparer::of(node),
         domains: node.resources.get_or_default(),
         services: services.iter().map(Service::name).collect(),
         restore_steps: accounts::restores::steps(services),

@@ -9,6 +9,7 @@ mod clocks;
 mod counts;
 mod deaths;
 mod determinism;
+mod differences;
 mod directed;
 mod disks;
 mod duties;

@@ -1,0 +1,105 @@
+//! `commons replicas`, which compares the replicas of groups and replaces those that differ.
+
+use super::ask;
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::output::{self, Format, show};
+use crate::spinner::Spinner;
+use client::Client;
+use node_server::admin::api::{GroupsRequest, MovesRequest};
+use node_server::replicas::api::{CompareReplicasRequest, ReplaceReplicasRequest, ReplicaComparison};
+use std::time::Duration;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The time limit of a call. It is long enough for the node to find out which replica does not answer.
+const DEADLINE: Duration = Duration::from_secs(30);
+/// How often the comparison after a replacement is tried. The nodes learn of the new replica a moment apart.
+const ATTEMPTS: usize = 20;
+
+#[derive(clap::Subcommand)]
+pub enum ReplicasVerb {
+    /// Check that the replicas of each group have the same rows; exit with 1 unless they do
+    Compare {
+        /// Compare only this group, such as 5 or meta
+        #[arg(long, value_parser = group)]
+        group: Option<u64>,
+    },
+    /// Delete a replica that differs, copy a new one from the others, and compare them again
+    Replace {
+        /// The replica's group, such as 5 or meta
+        #[arg(long, value_parser = group)]
+        group: u64,
+        /// The replica's node, such as n3 or 3
+        #[arg(required = true, value_name = "NODE", value_parser = crate::args::node)]
+        nodes: Vec<u64>,
+    },
+}
+
+fn group(text: &str) -> Result<u64, &'static str> {
+    if text == "meta" { Ok(0) } else { text.parse().map_err(|_| "expected the number of a group, or meta") }
+}
+
+/// `commons replicas`.
+pub async fn replicas(target: &ConnectArgs, verb: ReplicasVerb, format: Format) -> Result<(), Failure> {
+    let (client, mut results) = (target.connect().await?.with_deadline(DEADLINE), Vec::new());
+    // The client would repeat a call that is refused for this reason until its deadline.
+    if crate::account_data::active_format(&client).await? < wire::Format::V6 {
+        return Err(Failure::Run("replicas can be compared only once all nodes have been upgraded".into()));
+    }
+    match verb {
+        ReplicasVerb::Compare { group: Some(group) } => results.push(compare(&client, group).await?),
+        ReplicasVerb::Compare { group: None } => {
+            for listed in ask(&client, &GroupsRequest {}).await?.groups {
+                results.push(compare(&client, listed.group).await?);
+            }
+        }
+        ReplicasVerb::Replace { group, nodes } => results.push(replace(&client, group, nodes).await?),
+    }
+    show(format, &serde_json::json!({ "groups": results }), |_| {
+        results.iter().map(describe).collect::<Vec<_>>().join("\n")
+    })?;
+    let any = |state: &str| results.iter().any(|result| result.state == state);
+    match (any("different"), any("failed")) {
+        (true, _) => Err(Failure::Run("some replicas differ".into())),
+        (_, true) => Err(Failure::Run("some replicas could not be compared".into())),
+        _ => Ok(()),
+    }
+}
+
+fn describe(result: &ReplicaComparison) -> String {
+    let ReplicaComparison { group, index, detail, .. } = result;
+    match result.state.as_str() {
+        "equal" => format!("group {group}: all replicas are equal at index {index}"),
+        "failed" => format!("group {group}: not compared: {detail}"),
+        _ => format!("group {group}: {detail}"),
+    }
+}
+
+async fn compare(client: &Client, group: u64) -> Result<ReplicaComparison, Failure> {
+    let _spinner = Spinner::start("comparing replicas");
+    let mut request = CompareReplicasRequest::default().group(group);
+    loop {
+        let result = client.call(request.clone()).await?;
+        if result.state != "running" {
+            return Ok(result);
+        }
+        request.id = result.id;
+    }
+}
+
+async fn replace(client: &Client, group: u64, nodes: Vec<u64>) -> Result<ReplicaComparison, Failure> {
+    ask(client, &ReplaceReplicasRequest::default().group(group).nodes(nodes)).await?;
+    output::remark("The replacement has begun, and goes on without this command. `commons moves` shows the progress");
+    let mut attempts = 0;
+    loop {
+        // tidy: sleep because the cluster sends no event when a move ends
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if ask(client, &MovesRequest {}).await?.moves.iter().all(|moving| moving.group != group) {
+            let result = compare(client, group).await?;
+            attempts += 1;
+            if result.state != "failed" || attempts == ATTEMPTS {
+                return Ok(result);
+            }
+        }
+    }
+}
