@@ -35,11 +35,15 @@ endpoints! {
     V4 "Resume": ResumeRequest => ResumeResponse;
     V5 "FailBackup": FailBackupRequest => BackupsRecorded;
     V5 "ConfirmBackups": ConfirmBackupsRequest => BackupsRecorded;
+    V6 "ReadBackupBatch": ReadBackupBatchRequest => BackupBatch;
 }
 
 /// Something that calls these endpoints: a client, or a node itself.
 pub trait Cluster: Sync {
     fn call<R: Request>(&self, request: R) -> impl Future<Output = Result<R::Response, Error>> + Send;
+
+    /// The format that the cluster writes, which decides what may be called.
+    fn active_format(&self) -> Format;
 }
 
 wire::api_types! {
@@ -114,6 +118,20 @@ wire::api_types! {
         pub data: Bytes,
         /// Set on a group's last chunk. It authenticates the list of the group's chunks.
         pub tag: String,
+    }
+
+    /// Like `ReadBackup`, for about 2 MiB of consecutive chunks. The latest batch can be read again.
+    pub struct ReadBackupBatchRequest {
+        /// The first chunk. Its `hash_only` applies to the whole batch.
+        pub first: ReadBackupRequest,
+        /// The numbers of the chunks whose data is returned despite `hash_only`.
+        pub with_data: Vec<u64>,
+    }
+
+    /// Consecutive chunks of one group.
+    pub struct BackupBatch {
+        /// At least one chunk.
+        pub chunks: Vec<BackupChunk>,
     }
 
     /// Releases a snapshot, and records the backup if it was completed.

@@ -50,12 +50,21 @@ pub(crate) fn encode(rows: &dyn View, from: &[u8], keys: &Keys) -> Result<Encode
 
 /// Returns `None` if the chunk was not written by [`encode`] under these keys.
 pub(crate) fn decode(data: &[u8], keys: &Keys) -> Option<Vec<Row>> {
-    let mut plain = Bytes::from(zstd::decode_all(&keys.decrypt(Content::Chunk, data)?[..]).ok()?);
+    let mut plain = decompress(&keys.decrypt(Content::Chunk, data)?)?;
     let mut rows = Vec::new();
     while plain.has_remaining() {
         rows.push((part(&mut plain)?, part(&mut plain)?));
     }
     Some(rows)
+}
+
+/// Decompresses a frame. It must have been authenticated, because the size that it states is allocated at once.
+pub(crate) fn decompress(frame: &[u8]) -> Option<Bytes> {
+    let plain = match zstd::zstd_safe::get_frame_content_size(frame).ok()? {
+        Some(bytes) => zstd::bulk::decompress(frame, usize::try_from(bytes).ok()?),
+        None => zstd::decode_all(frame),
+    };
+    plain.ok().map(Bytes::from)
 }
 
 /// Takes a value that is preceded by its length.

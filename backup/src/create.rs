@@ -2,7 +2,8 @@
 //! a few megabytes in memory at a time.
 
 use crate::api::{
-    BackupCut, BackupGroup, BackupOrigin, BeginBackupRequest, Cluster, EndBackupRequest, ReadBackupRequest,
+    BackupChunk, BackupCut, BackupGroup, BackupOrigin, BeginBackupRequest, Cluster, EndBackupRequest,
+    ReadBackupBatchRequest, ReadBackupRequest,
 };
 use crate::keys::hash;
 use crate::manifest::{CHUNKS, Chunk, Group, LogPosition, MANIFESTS, Manifest, RUNNING};
@@ -171,24 +172,39 @@ impl<C: Cluster> Copier<'_, C> {
         let request = ReadBackupRequest::default().cut(cut.into()).group(group.group).node(group.node);
         let mut chunks = Vec::new();
         loop {
-            let request = request.clone().chunk(chunks.len() as u64);
-            let mut read = self.cluster.call(request.clone().hash_only(hash_only)).await?;
-            let chunk = match self.reusable(&read.hash).await? {
-                Some(chunk) => chunk,
-                None => {
-                    if hash_only {
-                        read = self.cluster.call(request).await?;
-                    }
-                    self.enqueue(&read.hash, read.data.0, &uploads).await?
+            let first = request.clone().chunk(chunks.len() as u64).hash_only(hash_only);
+            let mut batch = self.read_batch(first.clone(), Vec::new()).await?;
+            let (mut reused, mut missing) = (Vec::new(), Vec::new());
+            for (number, read) in (first.chunk..).zip(&batch) {
+                let chunk = self.reusable(&read.hash).await?;
+                missing.extend(chunk.is_none().then_some(number));
+                reused.push(chunk);
+            }
+            if hash_only && !missing.is_empty() {
+                batch = self.read_batch(first, missing).await?;
+            }
+            for (read, reused) in batch.into_iter().zip(reused) {
+                let chunk = match reused {
+                    Some(chunk) => chunk,
+                    None => self.enqueue(&read.hash, read.data.0, &uploads).await?,
+                };
+                let done = self.done.fetch_add(chunk.bytes, Ordering::Relaxed) + chunk.bytes;
+                (self.progress)(done, total.max(done));
+                chunks.push(chunk);
+                if !read.tag.is_empty() {
+                    return Ok((group.group, Group { chunks, tag: read.tag }));
                 }
-            };
-            let done = self.done.fetch_add(chunk.bytes, Ordering::Relaxed) + chunk.bytes;
-            (self.progress)(done, total.max(done));
-            chunks.push(chunk);
-            if !read.tag.is_empty() {
-                return Ok((group.group, Group { chunks, tag: read.tag }));
             }
         }
+    }
+
+    /// Reads the chunks from `first` on. Before format 6, nodes return only one at a time.
+    async fn read_batch(&self, mut first: ReadBackupRequest, with_data: Vec<u64>) -> Result<Vec<BackupChunk>, Error> {
+        if self.cluster.active_format() >= wire::Format::V6 {
+            return Ok(self.cluster.call(ReadBackupBatchRequest { first, with_data }).await?.chunks);
+        }
+        first.hash_only &= with_data.is_empty();
+        Ok(vec![self.cluster.call(first).await?])
     }
 
     /// Returns the stored chunk with this hash. In a local store the chunk is verified first, so that the new backup
@@ -215,7 +231,7 @@ impl<C: Cluster> Copier<'_, C> {
         let (mut window, mut running) = (Window::for_uploads(self.store), FuturesUnordered::new());
         let (mut hashes, mut result) = (BTreeSet::<String>::new(), Ok::<(), Error>(()));
         let put = |(chunk, data): Upload| async move {
-            // Let the call for the next chunk go out first, so that the node works while this one is being signed.
+            // Signing takes time, so let the connections of the other uploads make progress first.
             tokio::task::yield_now().await;
             let began = Instant::now();
             let stored = self.store.put(&chunk.path(), data.into()).await;

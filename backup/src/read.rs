@@ -7,9 +7,14 @@ use crate::store::Store;
 use crate::{Error, Progress, transfer};
 use bytes::Bytes;
 use cluster::trust::Secret;
-use futures::{Stream, StreamExt, TryStreamExt};
+use futures::stream::BoxStream;
+use futures::{Stream, StreamExt, TryStreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::Arc;
+
+/// How many manifests are read at a time. One can take tens of megabytes.
+const MANIFESTS_AT_ONCE: usize = 8;
 
 /// Returns the names of the files in a folder of the store, in order.
 async fn names(store: &dyn Store, folder: &str) -> Result<BTreeSet<String>, Error> {
@@ -43,6 +48,15 @@ pub async fn manifest(store: &dyn Store, name: &str) -> Result<Manifest, Error> 
     }
 }
 
+/// Reads several manifests at a time, and returns them in order with their names.
+fn manifests(store: &dyn Store, names: Vec<String>) -> BoxStream<'_, (String, Result<Manifest, Error>)> {
+    let read = move |name: String| async move {
+        let read = manifest(store, &name).await;
+        (name, read)
+    };
+    stream::iter(names).map(read).buffered(MANIFESTS_AT_ONCE).boxed()
+}
+
 /// Reads the manifest of the newest complete backup of the cluster whose id begins with `cluster`.
 ///
 /// It fails instead of guessing if several clusters match, if a damaged manifest may be the newest, or if the newest
@@ -51,8 +65,9 @@ pub async fn newest(store: &dyn Store, cluster: &str, now_ns: i64) -> Result<Man
     let mut by_cluster: BTreeMap<String, Manifest> = BTreeMap::new();
     let second = |name: &str| name.split('-').next().map(String::from);
     let names = complete(store).await?;
-    for name in names.iter().rev() {
-        match manifest(store, name).await {
+    let mut manifests = manifests(store, names.iter().rev().cloned().collect());
+    while let Some((name, read)) = manifests.next().await {
+        match read {
             Ok(found) if found.cluster.starts_with(cluster) => {
                 if by_cluster.get(&found.cluster).is_none_or(|newest| found.taken_ns > newest.taken_ns) {
                     by_cluster.insert(found.cluster.clone(), found);
@@ -60,7 +75,7 @@ pub async fn newest(store: &dyn Store, cluster: &str, now_ns: i64) -> Result<Man
             }
             Ok(_) => {}
             Err(error @ Error::Store(_)) => return Err(error),
-            Err(error) if by_cluster.values().all(|newest| second(&newest.name) <= second(name)) => return Err(error),
+            Err(error) if by_cluster.values().all(|newest| second(&newest.name) <= second(&name)) => return Err(error),
             Err(_) => {}
         }
     }
@@ -83,8 +98,9 @@ pub async fn newest(store: &dyn Store, cluster: &str, now_ns: i64) -> Result<Man
 /// Reads the manifests of all complete backups, except those that are damaged or of a newer release.
 pub async fn readable(store: &dyn Store) -> Result<Vec<Manifest>, Error> {
     let mut found = Vec::new();
-    for name in complete(store).await? {
-        match manifest(store, &name).await {
+    let mut manifests = manifests(store, complete(store).await?.into_iter().collect());
+    while let Some((_, read)) = manifests.next().await {
+        match read {
             Err(error @ Error::Store(_)) => return Err(error),
             read => found.extend(read.ok()),
         }
@@ -106,8 +122,13 @@ pub(crate) async fn newest_under(store: &dyn Store, secret: &str) -> Result<Opti
 
 /// Fetches a chunk and checks its hash.
 async fn fetch(store: &dyn Store, manifest: &Manifest, chunk: &Chunk) -> Result<Bytes, Error> {
-    let damaged = |why: &str| Error::damaged(&manifest.name, format!("{} {why}", chunk.path()));
-    let data = store.get(&chunk.path()).await?.ok_or_else(|| damaged("is missing"))?;
+    checked(&manifest.name, chunk, store.get(&chunk.path()).await?)
+}
+
+/// Checks the file of a chunk that the backup with this name lists.
+fn checked(backup: &str, chunk: &Chunk, file: Option<Bytes>) -> Result<Bytes, Error> {
+    let damaged = |why: &str| Error::damaged(backup, format!("{} {why}", chunk.path()));
+    let data = file.ok_or_else(|| damaged("is missing"))?;
     if hash(&data) == chunk.hash { Ok(data) } else { Err(damaged("does not match its checksum")) }
 }
 
@@ -136,7 +157,7 @@ pub struct Unlocked {
     pub manifest: Manifest,
     pub header: Header,
     pub secret: Secret,
-    pub(crate) keys: Keys,
+    pub(crate) keys: Arc<Keys>,
 }
 
 impl Unlocked {
@@ -163,7 +184,7 @@ impl Unlocked {
                 return Err(altered());
             }
         }
-        Ok(Unlocked { manifest, header, secret, keys })
+        Ok(Unlocked { manifest, header, secret, keys: Arc::new(keys) })
     }
 
     /// Returns the rows of a group in key order, chunk by chunk, each with the chunk's stored size.
@@ -172,24 +193,40 @@ impl Unlocked {
         store: &'a dyn Store,
         group: u64,
     ) -> impl Stream<Item = Result<(Vec<Row>, u64), Error>> + Unpin + 'a {
-        self.rows_of_groups(store, group..group + 1).map_ok(|(_, rows, bytes)| (rows, bytes))
+        self.download(store, group..group + 1).map(|downloaded| downloaded.and_then(Downloaded::decode))
     }
 
-    /// Like [`Self::rows`], for several groups in order. Each chunk comes with the id of its group.
-    pub fn rows_of_groups<'a>(
+    /// Downloads the chunks of several groups in order.
+    pub fn download<'a>(
         &'a self,
         store: &'a dyn Store,
         groups: Range<u64>,
-    ) -> impl Stream<Item = Result<(u64, Vec<Row>, u64), Error>> + Unpin + 'a {
+    ) -> impl Stream<Item = Result<Downloaded, Error>> + Unpin + 'a {
         let groups = (0_u64..).zip(&self.manifest.groups).filter(move |(id, _)| groups.contains(id));
         let chunks = groups.flat_map(|(id, group)| group.chunks.iter().map(move |chunk| (id, chunk)));
-        let downloads = chunks.map(move |(id, chunk)| {
-            (chunk.bytes, async move { (id, chunk, fetch(store, &self.manifest, chunk).await) })
-        });
-        // A chunk is decoded only when it is taken, because its rows can be far larger than its file.
-        transfer::download(store, downloads).map(move |(id, chunk, data)| {
-            let unreadable = || Error::damaged(&self.manifest.name, format!("{} cannot be decrypted", chunk.path()));
-            Ok((id, chunk::decode(&data?, &self.keys).ok_or_else(unreadable)?, chunk.bytes))
-        })
+        let get = move |group: u64, chunk: Chunk| async move {
+            let (backup, keys) = (self.manifest.name.clone(), self.keys.clone());
+            let file = store.get(&chunk.path()).await;
+            file.map(|file| Downloaded { group, backup, chunk, file, keys })
+        };
+        transfer::download(store, chunks.map(move |(group, chunk)| (chunk.bytes, get(group, chunk.clone()))))
+    }
+}
+
+/// The file of a chunk. Decoding is a separate step, because it takes time and the rows can be far larger.
+pub struct Downloaded {
+    pub group: u64,
+    backup: String,
+    chunk: Chunk,
+    file: Option<Bytes>,
+    keys: Arc<Keys>,
+}
+
+impl Downloaded {
+    /// Verifies and decrypts the chunk, and returns its rows and its stored size.
+    pub fn decode(self) -> Result<(Vec<Row>, u64), Error> {
+        let Downloaded { backup, chunk, file, keys, .. } = self;
+        let unreadable = || Error::damaged(&backup, format!("{} cannot be decrypted", chunk.path()));
+        Ok((chunk::decode(&checked(&backup, &chunk, file)?, &keys).ok_or_else(unreadable)?, chunk.bytes))
     }
 }

@@ -54,7 +54,12 @@ impl Window {
     /// Frees the room of a file whose transfer took the time `took`.
     pub(crate) fn release(&mut self, bytes: u64, took: Duration) {
         (self.files, self.bytes) = (self.files - 1, self.bytes.saturating_sub(bytes));
-        let allowed = if took < SLOW { self.allowed + 1 } else { self.allowed - 1 };
+        let allowed = match took {
+            // Even if the link is saturated already, four times as many transfers would not be slow.
+            took if took < SLOW / 4 => self.allowed + 3,
+            took if took < SLOW => self.allowed + 1,
+            _ => self.allowed - 1,
+        };
         self.allowed = allowed.clamp(self.files_min, self.files_max);
     }
 }

@@ -166,7 +166,7 @@ pub(crate) fn checked(file: &[u8]) -> Option<&[u8]> {
 /// Returns `None` unless [`encode`] wrote the file under these keys for this path.
 pub(crate) fn decode(path: &str, file: &[u8], keys: &Keys) -> Option<(Index, Vec<Bytes>)> {
     let compressed = keys.decrypt(Content::Log, file.get(CHECKSUM_BYTES..)?)?;
-    let mut plain = Bytes::from(zstd::decode_all(&compressed[..]).ok()?);
+    let mut plain = crate::chunk::decompress(&compressed)?;
     let index: Index = serde_json::from_slice(&part(&mut plain)?).ok()?;
     let count: u64 = index.runs.iter().map(|run| run.count).sum();
     let entries = (0..count).map(|_| part(&mut plain)).collect::<Option<_>>()?;

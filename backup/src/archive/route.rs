@@ -51,7 +51,8 @@ impl Route {
         self.manifest.bytes().saturating_add(self.log_bytes())
     }
 
-    fn log_bytes(&self) -> u64 {
+    /// The total size of the archive files.
+    pub fn log_bytes(&self) -> u64 {
         self.parts.iter().fold(0, |sum, (_, bytes)| bytes.saturating_add(sum))
     }
 

@@ -3,8 +3,8 @@
 
 use super::{Agent, Change, Mutant, PAUSE_MAX, PeerRequest};
 use crate::api::{
-    BackupChunk, BackupCut, BackupGroup, BackupOrigin, EndBackupRequest, EndBackupResponse, NO_CUT, ReadBackupRequest,
-    ResumeResponse,
+    BackupBatch, BackupChunk, BackupCut, BackupGroup, BackupOrigin, EndBackupRequest, EndBackupResponse, NO_CUT,
+    ReadBackupBatchRequest, ReadBackupRequest, ResumeResponse,
 };
 use crate::archive::layout::{Position, summary};
 use crate::keys::{Content, Keys};
@@ -13,6 +13,7 @@ use cluster::meta::{LastBackup, Origin};
 use futures::StreamExt;
 use futures::future::try_join_all;
 use futures::stream::FuturesUnordered;
+use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
@@ -122,14 +123,31 @@ impl Agent {
     }
 
     pub(super) async fn read(&self, request: ReadBackupRequest, deadline: Instant) -> Result<BackupChunk, Error> {
-        let (node, until) = (NodeId(request.node), deadline.min(Instant::now() + READ_TIMEOUT));
+        self.read_from(NodeId(request.node), PeerRequest::Read(request), deadline).await
+    }
+
+    pub(super) async fn read_batch(
+        &self,
+        request: ReadBackupBatchRequest,
+        deadline: Instant,
+    ) -> Result<BackupBatch, Error> {
+        self.read_from(NodeId(request.first.node), PeerRequest::ReadBatch(request), deadline).await
+    }
+
+    async fn read_from<T: DeserializeOwned>(
+        &self,
+        node: NodeId,
+        request: PeerRequest,
+        deadline: Instant,
+    ) -> Result<T, Error> {
+        let until = deadline.min(Instant::now() + READ_TIMEOUT);
         if !self.nodes().contains(&node) {
             return Err(crate::api::CUT_GONE.refuse(format!("{node} is not a node of this cluster")));
         }
         // Report the snapshot as gone, because it does not survive the loss of its node. Clients would keep retrying a
         // plain "unavailable" error.
         let gone = |error: Error| crate::api::CUT_GONE.refuse(format!("cannot read from {node}: {}", error.detail));
-        self.ask(node, PeerRequest::Read(request), until).await.map_err(gone)
+        self.ask(node, request, until).await.map_err(gone)
     }
 
     pub(super) async fn end(&self, request: EndBackupRequest, deadline: Instant) -> Result<EndBackupResponse, Error> {

@@ -1,13 +1,12 @@
 //! One node's part in a *cut*, a consistent snapshot of all groups. The node pins a snapshot of some groups, confirms
 //! that they have not changed, and then serves their chunks.
 
+use super::reader::{self, Reader};
 use super::snapshot::Snapshot;
 use super::{Agent, Change, Gate, Mutant, PAUSE_MAX, PeerRequest};
-use crate::api::{BackupChunk, CUT_GONE, NO_CUT, ReadBackupRequest};
+use crate::api::{BackupBatch, BackupChunk, CUT_GONE, NO_CUT, ReadBackupBatchRequest, ReadBackupRequest};
 use crate::archive::layout::{Position, marks_hash};
-use crate::chunk;
-use crate::keys::{Keys, Tag, hash};
-use bytes::Bytes;
+use crate::keys::Keys;
 use cluster::group::Group;
 use cluster::meta::{self, Meta};
 use cluster::runtime::rebuild_count;
@@ -35,7 +34,6 @@ const CUTS_MAX: usize = 4;
 pub(super) type Cuts = BTreeMap<String, (Instant, Arc<HeldCut>)>;
 
 pub(super) struct HeldCut {
-    keys: Arc<Keys>,
     groups: BTreeMap<GroupId, Pinned>,
     /// Dropping the sender lets the paused groups accept writes again.
     pause: Mutex<Option<oneshot::Sender<()>>>,
@@ -46,16 +44,7 @@ pub(super) struct HeldCut {
 struct Pinned {
     replica: ReplicaId,
     index: Index,
-    reader: tokio::sync::Mutex<Reader>,
-}
-
-/// How far a group's chunks have been read.
-struct Reader {
-    /// The group's snapshot and the key at which the next chunk begins. It is `None` once the last chunk has been read.
-    rest: Option<(Snapshot, Bytes)>,
-    count: u64,
-    latest: BackupChunk,
-    tag: Tag,
+    reader: Arc<tokio::sync::Mutex<Reader>>,
 }
 
 impl Agent {
@@ -89,16 +78,16 @@ impl Agent {
         let sizes = replicas.iter().map(|(_, store)| store.bytes()).collect();
         let pause = pause(replicas.iter().map(|(gate, _)| (*gate).clone()).collect(), PAUSE_MAX).await?;
         let pin = |group: GroupId, store: ReplicaStore| {
-            let tag = keys.tag(&cut, group.0);
+            let (keys, tag) = (keys.clone(), keys.tag(&cut, group.0));
             async move {
                 let (snapshot, index) = Snapshot::take(store.clone(), self.parts.snapshots).await?;
-                let reader = Reader { rest: Some((snapshot, Bytes::new())), count: 0, latest: Default::default(), tag };
-                Ok::<_, String>((group, Pinned { replica: store.replica(), index, reader: reader.into() }))
+                let reader = Arc::new(tokio::sync::Mutex::new(Reader::new(snapshot, keys, tag)));
+                Ok::<_, String>((group, Pinned { replica: store.replica(), index, reader }))
             }
         };
         let pins: Vec<_> = replicas.into_iter().map(|(gate, store)| pin(gate.id(), store)).collect();
         let groups = try_join_all(pins).await.map_err(|why| NO_CUT.refuse(why))?.into_iter().collect();
-        self.hold(cut, HeldCut { keys, groups, pause: Mutex::new(Some(pause)), reminded: Mutex::new(Instant::now()) });
+        self.hold(cut, HeldCut { groups, pause: Mutex::new(Some(pause)), reminded: Mutex::new(Instant::now()) });
         Ok(sizes)
     }
 
@@ -161,22 +150,25 @@ impl Agent {
     }
 
     pub(super) async fn read_chunk(&self, request: &ReadBackupRequest) -> Result<BackupChunk, Error> {
+        self.reader(request)?.lock().await.chunk(request).await
+    }
+
+    pub(super) async fn read_chunks(&self, request: &ReadBackupBatchRequest) -> Result<BackupBatch, Error> {
+        let reader = self.reader(&request.first)?;
+        let chunks = reader.lock().await.batch(request).await?;
+        tokio::spawn(reader::read_ahead(Arc::downgrade(&reader)));
+        Ok(BackupBatch { chunks })
+    }
+
+    /// Returns the reader of a group, and keeps the snapshot from being released on any node.
+    fn reader(&self, request: &ReadBackupRequest) -> Result<Arc<tokio::sync::Mutex<Reader>>, Error> {
         let held = self.held(&request.cut)?;
         if lock(&held.reminded).elapsed() >= KEEP_EVERY {
             *lock(&held.reminded) = Instant::now();
             self.announce(&PeerRequest::Keep(request.cut.clone()));
         }
         let pinned = held.groups.get(&GroupId(request.group));
-        let mut reader =
-            pinned.ok_or_else(|| CUT_GONE.refuse("the node does not hold this group"))?.reader.lock().await;
-        if request.chunk == reader.count {
-            reader.advance(held.keys.clone()).await.map_err(|why| reasons::STORAGE.refuse(why))?;
-        }
-        if reader.count.checked_sub(1) != Some(request.chunk) {
-            return Err(CUT_GONE.refuse("the chunks of a group must be read in order"));
-        }
-        let chunk = reader.latest.clone();
-        Ok(if request.hash_only { chunk.data(Default::default()) } else { chunk })
+        Ok(pinned.ok_or_else(|| CUT_GONE.refuse("the node does not hold this group"))?.reader.clone())
     }
 
     pub(super) async fn write_meta(&self, change: Change) -> Result<(bool, u64), Error> {
@@ -200,24 +192,6 @@ impl Agent {
         let updated = meta::update(&**gate, &store, host.random(), host.now_ns(), apply).await;
         let (was_paused, meta) = updated.map_err(|why| reasons::NO_LEADER.refuse(why.to_string()))?;
         Ok((was_paused, meta.version()))
-    }
-}
-
-impl Reader {
-    /// Encodes the next chunk, if there is one. Nothing changes if the future is dropped.
-    async fn advance(&mut self, keys: Arc<Keys>) -> Result<(), String> {
-        let Some((snapshot, from)) = &self.rest else { return Ok(()) };
-        let from = from.clone();
-        let encode = move |rows: &dyn storage::state::View| {
-            chunk::encode(rows, &from, &keys).map(|encoded| (hash(&encoded.data), encoded))
-        };
-        let (hash, chunk::Encoded { data, next }) = snapshot.read(encode).await?;
-        self.tag.add(&hash);
-        self.count += 1;
-        self.rest = self.rest.take().zip(next).map(|((snapshot, _), next)| (snapshot, next));
-        let tag = if self.rest.is_none() { self.tag.finish() } else { String::new() };
-        self.latest = BackupChunk { hash, bytes: data.len() as u64, data: wire::Bytes(data), tag };
-        Ok(())
     }
 }
 

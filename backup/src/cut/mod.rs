@@ -18,6 +18,7 @@ mod coordinator;
 mod gate;
 mod holder;
 mod points;
+mod reader;
 mod reports;
 mod snapshot;
 
@@ -26,8 +27,8 @@ pub use gate::Gate;
 pub use snapshot::Snapshots;
 
 use crate::api::{
-    BeginBackupRequest, Cluster, ConfirmBackupsRequest, EndBackupRequest, FailBackupRequest, ReadBackupRequest,
-    ResumeRequest,
+    BeginBackupRequest, Cluster, ConfirmBackupsRequest, EndBackupRequest, FailBackupRequest, ReadBackupBatchRequest,
+    ReadBackupRequest, ResumeRequest,
 };
 use bytes::Bytes;
 use cluster::meta::{LastBackup, Meta};
@@ -145,6 +146,8 @@ pub(crate) enum PeerRequest {
     },
     /// Checks the files of the log archive, and returns the report. Format 6 introduced this request.
     CheckArchive,
+    /// Format 6 introduced this request.
+    ReadBatch(ReadBackupBatchRequest),
 }
 
 /// A change to what the cluster's metadata records about backups. Applying it twice is safe.
@@ -178,6 +181,7 @@ impl Agent {
         let reply = match endpoint.name {
             BeginBackupRequest::ENDPOINT => encode(&self.begin(deadline).await?),
             ReadBackupRequest::ENDPOINT => encode(&self.read(decode(body)?, deadline).await?),
+            ReadBackupBatchRequest::ENDPOINT => encode(&self.read_batch(decode(body)?, deadline).await?),
             EndBackupRequest::ENDPOINT => encode(&self.end(decode(body)?, deadline).await?),
             ResumeRequest::ENDPOINT => encode(&self.resume(deadline).await?),
             FailBackupRequest::ENDPOINT => encode(&self.fail(decode(body)?, deadline).await?),
@@ -216,6 +220,7 @@ impl Agent {
                 encode(&())
             }
             PeerRequest::CheckArchive => encode(&self.check_own_archive().await?),
+            PeerRequest::ReadBatch(request) => encode(&self.read_chunks(&request).await?),
         };
         reply.map(Bytes::from)
     }
@@ -263,5 +268,9 @@ impl Cluster for Agent {
     async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
         let (body, deadline) = (encode(&request)?, (Instant::now() + OWN_CALL_TIMEOUT).into_std());
         decode(&self.answer(&Endpoint::of::<R>(), &body, deadline).await?)
+    }
+
+    fn active_format(&self) -> wire::Format {
+        self.meta().active
     }
 }

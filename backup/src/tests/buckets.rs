@@ -1,6 +1,8 @@
 //! Tests of the requests that a distant store receives. The clock is virtual.
 
 use super::fixture::{Node, SECRET, restored};
+use crate::api::Cluster;
+use crate::create::{Options, create};
 use crate::cut::{Archiver, Snapshots};
 use crate::read::Unlocked;
 use crate::store::{File, Memory, Store};
@@ -11,6 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 use tokio::time::Instant;
+use wire::Format;
 
 const ROUND_TRIP: Duration = Duration::from_millis(100);
 
@@ -91,6 +94,54 @@ async fn one_large_group_is_copied_in_few_round_trips_and_bounded_memory() {
     let chunks: Vec<_> = backup.rows(&store, 1).try_collect().await.unwrap();
     assert!(began.elapsed() < 6 * ROUND_TRIP, "{:?}", began.elapsed());
     assert!(chunks.into_iter().flat_map(|(rows, _)| rows).eq(node.rows().remove(0)));
+}
+
+/// Counts the calls to a node, and the bytes of their replies.
+struct Counted<'a> {
+    node: &'a Node,
+    format: Format,
+    calls: AtomicU64,
+    bytes: AtomicU64,
+}
+
+impl Cluster for Counted<'_> {
+    async fn call<R: wire::Request>(&self, request: R) -> Result<R::Response, wire::Error> {
+        let (endpoint, body) = (wire::Endpoint::of::<R>(), wire::endpoint::encode(&request)?);
+        endpoint.check_format(self.format)?;
+        let reply = self.node.agent.answer(&endpoint, &body, (Instant::now() + 100 * ROUND_TRIP).into_std()).await?;
+        self.calls.fetch_add(1, Relaxed);
+        self.bytes.fetch_add(reply.len() as u64, Relaxed);
+        wire::endpoint::decode(&reply)
+    }
+
+    fn active_format(&self) -> Format {
+        self.format
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn chunks_are_read_in_batches_from_format_6_on_and_only_changed_ones_are_sent_again() {
+    for (format, calls) in [(Format::V5, 24), (Format::V6, 8)] {
+        let (node, store) = (with_chunks(20), Bucket::default());
+        for (name, calls, chunks_sent) in [("1", calls, 20), ("2", calls + 2, 1)] {
+            let counted = Counted { node: &node, format, calls: 0.into(), bytes: 0.into() };
+            create(&counted, &store, &Options { name: name.into(), ..Options::default() }, &|_, _| ()).await.unwrap();
+            assert_eq!((counted.calls.into_inner(), counted.bytes.into_inner() >> 18), (calls, chunks_sent));
+            assert!(restored(&store, name).await.unwrap() == node.rows());
+            node.put(1, "row 12 and a half", "new");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_manifests_of_many_backups_are_read_in_few_round_trips() {
+    let (node, store) = (with_chunks(0), Bucket::default());
+    for name in 10..26 {
+        node.back_up(&store, &name.to_string()).await.unwrap();
+    }
+    let began = Instant::now();
+    assert_eq!(crate::read::newest(&store, "", 1 << 60).await.unwrap().name, "25");
+    assert!(began.elapsed() < 3 * ROUND_TRIP, "{:?}", began.elapsed());
 }
 
 #[tokio::test(start_paused = true)]

@@ -38,7 +38,8 @@ use actors::system::parked::{DropParkedRequest, ParkedRequest, RetryParkedReques
 use actors::system::tables::{JobsRequest, OutboxRequest, TimersRequest};
 use actors::system::tree::TreeRequest;
 use backup::api::{
-    BeginBackupRequest, ConfirmBackupsRequest, EndBackupRequest, FailBackupRequest, ReadBackupRequest, ResumeRequest,
+    BeginBackupRequest, ConfirmBackupsRequest, EndBackupRequest, FailBackupRequest, ReadBackupBatchRequest,
+    ReadBackupRequest, ResumeRequest,
 };
 use cluster::member::Member;
 use cluster::meta::DesiredState::{Drain, Leave};
@@ -84,7 +85,7 @@ table! { |node, call|
     LossesRequest, AcknowledgeLossesRequest[whole]
         => node.router.call(call).await;
     BeginBackupRequest[whole], ReadBackupRequest, EndBackupRequest, ResumeRequest[whole],
-    FailBackupRequest, ConfirmBackupsRequest[whole]
+    FailBackupRequest, ConfirmBackupsRequest[whole], ReadBackupBatchRequest
         => node.backups.answer(&call).await.map(Answer::Reply);
     TraceRequest, TracesRequest, LogsRequest, TopRequest, MetricsRequest
         => node.observer.answer(&call).await.map(Answer::Reply);

@@ -132,14 +132,17 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
 }
 
 async fn create(target: &ConnectArgs, store: &dyn Store, full: bool, format: Format) -> Result<(), Failure> {
-    let cluster = Connection(target.connect().await?.with_deadline(DEADLINE));
+    let client = target.connect().await?.with_deadline(DEADLINE);
+    // If the node does not answer, the backup's own first call fails too, and that failure is reported.
+    let active = crate::account_data::active_format(&client).await.unwrap_or(wire::Format::V4);
+    let cluster = Connection { client, active };
     let options = create::Options { name: new_name(SystemEnv.wall_ns(), rand::random()), full, scheduled: false };
     let created = create::create(&cluster, store, &options, &progress_bar("copying")).await;
     if let Err(error) = &created {
         // Report the failure to the cluster, because nobody may see the error if cron runs this command. The report can
         // fail too, since the cluster may be the cause.
         let report = FailBackupRequest::default().why(error.to_string());
-        let _ = cluster.0.with_deadline(REPORT_DEADLINE).call(report).await;
+        let _ = cluster.client.with_deadline(REPORT_DEADLINE).call(report).await;
     }
     let Created { manifest, unrecorded } = created.map_err(|error| match error {
         backup::Error::Cluster(error) if matches!(error.code, 401 | 403) => client::Error::Answered(error).into(),
@@ -207,11 +210,18 @@ fn progress_bar(activity: &'static str) -> impl Fn(u64, u64) + Sync {
     }
 }
 
-struct Connection(Client);
+struct Connection {
+    client: Client,
+    active: wire::Format,
+}
 
 impl backup::api::Cluster for Connection {
+    fn active_format(&self) -> wire::Format {
+        self.active
+    }
+
     async fn call<R: wire::Request>(&self, request: R) -> Result<R::Response, wire::Error> {
-        self.0.call(request).await.map_err(|error| match error {
+        self.client.call(request).await.map_err(|error| match error {
             client::Error::Answered(error) => error,
             error => reasons::NO_LEADER.refuse(error.to_string()),
         })

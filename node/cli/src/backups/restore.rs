@@ -16,7 +16,6 @@ use node_server::recovery::regroup::Regroup;
 use node_server::recovery::restore::{self, RestoreError, Restored};
 use serde_json::json;
 use std::path::{Path, PathBuf};
-use std::sync::{LazyLock, Mutex};
 use wire::Rfc3339;
 
 #[derive(clap::Args)]
@@ -100,17 +99,7 @@ impl Origin {
         let (store, secrets) = (self.source.open()?, inspect::secrets(&self.secret_file)?);
         let wanted =
             Wanted { name: self.name.clone(), cluster: self.cluster.clone().unwrap_or_default(), at_ns: self.at_ns() };
-        let (verifying, restoring) =
-            (Mutex::new(Some(progress_bar("verifying"))), LazyLock::new(|| progress_bar("restoring")));
-        let verified =
-            |done: u64, total: u64| verifying.lock().iter().for_each(|bar| bar.iter().for_each(|bar| bar(done, total)));
-        let written = |done: u64, total: u64| {
-            // Dropping the first bar clears its line for the second.
-            drop(verifying.lock().map(|mut bar| bar.take()));
-            (*restoring)(done, total);
-        };
-        let restored = restore::restore(&*store, &secrets, &wanted, data, regroup, &verified, &written).await;
-        drop((verifying, restoring));
+        let restored = restore::restore(&*store, &secrets, &wanted, data, regroup, &progress_bar("restoring")).await;
         let restored = restored.map_err(|error| match error {
             RestoreError::Backup(backup::Error::Damaged { .. }) => {
                 Failure::Run(format!("{error}. Name another backup; `commons backup verify` shows which are intact"))

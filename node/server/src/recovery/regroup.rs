@@ -25,7 +25,6 @@ pub struct Regroup<'a> {
 /// The new cluster's data groups, set aside while the original ones are restored.
 pub(super) struct Regrouping<'a> {
     services: &'a [Service],
-    original: Meta,
     scratch: PathBuf,
     new: Vec<CopiedReplica>,
 }
@@ -35,7 +34,7 @@ impl<'a> Regroup<'a> {
     /// `original`. The first entry of `replicas` is the meta group, which stays.
     pub(super) fn begin(
         self,
-        original: Meta,
+        original: &Meta,
         draft: &Path,
         replicas: &mut Vec<CopiedReplica>,
     ) -> Result<Regrouping<'a>, Failure> {
@@ -44,18 +43,23 @@ impl<'a> Regroup<'a> {
         for group in original.topology.owners() {
             replicas.push(CopiedReplica::empty(&engine, group, ReplicaId(group.0))?);
         }
-        Ok(Regrouping { services: self.services, original, scratch, new })
+        Ok(Regrouping { services: self.services, scratch, new })
     }
 }
 
 impl Regrouping<'_> {
     /// Distributes the rows of the restored groups over the new data groups, which then replace them in `replicas`.
-    pub(super) fn finish(self, replicas: &mut Vec<CopiedReplica>, data_key: [u8; 32]) -> Result<(), Failure> {
+    pub(super) fn finish(
+        self,
+        original: &Meta,
+        replicas: &mut Vec<CopiedReplica>,
+        data_key: [u8; 32],
+    ) -> Result<(), Failure> {
         let stores = |replicas: &[CopiedReplica]| -> Groups {
             replicas.iter().map(|replica| (replica.group, replica.store.clone())).collect()
         };
         let old = stores(&replicas.split_off(1));
-        regroup(&old, &stores(&self.new), &self.original, data_key, self.services).map_err(|error| error.detail)?;
+        regroup(&old, &stores(&self.new), original, data_key, self.services).map_err(|error| error.detail)?;
         // This closes the scratch engine.
         drop(old);
         replicas.extend(self.new);

@@ -14,26 +14,31 @@ use actors::env::{Env, SystemEnv};
 use backup::Progress;
 use backup::archive::{self, Route, Wanted};
 use backup::manifest::Manifest;
-use backup::read::Unlocked;
+use backup::read::{Downloaded, Unlocked};
 use backup::store::Store;
+use cluster::meta::eviction::SKIPPED;
 use cluster::meta::{self, Backups, DataKey, LastBackup, Meta, MetaError, NodeRow, Services};
 use cluster::runtime::{CopiedReplica, SoleReplica};
 use cluster::trust::Secret;
 use cluster::trust::file::{self as secrets, Secrets};
-use futures::TryStreamExt;
+use futures::StreamExt;
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 use storage::data_dir::DataDir;
 use storage::disk::RealDisk;
 use storage::log::{Log, LogBatch, Options};
-use storage::replica::keys;
+use storage::replica::{ReplicaStore, keys};
 use storage::state::rocks::{Presence, Rocks, Settings};
 use storage::state::{Batch, Engine, Memory, Op};
+use tokio::task::JoinSet;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 
 const DRAFT: &str = "unfinished-restore";
 const IDENTITY: &str = "identity";
+/// How many chunks are decoded and written at a time.
+const WRITERS: usize = 4;
 
 /// Why a backup was not restored. The data directory holds no node afterwards.
 #[derive(Debug, thiserror::Error)]
@@ -66,7 +71,7 @@ fn unwritable(error: impl std::fmt::Display) -> RestoreError {
     RestoreError::Write(error.to_string())
 }
 
-/// Writes the data directory `data`. Each chunk is verified as it is copied, and a restore that finds damage removes
+/// Writes the data directory `data`. Each file is verified as it is copied, and a restore that finds damage removes
 /// what it has written.
 pub async fn restore(
     store: &dyn Store,
@@ -74,13 +79,12 @@ pub async fn restore(
     wanted: &Wanted,
     data: &Path,
     regroup: Option<Regroup<'_>>,
-    verifying: Progress<'_>,
-    restoring: Progress<'_>,
+    progress: Progress<'_>,
 ) -> Result<Restored, RestoreError> {
     let route = archive::choose(store, wanted, SystemEnv.wall_ns()).await?;
     let backup = Unlocked::new(route.manifest.clone(), secrets)?;
     check_empty(data)?;
-    let meta = read_meta(store, &backup, &route, verifying).await?;
+    let meta = meta_of_backup(store, &backup).await?;
     let created: Vec<&Path> = data.ancestors().take_while(|folder| !folder.exists()).collect();
     let draft = data.join(DRAFT);
     // The lock keeps a node from starting in this directory during the restore.
@@ -89,7 +93,7 @@ pub async fn restore(
             None => Ok(folder),
             Some(_) => Err(RestoreError::NotEmpty(data.into())),
         })?;
-    let (cluster, node) = build(store, &backup, &route, meta, regroup, &draft, restoring)
+    let (cluster, node) = build(store, &backup, &route, meta, regroup, &draft, progress)
         .await
         .inspect_err(|_| discard(data, &created))?;
     publish(&draft, data).map_err(unwritable)?;
@@ -122,18 +126,16 @@ pub fn check_empty(data: &Path) -> Result<(), RestoreError> {
     }
 }
 
-/// Reads the original cluster's metadata as of the restore point, and checks that this binary knows its format. This
-/// reads and checks all of the archived log that is needed.
-async fn read_meta(
-    store: &dyn Store,
-    backup: &Unlocked,
-    route: &Route,
-    progress: Progress<'_>,
-) -> Result<Meta, RestoreError> {
+/// Reads the original cluster's metadata as of the backup.
+async fn meta_of_backup(store: &dyn Store, backup: &Unlocked) -> Result<Meta, RestoreError> {
     let engine: Arc<dyn Engine> = Arc::new(Memory::new());
-    let mut replica = CopiedReplica::empty(&engine, GroupId::META, ReplicaId(1)).map_err(unwritable)?;
+    let replica = CopiedReplica::empty(&engine, GroupId::META, ReplicaId(1)).map_err(unwritable)?;
     copy(store, backup, std::slice::from_ref(&replica), &mut |_| ()).await?;
-    route.replay(store, backup, std::slice::from_mut(&mut replica), progress).await?;
+    read_meta(backup, &replica)
+}
+
+/// Reads the metadata from a copy of the meta group, and checks that this binary knows its format.
+fn read_meta(backup: &Unlocked, replica: &CopiedReplica) -> Result<Meta, RestoreError> {
     let name = backup.manifest.name.clone();
     match meta::read(&replica.store) {
         Ok(meta) if meta.active <= formats::known().newest => Ok(meta),
@@ -150,24 +152,35 @@ async fn copy(
     copied: &mut dyn FnMut(u64),
 ) -> Result<(), RestoreError> {
     let end = replicas.iter().map(|replica| replica.group.0 + 1).max().unwrap_or(0);
-    let mut chunks = backup.rows_of_groups(store, 0..end);
-    let mut next = chunks.try_next().await?;
-    while let Some((group, rows, bytes)) = next {
-        let replica = replicas.iter().find(|replica| replica.group.0 == group);
-        let to = replica.ok_or_else(|| unwritable(format!("group {group} has no replica")))?.store.clone();
-        let write = tokio::task::spawn_blocking(move || {
-            let prefix = keys::rows_prefix(to.replica(), to.state().generation);
-            let ops = rows.into_iter().map(|(key, value)| Op::Put { key: keys::row(&prefix, &key), value }).collect();
-            to.engine().write(Batch { ops }).map_err(unwritable)
-        });
-        // The downloads go on during the write. The task yields, because their connections may share its thread.
-        tokio::task::yield_now().await;
-        let (read, written) = futures::join!(chunks.try_next(), write);
-        written.map_err(unwritable)??;
-        next = read?;
-        copied(bytes);
-    }
-    Ok(())
+    let (mut chunks, mut writers) = (backup.download(store, 0..end), JoinSet::<Result<u64, RestoreError>>::new());
+    let copying = async {
+        loop {
+            tokio::select! {
+                biased;
+                Some(written) = writers.join_next() => copied(written.map_err(unwritable)??),
+                Some(chunk) = chunks.next(), if writers.len() < WRITERS => {
+                    let chunk: Downloaded = chunk?;
+                    let replica = replicas.iter().find(|replica| replica.group.0 == chunk.group);
+                    let missing = || unwritable(format!("group {} has no replica", chunk.group));
+                    let to = replica.ok_or_else(missing)?.store.clone();
+                    writers.spawn_blocking(move || write_chunk(chunk, &to));
+                }
+                else => return Ok::<(), RestoreError>(()),
+            }
+        }
+    };
+    let result = copying.await;
+    // The files of a failed restore can be removed only when nothing writes to them any more.
+    writers.shutdown().await;
+    result
+}
+
+/// Returns the stored size of the chunk. No two chunks have a key in common, so their order does not matter.
+fn write_chunk(chunk: Downloaded, to: &ReplicaStore) -> Result<u64, RestoreError> {
+    let ((rows, bytes), prefix) = (chunk.decode()?, keys::rows_prefix(to.replica(), to.state().generation));
+    let ops = rows.into_iter().map(|(key, value)| Op::Put { key: keys::row(&prefix, &key), value }).collect();
+    to.engine().write(Batch { ops }).map_err(unwritable)?;
+    Ok(bytes)
 }
 
 /// Turns the original cluster's metadata into that of the new one, and returns the id of its only node.
@@ -186,36 +199,29 @@ fn renew(meta: &mut Meta, backup: &Unlocked) -> NodeId {
     node
 }
 
-/// Writes a complete data directory at `draft`. Everything is on disk and closed when this returns.
+/// Writes a complete data directory at `draft`. `base` is the metadata as of the backup. Everything is on disk and
+/// closed when this returns.
 async fn build(
     store: &dyn Store,
     backup: &Unlocked,
     route: &Route,
-    mut meta: Meta,
+    base: Meta,
     regroup: Option<Regroup<'_>>,
     draft: &Path,
     progress: Progress<'_>,
 ) -> Result<(ClusterId, NodeId), RestoreError> {
-    let (floor, cluster) = (meta.topology.next_replica, ClusterId(rand::random()));
-    let (original, regroup) = (meta.clone(), regroup.filter(|regroup| regroup.groups != meta.topology.groups));
-    if let Some(regroup) = regroup {
-        meta.topology.groups = regroup.groups;
-        meta.rebuilds.clear();
-    }
-    let node = renew(&mut meta, backup);
-    let secret = Secrets::new(backup.secret.clone(), Vec::new());
-    let keyring = secret.clone().keyring().map_err(unwritable)?;
-    meta.data_key = DataKey::founding(backup.header.data_key, meta.active, &keyring);
+    // The rows need their replica ids before the log is read, and the log may show that the original used more ids.
+    let floor = ReplicaId(base.topology.next_replica.0 + if route.log_bytes() > 0 { SKIPPED } else { 0 });
+    let regroup = regroup.filter(|regroup| regroup.groups != base.topology.groups);
+    let groups = regroup.map_or(base.topology.groups, |regroup| regroup.groups);
 
     let mut folder = DataDir::open(draft, formats::known()).map_err(unwritable)?;
-    folder.settle(meta.active, cluster, node).map_err(unwritable)?;
+    fs::DirBuilder::new().mode(0o700).create(folder.state()).map_err(unwritable)?;
     let engine = Rocks::open(&folder.state(), Presence::MayCreate, &Settings::default()).map_err(unwritable)?;
     let engine: Arc<dyn Engine> = Arc::new(engine);
-    storage::replica::claim(&*engine, cluster, node, true).map_err(unwritable)?;
-    let replicas =
-        meta.topology.placed.iter().map(|placed| CopiedReplica::empty(&engine, placed.group, placed.replica));
-    let mut replicas = replicas.collect::<Result<Vec<_>, _>>().map_err(unwritable)?;
-    let regrouping = regroup.map(|regroup| regroup.begin(original, draft, &mut replicas)).transpose()?;
+    let empty = |group| CopiedReplica::empty(&engine, GroupId(group), ReplicaId(floor.0 + group));
+    let mut replicas = (0..=u64::from(groups)).map(empty).collect::<Result<Vec<_>, _>>().map_err(unwritable)?;
+    let regrouping = regroup.map(|regroup| regroup.begin(&base, draft, &mut replicas)).transpose()?;
     let (mut closed, mut done, total) = (Vec::new(), 0, route.bytes());
     let mut copied = |bytes| {
         done += bytes;
@@ -223,10 +229,25 @@ async fn build(
     };
     copy(store, backup, &replicas, &mut copied).await?;
     route.replay(store, backup, &mut replicas, &|replayed, _| progress(done + replayed, total)).await?;
-    if let Some(regrouping) = regrouping {
-        regrouping.finish(&mut replicas, backup.header.data_key)?;
+
+    let mut meta = read_meta(backup, &replicas[0])?;
+    if meta.topology.next_replica > floor {
+        return Err(unwritable(format!("over {SKIPPED} replicas were created after this backup; name a later one")));
     }
+    if let Some(regrouping) = regrouping {
+        regrouping.finish(&meta, &mut replicas, backup.header.data_key)?;
+        meta.rebuilds.clear();
+    }
+    (meta.topology.groups, meta.topology.next_replica) = (groups, floor);
+    let (cluster, node) = (ClusterId(rand::random()), renew(&mut meta, backup));
+    let secret = Secrets::new(backup.secret.clone(), Vec::new());
+    let keyring = secret.clone().keyring().map_err(unwritable)?;
+    meta.data_key = DataKey::founding(backup.header.data_key, meta.active, &keyring);
+    folder.settle(meta.active, cluster, node).map_err(unwritable)?;
+    storage::replica::claim(&*engine, cluster, node, true).map_err(unwritable)?;
     for replica in replicas {
+        let placed = meta.topology.node_of(replica.group, replica.store.replica());
+        assert_eq!(placed, Some(node), "the new replicas are numbered in the order of their groups");
         let mut ops =
             if replica.group == GroupId::META { meta::recover::rows(&meta).map_err(unwritable)? } else { vec![] };
         ops.push(cluster::runtime::begin_history(&replica.store, SystemEnv.wall_ns()).map_err(unwritable)?);

@@ -43,6 +43,10 @@ pub(super) struct Record {
 struct Operator(Client);
 
 impl backup::api::Cluster for Operator {
+    fn active_format(&self) -> wire::Format {
+        wire::Formats::KNOWN.newest
+    }
+
     async fn call<R: wire::Request>(&self, request: R) -> Result<R::Response, wire::Error> {
         self.0.call(request).await
     }
