@@ -43,6 +43,7 @@ mod report;
 mod restore;
 mod scale;
 mod sizes;
+mod sql;
 mod stall;
 mod stores;
 mod timers;

@@ -8,6 +8,7 @@ import { home, isUseful } from "./data/home.js";
 import { outbox } from "./data/outbox.js";
 import { pictures } from "./data/pictures.js";
 import { search } from "./data/search.js";
+import { sql } from "./data/sql.js";
 import { tables } from "./data/tables.js";
 import { topics } from "./data/topics.js";
 import { users } from "./data/users.js";
@@ -38,7 +39,7 @@ import { usage } from "./pages/usage.js";
 /** The menu shows the sections of one area at a time. */
 const AREAS = {
   Application: {
-    "": { home, tables, users, files, pictures, search, wallets, topics, cron },
+    "": { home, tables, sql, users, files, pictures, search, wallets, topics, cron },
     Develop: { services, streams, functions, actors, workflows, apps, calls, outbox, tokens, usage },
   },
   Cluster: {
@@ -51,6 +52,7 @@ const pagesOf = (sections) => Object.values(sections).flatMap(Object.entries);
 const PAGES = new Map(Object.values(AREAS).flatMap(pagesOf));
 /** These need the scope `admin`. The node enforces that; the console only leaves out what would be refused. */
 const FOR_OPERATORS = new Map(pagesOf(AREAS.Cluster));
+const LABELS = { sql: "SQL" };
 const THEME = "commons.theme";
 
 const [sidebar, main] = [h("header.sidebar"), h("main.stack", { tabindex: -1 })];
@@ -94,7 +96,7 @@ async function render(signal, reason) {
 }
 
 function navigation(current) {
-  const link = (name) => h("a", { href: href(name), "aria-current": name === current && "page" }, icon(name), capital(name));
+  const link = (name) => h("a", { href: href(name), "aria-current": name === current && "page" }, icon(name), LABELS[name] ?? capital(name));
   const section = ([title, pages]) => {
     const names = Object.keys(pages).filter(isOffered);
     return names.length > 0 && h("div", title && h("p", title), names.map(link));

@@ -5,8 +5,10 @@ use futures::future::BoxFuture;
 use node_cli::Linked;
 use sdk::Service;
 use service_support_guest::engine::{Engine, Failure, Host, Invocation, Program, Report, SharedEngine};
+use service_support_sql::{Session, SqlEngine};
 use std::process::ExitCode;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The list of all services. Depending on that crate would compile them.
 const CATALOGUE: &str = include_str!("../../services/src/lib.rs");
@@ -36,12 +38,19 @@ fn services_with_outbox() -> Vec<Service> {
     service_user::with_mail(services, service_user::MailProvider::Outbox)
 }
 
-/// Tells whoever deploys an app with a server module to wait for the second stage.
+/// Tells whoever deploys an app with a server module, or sends SQL, to wait for the second stage.
 struct UnbuiltEngine;
 
 impl Engine for UnbuiltEngine {
     fn run<'a>(&'a self, _: &'a Program, _: Invocation, _: &'a dyn Host) -> BoxFuture<'a, Report> {
         Box::pin(async { Failure::Unavailable(actors::unbuilt::message("the script engine")).into() })
+    }
+}
+
+impl service_support_sql::Engine for UnbuiltEngine {
+    fn start(&self, _: Arc<str>, _: Duration) -> BoxFuture<'_, sdk::Result<Box<dyn Session>>> {
+        let being_built = sdk::Reason::unavailable("being_built");
+        Box::pin(async move { Err(being_built.refuse(actors::unbuilt::message("the SQL engine"))) })
     }
 }
 
@@ -54,6 +63,7 @@ fn main() -> ExitCode {
         services,
         services_with_mail,
         engine: Some(|_| SharedEngine(Arc::new(UnbuiltEngine))),
+        sql_engine: Some(|| SqlEngine(Arc::new(UnbuiltEngine))),
         data_sets: Vec::new,
         commit: None,
     })

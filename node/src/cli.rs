@@ -23,10 +23,11 @@ pub fn main() -> ExitCode {
         services: linked::services,
         services_with_mail,
         engine: Some(wasm::engine),
+        sql_engine: Some(sql::engine),
         data_sets: services::data_sets,
         commit: Some(env!("COMMONS_COMMIT")).filter(|commit| !commit.is_empty()),
     };
-    wasm::run_child().unwrap_or_else(|| node_cli::main(linked))
+    wasm::run_child().or_else(sql::run_child).unwrap_or_else(|| node_cli::main(linked))
 }
 
 fn services_with_mail(mail: Mail) -> Vec<Service> {

@@ -62,6 +62,7 @@ fn sha256(bytes: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn the_embedded_files_have_their_pinned_checksums() {
@@ -73,5 +74,22 @@ mod tests {
         ];
         let sums = files.map(|(name, bytes)| format!("{}  {name}\n", sha256(bytes))).concat();
         assert_eq!(sums, include_str!("../data/SHA256SUMS"));
+    }
+
+    #[test]
+    fn a_confined_thread_can_only_read_the_cache() {
+        let data = tempfile::tempdir().unwrap();
+        let (cache, secret) = (data.path().join("cache"), data.path().join("secret"));
+        fs::create_dir(&cache).unwrap();
+        fs::write(cache.join("code"), "code").unwrap();
+        fs::write(&secret, "secret").unwrap();
+        // Landlock restricts the thread that asks for it, so the other tests are not affected.
+        let confined = std::thread::spawn(move || {
+            let is_enforced = confine::landlock(Some(&cache)).unwrap();
+            assert_eq!(fs::read(cache.join("code")).unwrap(), b"code");
+            assert_eq!(fs::read(secret).is_err(), is_enforced);
+            assert_eq!(fs::write(cache.join("code"), "other").is_err(), is_enforced);
+        });
+        confined.join().unwrap();
     }
 }

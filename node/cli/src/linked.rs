@@ -6,6 +6,7 @@ use crate::Mail;
 use sdk::Service;
 use service_support_data::DataSet;
 use service_support_guest::engine::SharedEngine;
+use service_support_sql::SqlEngine;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -19,6 +20,8 @@ pub struct Linked {
     pub services_with_mail: fn(Mail) -> Vec<Service>,
     /// Returns the engine that runs functions, given the directory for its compiled code.
     pub engine: Option<fn(PathBuf) -> SharedEngine>,
+    /// Returns the engine that answers `db.Sql`.
+    pub sql_engine: Option<fn() -> SqlEngine>,
     /// Returns the data sets that the services can use.
     pub data_sets: fn() -> Vec<&'static DataSet>,
     /// The commit that the binary was built from, if it is known. It ends in `-dirty` if the sources differed from it.
@@ -49,6 +52,10 @@ pub fn engine(data: &Path) -> Option<SharedEngine> {
     linked().engine.map(|engine| engine(cache))
 }
 
+pub fn sql_engine() -> Option<SqlEngine> {
+    linked().sql_engine.map(|engine| engine())
+}
+
 pub fn data_sets() -> Vec<&'static DataSet> {
     (linked().data_sets)()
 }
@@ -59,6 +66,7 @@ fn linked() -> &'static Linked {
         services: services::all,
         services_with_mail: |_| services::all(),
         engine: None,
+        sql_engine: None,
         data_sets: services::data_sets,
         commit: None,
     });

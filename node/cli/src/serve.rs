@@ -64,6 +64,7 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
         let mut options = start.node_flags.apply(options);
         signals::end_in_time(stop.clone(), options.shutdown_delay.unwrap_or(SHUTDOWN_DELAY));
         options.engine = crate::linked::engine(&data);
+        options.sql_engine = crate::linked::sql_engine();
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
             let token = if is_open {

@@ -7,6 +7,7 @@ const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0
 const PATHS = {
   home: "M4 11l8-7 8 7v9h-5v-6H9v6H4z",
   tables: "M3 5h18v14H3zM3 10h18M9 5v14",
+  sql: "M4 6a8 3 0 1 0 16 0a8 3 0 1 0-16 0v12a8 3 0 0 0 16 0V6M4 12a8 3 0 0 0 16 0",
   users: `${ring(9, 8, 3.5)}M2 20c1-7 13-7 14 0M16 5a3 3 0 0 1 0 6M19 15c2 1 3 3 3 5`,
   files: "M3 5h6l2 3h10v11H3z",
   pictures: `M3 5h18v14H3zM3 17l6-6 7 8${ring(16, 10, 1)}`,

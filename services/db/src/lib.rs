@@ -29,6 +29,7 @@
 //! | `live` | Live queries. |
 //! | `database` | Databases. |
 //! | `handlers` | The public endpoints that read, write and search. |
+//! | `sql` | The copy of tables that the SQL engine queries. |
 //!
 //! A standalone table cannot have a unique index once it has several parts, and its rules see only one record.
 

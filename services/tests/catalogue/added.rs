@@ -566,6 +566,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "db.tryrule",
     "db.deletewhere",
     "db.dropdatabase",
+    "db.sql",
     "emoji.demojize",
     "emoji.strip",
     "emoji.describe",

@@ -1,6 +1,7 @@
 // The console's pages for databases, calls and the outbox, on one node that requires a token and keeps its mail.
 
 const assert = require("node:assert/strict");
+const { readFileSync } = require("node:fs");
 const { address, token, withPage, loaded, inspect } = require("./chromium.js");
 
 /** Users' data that must stay text. */
@@ -310,10 +311,31 @@ async function aNewTypeKeepsTheAllowedValues() {
   assert.deepEqual((await definition()).schema.properties.state, { ...TASKS.schema.properties.state, type: "string" });
 }
 
+async function sqlIsRunChartedAndExported() {
+  await open("sql", "app");
+  await page.locator("summary", { hasText: "tasks" }).waitFor();
+  const editor = page.getByLabel("Query");
+  refusals.push(/^400 .*db\/Sql/);
+  await editor.fill('SELECT "titel" FROM tasks');
+  await press("Run");
+  await see("no such column", page.getByRole("alert"));
+
+  await editor.fill("SELECT _record ->> 'name' AS team, 9007199254740993 AS big, 3 AS n\nFROM teams WHERE id = $id\nUNION ALL SELECT '=1', NULL, -1");
+  await page.getByLabel("Parameters").fill(JSON.stringify({ id: blue }));
+  await editor.press("Control+Enter");
+  await see("9007199254740993", row(MARKUP));
+  const bars = await page.locator(".sql-bars rect").evaluateAll((all) => all.map(({ x, width }) => [x.baseVal.value, width.baseVal.value]));
+  assert.deepEqual(bars, [[0.25, 0.75], [0, 0.25]]);
+  const exported = async (name) => readFileSync(await (await Promise.all([page.waitForEvent("download"), press(name)]))[0].path(), "utf8");
+  assert.equal(await exported("Export CSV"), `\uFEFF"team","big","n"\r\n"${MARKUP}",9007199254740993,3\r\n"'=1",,-1\r\n`);
+  assert.equal(await exported("Export JSON"), `{"columns":["team","big","n"],"rows":[["${MARKUP}",9007199254740993,3],["=1",null,-1]]}`);
+  await look("sql");
+}
+
 const STEPS = [
   seed, aRecordOpensInAForm, referencesAreLinks, theSchemaIsEdited, indexesAreEdited, aRefusalLeadsToItsRule, filesAreImported,
   filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, anImportGoesOnAfterARefusal,
-  theOutboxShowsMail, aNewTypeKeepsTheAllowedValues,
+  theOutboxShowsMail, aNewTypeKeepsTheAllowedValues, sqlIsRunChartedAndExported,
 ];
 
 withPage(async (...given) => {

@@ -37,6 +37,7 @@ mod scaling;
 mod search;
 mod secret;
 mod shop;
+mod sql;
 mod transfers;
 mod versions;
 mod workflows;

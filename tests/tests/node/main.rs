@@ -47,4 +47,5 @@ mod sensitive;
 mod session;
 mod shutdown;
 mod space;
+mod sql;
 mod workers;

@@ -1,7 +1,6 @@
 //! A compiler process. It reads a module or component from its standard input, in binary or as text, and writes native
 //! code to its standard output.
 
-use super::confine;
 use rustix::process::{Resource, Rlimit, setrlimit};
 use std::io::{Read, Write};
 use wasmtime::{Result, bail};

@@ -5,7 +5,6 @@ mod command;
 pub mod compiler;
 mod component;
 mod component_tape;
-mod confine;
 mod link;
 mod page_map;
 mod scheduler;

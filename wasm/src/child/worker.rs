@@ -7,7 +7,7 @@ use super::link::Link;
 use super::scheduler::Scheduler;
 use super::script::{QuickJs, Script};
 use super::simulated::Simulated;
-use super::{STACK_BYTES, confine, upload};
+use super::{STACK_BYTES, upload};
 use crate::lock;
 use crate::protocol::{FromWorker, Source, ToWorker};
 use service_support_guest::engine::{Delivery, Failure, Invocation, Limits, Report};

@@ -80,7 +80,7 @@ impl Cache {
         let own = self.accounts.of(account);
         let _own = own.acquire().await;
         let _shared = if account.is_empty() { None } else { Some(self.compilers.acquire().await) };
-        let mut command = super::child(COMPILER).map_err(unavailable)?;
+        let mut command = confine::child(COMPILER).map_err(unavailable)?;
         let mut compiler = command.stderr(Stdio::piped()).spawn().map_err(unavailable)?;
         let mut input = compiler.stdin.take().expect("stdin is piped");
         // If the compiler ends early, its exit status says why.

@@ -174,16 +174,3 @@ fn script(code: Vec<u8>) -> Result<String, Failure> {
     }
     String::from_utf8(code).map_err(|error| Failure::Invalid(format!("the script is not UTF-8: {error}")))
 }
-
-/// Returns a command that runs this program as a child, which learns nothing of the node from its environment.
-fn child(role: &str) -> std::io::Result<tokio::process::Command> {
-    // On Linux this is the running program even after an upgrade has replaced its file.
-    let program = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { std::env::current_exe()? };
-    let mut command = tokio::process::Command::new(program);
-    command.arg0("commons").arg(role).env_clear().current_dir("/").kill_on_drop(true);
-    // Ctrl-C must reach only the node, which lets the calls in flight finish.
-    command.process_group(0);
-    command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
-    command.stdin(std::process::Stdio::piped()).stdout(std::process::Stdio::piped());
-    Ok(command)
-}

@@ -52,7 +52,7 @@ impl Drop for Cancel<'_> {
 impl Worker {
     /// Starts a worker that may read the files in `cache`. It ends when the returned value is dropped.
     pub fn start(cache: &Path) -> io::Result<Arc<Worker>> {
-        let process = super::child(WORKER)?.arg(cache).spawn()?;
+        let process = confine::child(WORKER)?.arg(cache).spawn()?;
         tracing::info!(pid = process.id(), "started the process that runs functions");
         let (outbox, messages) = mpsc::unbounded_channel();
         let worker =

@@ -15,8 +15,10 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("actors", &["cluster", "storage", "sdk", "wire"], &["services"]),
     ("backup", &["cluster", "storage", "wire"], &[]),
     ("client", &["wire", "services"], &[]),
-    ("wasm", &["wire", "services"], &[]),
-    ("node", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client", "wasm"], &[]),
+    ("confine", &[], &[]),
+    ("wasm", &["wire", "services", "confine"], &[]),
+    ("sql", &["wire", "services", "confine"], &[]),
+    ("node", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client", "wasm", "sql"], &[]),
     ("simulations", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client"], &[]),
     ("tests", &["client", "sdk", "services", "wire"], &[]),
     ("benchmarks", &["client", "services", "wire"], &[]),
@@ -34,6 +36,7 @@ const OWNED: &[(&str, &[&str])] = &[
     ("ractor", &["actors"]),
     ("axum", &["node"]),
     ("wasmtime", &["wasm"]),
+    ("rusqlite", &["sql", "benchmarks"]),
 ];
 
 pub fn direction(workspace: &Workspace) -> Vec<Finding> {
@@ -52,9 +55,9 @@ pub fn direction(workspace: &Workspace) -> Vec<Finding> {
             let Some(used) = layer_of(&dependency.name) else { continue };
             let for_tests = dependency.kind == Kind::Dev;
             let allowed = used == layer || may.contains(&used) || for_tests && tests_may.contains(&used);
-            // In the `node` layer, only the binary may link `services` and `wasm`. Otherwise the server crate would be
-            // recompiled after every edit to a service, or would wait for wasmtime to compile.
-            let links_catalogue = ["services", "wasm"].contains(&dependency.name.as_str())
+            // In the `node` layer, only the binary may link `services`, `wasm` and `sql`. Otherwise the server crate
+            // would be recompiled after every edit to a service, or would wait for an engine to compile.
+            let links_catalogue = ["services", "wasm", "sql"].contains(&dependency.name.as_str())
                 && layer == "node"
                 && manifest.path != "node/Cargo.toml";
             if !allowed || links_catalogue && !for_tests {

@@ -23,6 +23,7 @@ impl World {
         let resources = lock(&self.resources).clone();
         resources.insert(Arc::new(SharedEngine(Arc::new(self.clone()))));
         resources.insert(Arc::new(SharedGateway(Arc::new(self.clone()))));
+        resources.insert(Arc::new(super::sql::engine(&self.program.runtime)));
         self
     }
 

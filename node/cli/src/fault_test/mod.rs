@@ -23,6 +23,7 @@ mod router;
 mod runner;
 mod session;
 mod shards;
+mod sql;
 mod timeline;
 mod world;
 

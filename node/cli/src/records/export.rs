@@ -139,7 +139,7 @@ fn write_csv(mut spool: File, columns: &Record, out: &mut impl Write) -> io::Res
     Ok(())
 }
 
-fn cell(value: &Value) -> String {
+pub(super) fn cell(value: &Value) -> String {
     match value {
         Value::Null => String::new(),
         Value::String(text) => text_cell(text),

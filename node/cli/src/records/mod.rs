@@ -7,6 +7,7 @@ mod file;
 mod ids;
 mod import;
 mod repeats;
+mod sql;
 mod stored;
 mod user_export;
 mod users;
@@ -25,6 +26,8 @@ pub enum DbVerb {
     Import(Box<import::Import>),
     /// Write a table's records as CSV, JSON or JSON lines
     Export(export::Export),
+    /// Answer a read-only SQL query as a table, CSV or JSON
+    Sql(sql::Sql),
 }
 
 #[derive(Subcommand)]
@@ -40,6 +43,7 @@ pub async fn db(target: &ConnectArgs, verb: DbVerb, format: Format) -> Result<()
     match verb {
         DbVerb::Import(asked) => import::run(&client, *asked, format).await,
         DbVerb::Export(asked) => export::run(&client, asked, format).await,
+        DbVerb::Sql(asked) => sql::run(&client, asked, format).await,
     }
 }
 

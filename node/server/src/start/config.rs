@@ -69,6 +69,9 @@ pub struct Options {
     pub scrub_interval: Option<Duration>,
     /// The engine that runs functions. Without one, the node refuses to run them.
     pub engine: Option<service_support_guest::engine::SharedEngine>,
+    /// The engine that answers `db.Sql`. Without one, the node refuses that call.
+    #[doc(hidden)]
+    pub sql_engine: Option<service_support_sql::SqlEngine>,
     /// How long a stopping node goes on serving while `/readyz` fails. By default it is 8 seconds if `/readyz` is being
     /// polled outside dev mode, and otherwise zero.
     pub shutdown_delay: Option<Duration>,

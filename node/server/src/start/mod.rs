@@ -156,6 +156,7 @@ async fn stages(
     let identity = folder.identity().expect("an opened data directory has an identity").clone();
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
     options.engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
+    options.sql_engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
     budget.provide(&node.resources);
     let domain_tasks = serve::start_domains(&node, &config, &listeners, &services);
     let scrubber = serve::scrubber(&node, &options);

@@ -8,6 +8,7 @@ mod queries;
 mod records;
 mod rules;
 mod search;
+mod sql;
 mod tables;
 mod transactions;
 
@@ -21,6 +22,7 @@ pub use search::*;
 pub use service_support_common::versions::OTHER_VERSION;
 pub use service_support_query::BAD_QUERY;
 pub use service_support_query::{BAD_CURSOR, BAD_ORDER};
+pub use sql::*;
 pub use tables::*;
 pub use transactions::*;
 
@@ -147,6 +149,11 @@ endpoints! { db:
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
         internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
         internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");
+    }
+
+    since(Format::V6) {
+        reads Handler Sql(SqlRequest)                   -> SqlResponse;
+        internal Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
     }
 }
 

@@ -8,6 +8,7 @@ pub mod index;
 pub mod live;
 pub mod query;
 pub mod record;
+pub mod sql;
 pub mod table;
 pub mod write;
 
@@ -303,9 +304,8 @@ pub fn service() -> Service {
         .refuses::<ReadRulesRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING])
         .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING, BAD_SCHEMA])
         .refuses::<SearchRequest>(SEARCH_ERRORS);
-    database::register(examples::of_tables(examples::of_records(open_to_end_users(audited(table::losses::reconcile(
-        service,
-    ))))))
+    let service = open_to_end_users(audited(table::losses::reconcile(service)));
+    sql::register(database::register(examples::of_tables(examples::of_records(service))))
 }
 
 /// Marks the calls that affect a whole table, so that they are written to the audit log.

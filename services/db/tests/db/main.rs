@@ -86,3 +86,10 @@ fn set_rules(sandbox: &Sandbox, rule: &str) {
 fn upsert(sandbox: &Sandbox, record: Value) {
     sandbox.ask::<UpdateRequest>(json!({"record": record, "upsert": true})).unwrap();
 }
+
+#[test]
+fn documented_examples_match_the_responses() {
+    let sandbox = Sandbox::new(service_db::service());
+    sandbox.provide(databases::sql::ExampleEngine::resource());
+    sandbox.run_examples();
+}

@@ -9,11 +9,13 @@ mod databases;
 mod format4;
 mod losses;
 mod restore;
+mod sql;
 
 pub use databases::*;
 pub use format4::*;
 pub use losses::*;
 pub use restore::*;
+pub use sql::*;
 
 use super::*;
 use wire::Bytes;

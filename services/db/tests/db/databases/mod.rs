@@ -9,6 +9,7 @@ mod path_model;
 mod paths;
 mod reused_ids;
 mod schemas;
+pub mod sql;
 mod teams;
 mod transactions;
 

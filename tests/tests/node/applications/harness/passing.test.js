@@ -60,3 +60,9 @@ export async function runsCanBeAwaited(t) {
   t.equal([await answered.result(), await ignored.result()], ["yes", "expired"]);
   await t.rejects(cancelled.result(), "run_cancelled");
 }
+
+export const sqlReadsTheSimulatedRecords = async (t) => {
+  await t.owner.db.create({ table: "scores", record: { n: 7 } });
+  const answers = await Promise.all([1, 2, 3].map(() => t.owner.db.sql({ sql: "SELECT _record ->> 'n' FROM scores" })));
+  t.equal(answers.map(({ rows }) => rows[0][0]), [7, 7, 7]);
+};

@@ -1,0 +1,93 @@
+//! Makes a consistent copy of an entity's tables in short reads, while writes go on.
+//!
+//! Each step reads one snapshot. It scans some more of the records that existed when the copy began, and reads the
+//! current state of each record that the change log has named since the previous step. Once a step has finished both
+//! for all tables, the copy equals the snapshot of that step. Nothing is held between steps, so any replica can answer
+//! the next one. A table starts over if it was emptied or replaced, or if its change log no longer reaches back.
+
+use crate::api::{inner::*, *};
+use crate::service::database::catalog::{self, INCARNATION};
+use crate::service::record::stored::{RECORDS, place};
+use crate::service::table::head::{self, TableState};
+use crate::service::table::kind::Kind;
+use crate::service::table::part::{self, Part};
+use crate::service::table::rules::RULE_CHANGE;
+use sdk::prelude::*;
+use service_support_common::test_limits::Limit;
+use service_support_sql::pack;
+use std::collections::BTreeSet;
+
+/// About how much one step scans.
+const SCAN_BYTES: Limit<usize> = Limit { normal: 512 << 10, in_tests: 512 };
+/// About how much one step reads of changed records. It exceeds what is written between two steps, so the copy ends.
+const CHANGE_BYTES: Limit<usize> = Limit { normal: 4 << 20, in_tests: 512 };
+
+pub fn step(view: &View, req: CopyRecordsRequest) -> Result<CopiedRecords> {
+    let schema = (Kind::of(&req.part) == Kind::Database).then(|| catalog::load(view)).transpose()?;
+    if schema.is_none() && Part::load(view)?.mark < req.mark {
+        return Ok(CopiedRecords::default().behind(true));
+    }
+    let (mut scan_room, mut change_room) = (SCAN_BYTES.get(), CHANGE_BYTES.get());
+    let mut step = CopiedRecords::default().done(true);
+    for position in req.positions {
+        let section = schema.as_ref().map(|schema| catalog::existing(view, schema, &position.table)).transpose()?;
+        let rows = view.read_section(&section.unwrap_or_default());
+        let mut table = CopiedTable::default().position(position);
+        if req.spread_until > 0 {
+            table.position.until = req.spread_until;
+        } else {
+            let origin = format!("{}.{}", view.history()?, rows.get_or_default(&INCARNATION)?);
+            let last = TableState::load(&rows)?.head.version;
+            if table.position.origin != origin || !follow(&rows, last, &mut table, &mut change_room)? {
+                let start = table.position.origin(origin).scanned(0).until(last).followed(last);
+                table = CopiedTable::default().position(start).starts_over(true);
+            }
+            step.done &= table.position.followed == last;
+        }
+        scan(&rows, &mut table, &mut scan_room)?;
+        step.done &= table.position.scanned >= table.position.until;
+        step.tables.push(table);
+    }
+    Ok(step)
+}
+
+/// Copies the changes up to the version `last`, as far as there is room. Returns false if the table must start over.
+fn follow(rows: &View, last: i64, table: &mut CopiedTable, room: &mut usize) -> Result<bool> {
+    let mut seen = BTreeSet::new();
+    while table.position.followed != last {
+        let logged = match head::logged(rows, last, table.position.followed) {
+            Err(error) if error.is(&CHANGES_GONE) => return Ok(false),
+            logged => logged?,
+        };
+        if logged.is_empty() || logged.iter().any(|change| change.op == "truncate") {
+            return Ok(false);
+        }
+        for change in logged {
+            if *room == 0 {
+                return Ok(true);
+            }
+            if change.op != RULE_CHANGE && seen.insert(change.id.clone()) {
+                let json = part::record(rows, &change.id)?.map(|record| record.json).unwrap_or_default();
+                let before = table.changes.0.len();
+                pack(&mut table.changes, &change.id, &json);
+                *room = room.saturating_sub(table.changes.0.len() - before);
+            }
+            table.position.followed = change.version;
+        }
+    }
+    Ok(true)
+}
+
+fn scan(rows: &View, table: &mut CopiedTable, room: &mut usize) -> Result<()> {
+    let CopyPosition { scanned, until, .. } = &mut table.position;
+    while *scanned < *until && table.records.0.len() < *room {
+        let rest = rows.scan(&RECORDS).after(&place(*scanned)).before(&place(until.saturating_add(1)));
+        let records = rest.within(*room - table.records.0.len()).take(usize::MAX)?;
+        *scanned = records.last().map_or(*until, |(_, record)| record.created);
+        for (_, record) in &records {
+            pack(&mut table.records, &record.id, &record.json);
+        }
+    }
+    *room = room.saturating_sub(table.records.0.len());
+    Ok(())
+}
