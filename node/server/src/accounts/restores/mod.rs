@@ -9,6 +9,7 @@ mod rows;
 use super::api::{NOT_FOUND, ReadRequest};
 use super::{SERVICE, SYSTEM, ask, ask_for, callable, interceptor};
 use actors::call::{Answer, Call, Dispatch};
+use actors::call_id::{CallId, Origin};
 use actors::system::account_data::{ACCOUNT_BUSY, ResumeTimersRequest};
 use api::*;
 use rows::{CheckFreeRequest, ReadRestoresRequest, UpdateRestoresRequest};
@@ -17,6 +18,7 @@ use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 use wire::endpoint::decode;
 use wire::error::reasons;
+use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, JsonObject};
 
 /// The endpoints that `_.RestoreStep` may call, and whether the audit log records the call. The log has one entry for a
@@ -91,7 +93,11 @@ pub(crate) async fn step(
     ask(inside, &ReadRequest { account: account.clone() }, call.deadline).await?;
     let body = (endpoint.request_from_json)(Value::Object(request.0))?;
     endpoint.check(&body)?;
-    let request_id = interceptor::separate(&call.account, &call.request_id);
+    let request_id = match &call.request_id {
+        // A call under a lock has a random id, whose reply is kept briefly and is no part of the account's exports.
+        RequestId::Caller(id) if CallId::parse(id).origin() == Origin::Session => call.request_id.clone(),
+        id => interceptor::separate(&call.account, id),
+    };
     let inner = Call {
         account: if endpoint.service == SERVICE { SYSTEM.into() } else { account.into() },
         endpoint: endpoint.clone(),
