@@ -276,7 +276,7 @@ async fn through_references(caller: &Http) -> Result<Vec<(Value, Value)>> {
     for (endpoint, mut request) in [
         ("Read", json!({"query": "pinned.text startswith 'diary' or note.n == 7"})),
         ("Read", json!({"orderBy": "pinned.text", "limit": 1})),
-        ("Read", json!({"orderBy": "note.n desc"})),
+        ("Read", json!({"orderBy": "note.n desc nulls last"})),
         ("Read", json!({"orderBy": "count(ruled.board)"})),
         ("Read", json!({"expand": ["ruled.board", "pinned.board", "note"]})),
         ("Count", json!({"query": "pinned.id == null and note.n == null"})),

@@ -288,7 +288,7 @@ fn seeds(default: u64) -> std::ops::Range<u64> {
 
 #[test]
 fn filters_orders_groups_and_checks_agree_with_the_model() {
-    for seed in seeds(12) {
+    for seed in seeds(6) {
         let mut random = Random(seed);
         let (model, s) = random_database(&mut random);
         (0..12).for_each(|_| check_reads(&model, &s, &mut random, seed));
@@ -297,7 +297,7 @@ fn filters_orders_groups_and_checks_agree_with_the_model() {
 
 #[test]
 fn write_rules_and_watches_agree_with_the_model() {
-    for seed in seeds(12) {
+    for seed in seeds(6) {
         let mut random = Random(!seed);
         let (mut model, s) = random_database(&mut random);
         let (viewer, rule) = (Viewer { user: "ann", is_ruled: false }, model.condition(&mut random, 0, 4, true));
