@@ -41,7 +41,7 @@ function cluster(status) {
   const legend = [["leader", "Leader"], ["follower", "Follower"], ["absent", "No replica"]];
   return [
     h("div", status.cut_off && notice("bad", "This node is cut off from the quorum and refuses calls.", status.advice)),
-    h("div.stats", figures(status)),
+    h("div.stats.thirds", figures(status)),
     card("Nodes and groups",
       h("ul.map", status.nodes.map((node) => nodeTile(status, node))),
       h("div.legend", legend.map(([role, name]) => h("span", h(`i.swatch.${role}`), name))),
