@@ -353,7 +353,9 @@ impl PlacementController {
 
     /// Returns meta and the latest report of each node, for display to an operator.
     pub fn overview(&self, meta: &Meta, leader: NodeId, now: Duration) -> Overview {
-        let reports = self.reports.values().map(|latest| AgedReport {
+        // A report from an earlier leadership of this node would overstate how long its sender has been silent.
+        let since = self.reporting.map_or(Duration::ZERO, |period| period.first_at);
+        let reports = self.reports.values().filter(|latest| latest.at >= since).map(|latest| AgedReport {
             age_ms: u64::try_from(now.saturating_sub(latest.at).as_millis()).unwrap_or(u64::MAX),
             report: latest.report.clone(),
         });

@@ -24,6 +24,7 @@ fn a_new_meta_leader_has_enough_reports_once_all_nodes_report_or_time_out() {
     assert!(!controller.has_enough_reports(&meta, at(10_000)));
     (1..=4).for_each(|n| hear(&mut controller, &[1, 2], 10_000 + 500 * n));
     assert!(controller.has_enough_reports(&meta, at(12_000)));
+    assert_eq!(controller.overview(&meta, NodeId(1), at(12_000)).heard.len(), 2, "the report of node 3 is outdated");
 }
 
 #[test]
