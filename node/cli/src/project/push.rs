@@ -180,13 +180,13 @@ impl Pusher<'_> {
     fn review(&self, step: &mut Step, has_migrated: bool) -> Result<Vec<String>> {
         let path = dotted(&step.entry.path);
         let has_findings = step.entry.live.iter().any(|live| !live.failures.is_empty() || !live.warnings.is_empty());
-        if has_migrated && has_findings {
+        if has_migrated && (has_findings || !step.entry.failures.is_empty()) {
             let _spinner = Spinner::start("checking records");
             self.apply(step).map_err(|why| self.stopped(&path, &why))?;
         }
         let Some(live) = &step.entry.live else { return Ok(vec![]) };
         live.warnings.iter().for_each(|warning| self.remark(&format!("warning: {path}: {warning}")));
-        Ok(live.failures.iter().map(|why| format!("{path}: {why}")).collect())
+        Ok(live.failures.iter().chain(&step.entry.failures).map(|why| format!("{path}: {why}")).collect())
     }
 
     fn take(&mut self, step: &mut Step) -> Result<()> {

@@ -188,6 +188,8 @@ pub struct Entry {
     /// The domains that this push removes from apps, each with the name of its app.
     pub released: BTreeMap<String, String>,
     pub warnings: Vec<String>,
+    /// The unique indexes that the service refused at once, which are therefore not among the failures of `live`.
+    pub failures: Vec<String>,
     /// The address at which the entry is served.
     pub url: String,
 }
@@ -206,6 +208,7 @@ impl Entry {
             kept: vec![],
             released: BTreeMap::new(),
             warnings: vec![],
+            failures: vec![],
             url: String::new(),
         }
     }

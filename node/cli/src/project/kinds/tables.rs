@@ -3,6 +3,7 @@
 
 use super::databases::{keep_indexes, normal, review_indexes, until_ready};
 use super::{BASE, Context, Entry, Kind, Live, Name, each, mistake, number, simple, words};
+use crate::failure::Failure;
 use crate::function::text;
 use crate::project::api::{Api, items, strings};
 use crate::project::diff::without_defaults;
@@ -111,15 +112,28 @@ fn apply_table(api: &Api, entry: &mut Entry) -> Result<()> {
             false => drop_index(&name(index))?,
         }
     }
+    let mut failures = vec![];
     for index in items(new) {
-        call("indexes", "db.CreateIndex", index)?;
+        match call("indexes", "db.CreateIndex", index) {
+            Err(Failure::Call(client::Error::Answered(error))) if &*error.reason == "not_unique" => {
+                failures.push(format!("the index {} could not be built: {}", name(index), error.detail));
+                // Queries still need the ordinary index that was dropped for this one.
+                if let Some(old) = items(old).find(|old| name(old) == name(index) && old["unique"] != true) {
+                    call("indexes", "db.CreateIndex", old)?;
+                }
+            }
+            created => created.map(drop)?,
+        }
     }
     if wanted["search"] != *entry.old("search") {
         call("search", "db.ConfigureSearch", &json!({ "fields": wanted["search"] }))?;
     }
     entry.warnings.extend(strings(&reply["warnings"]));
     let described = until_ready(api, entry, "db.DescribeTable", "table")?;
-    if items(&described["indexes"]).all(|index| index["ready"] == true || index["unique"] != true) {
+    entry.failures = failures;
+    if entry.failures.is_empty()
+        && items(&described["indexes"]).all(|index| index["ready"] == true || index["unique"] != true)
+    {
         replaced.iter().try_for_each(drop_index)?;
     }
     Ok(())

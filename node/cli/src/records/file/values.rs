@@ -16,7 +16,7 @@ const QUOTED_CHARS_MAX: usize = 40;
 const NULLS: [&str; 3] = ["null", "NULL", "\\N"];
 
 const DEFAULTED: &str = "null or an empty value is left out, so a new record gets the field's default";
-const LEFT_OUT: &str = "null or an empty value is left out";
+const LEFT_OUT: &str = "null or an empty value is left out, so it does not replace a stored value either";
 const NULL_AS_TEXT: &str = "NULL or \\N is stored as text; name it with --null if it means no value";
 const JSON_AS_TEXT: &str = "JSON inside a text stays text, unless the field's type has array or object and no string";
 const ROUNDED: &str = "a number is rounded to about 16 digits; a field of the type string keeps them all";
