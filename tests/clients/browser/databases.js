@@ -332,10 +332,25 @@ async function sqlIsRunChartedAndExported() {
   await look("sql");
 }
 
+async function aMisspeltFieldIsShownAndStrictIsKept() {
+  await api("db/SetSchema", { database: "typos", tables: { posts: { schema: { properties: { title: {} }, additionalProperties: false } } } });
+  await open("tables", "typos/posts");
+  await page.getByLabel("Query").fill("titel == 1");
+  await press("Apply");
+  await see(/titel.*title/, page.locator(".notice"));
+  await follow("Schema");
+  await press("Database options");
+  await control("Strict").check();
+  await confirm("Save");
+  await press("Edit lookups");
+  await confirm("Save");
+  assert.equal((await api("db/DescribeDatabase", { database: "typos" })).strict, true);
+}
+
 const STEPS = [
   seed, aRecordOpensInAForm, referencesAreLinks, theSchemaIsEdited, indexesAreEdited, aRefusalLeadsToItsRule, filesAreImported,
   filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, anImportGoesOnAfterARefusal,
-  theOutboxShowsMail, aNewTypeKeepsTheAllowedValues, sqlIsRunChartedAndExported,
+  theOutboxShowsMail, aNewTypeKeepsTheAllowedValues, sqlIsRunChartedAndExported, aMisspeltFieldIsShownAndStrictIsKept,
 ];
 
 withPage(async (...given) => {

@@ -34,6 +34,8 @@ pub fn normal(name: &str) -> String {
 fn read(api: &Api, database: &str) -> Result<Option<Live>> {
     let Some(reply) = api.find("db.DescribeDatabase", json!({ "database": database }))? else { return Ok(None) };
     let mut live = Live::of(&reply, &(DATABASES.keys)());
+    // An older cluster has no `strict`, and neither have the digests that its pushes stored.
+    live.value.retain(|_, value| value.as_bool() != Some(false));
     for table in tables(&mut live.value).filter_map(|(_, table)| table.as_object_mut()) {
         table.retain(|_, value| !value.is_null());
     }
