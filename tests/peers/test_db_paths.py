@@ -42,7 +42,8 @@ class Schema:
 
     def referring(self, table: str, row: str, depth: int, is_rule: bool) -> Condition | None:
         """Returns the arguments of `any` or `count`, and the FROM clause of the same records."""
-        prefix, table, sql = self.walk(table, row, self.rng.choice([0, 0, 1]))
+        # Nested paths may follow six references in all.
+        prefix, table, sql = self.walk(table, row, 0 if depth > 0 else self.rng.choice([0, 1]))
         children = [(child, name) for child in TABLES for name, to in self.targets[child].items() if to == table]
         if not children:
             return None
@@ -170,9 +171,8 @@ class Paths(WithPostgres):
         )
         seen["queries"] += 1
         seen["queries that match"] += bool(expected)
-        seen["answers that a hidden record changes"] += any(
-            row not in self.postgres.select("", select) for row in expected
-        )
+        unrestricted = self.postgres.select("", select)
+        seen["answers that a hidden record changes"] += any(row not in unrestricted for row in expected)
 
     def test_random_queries_through_references_give_the_same_results(self) -> None:
         seen: Counter[str] = Counter()
