@@ -182,8 +182,8 @@ withPage(async (olga, refusals) => {
   assert.ok(deleted.ok());
   await shows(olga, "tasks", ["Secret fuel", "Afterwards"]);
   assert.deepEqual([await first("comments"), await first("attachments"), (await post(token, "space/List")).objects], [undefined, undefined, []]);
-  const { team } = await first("tasks", "title == 'Afterwards'");
-  assert.ok(!(await post(token, "space/Create", { name: `teams/${team}/left`, object: "AA==" })).reason);
+  const { team: teamId } = await first("tasks", "title == 'Afterwards'");
+  assert.ok(!(await post(token, "space/Create", { name: `teams/${teamId}/left`, object: "AA==" })).reason);
   await press(olga, "Delete this team");
   await shows(olga, "teams", []);
   assert.deepEqual([await first("tasks", "title == 'Afterwards'"), (await post(token, "space/List")).objects], [undefined, []]);
