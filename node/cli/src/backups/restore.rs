@@ -75,6 +75,11 @@ impl Origin {
         Origin { at: (!is_fixed).then(|| Moment { text: point.to_string(), ns: point.0 }), ..self.clone() }
     }
 
+    /// Returns whether `--at` names this point, to the precision with which points are printed.
+    pub(super) fn is_at(&self, point: Rfc3339) -> bool {
+        self.at_ns().is_some_and(|ns| time::point(ns) == time::point(point.0))
+    }
+
     fn at_ns(&self) -> Option<i64> {
         self.at.as_ref().map(|at| at.ns)
     }

@@ -41,6 +41,29 @@ async fn a_lock_keeps_out_other_restores_and_a_holder_that_has_lost_it_cannot_wr
 }
 
 #[tokio::test]
+async fn repeating_a_restore_as_the_doctor_advises_keeps_the_writes_since_it_went_into_service() -> Result<()> {
+    let site = Site::start().await?;
+    let operator = site.node.caller();
+    site.back_up()?;
+    let child = site.begin_restore().await?;
+    signal(child.id(), "INT")?;
+    child.wait_with_output()?;
+    // This is the state of a restore that is interrupted just before its last call.
+    let mut record = call(&operator, "_/Restores", json!({})).await?["unfinished"][0].take();
+    let point = record["point"].as_str().context("no unfinished restore was recorded")?.to_string();
+    record["copied"] = true.into();
+    site.run(&["account", "resume", "shop"])?;
+    call(&operator, "_/RecordRestore", record).await?;
+    wait::until("the account to serve", TIMEOUT, || async { Ok(credit(&site.shop, 5).await.ok()) }).await?;
+
+    let flags = format!("--at {point} --replace");
+    ensure!(site.run(&["doctor"])?.contains(&flags));
+    let report = site.restore(&format!("--account shop {flags}"))?;
+    ensure!(report.contains("finished the interrupted restore") && balance(&site.shop).await? == "5", "{report}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_copy_gets_addresses_of_its_own_and_a_deleted_account_gets_its_own_back() -> Result<()> {
     let site = Site::start().await?;
     let (shop, operator, visitor) = (&site.shop, site.node.caller(), Http::new(site.node.http(), None));

@@ -131,7 +131,7 @@ pub async fn restore(
         // This fails unless the token is an operator's and every node is upgraded.
         let unfinished = live.call(RestoresRequest::default()).await?.unfinished;
         let earlier = unfinished.into_iter().find(|restore| restore.account == target && restore.part == part);
-        let command = sha256(json!([origin.as_typed(), account, asked.table, asked.database]).to_string().as_bytes());
+        let command = command_digest(origin, asked, earlier.as_ref());
         let restorer = Restorer { origin, asked, account, live, lock, command, earlier };
         match (&asked.table, &asked.database, &asked.files) {
             (Some(name), _, _) => table::restore(&restorer, name).await,
@@ -141,6 +141,16 @@ pub async fn restore(
         }
     }));
     output::show(format, &report.await?, |report| report.lines.join("\n"))
+}
+
+/// Returns the digest by which a command recognises its own interrupted restore. A command that names the exact point
+/// of that restore, as `commons doctor` advises, counts as the same one.
+fn command_digest(origin: &Origin, asked: &Part, earlier: Option<&RecordRestoreRequest>) -> String {
+    let source = sha256(json!([asked.account, asked.table, asked.database]).to_string().as_bytes());
+    match earlier {
+        Some(earlier) if earlier.command.starts_with(&source) && origin.is_at(earlier.point) => earlier.command.clone(),
+        _ => format!("{source} {}", sha256(origin.as_typed().as_bytes())),
+    }
 }
 
 impl Restorer<'_> {
