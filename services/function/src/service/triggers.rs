@@ -152,7 +152,12 @@ fn with<const N: usize>(mut request: HttpRequest, headers: [(&str, &str); N]) ->
     request
 }
 
-pub fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
+/// Renews the watch, unless a retry will do so. That retry may be paused in a restored account, and must not start.
+pub fn watch_again(tx: &mut Tx, record: &Record) -> Result<()> {
+    if tx.timer(EVENTS)?.is_some() { Ok(()) } else { watch(tx, record) }
+}
+
+fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
     if !record.shown.topic.is_empty() {
         let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
         tx.send(watch.after(record.position))?.or_parked();

@@ -105,7 +105,7 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
 pub fn register_again(tx: &mut Tx) -> Result<Vec<String>> {
     let Some(record) = tx.get(&FUNCTION)? else { return Ok(vec![]) };
     if record.shown.version > 0 {
-        triggers::watch(tx, &record)?;
+        triggers::watch_again(tx, &record)?;
     }
     let (Func { id, name, .. }, account) = (record.shown, tx.scope().caller.to_string());
     tx.send(BindRequest { id, name, account, is_used: true })?.or_parked();

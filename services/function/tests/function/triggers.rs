@@ -196,3 +196,16 @@ fn a_function_gets_its_events_and_its_public_id_back_at_once_after_a_loss() {
     assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
     both.functions.call(proxy).unwrap();
 }
+
+#[test]
+fn an_audit_leaves_a_failed_event_to_its_timer_which_may_be_paused() {
+    let mut both = Both::new();
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.publish(json!({"fail": true}));
+    both.run(0);
+    let sent = both.functions.sent().len();
+    both.functions.reconcile().unwrap();
+    assert_eq!(both.functions.sent().len(), sent);
+    both.run(1);
+    assert_eq!(requests(&both.functions).len(), 2);
+}

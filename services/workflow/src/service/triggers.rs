@@ -140,6 +140,10 @@ fn log(name: &str, level: &str, line: String) -> AppendRequest {
 
 /// Registers the workflow again with its topic, which may have lost it.
 pub fn watch_again(tx: &mut Tx) -> Result<Vec<String>> {
+    // A retry renews the watch itself. It may be paused in a restored account, and must not start.
+    if tx.timer(EVENTS)?.is_some() {
+        return Ok(vec![]);
+    }
     let triggers = tx.get_or_default(&TRIGGERS)?;
     watch(tx, &triggers).map(|()| vec![])
 }

@@ -100,4 +100,10 @@ fn a_workflow_watches_its_topic_again_after_a_loss() {
     assert_eq!(watches(), 1);
     test.workflows.reconcile().unwrap();
     assert_eq!(watches(), 2);
+
+    // The timer of a retry may be paused, so an audit must not start the delivery.
+    let wake = WakeRequest::default().name(NAME.into()).why("the topic was unreachable".into());
+    test.workflows.call(wake).unwrap();
+    test.workflows.reconcile().unwrap();
+    assert_eq!(watches(), 2);
 }
