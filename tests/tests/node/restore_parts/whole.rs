@@ -104,6 +104,7 @@ async fn a_copy_gets_addresses_of_its_own_and_a_deleted_account_gets_its_own_bac
     ensure!(visitor.get(&file).await?.code == 404);
     let report = site.restore("--account shop --as again")?;
     ensure!(report.contains("/fn/pay\n") && report.contains("domain site: shop.example"), "{report}");
+    ensure!(report.contains("publishable token still call account shop"), "{report}");
     for (path, code) in [("/fn/pay", 200), ("/apps/site/", 200), ("/u/sale", 302), (&file, 200)] {
         ensure!(visitor.get(path).await?.code == code, "{path}");
     }

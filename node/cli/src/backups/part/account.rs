@@ -148,6 +148,11 @@ async fn write(
             "Its later data is gone, so sessions that ended since work again, and `once` steps can repeat.".into(),
         );
     }
+    if name != source && manifest.has_rows("app") {
+        report.lines.push(format!(
+            "Pages with a publishable token still call account {source}, until you push their project to {name}."
+        ));
+    }
     Ok(Report { addresses, ..report })
 }
 
