@@ -173,6 +173,7 @@ impl Case {
         let proxy = TcpListener::bind("127.0.0.1:0").await?;
         let mut child = self.command(cluster, dir, proxy.local_addr()?)?.spawn()?;
         tokio::select! {
+            biased;
             reached = tokio::time::timeout(TIMEOUT, forward_until(&proxy, cluster.nodes[0].listen(), self.stage.1)) => reached??,
             status = child.wait() => bail!("the command ended before the stage: {status:?}"),
         }
@@ -218,6 +219,7 @@ async fn forward_until(proxy: &TcpListener, node: SocketAddr, mut texts: &[&str]
     let find = |bytes: &[u8], text: &str| bytes.windows(text.len()).position(|part| part == text.as_bytes());
     loop {
         tokio::select! {
+            biased;
             read = server.read(&mut down) => {
                 let reply = &down[..read?];
                 ensure!(!reply.is_empty(), "the node has closed the connection");

@@ -78,6 +78,7 @@ mod tests {
             absent: BTreeMap::new(),
             rebuilds: BTreeMap::new(),
             voters: None,
+            differences: Default::default(),
         }
     }
 

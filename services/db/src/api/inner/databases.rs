@@ -11,8 +11,9 @@ api_types! {
         pub user: Option<Reader>,
     }
 
-    /// Works like `Apply` for deletions only, and also runs when the disk is full. If a single deletion goes on in steps,
-    /// the reply has the ids of the record and of its cascade, and no version.
+    /// Works like `Apply` for deletions only, and also runs when the disk is full.
+    ///
+    /// If a single deletion goes on in steps, the reply has the ids of the record and of its cascade, and no version.
     pub struct ApplyErasureRequest {
         /// The deletions.
         pub apply: ApplyRequest,
