@@ -1,4 +1,4 @@
-//! Replicas compare their rows. A row that was changed without breaking a checksum is found, and its replica is replaced.
+//! Replicas compare their rows. A changed row with valid checksums is found, and its replica is replaced.
 
 use anyhow::{Context, Result, ensure};
 use rand::distr::{Alphanumeric, SampleString};

@@ -1,7 +1,7 @@
 //! Finds replicas whose rows differ from those of their group although their checksums are valid.
 //!
 //! 1. The nodes that hold a group are told to expect a *marker*, a log entry without operations.
-//! 2. The group's leader appends the marker. Each replica hashes its rows as they are at that index, while writes go on.
+//! 2. The group's leader appends the marker. Each replica hashes its rows at that index, while writes go on.
 //! 3. The hashes are collected, and any difference is recorded in meta.
 //!
 //! The node that coordinates these steps keeps no state, so any other node can take over the last one.

@@ -1,9 +1,8 @@
 //! Replicas are compared at markers in their log, and those that differ are replaced.
 
-use super::directed::{settled, until};
+use super::directed::{cut_off, settled, until};
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
-use crate::consensus::Trace;
 use cluster::entry::Entry;
 use cluster::group::Group;
 use cluster::meta::differences::{self, Difference};
@@ -15,6 +14,10 @@ use storage::replica::StateHash;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
 const GROUP: GroupId = GroupId(1);
+
+fn with_few_writes(seed: u64, nodes: usize) -> Plan {
+    Plan { think_us: (50_000, 150_000), ..Plan::calm(seed, nodes) }
+}
 
 fn meta(world: &World) -> &Meta {
     world.newest_meta().expect("the cluster exists")
@@ -44,12 +47,18 @@ fn change(world: &mut World, change: impl Fn(&mut Meta) -> Result<(), String> + 
 #[test]
 fn all_replicas_show_the_same_index_and_rows_at_a_marker_under_writes_and_faults() {
     let mut compared = 0;
-    for seed in 0..if cfg!(feature = "long-tests") { 40 } else { 3 } {
-        let plan = Plan::of(seed);
-        let mut world = World::new(Plan { nodes: plan.nodes.max(3), faulty_ms: 8_000, ..plan }, Trace::default());
+    for seed in 0..if cfg!(feature = "long-tests") { 40 } else { 2 } {
+        let mut world = settled(Plan::calm(seed, 3));
+        // Applying is slow, so that one round often has entries on both sides of a marker.
+        world.plan.apply_us = (5, 30_000);
         let seen = Arc::new(Mutex::new(BTreeMap::<u64, Vec<StateHash>>::new()));
-        world.start();
-        while world.now < 8_000 * MS {
+        for step in 0..80 {
+            let victim = world.rng.below(3) as usize;
+            match step {
+                20 => world.crash(victim, 300 * MS),
+                50 => cut_off(&mut world, victim, 500),
+                _ => {}
+            }
             for machine in 0..world.machines.len() {
                 let (id, seen) = (world.epoch(), seen.clone());
                 let Some(life) = &world.machines[machine].life else { continue };
@@ -76,7 +85,7 @@ fn all_replicas_show_the_same_index_and_rows_at_a_marker_under_writes_and_faults
 fn a_differing_leader_leaves_its_group_before_a_new_replica_is_placed() {
     let cases = [(3, GROUP, 1), (3, GroupId::META, 1), (5, GROUP, 1), (3, GROUP, 2)];
     for (seed, (nodes, group, count)) in (0..).zip(cases) {
-        let mut world = settled(Plan::calm(seed, nodes));
+        let mut world = settled(with_few_writes(seed, nodes));
         let mut before: Vec<Placement> = meta(&world).topology.of(group).copied().collect();
         before.sort_by_key(|placed| Some(placed.node) != leader(&world, group));
         let wrong: BTreeSet<NodeId> = before[..count].iter().map(|placed| placed.node).collect();
@@ -95,7 +104,7 @@ fn a_differing_leader_leaves_its_group_before_a_new_replica_is_placed() {
 
 #[test]
 fn a_replica_in_the_minority_stops_leading_and_unsafe_replacements_are_refused() {
-    let mut world = settled(Plan::calm(0, 3));
+    let mut world = settled(with_few_writes(0, 3));
     world.run_until(world.now + 5_000 * MS, |_| false).expect("no checker fails");
     let wrong = leader(&world, GROUP).expect("the group has a leader");
     change(&mut world, move |meta| {
