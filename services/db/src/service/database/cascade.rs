@@ -8,7 +8,8 @@
 //! | `Check` | Refuses the deletion for a `restrict` reference from outside, or a reference that cannot be unset. |
 //! | `Remove` | Deletes each record after those that refer to it, and the root last. Nothing can refuse this pass. |
 //!
-//! Except within a cycle, every step leaves all references intact. Readers and rules therefore need not know of it.
+//! Except within a cycle, every step leaves all references intact. Readers therefore need not know of it, unless
+//! their [rule](super::permissions) could admit more records once some are gone.
 
 use super::catalog;
 use super::fields::Data;

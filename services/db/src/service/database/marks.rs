@@ -7,27 +7,22 @@ use super::fields::Data;
 use super::references;
 use super::schema::{OnDelete, Schema, TableSchema};
 use crate::api::{inner::*, *};
+use crate::service::query::related::Related;
+use crate::service::query::{Comparison, Query, Test};
+pub use crate::service::record::mark::{MARKS, Pass};
 use sdk::prelude::*;
 use serde_json::Value;
+use service_support_query::syntax::Expr;
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The running cascades. The row is absent if there are none.
 pub static CASCADES: Row<Vec<Cascade>> = Row::new("cascades").large();
-/// The last pass that has reached a record, by the ids of the cascade and the record. It lies in the table's section.
-pub static MARKS: Table<(String, String), Pass> = Table::new("cascade_marks");
 
 /// The pause between the steps of a deletion, in which the shard serves other calls.
 pub const STEP_PAUSE: Duration = Duration::from_millis(2);
 /// The most cascades that calls of `Delete` run at once. Every write to the database is tested against each.
 const RUNNING_MAX: usize = 32;
-
-#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-pub enum Pass {
-    #[default]
-    Mark,
-    Check,
-    Remove,
-}
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Cascade {
@@ -79,6 +74,16 @@ impl Cascade {
             || !self.references(rows, table, data, OnDelete::Cascade)?.is_empty())
     }
 
+    /// Returns the condition for the records of `table` that the cascade does not include.
+    pub fn spared(&self, table: &TableSchema) -> Query {
+        let unmarked = |field: &str, table: &str| {
+            let test = Test::Related(Arc::new(Related::Unmarked { cascade: self.id.clone(), table: table.into() }));
+            Expr::Is(Comparison { field: field.into(), test, is_strict: true })
+        };
+        let parents = table.references.values().filter(|to| to.on_delete == OnDelete::Cascade);
+        Expr::All(parents.map(|to| unmarked(&to.path, &to.table)).chain([unmarked("id", &table.name)]).collect())
+    }
+
     /// Stores a new cascade. It is refused at once if a record that it cannot include protects its root.
     pub fn begin(&self, tx: &mut Tx, schema: &Schema) -> Result<()> {
         references::check_unprotected(tx, schema, &self.table, &self.root)?;
@@ -110,6 +115,13 @@ impl Cascade {
 
 pub fn running(rows: &impl Read) -> Result<Vec<Cascade>> {
     rows.get_or_default(&CASCADES)
+}
+
+/// Returns the cascades that can reach `table` and have begun to remove records.
+pub fn removing(rows: &impl Read, schema: &Schema, table: &str) -> Result<Vec<Cascade>> {
+    let mut all = running(&rows.read_section(""))?;
+    all.retain(|cascade| cascade.pass == Pass::Remove && references::reach(schema, &cascade.table).contains(table));
+    Ok(all)
 }
 
 pub fn timer(id: &str) -> String {

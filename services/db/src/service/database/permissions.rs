@@ -1,18 +1,19 @@
 //! Evaluates the rules of a database for one end user, against the rows that the current command or query sees.
 
 use super::resolver::{Author, Findings, Resolver};
-use super::schema::Schema;
-use super::{catalog, tombstones};
+use super::schema::{Schema, TableSchema};
+use super::{catalog, marks, tombstones};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::not_allowed;
 use crate::service::query::find::Budget;
 use crate::service::query::lookup as lookups;
 use crate::service::query::related::Relations;
 use crate::service::query::rule::{self, Keys, User};
-use crate::service::query::{ALWAYS, Query};
+use crate::service::query::{ALWAYS, NEVER, Query};
 use crate::service::record::document::Document;
 use sdk::prelude::*;
 use serde_json::Value;
+use service_support_query::syntax::Expr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -59,12 +60,14 @@ pub struct Visibility<'a> {
     /// The tables to which the rules and the caller's queries have followed references so far.
     pub related: BTreeSet<String>,
     pub uses_time: bool,
+    /// The cascades whose records are hidden from a watcher that follows the change log.
+    pub cascades: BTreeSet<String>,
 }
 
 impl<'a> Visibility<'a> {
     pub fn new(schema: &'a Schema, reader: Option<&Reader>) -> Visibility<'a> {
-        let (rules, values, related) = Default::default();
-        Visibility { schema, user: reader.map(user_of), rules, values, related, uses_time: false }
+        let (rules, values, related, cascades) = Default::default();
+        Visibility { schema, user: reader.map(user_of), rules, values, related, uses_time: false, cascades }
     }
 
     pub fn depend_on(&mut self, findings: &Findings) {
@@ -95,7 +98,16 @@ impl<'a> Visibility<'a> {
         })?;
         // The records behind a lookup matter only through its values.
         resolver.findings.followed.clear();
-        let (rule, findings) = (Arc::new(resolver.query(&table.name, bound)?), resolver.findings);
+        let (mut rule, findings) = (resolver.query(&table.name, bound)?, resolver.findings);
+        // A large cascade may delete a ban before the records that it guards, so those are hidden from its start.
+        let (cascades, follows) = (marks::removing(rows, schema, &table.name)?, !findings.followed.is_empty());
+        if !cascades.is_empty() && rule != NEVER && (follows || has_denying_lookup(schema, table, user)?) {
+            rule = Expr::All(cascades.iter().map(|cascade| cascade.spared(table)).chain([rule]).collect());
+            if !follows {
+                self.cascades.extend(cascades.into_iter().map(|cascade| cascade.id));
+            }
+        }
+        let rule = Arc::new(rule);
         self.depend_on(&findings);
         self.rules.insert(&table.name, rule.clone());
         Ok(Some(rule))
@@ -105,6 +117,17 @@ impl<'a> Visibility<'a> {
     pub fn need_rule(&mut self, rows: &impl Read, table: &str) -> Result<Arc<Query>> {
         self.rule(rows, table)?.ok_or_else(not_allowed)
     }
+}
+
+/// Whether deleting a record behind a lookup could make the table's read rule admit more records.
+fn has_denying_lookup(schema: &Schema, table: &TableSchema, user: &User) -> Result<bool> {
+    let parsed = parse(schema, &table.rules.read, user)?;
+    let mut resolver = Resolver::new(schema, Time::default(), Author::Rule(user));
+    for name in rule::lookups(&parsed) {
+        resolver.lookup(&name, user)?;
+    }
+    let is_negated = |part: &Query| matches!(part, Expr::Not(inner) if !rule::lookups(inner).is_empty());
+    Ok(!resolver.findings.followed.is_empty() || parsed.contains(&is_negated))
 }
 
 pub fn lookup(view: &View, req: LookupRequest) -> Result<LookupResponse> {

@@ -22,7 +22,7 @@ fn open(view: &View, id: &str, reader: Option<&Reader>) -> Result<(Rc<Schema>, S
     if reader.is_some() { found.map_err(hide_table) } else { found }
 }
 
-/// Returns a digest of `parts` and of the values of the lookups in `seen`.
+/// Returns a digest of `parts`, and of the cascades and the values of the lookups in `seen`.
 fn digest(parts: &[Vec<u8>], seen: &Visibility) -> String {
     let mut hash = Sha256::new();
     let mut add = |bytes: &[u8]| {
@@ -30,6 +30,7 @@ fn digest(parts: &[Vec<u8>], seen: &Visibility) -> String {
         hash.update(bytes);
     };
     parts.iter().for_each(|part| add(part));
+    seen.cascades.iter().for_each(|id| add(id.as_bytes()));
     for (name, keys) in &seen.values {
         add(name.as_bytes());
         add(&(keys.len() as u64).to_be_bytes());

@@ -8,7 +8,7 @@
 //! tombstone stays, and the lookup opens no files under it.
 
 use super::schema::{Schema, TableSchema};
-use super::{catalog, references};
+use super::{catalog, marks, references};
 use crate::api::{inner::*, *};
 use crate::service::index::{State, definition};
 use crate::service::query::lookup::Lookup;
@@ -130,14 +130,23 @@ pub fn claim(tx: &mut Tx, schema: &Schema, table: &str, id: &String, user: Optio
     Ok(())
 }
 
-/// Returns the values of a lookup that open files, which are those without a tombstone.
+/// Returns the values of a lookup that open files, which are those that have no tombstone and are not being deleted.
 pub fn for_files(view: &View, schema: &Schema, lookup: &str, found: Vec<String>) -> Result<LookupResponse> {
     let Some(table) = schema.lookups.get(lookup).and_then(|lookup| table_of_values(schema, lookup)) else {
         return Ok(LookupResponse::default().values(found));
     };
     let (section, mut values) = (view.read_section(table), vec![]);
+    let cascades = marks::removing(view, schema, table)?;
+    let is_deleted = |id: &String| -> Result<bool> {
+        for cascade in &cascades {
+            if cascade.mark_of(view, table, id)?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(section.get_at(&TOMBSTONES, id)?.is_some())
+    };
     for value in found {
-        if value.len() > ID_BYTES_MAX || section.get_at(&TOMBSTONES, &value)?.is_none() {
+        if value.len() > ID_BYTES_MAX || !is_deleted(&value)? {
             values.push(value);
         }
     }

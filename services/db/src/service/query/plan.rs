@@ -7,6 +7,7 @@
 //! Plans that earlier releases do not know are therefore chosen only once format 5 is active.
 
 use super::ranges::{Ranges, Reach, Run};
+use super::related::Related;
 use super::{Comparison, Query, Test, values};
 use crate::api::INDEX_DROPPED;
 use crate::service::index::arrays::{self, Extra};
@@ -229,9 +230,11 @@ fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
     let index = ranges.index;
     // A rule's lookup can return a different number of values in the query's next step, and the plan's id must still
     // mean the same plan. A query with a lookup therefore never counts as having a single value. Neither does one
-    // with a test of related records, which may become such a list.
-    let has_lookup =
-        |part: &Query| matches!(part, Expr::Is(Comparison { test: Test::Among(_) | Test::Related(_), .. }));
+    // with a test of related records, which may become such a list. A test of marks comes and goes between steps.
+    let has_lookup = |part: &Query| match Related::of(part) {
+        Some(related) => !matches!(related, Related::Unmarked { .. }),
+        None => matches!(part, Expr::Is(Comparison { test: Test::Among(_), .. })),
+    };
     let is_one_value = ranges.points() == Some(1) && goal.search.is_none() && !goal.query.contains(&has_lookup);
     let run = ranges.runs(&[]).filter(|_| is_one_value && goal.order.is_none_or(<[Key]>::is_empty));
     let (spans, sequence) = match run.and_then(|mut runs| runs.pop()) {

@@ -7,8 +7,10 @@
 use super::find::{self, Budget};
 use super::lookup::Resolved;
 use super::{Comparison, NEVER, Query, Test};
+use crate::api::ID_BYTES_MAX;
 use crate::service::query;
 use crate::service::record::document::{Document, Object};
+use crate::service::record::mark::MARKS;
 use crate::service::table::part::{self, Part};
 use sdk::{Read, Result, View};
 use serde_json::{Map, Value};
@@ -48,6 +50,11 @@ pub enum Related {
     Compared(Operand, Operator, Operand),
     /// The comparison's field is among the values of a lookup, which is probed instead of listed.
     Member(Resolved),
+    /// The comparison's field names no record of `table` that this cascade has marked.
+    Unmarked {
+        cascade: String,
+        table: String,
+    },
 }
 
 /// A value that is computed from a record.
@@ -182,6 +189,14 @@ impl<'a> Relations<'a> {
                 let values = self.value_up_to(left, object, most)?.zip(self.value(right, object)?);
                 Ok(values.and_then(|(left, right)| query::compare(&left, *operator, right)))
             }
+            Related::Unmarked { cascade, table } => {
+                let named = object.value(field);
+                let Some(id) = named.as_deref().and_then(Value::as_str).filter(|id| id.len() <= ID_BYTES_MAX) else {
+                    return Ok(Some(true));
+                };
+                let mark = self.rows.read_section(table).get_at(&MARKS, &(cascade.clone(), id.to_string()))?;
+                Ok(Some(mark.is_none()))
+            }
             Related::Member(lookup) => object.value(field).map_or(Ok(None), |value| {
                 let key = (std::ptr::from_ref(lookup).addr(), SortKey::of(Some(&value)));
                 let count = self.remembered(key, || lookup.has(self, &value).map(usize::from))?;
@@ -293,6 +308,6 @@ fn has_unknown_lookup(condition: &Query) -> bool {
         (_, Some(Related::Member(lookup))) => !lookup.is_known,
         (_, Some(Related::Parent(_, inner) | Related::Children(_, inner))) => has_unknown_lookup(inner),
         (_, Some(Related::Compared(left, _, right))) => in_operand(left) || in_operand(right),
-        (_, None) => false,
+        (_, Some(Related::Unmarked { .. }) | None) => false,
     })
 }

@@ -4,5 +4,6 @@ pub mod decimal;
 pub mod document;
 pub mod field;
 pub mod keys;
+pub mod mark;
 pub mod stored;
 pub mod text;

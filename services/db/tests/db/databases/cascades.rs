@@ -2,6 +2,7 @@
 
 use super::background::{counts, delete_where};
 use super::model::Dice;
+use super::teams::{ops, watch};
 use super::*;
 use database::deletion::STEP_PAUSE;
 use sdk::Format;
@@ -202,4 +203,34 @@ fn random_cascades_with_cycles_and_concurrent_writes_agree_with_a_model() {
         *(if is_refused { &mut refusals } else { &mut completed }) += 1;
     }
     assert!(completed >= 3 && refusals >= 3, "{completed} completed, {refusals} refused");
+}
+
+#[test]
+fn a_cascade_that_deletes_a_ban_first_does_not_reveal_what_it_guarded() {
+    let lookups = json!({
+        "banned": "bans.room where user == $user",
+        "open": "rooms.id where not any(bans.room, user == $user)",
+    });
+    for rule in ["not any(room.bans.room, user == $user)", "not room in $banned", "room in $open"] {
+        let child = json!({"references": {"room": "rooms cascade"}, "rules": {"read": rule}});
+        let s = with_schema(json!({"lookups": lookups, "tables": {"rooms": {}, "bans": child, "notes": child}}));
+        write(&s, ["a", "b"].map(|id| create("rooms", id, json!({}))));
+        write(&s, [create("bans", 0, json!({"room": "a", "user": "eve"})), create("notes", "x", json!({"room": "b"}))]);
+        write(&s, (0..30).map(|n| create("notes", n, json!({"room": "a"}))));
+        s.meanwhile(move |s| {
+            delete_where(s, "app/rooms", "id == 'a'").unwrap();
+            s.advance(STEP_PAUSE);
+            assert!(matches!(counts(s)[..], [0, 2..=31, 2]), "{:?}", counts(s));
+            assert_eq!(visible(s, Some("eve"), "notes"), "x", "{rule}");
+            let files = json!({"database": "app", "lookup": "open", "user": "eve"});
+            assert_eq!(s.ask::<LookupRequest>(files).unwrap().values, ["b"]);
+        });
+        s.meanwhile(finish);
+        // A watcher who held the records must still learn that they are gone.
+        let items = watch(&s, "ann", json!({"table": "app/notes", "existing": true})).unwrap();
+        let latest = items.rsplit(|item| item.op == "truncate").next().unwrap();
+        let count = |op: &str| latest.iter().filter(|item| item.op == op).count();
+        assert_eq!(count("create"), count("delete") + 1, "{rule}: {}", ops(&items));
+        assert_eq!(counts(&s), [0, 1, 1]);
+    }
 }
