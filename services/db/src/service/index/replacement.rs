@@ -25,10 +25,15 @@ pub fn reconcile(
     made: &mut i64,
 ) -> Result<()> {
     // A node of an earlier release would never remove a replaced index.
-    let replaces = tx.is_active(Format::V6) && wanted.iter().any(|index| !before.contains(index));
+    let has_format_6 = tx.is_active(Format::V6);
+    let replaces = has_format_6 && wanted.iter().any(|index| !before.contains(index));
+    // A push adds the successor of an index, and a later one with `--prune` removes the index.
+    let is_succeeded = |old: &FieldIndex| {
+        has_format_6 && old.unique && wanted.iter().any(|(name, unique)| *unique && share_field(name, &old.field))
+    };
     let stays = |index: &FieldIndex| match is_listed(index, wanted) {
         true => !index.has_failed(),
-        false => index.state == State::Ready && (replaces || !is_listed(index, before)),
+        false => index.state == State::Ready && (replaces || is_succeeded(index) || !is_listed(index, before)),
     };
     indexes.extract_if(.., |index| !stays(index)).try_for_each(|index| index.erase(tx))?;
     let is_empty = tx.scan(&RECORDS).first()?.is_none();
@@ -53,9 +58,13 @@ pub fn retire(tx: &mut Tx, indexes: &mut Vec<FieldIndex>, wanted: &Listed) -> Re
 /// The successors of an index are the later ones that share a field with it. Those of a unique index must be unique,
 /// and if no later index shares a field, the field may have been renamed, so all later unique ones count.
 fn has_unready_successor(old: &FieldIndex, listed: &[FieldIndex]) -> bool {
-    let paths = definition::paths(&old.field);
     let later = || listed.iter().filter(|new| new.number > old.number);
-    let shares = |new: &FieldIndex| definition::paths(&new.field).iter().any(|path| paths.contains(path));
+    let shares = |new: &FieldIndex| share_field(&new.field, &old.field);
     let is_renamed = old.unique && !later().any(shares);
     later().any(|new| new.state != State::Ready && (new.unique || !old.unique) && (is_renamed || shares(new)))
+}
+
+fn share_field(index: &str, other: &str) -> bool {
+    let paths = definition::paths(other);
+    definition::paths(index).iter().any(|path| paths.contains(path))
 }

@@ -30,6 +30,20 @@ fn a_unique_index_holds_until_its_replacement_is_ready() {
 }
 
 #[test]
+fn a_unique_index_also_waits_for_a_replacement_that_an_earlier_schema_added() {
+    let s = with_schema(indexed("e", true));
+    write(&s, ["a", "A"].map(|e| create("t", e, json!({"e": e}))));
+    let both = ["e", "lower(e)"].map(|field| json!({"fields": [field], "unique": true}));
+    for schema in [json!({"tables": {"t": {"indexes": both}}}), indexed("lower(e)", true)] {
+        set_schema(&s, schema).unwrap();
+        settle(&s);
+        refused(transact(&s, None, &[create("t", "2", json!({"e": "a"}))]), NOT_UNIQUE, "");
+    }
+    set_schema(&s, json!({"tables": {"t": {}}})).unwrap();
+    assert!(ready_indexes(&s).is_empty());
+}
+
+#[test]
 fn an_index_that_cannot_become_unique_keeps_serving_queries() {
     let s = with_schema(indexed("e", false));
     write(&s, (0..2).map(|n| create("t", n, json!({"e": 1}))));
