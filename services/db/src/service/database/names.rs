@@ -36,8 +36,11 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
         named.types = TEXT | NULL;
     }
     if !named.is_declared && names.len() > 1 {
-        let is_named = |child: &TableSchema| child.name == normalized(&names[0]);
-        if let Some((child, _, to)) = schema.referrers(&table.name).into_iter().find(|(child, ..)| is_named(child)) {
+        let is_meant = |child: &str, field: &str| {
+            child == normalized(&names[0]) || (field == names[1] && shape::nearest(&names[0], [child], 1).is_some())
+        };
+        let mut referrers = schema.referrers(&table.name).into_iter();
+        if let Some((child, _, to)) = referrers.find(|(child, field, _)| is_meant(&child.name, field)) {
             let back = format!("{}.{}", child.name, to.path);
             let advice = format!(". For the records that refer to it, write any({back}, …) or count({back})");
             named.problem = Some((format!("{} declares no field {}", table.name, names[0]), advice));

@@ -283,11 +283,11 @@ impl<'a> Resolver<'a> {
         };
         let name = if let Term::Field(field) = &left { field.clone() } else { "count()".into() };
         let ((left, held), (right, other)) = (self.term(scope, left)?, self.term(scope, right)?);
-        // Forgotten quotes must not turn a value into a field that no record has.
+        // Forgotten quotes must not turn a value into a field, which a writer could then set to pass the rule.
         if let (Operand::Field(field), false) = (&right, other.is_declared) {
             let why = format!("expected a value or a declared field, but got {field}. Put text in quotes");
             match self.author {
-                Author::NewSchema => self.report(&why),
+                Author::NewSchema if matches!(operator, Operator::Beside(_)) => self.report(&why),
                 _ => return Err(self.error(&why)),
             }
         }

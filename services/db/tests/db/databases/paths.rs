@@ -324,3 +324,19 @@ fn what_an_older_node_would_misread_waits_for_format_6() {
     }
     refused(s.call_json("Read", json!({"orderBy": "n nulls last"})), UPGRADE_PENDING, "format 6");
 }
+
+#[test]
+fn a_rule_whose_value_lacks_its_quotes_or_dollar_sign_is_refused() {
+    let s = Sandbox::new(service());
+    for rule in ["owner == user", "role != admin"] {
+        refused(set_schema(&s, json!({"tables": {"t": {"rules": {"create": rule}}}})), BAD_SCHEMA, "expected a value");
+    }
+}
+
+#[test]
+fn a_misspelt_referring_table_gets_a_warning_without_a_json_schema() {
+    let s = with_tables(json!({"posts": {}, "comments": {"references": {"post": "posts"}}}));
+    let count = |query: &str| s.ask::<CountV3Request>(json!({"table": "app/posts", "query": query})).unwrap();
+    assert!(count("any(comment.post, likes > 1)").warnings.concat().contains("any(comments.post, …)"));
+    assert!(count("comment.text == 'x'").warnings.is_empty());
+}
