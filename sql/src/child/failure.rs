@@ -45,9 +45,9 @@ impl From<rusqlite::Error> for Failure {
             _ if message.starts_with("no such column") => {
                 bad(format!("sql: {message}. Only declared fields are columns; read others with _record ->> 'name'"))
             }
-            _ if message.starts_with("no such table") => {
-                bad(format!("sql: {message}. Use a table's short name, and give its database if it has one"))
-            }
+            _ if message.starts_with("no such table") => bad(format!(
+                "sql: {message}. Use a table's short name, with _ for -, and give its database if it has one"
+            )),
             _ => bad(format!("sql: {message}")),
         }
     }

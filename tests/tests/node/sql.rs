@@ -35,6 +35,10 @@ impl Shop {
                 "references": {"buyer": "people"},
                 "indexes": [{"fields": ["city"]}],
             },
+            "shoes": {
+                "schema": {"properties": {"size": {"enum": ["42", null]}, "width": {"enum": [1, 2]}}},
+                "fields": {"owner": "creator"},
+            },
             "odd": {"schema": {"properties": {
                 "ID": {}, "_record": {}, ODD_NAME: {}, "big": {}, "huge": {}, "real": {"type": "number"}}}},
         });
@@ -44,6 +48,7 @@ impl Shop {
             ("people", "2", json!({"name": "=Bob, \"B\""})),
             ("orders", "a", json!({"buyer": "1", "total": 5, "paid": true, "tags": ["x", "y"], "city": "Oslo"})),
             ("orders", "b", json!({"buyer": "1", "total": 0.1 + 0.2, "paid": false})),
+            ("shoes", "s", json!({"size": "42", "width": 2, "owner": "7"})),
             ("odd", "o", json!({"ID": 7, "_record": "own", ODD_NAME: "a\0b", "big": i64::MAX, "huge": u64::MAX})),
             ("odd", "p", json!({"real": 9_007_199_254_740_993_i64})),
         ] {
@@ -92,6 +97,7 @@ async fn queries_return_exact_answers() -> Result<()> {
         ("SELECT p.id FROM orders RIGHT JOIN people p ON p.id = buyer WHERE paid IS NULL", json!([["2"]])),
         ("SELECT total, paid, tags FROM orders ORDER BY id", json!([[5, 1, r#"["x","y"]"#], [0.1 + 0.2, 0, null]])),
         ("SELECT total / 2, floor(total / 2) FROM orders WHERE paid = true AND buyer = 1", json!([[2.5, 2]])),
+        ("SELECT size = 42, width = '2', owner = 7 FROM shoes", json!([[1, 1, 1]])),
         ("SELECT value FROM orders, json_each(tags) ORDER BY 1", json!([["x"], ["y"]])),
         ("SELECT _record ->> 'age', _record ->> 'id' FROM people WHERE id = 1", json!([[30, "1"]])),
         ("SELECT id, ID_2, _record, _record_2 ->> 'ID' FROM odd WHERE id = 'o'", json!([["o", 7, "own", 7]])),
@@ -133,6 +139,7 @@ async fn mistakes_writes_and_other_callers_are_refused() -> Result<()> {
         ("SELECT \"nmae\" FROM people", "no such column"),
         ("SELECT 1,\n  FROM people", "line 2, column 3"),
         ("SELECT * FROM peple", "no such table"),
+        ("SELECT * FROM \"order-lines\"", "with _ for -"),
         ("SELECT ID FROM odd", "ID_2"),
         ("SELECT huge FROM odd", "odd.huge of record o"),
         ("SELECT real FROM odd", "odd.real of record p"),
@@ -206,6 +213,8 @@ async fn the_command_prints_a_table_csv_or_json() -> Result<()> {
     assert_eq!(run("table")?.out, "  name       city  n\n  =Bob, \"B\"  -     -1\n");
     assert_eq!(run("csv")?.out, "\"name\",\"city\",\"n\"\n\"'=Bob, \"\"B\"\"\",,-1\n");
     assert_eq!(run("json")?.json()?, json!({"columns": ["name", "city", "n"], "rows": [["=Bob, \"B\"", null, -1]]}));
+    let between = run_cli(&shop.0, &["db", "sql", "shop", "--format", "json", "SELECT count(*) FROM people"])?;
+    assert_eq!(between.json()?["rows"], json!([[2]]));
     let failed = run_cli(&shop.0, &["db", "sql", "SELECT name FROM people"])?;
     ensure!(failed.code == Some(1) && failed.err.contains("no such table"), "{failed:?}");
     Ok(())

@@ -9,13 +9,14 @@ use client::Client;
 use serde_json::{Map, Value, json};
 use wire::exact;
 
+// With clap's `allow_missing_positional`, no option could stand between the database and the statement.
 #[derive(Args)]
-#[command(allow_missing_positional = true)]
+#[command(override_usage = "commons db sql [OPTIONS] [DATABASE] <SQL>")]
 pub struct Sql {
     /// The database [default: the standalone tables]
     database: Option<String>,
     /// One SELECT statement, or - to read it from standard input
-    sql: String,
+    sql: Option<String>,
     /// The values of the statement's $names, such as '{"year": 2026}'
     #[arg(long, value_name = "JSON", value_parser = exact::parse_object)]
     params: Option<Map<String, Value>>,
@@ -32,9 +33,14 @@ enum ResultFormat {
 }
 
 pub async fn run(client: &Client, asked: Sql, format: Format) -> Result<(), Failure> {
-    let sql = if asked.sql == "-" { std::io::read_to_string(std::io::stdin()) } else { Ok(asked.sql) };
+    let (database, sql) = match (asked.database, asked.sql) {
+        (Some(database), Some(sql)) => (database, sql),
+        (Some(sql), None) => (String::new(), sql),
+        (None, _) => return Err(Failure::Usage("give a SELECT statement, or - to read it from standard input".into())),
+    };
+    let sql = if sql == "-" { std::io::read_to_string(std::io::stdin()) } else { Ok(sql) };
     let sql = sql.map_err(|why| Failure::Usage(format!("cannot read the statement: {why}")))?;
-    let (database, params) = (asked.database.unwrap_or_default(), asked.params.unwrap_or_default());
+    let params = asked.params.unwrap_or_default();
     let result = client.call_json("db", "Sql", &json!({ "database": database, "sql": sql, "params": params })).await?;
     match asked.format {
         None => output::show(format, &result, as_table),

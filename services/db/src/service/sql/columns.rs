@@ -39,9 +39,9 @@ fn fields(written: &Value, state: &TableStatus) -> Vec<(String, FieldType)> {
     names.retain(|name| seen.insert(name.clone()));
     let typed = |name: String| {
         let schemas = parts.iter().flat_map(|part| expanded(root, &part["properties"][&name]));
-        let types: BTreeSet<_> = schemas.flat_map(|part| texts(&part["type"])).filter(|of| *of != "null").collect();
+        let types: BTreeSet<_> = schemas.flat_map(types_of).filter(|of| *of != "null").collect();
         let field_type = match Vec::from_iter(types)[..] {
-            _ if written["references"].get(&name).is_some() => FieldType::Text,
+            _ if written["references"].get(&name).is_some() || written["fields"][&name] == "creator" => FieldType::Text,
             ["string" | "array" | "object"] => FieldType::Text,
             ["integer"] => FieldType::Integer,
             ["number"] | ["integer", "number"] => FieldType::Number,
@@ -51,6 +51,27 @@ fn fields(written: &Value, state: &TableStatus) -> Vec<(String, FieldType)> {
         (name, field_type)
     };
     names.into_iter().map(typed).collect()
+}
+
+/// Returns the types that a schema names, or else those of the values that it lists.
+fn types_of(schema: &Value) -> Vec<&str> {
+    if let Some(named) = schema.get("type") {
+        return texts(named).collect();
+    }
+    let listed = schema["enum"].as_array().into_iter().flatten().chain(schema.get("const"));
+    listed.map(type_of).collect()
+}
+
+fn type_of(value: &Value) -> &str {
+    match value {
+        Value::Null => "null",
+        Value::Bool(_) => "boolean",
+        Value::Number(number) if number.is_f64() => "number",
+        Value::Number(_) => "integer",
+        Value::String(_) => "string",
+        Value::Array(_) => "array",
+        Value::Object(_) => "object",
+    }
 }
 
 /// Returns a schema and its subschemas that describe the same value. `SetSchema` has refused cyclic references.
