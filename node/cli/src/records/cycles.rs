@@ -15,6 +15,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 const CHANGED: &str = "the stored record lacks this reference, and differs in other fields too; --update sets it";
+const COMPLETED: &str = "the stored record lacks only this reference, so it is set, even if it was cleared on purpose";
 
 #[derive(Clone, Copy)]
 enum Placeholder {
@@ -114,6 +115,9 @@ impl<'a> Cycles<'a> {
             if is_update && missing.is_empty() {
                 batch.rows.push(row);
             } else if is_update || (is_unchanged && !unset.is_empty()) {
+                if !is_update {
+                    batch.tally.warnings.extend(unset.into_iter().map(|name| (row.line, name.clone(), COMPLETED)));
+                }
                 waiting.push(Row { version: stored.version, ..row });
             } else {
                 batch.tally.existing += 1;

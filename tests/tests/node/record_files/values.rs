@@ -44,6 +44,7 @@ async fn each_value_is_kept_or_reported() -> Result<()> {
             "",
         ),
         ("day\n0001-01-01", "", json!({"day": "0001-01-01"}), ""),
+        (",Sales 2024\nother,n\na,2.5", "", json!({"other": "a", "n": 2.5}), ""),
         (",n\n0,2.5", "", json!({"column_1": 0, "n": 2.5}), ""),
         (
             "words,counts\n\"{a,\"\"b \\\"\"c\"\",NULL}\",\"{1,234}\"",
@@ -111,5 +112,9 @@ async fn references_to_later_rows_are_set_and_a_second_run_keeps_edits() -> Resu
     assert_eq!(again.json()?, json!({"imported": 0, "existing": 251, "failed": 1}));
     assert!(again.err.contains("warning: next, line 2"), "{again:?}");
     assert_eq!(site.records("d/t")?[0], edited);
+
+    site.call("db/Update", json!({"table": "d/t", "id": "1", "record": {"next": null}})).await?;
+    let completed = site.import("d/t", "t.csv", "id,next,note\n1,2,old\n", &[])?;
+    assert!(completed.code == Some(0) && completed.err.contains("cleared on purpose"), "{completed:?}");
     site.node.check_no_panic()
 }

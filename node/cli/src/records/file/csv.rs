@@ -143,8 +143,14 @@ pub fn header(open: impl Fn() -> Result<Text, String>, is_known: impl Fn(&str) -
         let Some((alike, width)) = counted.max() else { continue };
         let known = |row: &Row| row.filled().filter(|name| is_known(name)).count();
         let most = rows.iter().map(known).max().unwrap_or(0);
-        // pandas leaves the heading of its index column empty.
-        let has_index = |row: &Row| row.cells[0].text.is_empty() && row.filled().count() + 1 == width;
+        // pandas leaves the heading of its index column empty. A title can look the same, but a row of names follows it.
+        let has_number = |row: &Row| row.filled().any(|text| text.parse::<f64>().is_ok());
+        let precedes_values = |row: &Row| rows.iter().find(|next| next.line > row.line).is_some_and(has_number);
+        let has_index = |row: &Row| {
+            row.cells[0].text.is_empty()
+                && row.filled().count() + 1 == width
+                && (known(row) > 0 || precedes_values(row))
+        };
         let is_filled = |row: &Row| row.filled().count() * 2 > width || has_index(row);
         let is_header = |row: &Row| if most > 1 { known(row) == most } else { is_filled(row) };
         let at = rows.iter().position(is_header).unwrap_or(0);

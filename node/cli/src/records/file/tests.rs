@@ -142,6 +142,13 @@ fn without_a_schema_a_column_has_a_type_only_if_all_its_cells_do() {
 }
 
 #[test]
+fn a_header_with_an_index_column_is_told_from_a_title() {
+    let rows = |file: &str| read("a.csv", file, &Value::Null, FileArgs::default());
+    assert_eq!(rows(",price\n0,2.5"), Ok(json!([{ "column_1": 0, "price": 2.5 }])));
+    assert_eq!(rows(",Sales\nname,price\na,2.5"), Ok(json!([{ "name": "a", "price": 2.5 }])));
+}
+
+#[test]
 fn excluding_the_underscore_id_column_keeps_the_id_column() {
     let args = FileArgs { map: vec![("_id".into(), String::new())], ..FileArgs::default() };
     let row = r#"{"_id":{"$oid":"65"},"id":"c1"}"#;
