@@ -198,7 +198,7 @@ impl Planner<'_> {
         }
 
         let mut trial = Entry { live: None, warnings: vec![], ..entry.clone() };
-        (kind.apply)(self.rehearsal, &mut trial)?;
+        (kind.apply)(self.rehearsal, &mut trial).map_err(|failure| naming_kept(failure, &entry.kept))?;
         entry.canonical =
             kind.read_one(self.rehearsal, &entry.name)?.map_or_else(|| readable(entry), |live| live.value);
         (kind.complete)(entry);
@@ -285,6 +285,14 @@ pub fn is_mistake(failure: &Failure) -> bool {
         }
         Failure::Usage(_) | Failure::Run(_) => true,
     }
+}
+
+/// Adds to a mistake the parts of its entry that are no longer in the file, because the mistake may be in one of them.
+fn naming_kept(failure: Failure, kept: &[String]) -> Failure {
+    if kept.is_empty() || !is_mistake(&failure) {
+        return failure;
+    }
+    Failure::Usage(format!("{} (without --prune, the push keeps {})", detail(&failure), kept.join(", ")))
 }
 
 /// Returns the domains that the steps remove from apps, each with the name of its app.

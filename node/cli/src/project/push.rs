@@ -171,7 +171,8 @@ impl Pusher<'_> {
         failures.iter().for_each(|failure| self.remark(failure));
         let changes = count(self.changes, "change");
         Err(Failure::Run(format!(
-            "made {changes}, but a unique index is not enforced. Remove the duplicates, by hand or in a migration, and push again"
+            "made {changes}, but a unique index is not enforced. Remove the duplicates, by hand or in a migration, \
+             and push again. To give the index up, remove it from the file and push with --prune"
         )))
     }
 
@@ -214,7 +215,9 @@ impl Pusher<'_> {
             let line = |part| format!("{part} is not in the file, but only --prune removes it");
             self.show("keep", &path, &entry.kept.iter().map(line).collect::<Vec<_>>(), "")?;
         }
-        let (mut shown, is_reported) = (std::collections::BTreeSet::new(), verb.is_some() || *action == Action::Forget);
+        // An unchanged database may have mistakes that the release which pushed it did not look for.
+        let is_reported = verb.is_some() || *action == Action::Forget || (self.is_dry && entry.kind.id == "database");
+        let mut shown = std::collections::BTreeSet::new();
         for warning in entry.warnings.iter().filter(|warning| is_reported && shown.insert(*warning)) {
             self.remark(&format!("warning: {path}: {warning}"));
         }

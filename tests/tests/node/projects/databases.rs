@@ -33,7 +33,7 @@ async fn a_failed_unique_index_fails_the_push_unless_a_migration_removes_the_dup
     assert_eq!(failed.code, Some(1), "{failed:?}");
     assert_has(
         &failed.err,
-        &["tables.plain: the index lower(mail)", "tables.people: the index lower(mail)", "do not fit"],
+        &["tables.plain: the index lower(mail)", "tables.people: the index lower(mail)", "do not fit", "--prune"],
     );
     assert_eq!(create("b").await, [true; 2], "the old indexes still hold");
 
@@ -69,6 +69,7 @@ async fn a_misspelt_field_gets_a_warning_and_is_refused_in_a_strict_database() -
     project.write("read.js", format!("export default () => commons.call('db', 'Read', {read})"))?;
     set(false, "titel")?;
     assert_has(&project.run("push")?.err, &["warning: databases.app", "titel", "made 2 changes"]);
+    assert_has(&project.run("push --dry-run")?.err, &["warning: databases.app", "titel", "up to date"]);
     let (token, request) = (project.http.token.clone().unwrap_or_default(), read.to_string());
     let call = || commons_in(vec![], ["--node", &project.node, "--token", &token, "call", "db", "Read", &request]);
     assert_has(&call()?.err, &["warning:", "title"]);
@@ -86,5 +87,21 @@ async fn a_misspelt_field_gets_a_warning_and_is_refused_in_a_strict_database() -
     let copy = project.with_folder("copy");
     copy.done("pull")?;
     assert_has(&std::fs::read_to_string(copy.folder.join("commons.toml"))?, &["[databases.app]\nstrict = true"]);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn renaming_an_indexed_field_of_a_strict_database_asks_for_prune() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "renamed").await?;
+    let set = |field: &str, indexed: &str| {
+        let table = format!("schema.properties.{field} = {{}}\nindexes = [{{ fields = [\"{indexed}\"] }}]");
+        project.write("commons.toml", format!("[databases.app]\nstrict = true\n[databases.app.tables.people]\n{table}"))
+    };
+    set("email", "email")?;
+    project.done("push")?;
+    set("mail", "mail")?;
+    assert_has(&project.refused("push")?, &["without --prune, the push keeps the index email of tables.people"]);
+    project.done("push --prune")?;
     node.check_no_panic()
 }
