@@ -143,7 +143,7 @@ pub fn header(open: impl Fn() -> Result<Text, String>, is_known: impl Fn(&str) -
         let Some((alike, width)) = counted.max() else { continue };
         let known = |row: &Row| row.filled().filter(|name| is_known(name)).count();
         let most = rows.iter().map(known).max().unwrap_or(0);
-        // pandas leaves the heading of its index column empty. A title can look the same, but a row of names follows it.
+        // pandas leaves the heading of its index column empty. A title can look the same, but names follow it.
         let has_number = |row: &Row| row.filled().any(|text| text.parse::<f64>().is_ok());
         let precedes_values = |row: &Row| rows.iter().find(|next| next.line > row.line).is_some_and(has_number);
         let has_index = |row: &Row| {

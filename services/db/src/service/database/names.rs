@@ -71,7 +71,8 @@ pub fn in_json_schema(table: &TableSchema, names: &[String], others: &[&str]) ->
         }
         // An open schema allows any name, so only one that is very near to a declared name is taken for a mistake.
         let edits = if is_forbidden { 1 + name.len() / 3 } else { usize::from(name.len() >= 5) };
-        let advice = shape::nearest(name, known, edits).map(|meant| format!(". Did you mean {meant}?"));
+        let mistyped = known.iter().copied().find(|declared| is_mistyped(name, declared));
+        let advice = shape::nearest(name, known, edits).or(mistyped).map(|meant| format!(". Did you mean {meant}?"));
         if is_forbidden || advice.is_some() {
             let verb = if is_forbidden { "has" } else { "declares" };
             let problem = format!("{} {verb} no field {}", table.name, names[..=at].join("."));
@@ -83,4 +84,21 @@ pub fn in_json_schema(table: &TableSchema, names: &[String], others: &[&str]) ->
         }
     }
     named
+}
+
+/// Whether a name of four letters is `declared` with two letters swapped or an inner one left out. Other changes of so
+/// short a name too often give another word.
+fn is_mistyped(name: &str, declared: &str) -> bool {
+    let (name, declared) = (name.as_bytes(), declared.as_bytes());
+    let is_swapped = |at: usize| {
+        let mut letters = name.to_vec();
+        letters.swap(at - 1, at);
+        letters == declared
+    };
+    let is_left_out = |at: usize| name[..at] == declared[..at] && name[at..] == declared[at + 1..];
+    match (name.len(), declared.len()) {
+        (4, 4) => name != declared && (1..4).any(is_swapped),
+        (4, 5) => (1..4).any(is_left_out),
+        _ => false,
+    }
 }

@@ -98,6 +98,8 @@ fn a_mistaken_schema_gets_a_warning_or_if_it_is_strict_a_refusal() {
         (json!({"schema": {"properties": {"a": {"unique": true}}}}), "Use a unique index"),
         (json!({"schema": {"require": ["a"], "x-note": 1}}), "Did you mean required?"),
         (json!({"schema": {"properties": fields}, "fields": {"isAdmin": "server"}}), "declares no field isAdmin"),
+        (json!({"schema": {"properties": {"done": {}}}, "rules": {"read": "dnoe == null"}}), "Did you mean done?"),
+        (json!({"schema": {"properties": {"owner": {}}}, "rules": {"read": "ownr == null"}}), "Did you mean owner?"),
         (json!({"schema": closed(json!({}))}), "lookups.all: t has no field email"),
     ] {
         if table["schema"].is_null() {
