@@ -802,6 +802,13 @@ example!(db_read_2, "db", "Read", r#"{"table":"users","id":"","query":"name == $
         .params([("name".into(), wire::Json(serde_json::json!("Ann")))].into())).await?;
 });
 
+example!(db_read_3, "db", "Read", r#"{"table":"users","id":"","query":"age > 18","offset":0,"limit":0,"orderBy":"age desc nulls last","order":"","cursor":"","fields":[],"params":{},"expand":[]}"#, |client| {
+    let reply = client.call(db::ReadV3Request::default()
+        .table("users".into())
+        .query("age > 18".into())
+        .order_by("age desc nulls last".into())).await?;
+});
+
 example!(db_update_1, "db", "Update", r#"{"table":"users","id":"1","record":{"age":43},"unset":[],"upsert":false,"if_version":0}"#, |client| {
     let reply = client.call(db::UpdateRequest {
         table: "users".into(),
@@ -835,6 +842,12 @@ example!(db_count_2, "db", "Count", r#"{"table":"users","query":"age in $ages","
         .table("users".into())
         .query("age in $ages".into())
         .params([("ages".into(), wire::Json(serde_json::json!([17,30])))].into())).await?;
+});
+
+example!(db_count_3, "db", "Count", r#"{"table":"users","query":"email == null","params":{}}"#, |client| {
+    let reply = client.call(db::CountV3Request::default()
+        .table("users".into())
+        .query("email == null".into())).await?;
 });
 
 example!(db_renametable_1, "db", "RenameTable", r#"{"from":"users","to":"people"}"#, |client| {
@@ -998,7 +1011,7 @@ example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":
         .text("jan*".into())).await?;
 });
 
-example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"tables":{"stock":{"schema":{"properties":{"left":{"type":"integer","minimum":0}}}},"orders":{"references":{"item":"stock restrict"}}}}"#, |client| {
+example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"tables":{"stock":{"schema":{"properties":{"left":{"type":"integer","minimum":0}}}},"orders":{"references":{"item":"stock restrict"}}},"strict":false}"#, |client| {
     let reply = client.call(db::SetSchemaRequest::default()
         .database("shop".into())
         .tables([
@@ -1081,6 +1094,12 @@ example!(db_deletewhere_1, "db", "DeleteWhere", r#"{"table":"shop/orders","query
 example!(db_dropdatabase_1, "db", "DropDatabase", r#"{"database":"shop"}"#, |client| {
     let reply = client.call(db::DropDatabaseRequest::default()
         .database("shop".into())).await?;
+});
+
+example!(db_sql_1, "db", "Sql", r#"{"database":"","sql":"SELECT 3 * $price AS total","params":{"price":4}}"#, |client| {
+    let reply = client.call(db::SqlRequest::default()
+        .sql("SELECT 3 * $price AS total".into())
+        .params([("price".into(), wire::Json(serde_json::json!(4)))].into())).await?;
 });
 
 example!(dns_query_1, "dns", "Query", r#"{"name":"example.com","type":"MX"}"#, |client| {
@@ -3321,7 +3340,7 @@ example!(user_unlinkprovider_1, "user", "UnlinkProvider", r#"{"user_id":"18c0efa
         .id("af0e4a2543d4bac866ed80fd589cb28f907aae9a513195688bcc35495e7de45a".into())).await?;
 });
 
-example!(user_import_1, "user", "Import", r#"{"users":[{"id":"kim","email":"kim@example.com","username":"","password_hash":"$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW","verified":true,"created":0,"suspended":false,"profile":{}},{"id":"lin","email":"lin@example.com","username":"","password_hash":"","verified":false,"created":0,"suspended":false,"profile":{}}]}"#, |client| {
+example!(user_import_1, "user", "Import", r#"{"users":[{"id":"kim","email":"kim@example.com","username":"","password_hash":"$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW","verified":true,"created":0,"suspended":false,"profile":{},"guest":false},{"id":"lin","email":"lin@example.com","username":"","password_hash":"","verified":false,"created":0,"suspended":false,"profile":{},"guest":false}],"skip_deleted":false}"#, |client| {
     let reply = client.call(user::ImportRequest::default()
         .users(vec![
             user::ImportedUser::default()
@@ -3333,6 +3352,11 @@ example!(user_import_1, "user", "Import", r#"{"users":[{"id":"kim","email":"kim@
                 .id("lin".into())
                 .email("lin@example.com".into()),
         ])).await?;
+});
+
+example!(user_exportpasswords_1, "user", "ExportPasswords", r#"{"ids":["kim"]}"#, |client| {
+    let reply = client.call(user::ExportPasswordsRequest::default()
+        .ids(vec!["kim".into()])).await?;
 });
 
 example!(vehicle_lookup_1, "vehicle", "Lookup", r#"{"registration":"lc60 ota"}"#, |client| {
