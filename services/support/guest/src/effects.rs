@@ -144,7 +144,7 @@ impl Effects {
         }
         if entries.last() == Some(&Entry::PartlyUndone) {
             let detail = "a call under this request id has run, and a restore has undone its writes to a table or \
-                          database, but not its other effects";
+                          database, or may have, but not all its effects";
             return Err(ID_REUSED.refuse(detail).with_outcome(Outcome::Ran));
         }
         let is_finished = entries.contains(&Entry::Finished);

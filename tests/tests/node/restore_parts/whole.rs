@@ -104,7 +104,6 @@ async fn a_copy_gets_addresses_of_its_own_and_a_deleted_account_gets_its_own_bac
     ensure!(visitor.get(&file).await?.code == 404);
     let report = site.restore("--account shop --as again")?;
     ensure!(report.contains("/fn/pay\n") && report.contains("domain site: shop.example"), "{report}");
-    ensure!(report.contains("publishable token still call account shop"), "{report}");
     for (path, code) in [("/fn/pay", 200), ("/apps/site/", 200), ("/u/sale", 302), (&file, 200)] {
         ensure!(visitor.get(path).await?.code == code, "{path}");
     }
@@ -225,5 +224,101 @@ async fn parked_messages_are_restored_with_their_account() -> Result<()> {
     call(&operator, "_/RetryParked", json!({"ids": [listed["messages"][0]["id"]]})).await?;
     let copy = operator.new_token("copy", &["*"]).await?;
     wait::until("the refund", TIMEOUT, || async { Ok(balance(&copy).await.ok().filter(|sum| sum == "7")) }).await?;
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn pushed_pages_call_the_account_that_they_are_restored_into() -> Result<()> {
+    let (site, project) = (Site::start().await?, TempDir::new()?);
+    let (operator, visitor) = (site.node.caller(), Http::new(site.node.http(), None));
+    let (folder, node) = (project.path().join("project"), site.node.listen().to_string());
+    std::fs::create_dir_all(folder.join("site"))?;
+    std::fs::write(folder.join("commons.toml"), "[apps.site]\nfolder = 'site'\npublishable = ['user']\n")?;
+    std::fs::write(folder.join("site/index.html"), "welcome")?;
+    // This file puts the module across the border between two pieces of the stored content.
+    std::fs::write(folder.join("site/a.woff"), vec![0_u8; (256 << 10) - 100])?;
+    let owner = operator.new_token("shop", &["*", "account"]).await?.token.context("no token")?;
+    let folder = folder.display().to_string();
+    succeeded(cli::commons(["push", folder.as_str(), "--node", node.as_str(), "--token", owner.as_str()])?)?;
+    site.back_up()?;
+    let check = async |app: &str, account: &str| {
+        let config = visitor.get(&format!("/apps/{app}/commons.json")).await?.json()?;
+        let token = config["token"].as_str().context("no token")?;
+        ensure!(token.starts_with(&format!("cmn_{account}_pub_")), "{config}");
+        let module = visitor.get(&format!("/apps/{app}/commons.js")).await?;
+        ensure!(module.text().contains(token) && module.text().trim_end().ends_with("token });"), "{module:?}");
+        ensure!(visitor.get(&format!("/apps/{app}/")).await?.text() == "welcome");
+        // The address is free only once in each account.
+        let credentials = json!({"email": "ann@example.com", "password": "correct horse battery"});
+        call(&Http::new(site.node.http(), Some(token.to_string())), "user/SignUp", credentials).await
+    };
+    site.restore("--account shop --as longer-name")?;
+    check("site-longer-name", "longer-name").await?;
+    check("site", "shop").await?;
+    site.run(&["account", "delete", "shop", "--yes"])?;
+    site.restore("--account shop --as again")?;
+    check("site", "again").await?;
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_function_with_writes_on_both_sides_of_the_point_does_not_run_again() -> Result<()> {
+    let site = Site::start().await?;
+    let shop = &site.shop;
+    let create = "await commons.call('db', 'Create', {table: 'orders', record: {id: crypto.randomUUID()}})";
+    let read = "await commons.call('secret', 'Get', {key: 'open'})";
+    let source = format!("export default async () => {{ {create}; {read}; return {create} }}");
+    shop.deploy("order", &source, json!({"scopes": ["db", "secret"]})).await?;
+    let request = json!({"name": "order", "request": {}});
+    let order = async || shop.call_with_id("/v1/function/Call", &request, "a").await;
+    ensure!(order().await?.code != 200);
+    site.back_up()?;
+    call(shop, "secret/Set", json!({"key": "open", "value": "yes"})).await?;
+    order().await?.done()?;
+
+    site.restore("--account shop --table orders --replace")?;
+    let again = order().await?;
+    ensure!(again.code == 422 && again.text().contains("a restore has undone"), "{}", again.text());
+    ensure!(call(shop, "db/Count", json!({"table": "orders"})).await?["count"] == 1);
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_restore_of_a_table_is_finished_only_if_its_copy_has_taken_the_name() -> Result<()> {
+    let site = Site::start().await?;
+    let operator = site.node.caller();
+    let create = async || call(&site.shop, "db/Create", json!({"table": "orders", "record": {"n": 1}})).await;
+    create().await?;
+    site.back_up()?;
+    let report = site.command("restore --account shop --table orders --as copy -o json")?.json()?;
+    let point = report["point"].as_str().context("no point")?;
+    // This is the SHA-256 of `["shop","orders",null]`, by which the command recognises its own record.
+    let digest = "fe797d180502b2708ee1d249a883c31937810d19515d23d3a0f3679e44127bbd";
+    for (copy, count) in [("copy", 1), ("orders", 2)] {
+        create().await?;
+        let find = json!({"account": "shop", "endpoint": "db.Find", "request": {"table": copy}});
+        let found = call(&operator, "_/RestoreStep", find).await?;
+        let command = format!("{digest}#{}", found["response"]["table"].as_str().context("no id")?);
+        let record =
+            json!({"account": "shop", "part": "table orders", "point": point, "command": command, "copied": true});
+        call(&operator, "_/RecordRestore", record).await?;
+        let report = site.restore(&format!("--account shop --table orders --replace --at {point}"))?;
+        ensure!(call(&site.shop, "db/Count", json!({"table": "orders"})).await?["count"] == count, "{report}");
+    }
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_restore_that_is_interrupted_after_the_account_serves_does_not_call_it_suspended() -> Result<()> {
+    let site = Site::start().await?;
+    site.back_up()?;
+    let (child, operator) = (site.begin_restore().await?, site.node.caller());
+    wait::until("the end of the suspension", TIMEOUT, || async {
+        Ok((operator.call_account("Read", json!({"account": "shop"})).await?["suspended"] == false).then_some(()))
+    })
+    .await?;
+    signal(child.id(), "INT")?;
+    let output = CommandOutput::from(child.wait_with_output()?);
+    ensure!(!output.err.contains("stays suspended"), "{output:?}");
     site.node.check_no_panic()
 }

@@ -1,7 +1,7 @@
 //! Restores a whole account: it is exported from the scratch node, and imported into the suspended account.
 
 use super::later::{self, Present};
-use super::{Backup, Report, Restorer};
+use super::{Backup, Report, Restorer, pages};
 use crate::account_data::calls::{concurrently, find_account, items, read_rows, step, text};
 use crate::account_data::{self, Lock, Pass, addresses};
 use crate::failure::Failure;
@@ -24,6 +24,7 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     let (name, earlier) = (restorer.name(source), restorer.earlier.as_ref());
     account_data::refuse_own_account(live, name, "--account").await?;
     if !lock.is_upgraded {
+        // The scratch node upgrades its format, so it may export rows that this cluster would misread.
         return Err(Failure::Run("upgrade every node first, or restore with the release that the cluster runs".into()));
     }
     if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied) {
@@ -58,6 +59,7 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     }
     if let Err(failure) = refuse_data(restorer, name).await {
         // The account has been written to since it was checked, so cancel the restore.
+        writing.set_state(&format!("account {name} is unchanged, but may not be in service yet"));
         put_into_service(lock, suspends).await?;
         writing.finish(false).await?;
         return Err(failure);
@@ -77,6 +79,7 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     }
     let report = write(restorer, &backup, pass, owner, present).await?;
     writing.advance(|record| record.erased(false).copied(true).paused(report.paused > 0)).await?;
+    writing.set_state(&format!("account {name} has all its data, and may be in service already"));
     later::save(lock, None).await?;
     put_into_service(lock, suspends).await?;
     let report = with_advice(report, &writing.record);
@@ -116,7 +119,7 @@ async fn write(
         present.mark_steps(lock, &backup.client, source).await?;
     }
 
-    // A domain was verified for one account of one cluster, so neither a copy nor a namesake in another cluster gets it.
+    // A domain was verified for one account of one cluster, so neither a copy nor a namesake elsewhere gets it.
     let has_domains = !is_copy && owner.is_some_and(|owner| name != source || owner.created == backup.account.created);
     let domains = match has_domains && manifest.has_rows("app") {
         true => step(&backup.client, source, "app.Attached", json!({})).await?,
@@ -149,9 +152,7 @@ async fn write(
         );
     }
     if name != source && manifest.has_rows("app") {
-        report.lines.push(format!(
-            "Pages with a publishable token still call account {source}, until you push their project to {name}."
-        ));
+        report.lines.extend(pages::replace_tokens(restorer, backup).await?);
     }
     Ok(Report { addresses, ..report })
 }

@@ -8,6 +8,7 @@ mod account;
 mod database;
 mod files;
 mod later;
+mod pages;
 mod replies;
 mod table;
 
@@ -148,9 +149,16 @@ pub async fn restore(
 fn command_digest(origin: &Origin, asked: &Part, earlier: Option<&RecordRestoreRequest>) -> String {
     let source = sha256(json!([asked.account, asked.table, asked.database]).to_string().as_bytes());
     match earlier {
-        Some(earlier) if earlier.command.starts_with(&source) && origin.is_at(earlier.point) => earlier.command.clone(),
+        Some(earlier) if earlier.command.starts_with(&source) && origin.is_at(earlier.point) => {
+            digest_of(earlier).into()
+        }
         _ => format!("{source} {}", sha256(origin.as_typed().as_bytes())),
     }
+}
+
+/// Returns the digest of a recorded command. The restore of a table appends `#` and the id of its complete copy to it.
+fn digest_of(record: &RecordRestoreRequest) -> &str {
+    record.command.split('#').next().unwrap_or_default()
 }
 
 impl Restorer<'_> {
@@ -168,7 +176,7 @@ impl Restorer<'_> {
 
     /// Returns the record of the interrupted restore that this command repeats.
     fn repeated(&self) -> Option<&RecordRestoreRequest> {
-        self.earlier.as_ref().filter(|earlier| earlier.command == self.command)
+        self.earlier.as_ref().filter(|earlier| digest_of(earlier) == self.command)
     }
 
     /// Finishes an interrupted restore whose data is complete and in service.
@@ -219,8 +227,9 @@ impl Restorer<'_> {
     async fn begin(&self, record: RecordRestoreRequest, state: String) -> Result<Writing<'_>, Failure> {
         let record = if self.lock.is_upgraded { record.command(self.command.clone()) } else { record };
         self.lock.call(record.clone()).await?;
-        let warning = format!("{state}; run this command again with {}", record.flags_to_repeat());
-        Ok(Writing { lock: self.lock, record, warning: Some(warning) })
+        let mut writing = Writing { lock: self.lock, record, warning: None };
+        writing.set_state(&state);
+        Ok(writing)
     }
 }
 
@@ -266,6 +275,11 @@ struct Writing<'a> {
 }
 
 impl Writing<'_> {
+    /// Sets what the operator is told if the command ends before the restore has finished.
+    fn set_state(&mut self, state: &str) {
+        self.warning = Some(format!("{state}; run this command again with {}", self.record.flags_to_repeat()));
+    }
+
     /// Records how far the restore has come.
     async fn advance(
         &mut self,

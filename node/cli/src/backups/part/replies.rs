@@ -10,6 +10,8 @@ use serde_json::json;
 use std::collections::BTreeSet;
 
 const SERVICE: &str = "db";
+/// The services that keep journals of invocations.
+const GUESTS: [&str; 2] = ["function", "app"];
 
 /// Replaces the stored replies that `is_replaced` selects with those that `restored` makes of the backup's.
 pub async fn replace(
@@ -43,27 +45,67 @@ pub async fn replace(
     send(lock, &template, earlier.into_iter().map(Ok), false).await.map(drop)
 }
 
-/// Withdraws the stored responses of the functions and apps that have written to `part` since the restore point.
-pub async fn undo_invocations(restorer: &Restorer<'_>, backup: &Backup, part: &str) -> Result<(), Failure> {
-    let (lock, account) = (restorer.lock, restorer.account);
-    if !lock.is_upgraded {
-        return Ok(());
+/// Withdraws the stored responses of the functions and apps that have written to `part` since the restore point, and
+/// returns the digests of the journals' rows that it has seen.
+///
+/// An invocation that had a journal at the point may have made writes that are restored, so its retries are refused.
+/// One that had none had observed nothing, so a retry makes the same writes and gets their restored replies.
+pub async fn undo_invocations(
+    restorer: &Restorer<'_>,
+    backup: &Backup,
+    part: &str,
+) -> Result<BTreeSet<String>, Failure> {
+    let (mut seen, mut begun) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
+    for service in GUESTS.into_iter().filter(|_| restorer.lock.is_upgraded) {
+        let keep = |row: Portable| {
+            if let Some(digest) = journal_digest(&row) {
+                seen.insert(digest);
+                begun.insert(row.entity);
+            }
+        };
+        read_rows(&backup.client, restorer.account, service, keep).await?;
     }
-    let digest = |row: &Portable| row.table.ends_with("journal").then(|| sha256(&row.content.0));
-    for service in ["function", "app"] {
-        let (mut earlier, mut later) = (BTreeSet::<String>::new(), BTreeSet::new());
-        read_rows(&backup.client, account, service, |row| earlier.extend(digest(&row))).await?;
+    withdraw(restorer, &mut seen, part, |invocation| begun.contains(invocation)).await?;
+    Ok(seen)
+}
+
+/// Refuses the retries of the invocations that have written to `table` since [`undo_invocations`] returned `seen`.
+/// Their writes may have reached the old table, the new one, or both.
+pub async fn refuse_invocations(
+    restorer: &Restorer<'_>,
+    mut seen: BTreeSet<String>,
+    table: &str,
+) -> Result<(), Failure> {
+    withdraw(restorer, &mut seen, table, |_| true).await
+}
+
+/// Withdraws the responses of the invocations that wrote to `part` and have rows that are not yet in `seen`.
+async fn withdraw(
+    restorer: &Restorer<'_>,
+    seen: &mut BTreeSet<String>,
+    part: &str,
+    keeps_writes: impl Fn(&str) -> bool,
+) -> Result<(), Failure> {
+    let lock = restorer.lock;
+    for service in GUESTS.into_iter().filter(|_| lock.is_upgraded) {
+        let mut later = BTreeSet::new();
         let keep_later = |row: Portable| {
-            if digest(&row).is_some_and(|digest| !earlier.contains(&digest)) {
+            if journal_digest(&row).is_some_and(|digest| seen.insert(digest)) {
                 later.insert((row.entity, row.table == "visitor_journal"));
             }
         };
-        read_rows(&restorer.live, account, service, keep_later).await?;
+        read_rows(&restorer.live, restorer.account, service, keep_later).await?;
         let endpoint = &format!("{service}.~UndoWrites");
         let undo = |(invocation, is_visitor): (String, bool)| {
-            lock.step(endpoint, json!({ "invocation": invocation, "is_visitor": is_visitor, "part": part }))
+            let mut request = json!({ "invocation": invocation, "is_visitor": is_visitor, "part": part });
+            request["keeps_writes"] = keeps_writes(&invocation).into();
+            lock.step(endpoint, request)
         };
         concurrently(later.into_iter().map(undo)).await?;
     }
     Ok(())
+}
+
+fn journal_digest(row: &Portable) -> Option<String> {
+    row.table.ends_with("journal").then(|| sha256(&row.content.0))
 }

@@ -36,9 +36,13 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let tables = live("db.ListTables", json!({})).await?;
     let partial: Vec<_> = items(&tables["tables"]).iter().filter(|table| text(table).starts_with(&prefix)).collect();
     let replaced = found(live("db.Find", json!({ "table": name })).await)?;
-    let is_swapped = replaced.is_some() && partial.is_empty();
-    if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied && is_swapped) {
-        return restorer.finish_earlier(earlier, name).await;
+    if let (Some(earlier), Some(present)) = (restorer.repeated(), &replaced)
+        && earlier.command.split_once('#').is_some_and(|(_, copy)| copy == text(&present["table"]))
+    {
+        let mut report = restorer.finish_earlier(earlier, name).await?;
+        let warning = "Calls from just before the interruption may keep their replies, although their writes are gone.";
+        report.lines.extend(restorer.asked.replace.then(|| warning.to_string()));
+        return Ok(report);
     }
     if replaced.is_some() && !restorer.asked.replace {
         let advice = "choose another name with --as, or add --replace to drop it";
@@ -70,6 +74,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         let part = |entity: &str| is_part(entity).then(|| entity.replacen(from, to, 1));
         copied += copy_rows(restorer, &backup, part).await?;
     }
+    let command = format!("{}#{to}", restorer.command);
     live("db.Advance", opened).await?;
     // A write first stores the id of its table as a reply, and a retry goes to that id. Until the tables are swapped,
     // a retry that has lost this reply finds the same id again.
@@ -80,12 +85,15 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let restored = |reply: Portable| {
         (original == normal && (is_pinned(&reply) || reply.entity.starts_with(from))).then_some(reply)
     };
-    replies::undo_invocations(restorer, &backup, &normal).await?;
+    let journals = replies::undo_invocations(restorer, &backup, &normal).await?;
     replies::replace(restorer, &backup, is_pinned, restored).await?;
-    writing.advance(|record| record.copied(true)).await?;
+    writing.advance(|record| record.copied(true).command(command)).await?;
     let rename = if restorer.asked.replace { "db.Swap" } else { "db.RenameTable" };
     live(rename, json!({ "from": temporary, "to": name })).await?;
     // The old table has accepted writes until now.
+    if restorer.asked.replace {
+        replies::refuse_invocations(restorer, journals, &normal).await?;
+    }
     replies::replace(restorer, &backup, is_pinned, restored).await?;
     writing.finish(false).await?;
     Ok(Report { copied, ..backup.report(account, name, &described("table", source, name, account)) })
