@@ -114,6 +114,10 @@ async fn references_to_later_rows_are_set_and_a_second_run_keeps_edits() -> Resu
     assert_eq!(site.records("d/t")?[0], edited);
 
     site.call("db/Update", json!({"table": "d/t", "id": "1", "record": {"next": null}})).await?;
+    let kept = site.import("d/t", "t.csv", "id,next,note\n1,2,old\n", &[])?;
+    assert_eq!(kept.json()?, json!({"imported": 0, "existing": 1, "failed": 0}));
+    // A record that is older than its target looks like one that an interrupted import has left incomplete.
+    site.call("db/Update", json!({"table": "d/t", "id": "2", "record": {"note": "new"}})).await?;
     let completed = site.import("d/t", "t.csv", "id,next,note\n1,2,old\n", &[])?;
     assert!(completed.code == Some(0) && completed.err.contains("cleared on purpose"), "{completed:?}");
     site.node.check_no_panic()
