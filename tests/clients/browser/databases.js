@@ -335,6 +335,8 @@ async function sqlIsRunChartedAndExported() {
 async function aMisspeltFieldIsShownAndStrictIsKept() {
   await api("db/SetSchema", { database: "typos", tables: { posts: { schema: { properties: { title: {} }, additionalProperties: false } } } });
   await open("tables", "typos/posts");
+  // The previous page has a field called Query too.
+  await see("0 records in the table");
   await page.getByLabel("Query").fill("titel == 1");
   await press("Apply");
   await see(/titel.*title/, page.locator(".notice"));
