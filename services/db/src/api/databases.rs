@@ -244,7 +244,9 @@ api_types! {
         pub is_first_use: bool,
     }
 
-    /// Records that a lookup opens files, which outlive the records that it names. Only services can send it.
+    /// Records that a lookup opens files, which outlive the records that it names.
+    ///
+    /// Only services can send it.
     pub struct NoteFilesRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]

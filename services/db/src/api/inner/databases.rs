@@ -44,7 +44,7 @@ api_types! {
         pub is_used: bool,
     }
 
-    /// Works like [`BoundStepRequest`] for a table of a database, and also returns the warnings for the request.
+    /// Works like [`BoundStepRequest`] for a table of a database, and also returns its warnings.
     pub struct CheckedStepRequest {
         /// The step to take.
         pub step: StepRequest,
