@@ -12,7 +12,7 @@ use crate::spinner::Spinner;
 use actors::system::tables::OutboxRequest;
 use client::Client;
 use node_server::accounts::restores::api::RestoresRequest;
-use node_server::bootstrap::address;
+use node_server::bootstrap::{address, formats};
 use node_server::deadline::DEADLINE_MAX;
 use std::fs::{self, File};
 use std::os::fd::AsFd;
@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use tokio::signal::unix::{SignalKind, signal};
+use wire::{Format, Formats};
 
 const PREFIX: &str = "commons-scratch-";
 /// A file that the command keeps locked. The kernel releases the lock when the command ends.
@@ -41,6 +42,8 @@ pub struct Scratch {
     node: Option<Child>,
     /// The shell that runs [`CLEANER`]. It is `None` on a machine without a shell.
     cleaner: Option<Child>,
+    /// The newest format to which the node upgrades its data.
+    pub format: Format,
     _in_use: File,
 }
 
@@ -63,7 +66,7 @@ impl Scratch {
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", CLEANER, "sh"]).arg(&dir).process_group(0);
         let cleaner = shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok();
-        Ok(Scratch { dir, node: None, cleaner, _in_use: in_use })
+        Ok(Scratch { dir, node: None, cleaner, format: Formats::KNOWN.newest, _in_use: in_use })
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
@@ -123,6 +126,9 @@ impl Scratch {
         // environment.
         for (name, _) in std::env::vars_os().filter(|(name, _)| configures_node(&name.to_string_lossy())) {
             command.env_remove(name);
+        }
+        if self.format < Formats::KNOWN.newest {
+            command.env(formats::PLAYED, format!("{}-{}", Formats::KNOWN.oldest.0, self.format.0));
         }
         // The node stops when its stdin closes, which also happens if this process is killed.
         command.env("RUST_LOG", "warn").stdin(Stdio::piped()).stdout(Stdio::null());

@@ -3,9 +3,9 @@
 use std::sync::OnceLock;
 use wire::Formats;
 
-/// An environment variable for upgrade tests only. It makes this binary imitate another release by overriding the range
-/// of formats that it knows, with a value such as `2-3`.
-const PLAYED: &str = "COMMONS_FORMATS";
+/// An environment variable for upgrade tests and scratch nodes. It makes this binary imitate another release by
+/// overriding the range of formats that it knows, with a value such as `2-3`.
+pub const PLAYED: &str = "COMMONS_FORMATS";
 
 /// Returns the formats that this process supports. It announces them to peers and to the meta group, and checks that
 /// its data directory has one of them.

@@ -108,6 +108,19 @@ fn number(value: &Value) -> Result<i64> {
 }
 
 #[tokio::test]
+async fn an_account_is_restored_before_the_upgrade_to_format_6() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").env("COMMONS_FORMATS", "2-5").start().await?;
+    let shop = node.caller().new_account("shop").await?;
+    let site = Site { node, shop, store: TempDir::new()?, scratch: TempDir::new()? };
+    credit(&site.shop, 70).await?;
+    site.back_up()?;
+    credit(&site.shop, 5).await?;
+    assert!(site.restore("--account shop --replace")?.contains("Not every node is upgraded"));
+    assert_eq!(balance(&site.shop).await?, "70");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_restored_account_has_its_data_and_its_timers_wait_until_it_is_resumed() -> Result<()> {
     let (site, receiver) = (Site::start().await?, TcpListener::bind("127.0.0.1:0").await?);
     let (shop, operator) = (&site.shop, site.node.caller());

@@ -18,15 +18,13 @@ use std::time::Duration;
 const STEPS_WAIT: Duration = Duration::from_secs(30);
 /// The most addresses in a report for people.
 const PRINTED_MAX: usize = 100;
+const BEFORE_FORMAT_6: &str = "Not every node is upgraded, so ended sessions work again, retried calls and `once` steps \
+                               can repeat, and a copy's functions and apps list the addresses of the original.";
 
 pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     let (live, lock, source) = (&restorer.live, restorer.lock, restorer.account);
     let (name, earlier) = (restorer.name(source), restorer.earlier.as_ref());
     account_data::refuse_own_account(live, name, "--account").await?;
-    if !lock.is_upgraded {
-        // The scratch node upgrades its format, so it may export rows that this cluster would misread.
-        return Err(Failure::Run("upgrade every node first, or restore with the release that the cluster runs".into()));
-    }
     if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied) {
         return finish_copied(restorer, earlier).await;
     }
@@ -52,7 +50,7 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
         lock.call(CreateRequest { account: name.into(), description, quotas, by: None }).await?;
     }
     let spinner = Spinner::start("writing the account");
-    lock.call(UpdateV2Request::default().account(name.into()).suspended(Some(true)).stop_timers(true)).await?;
+    suspend(lock).await?;
     if !is_erased {
         account_data::wait_for_suspension().await;
         account_data::wait_for_jobs(live, name, "actor", STEPS_WAIT).await?;
@@ -64,8 +62,9 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
         writing.finish(false).await?;
         return Err(failure);
     }
-    let owner = address_owner(restorer).await?;
+    let owner = if lock.is_upgraded { address_owner(restorer).await? } else { None };
     let present = match &owner {
+        _ if !lock.is_upgraded => None,
         Some(original) if original.account != name => read_present(restorer, &backup, original).await?,
         _ if is_erased => later::load(lock).await?,
         _ => match &account {
@@ -82,7 +81,8 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     writing.set_state(&format!("account {name} has all its data, and may be in service already"));
     later::save(lock, None).await?;
     put_into_service(lock, suspends).await?;
-    let report = with_advice(report, &writing.record);
+    let record = writing.record.clone().paused(report.paused > 0);
+    let report = with_advice(report, &record);
     writing.finish(report.paused > 0).await?;
     drop(spinner);
     Ok(report)
@@ -146,7 +146,9 @@ async fn write(
             .lines
             .push(format!("left out, because another account owns it: {service} {first:?} ({} in all)", taken.len()));
     }
-    if present.is_none() && ["user", "actor"].into_iter().any(|service| manifest.has_rows(service)) {
+    if !lock.is_upgraded {
+        report.lines.push(BEFORE_FORMAT_6.into());
+    } else if present.is_none() && ["user", "actor"].into_iter().any(|service| manifest.has_rows(service)) {
         report.lines.push(
             "Its later data is gone, so sessions that ended since work again, and `once` steps can repeat.".into(),
         );
@@ -179,6 +181,17 @@ async fn read_present(restorer: &Restorer<'_>, backup: &Backup, account: &Accoun
         return Ok(None);
     }
     Present::read(live, name).await.map(Some)
+}
+
+/// Suspends the account, and stops its timers if the cluster can.
+async fn suspend(lock: &Lock) -> Result<(), Failure> {
+    let account = lock.account.clone();
+    if lock.is_upgraded {
+        lock.call(UpdateV2Request::default().account(account).suspended(Some(true)).stop_timers(true)).await?;
+    } else {
+        lock.call(UpdateRequest { account, suspended: Some(true), ..Default::default() }).await?;
+    }
+    Ok(())
 }
 
 /// Lifts the restore's own suspension, and returns when every node serves the account.

@@ -68,6 +68,9 @@ impl Present {
 
 /// Stores the summary in the registry, or deletes the stored one.
 pub async fn save(lock: &Lock, present: Option<&Present>) -> Result<(), Failure> {
+    if !lock.is_upgraded {
+        return Ok(());
+    }
     let all = present.map(serde_json::to_vec).transpose().map_err(unreadable)?.unwrap_or_default();
     for (page, content) in all.chunks(PAGE_BYTES).chain(all.is_empty().then_some(&all[..])).enumerate() {
         let request = json!({ "account": lock.account, "page": page, "content": Bytes(content.into()) });

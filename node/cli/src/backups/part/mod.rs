@@ -195,6 +195,10 @@ impl Restorer<'_> {
         expiring: Option<Expiring<'_>>,
     ) -> Result<Backup, Failure> {
         let mut scratch = Scratch::create(self.asked.scratch.as_deref())?;
+        if !self.lock.is_upgraded {
+            // The scratch node must not write rows that this cluster would misread.
+            scratch.format = wire::Format::V5;
+        }
         let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
         let point_ns = fixed.as_ref().unwrap_or(self.origin).restore_into(&scratch.data()).await?.point_ns;
         let (mut expired, lapsed) = (BTreeMap::new(), point_ns + 1..=SystemEnv.wall_ns());

@@ -67,8 +67,10 @@ api_types! {
         pub copied: bool,
     }
 
-    /// Takes, renews or releases the lock of a restore. Another restore can take it over six seconds after its last
-    /// renewal. A call with the request id `restore-lock-HOLDER-HEX` runs only while that holder has the lock.
+    /// Takes, renews or releases the lock of a restore.
+    ///
+    /// Another restore can take it over six seconds after its last renewal. A call with the request id
+    /// `restore-lock-HOLDER-HEX` runs only while that holder has the lock.
     pub struct LockRestoreRequest {
         /// A random name for the command that holds the lock.
         #[schemars(transform = NAME.on())]
