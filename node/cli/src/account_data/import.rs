@@ -81,6 +81,10 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
         output::remark(&format!("skipped, because it belongs to another account: {service} {name:?}"));
     }
     addresses.iter().for_each(|address| output::remark(&address.to_string()));
+    if *account != manifest.account && manifest.has_rows("app") {
+        let original = &manifest.account;
+        output::remark(&format!("warning: pages keep the publishable token of {original} until you push to {account}"));
+    }
     Ok(())
 }
 
