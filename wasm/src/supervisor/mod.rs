@@ -69,6 +69,10 @@ impl Supervisor {
         let cell = session.cell(program);
         let loading = cell.get_or_try_init(|| self.load(&session, program, host, until));
         let loaded = timeout_at(until, loading).await.map_err(|_| Failure::Compiling)??;
+        // If compiling has used up nearly all of the caller's time, the code would be stopped halfway.
+        if until.saturating_duration_since(Instant::now()) < invocation.time.min(invocation.limits.wall) / 10 {
+            return Err(Failure::Compiling);
+        }
         let (delivery, lockstep) = (host.delivery(), host.lockstep().map(|lockstep| lockstep.start()));
         let slot = match delivery.is_some_and(|delivery| delivery.has_more) {
             true => self.slots.take_for_upload(&program.account, until).await?,

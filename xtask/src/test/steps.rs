@@ -100,7 +100,10 @@ pub fn doc_tests() -> Result<()> {
 pub fn released() -> Result<()> {
     let node = cargo::build(Profile::Dev, "commons")?;
     run_within(10, Command::new("python3").arg("tests/released/scripts.py").arg(&node).current_dir(paths::root()))?;
-    run_within(20, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
+    let mut check = Command::new("python3");
+    // Without a shared cache, every node would compile the script engine again.
+    check.env("COMMONS_WASM_CACHE", node.with_file_name("wasm-cache"));
+    run_within(20, check.arg("tests/released/check.py").arg(node).current_dir(paths::root()))
 }
 
 /// Runs Schemathesis on the services whose API has changed since the latest release, and always on `wallet` and `file`,
