@@ -4,10 +4,12 @@
 //! every request has a timeout. This module holds the request checks that the client and the
 //! [`Sandbox`](crate::Sandbox) share.
 
+mod policy;
 mod streamed;
 mod url;
 
-pub use streamed::{ChosenBy, FetchOptions, Redirects, Streamed};
+pub use policy::Policy;
+pub use streamed::{ChosenBy, FetchOptions, QueueObserver, Redirects, Streamed};
 pub use url::{Host, Url};
 
 use crate::{Reason, Result};
@@ -39,7 +41,6 @@ pub const NO_ANSWER: Reason = Reason::timeout("no_answer");
 pub const URL_MAX: usize = 2048;
 /// The most redirects that are followed.
 pub const REDIRECTS_MAX: usize = 3;
-const TIMEOUT_MAX: Duration = Duration::from_secs(120);
 const HEADERS_MAX: usize = 64;
 const HEADER_BYTES_MAX: usize = 16 << 10;
 const BODY_MAX: usize = 8 << 20;
@@ -127,7 +128,7 @@ pub struct Fetched {
     pub url: String,
 }
 
-/// The runtime's HTTP client. It receives only requests that have passed [`Fetch::check`].
+/// The runtime's HTTP client. It receives only requests that have passed [`Fetch::check_with`].
 pub trait Outbound: Send + Sync {
     /// Sends the request. Dropping the future cancels it.
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>>;
@@ -175,22 +176,34 @@ impl Fetch {
 
     /// Validates the request and returns its parsed URL. It does not resolve the host.
     pub fn check(&self) -> Result<Url> {
-        self.look().map_err(|why| BAD_FETCH.refuse(why))
+        self.check_with(&FetchOptions::default())
     }
 
-    fn look(&self) -> Result<Url, String> {
-        let url = Url::parse(&self.url).map_err(|why| format!("url: {why}"))?;
+    /// Works like [`Fetch::check`] for a request that is sent with `options`.
+    pub fn check_with(&self, options: &FetchOptions) -> Result<Url> {
+        self.look(options).map_err(|why| BAD_FETCH.refuse(why))
+    }
+
+    fn look(&self, options: &FetchOptions) -> Result<Url, String> {
+        let (policy, method) = (options.policy, options.method_name(self));
+        let url = Url::parse_with(policy, &self.url).map_err(|why| format!("url: {why}"))?;
+        if !is_token(method) || ["CONNECT", "TRACE", "TRACK"].iter().any(|not| method.eq_ignore_ascii_case(not)) {
+            return Err(format!("method: {method} is not supported"));
+        }
         let bytes: usize = self.headers.iter().map(|(name, value)| name.len() + value.len()).sum();
         if self.headers.len() > HEADERS_MAX || bytes > HEADER_BYTES_MAX {
             return Err(format!("headers: at most {HEADERS_MAX} headers and {HEADER_BYTES_MAX} bytes in all"));
         }
         for (name, value) in &self.headers {
-            let is_token = |c: u8| c.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&c);
-            if name.is_empty() || !name.bytes().all(is_token) {
+            if !is_token(name) {
                 return Err(format!("headers: {name:?} is not a valid header name"));
             }
             // A line break in the value would start another header or another request.
-            if !value.bytes().all(|c| c == b'\t' || (b' '..=b'~').contains(&c)) {
+            let has_control = value.bytes().any(|c| c != b'\t' && c.is_ascii_control());
+            if policy == Policy::Script && has_control {
+                return Err(format!("headers: the value of {name} holds a control character"));
+            }
+            if policy == Policy::Service && (has_control || !value.is_ascii()) {
                 return Err(format!("headers: the value of {name} may hold printable ASCII only"));
             }
             if NOT_THE_CALLERS.iter().any(|not| name.eq_ignore_ascii_case(not)) {
@@ -200,8 +213,8 @@ impl Fetch {
         if self.body.len() > BODY_MAX {
             return Err(format!("body: at most {BODY_MAX} bytes"));
         }
-        if self.timeout > TIMEOUT_MAX {
-            return Err(format!("timeout: at most {TIMEOUT_MAX:?}"));
+        if self.timeout > policy.timeout_max() {
+            return Err(format!("timeout: at most {:?}", policy.timeout_max()));
         }
         Ok(url)
     }
@@ -210,6 +223,17 @@ impl Fetch {
     ///
     /// Headers that may hold credentials for the first server are not sent to another one.
     pub fn redirected(&self, from: &Url, status: u16, location: &str) -> Result<Option<(Fetch, Url)>> {
+        self.redirected_with(Policy::Service, from, status, location)
+    }
+
+    /// Works like [`Fetch::redirected`] under `policy`.
+    pub fn redirected_with(
+        &self,
+        policy: Policy,
+        from: &Url,
+        status: u16,
+        location: &str,
+    ) -> Result<Option<(Fetch, Url)>> {
         let as_get = match (status, self.method) {
             (303, Method::Head) => false,
             (303, _) | (301 | 302, Method::Post) => true,
@@ -217,7 +241,8 @@ impl Fetch {
             _ => return Ok(None),
         };
         let unknown = |why: String| BAD_ANSWER.refuse(why).with_outcome(Outcome::Unknown);
-        let to = from.join(location).map_err(|why| unknown(format!("invalid redirect location: {why}")))?;
+        let to =
+            from.join_with(policy, location).map_err(|why| unknown(format!("invalid redirect location: {why}")))?;
         if from.https && !to.https {
             return Err(unknown("a redirect from https to http".into()));
         }
@@ -226,13 +251,16 @@ impl Fetch {
             (next.method, next.body) = (Method::Get, vec![]);
         }
         let is_other = !from.is_same_server(&to);
-        next.headers.retain(|(name, _)| {
+        next.headers.retain(|(name, value)| {
             let name = name.to_ascii_lowercase();
-            let travels = name.starts_with("accept") || name.starts_with("content-") || name.starts_with("x-commons-");
-            (travels || name == "user-agent" || !is_other) && !(as_get && name.starts_with("content-"))
+            (!is_other || policy.forwards(&name, value)) && !(as_get && name.starts_with("content-"))
         });
         Ok(Some((next, to)))
     }
+}
+
+fn is_token(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|c| c.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&c))
 }
 
 impl Fetched {

@@ -1,6 +1,6 @@
 //! Outbound requests with options, whose response is read as it arrives.
 
-use super::{ANSWER_TOO_LARGE, Fetch, Fetched};
+use super::{ANSWER_TOO_LARGE, Fetch, Fetched, Method, Policy};
 use crate::{Cx, Result};
 use bytes::Bytes;
 use futures::StreamExt;
@@ -22,12 +22,29 @@ pub enum ChosenBy {
 /// What to do with a redirect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Redirects {
-    /// Follow at most [`REDIRECTS_MAX`](super::REDIRECTS_MAX) redirects.
+    /// Follow at most [`Policy::redirects_max`] redirects.
     #[default]
     Follow,
     /// Return the redirect as the response.
     Return,
 }
+
+/// A function that is called with `true` when a request starts to wait for one of the node's connections, and with
+/// `false` when the wait ends or is cancelled.
+#[derive(Clone)]
+pub struct QueueObserver(pub Arc<dyn Fn(bool) + Send + Sync>);
+
+impl PartialEq for QueueObserver {
+    fn eq(&self, other: &QueueObserver) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+}
+
+impl Eq for QueueObserver {}
+
+// `FetchOptions` was released with these traits.
+impl std::panic::UnwindSafe for QueueObserver {}
+impl std::panic::RefUnwindSafe for QueueObserver {}
 
 /// The options of [`Cx::open`]. The defaults are those of [`Cx::fetch`].
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -41,9 +58,20 @@ pub struct FetchOptions {
     pub proxy_authorization: Option<String>,
     /// The calling account, whose share of the node's connections the request uses. [`Cx::open`] sets it.
     pub account: Option<Arc<str>>,
+    pub policy: Policy,
+    /// A method that [`Method`] lacks, such as `PROPFIND`. It is sent in place of [`Method::Put`], whose rules for
+    /// redirects and retries it shares.
+    pub other_method: Option<String>,
+    /// Observes the waits of a request under [`Policy::Script`].
+    pub on_queue: Option<QueueObserver>,
 }
 
 impl FetchOptions {
+    /// Returns the name of the method with which `fetch` is sent.
+    pub fn method_name(&self, fetch: &Fetch) -> &str {
+        self.other_method.as_deref().filter(|_| fetch.method == Method::Put).unwrap_or(fetch.method.name())
+    }
+
     /// Sets who chose the URL.
     pub fn chosen_by(self, chosen_by: ChosenBy) -> FetchOptions {
         FetchOptions { chosen_by, ..self }
@@ -118,7 +146,7 @@ impl Streamed {
 impl Cx {
     /// Sends a request like [`Cx::fetch`], and returns as soon as the head of the response has arrived.
     pub async fn open(&self, fetch: Fetch, options: FetchOptions) -> Result<Streamed> {
-        let url = fetch.check()?;
+        let url = fetch.check_with(&options)?;
         let options = FetchOptions { account: Some(self.account()), ..options };
         self.node_context().services().open(fetch, url, options).await
     }

@@ -1,6 +1,6 @@
 //! A strict parser for HTTP URLs. It refuses any URL that two parsers could read differently.
 
-use super::URL_MAX;
+use super::Policy;
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::fmt;
 
@@ -25,10 +25,21 @@ pub enum Host {
 impl Url {
     /// Parses an absolute URL. The error says what is wrong with it.
     pub fn parse(text: &str) -> Result<Url, String> {
-        if text.len() > URL_MAX {
-            return Err(format!("has more than {URL_MAX} bytes"));
+        Url::parse_with(Policy::Service, text)
+    }
+
+    pub(super) fn parse_with(policy: Policy, text: &str) -> Result<Url, String> {
+        if text.len() > policy.url_max() {
+            return Err(format!("has more than {} bytes", policy.url_max()));
         }
-        if let Some(c) = text.chars().find(|c| !matches!(c, '!'..='~') || matches!(c, '\\' | '<' | '>' | '"' | '`')) {
+        // The URL standard leaves backslashes and backticks in a query, where they cannot affect the host.
+        let strict_until = text.find(['?', '#']).filter(|_| policy == Policy::Script).unwrap_or(text.len());
+        let is_refused = |&(at, c): &(usize, char)| match c {
+            '\\' | '`' => at < strict_until,
+            '<' | '>' | '"' => true,
+            _ => !c.is_ascii_graphic(),
+        };
+        if let Some((_, c)) = text.char_indices().find(is_refused) {
             return Err(format!("{c:?} must be percent-encoded (a host name must use punycode)"));
         }
         let (scheme, rest) = text.split_once("://").ok_or("must begin with http:// or https://")?;
@@ -68,11 +79,15 @@ impl Url {
 
     /// Resolves a reference, such as a `Location` header, against this URL.
     pub fn join(&self, reference: &str) -> Result<Url, String> {
+        self.join_with(Policy::Service, reference)
+    }
+
+    pub(super) fn join_with(&self, policy: Policy, reference: &str) -> Result<Url, String> {
         let mut clean = String::new();
         for c in reference.trim().chars() {
             match c {
                 '\0'..='\x1f' | '\x7f' => return Err("holds a control character".into()),
-                '!'..='~' => clean.push(c),
+                '!'..='~' if policy == Policy::Service || !matches!(c, '<' | '>' | '"' | '`') => clean.push(c),
                 _ => c.encode_utf8(&mut [0; 4]).bytes().for_each(|byte| clean += &format!("%{byte:02X}")),
             }
         }
@@ -81,14 +96,15 @@ impl Url {
         let own = self.path.split_once('?').map_or(self.path.as_str(), |(path, _)| path);
         let folder = own.rsplit_once('/').map_or("", |(folder, _)| folder);
         let begins_with_scheme = clean.find([':', '/', '?', '#']).is_some_and(|at| clean[at..].starts_with(':'));
-        Url::parse(&match clean.chars().next() {
+        let absolute = match clean.chars().next() {
             _ if begins_with_scheme => clean,
             _ if clean.starts_with("//") => format!("{scheme}:{clean}"),
             None | Some('#') => format!("{base}{}", self.path),
             Some('?') => format!("{base}{own}{clean}"),
             Some('/') => format!("{base}{}", without_dots(&clean)),
             Some(_) => format!("{base}{}", without_dots(&format!("{folder}/{clean}"))),
-        })
+        };
+        Url::parse_with(policy, &absolute)
     }
 
     /// Returns the host and port in the form of a `Host` header.
