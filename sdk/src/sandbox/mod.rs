@@ -10,6 +10,7 @@ mod node;
 mod outside;
 mod public;
 mod replay;
+mod retries;
 mod streams;
 
 use crate::public::Links;
@@ -28,7 +29,6 @@ use rand::SeedableRng;
 use rand::rngs::StdRng;
 pub use replay::Recording;
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -59,7 +59,7 @@ struct Inner {
     outbox: Outbox,
     jobs: Jobs,
     /// The stored replies of deduplicated calls.
-    kept: BTreeMap<String, Result<Bytes>>,
+    kept: BTreeMap<retries::Identity, retries::Record>,
     outside: Outside,
     streams: Streams,
     resources: crate::Resources,
@@ -167,10 +167,15 @@ impl Sandbox {
     }
 
     fn call_raw(&self, endpoint: &str, body: Bytes) -> Result<Bytes> {
+        self.call_in(self.cx(), endpoint, body)
+    }
+
+    /// Calls an endpoint. If it is a handler, it makes its own calls through `cx`.
+    fn call_in(&self, cx: Cx, endpoint: &str, body: Bytes) -> Result<Bytes> {
         let (endpoint, run) = self.find(endpoint)?;
         endpoint.check(&body).map_err(|e| e.at(&endpoint.id()))?;
         let reply = match run {
-            Run::Handler(run) => finish(run(self.cx(), body)),
+            Run::Handler(run) => finish(run(cx, body)),
             Run::Local(run) => run(&self.node_context(), &body),
             Run::Stream(_) => panic!("{} is a stream: read its items", endpoint.name),
             run => self.lock().run(&self.account, &endpoint, &run, &body),
@@ -235,7 +240,7 @@ impl Caller for Sandbox {
     }
 
     fn under(&self, id: &str) -> Arc<dyn Caller> {
-        Arc::new(Under { sandbox: self.clone(), id: id.into(), calls: AtomicU32::new(0) })
+        Arc::new(retries::Under::new(self.clone(), id))
     }
 
     fn follow(&self, endpoint: Endpoint, body: Bytes, seen: Bytes, _: Duration) -> BoxFuture<'static, Result<Bytes>> {
@@ -265,58 +270,6 @@ fn finish<T>(work: impl Future<Output = T>) -> T {
         if let Poll::Ready(done) = work.as_mut().poll(&mut context) {
             return done;
         }
-    }
-}
-
-/// A caller whose calls are deduplicated under a request id.
-struct Under {
-    sandbox: Sandbox,
-    id: String,
-    calls: AtomicU32,
-}
-
-impl Caller for Under {
-    fn links(&self) -> Links {
-        self.sandbox.links()
-    }
-
-    fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>> {
-        let key = format!("{} {}", self.id, self.calls.fetch_add(1, Ordering::Relaxed));
-        let kept = self.sandbox.lock().kept.get(&key).cloned();
-        if let Some(reply) = kept {
-            return Box::pin(async { reply });
-        }
-        let reply = match self.sandbox.neighbour(endpoint.service) {
-            _ if !self.sandbox.may_call() => Err(later::dead()),
-            Some(neighbour) => neighbour.call_raw(endpoint.name, body),
-            None => self.sandbox.call_raw(endpoint.name, body),
-        };
-        if reply.as_ref().map_or_else(crate::Error::is_refusal, |_| true) {
-            self.sandbox.lock().kept.insert(key, reply.clone());
-        }
-        Box::pin(async { reply })
-    }
-
-    fn under(&self, id: &str) -> Arc<dyn Caller> {
-        self.sandbox.under(id)
-    }
-
-    fn follow(
-        &self,
-        endpoint: Endpoint,
-        body: Bytes,
-        seen: Bytes,
-        time: Duration,
-    ) -> BoxFuture<'static, Result<Bytes>> {
-        self.sandbox.follow(endpoint, body, seen, time)
-    }
-
-    fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<()>> {
-        self.sandbox.publish(bus, topic, message)
-    }
-
-    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>> {
-        self.sandbox.listen(bus, topic)
     }
 }
 
