@@ -114,7 +114,7 @@ function declarations(document) {
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',
     'import type { ActorFactory, WorkflowFactory } from "./types.js";',
-    'export type { ActorFactory, ActorRef, RunRef, Update, Watcher, WatchOptions, WorkflowOf } from "./types.js";\n',
+    'export type { ActorFactory, ActorRef, RunRef, Stored, Update, Watcher, WatchOptions, WorkflowOf } from "./types.js";\n',
     comment("The instance type of each class of actors, by its name. `commons types` fills it in."),
     "export interface Actors {}\n",
     comment("The type of each workflow, by its name. `commons types` fills it in."),

@@ -73,11 +73,32 @@ export interface Watcher extends AsyncGenerator<Update, void> {
 }
 
 type Method = (...args: never) => unknown;
+
+type JsonValue = string | number | boolean | null | readonly JsonValue[] | { readonly [key: string]: JsonValue | undefined };
+type NotJson = bigint | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | RegExp | ArrayBuffer | ArrayBufferView | Promise<unknown>;
+type StoredFields<T> = {
+  [Name in keyof T as Name extends symbol ? never : unknown extends T[Name] ? Name : T[Name] extends Method ? never : Name]: StoredField<T[Name]>;
+};
+type StoredField<T> = T extends undefined ? undefined : Stored<T>;
+
+/**
+ * What comes back when a `T` has been stored as JSON. A `Date` is a string, an instance has only its public data, and
+ * `undefined` is null unless it is a field. What cannot be stored, such as a `Map`, is `never`.
+ */
+export type Stored<T> = unknown extends T ? T
+  : T extends JsonValue ? T
+  : T extends undefined | symbol | Method ? null
+  : T extends { toJSON(): infer Form } ? Stored<Form>
+  : T extends NotJson ? never
+  : T extends readonly unknown[] ? { [Index in keyof T]: Stored<T[Index]> }
+  : T extends object ? StoredFields<T>
+  : T;
+
 /** The arguments of a call: that of the method, and then the options. */
 type ArgumentsOf<M> = M extends (...args: infer P) => unknown
   ? [] extends P ? [args?: P[0], options?: CallOptions] : [args: P[0], options?: CallOptions]
   : never;
-type ResultOf<M> = M extends (...args: never) => infer R ? Promise<Awaited<R>> : never;
+type ResultOf<M> = M extends (...args: never) => infer R ? Promise<Stored<Awaited<R>>> : never;
 /** What every class has, or what no message can name. */
 type NotMethod = "after" | "call" | "cancelTimer" | "emit" | "send" | "upgrade" | "watch" | `_${string}`;
 type MethodsOf<Class> = Exclude<{ [Name in keyof Class]: Class[Name] extends Method ? Name : never }[keyof Class], NotMethod | undefined>;
@@ -127,7 +148,7 @@ export interface RunRef<Input = unknown, Result = Json, Status = Json> {
 export type WorkflowFactory<All, Status> = [keyof All] extends [never]
   ? <Input = unknown, Result = Json>(name: string, id: string) => RunRef<Input, Result, Status>
   : <Name extends keyof All>(name: Name, id: string) =>
-    All[Name] extends WorkflowOf<infer Input, infer Result> ? RunRef<Input, Result, Status> : RunRef<unknown, Json, Status>;
+    All[Name] extends WorkflowOf<infer Input, infer Result> ? RunRef<Input, Stored<Result>, Status> : RunRef<unknown, Json, Status>;
 
 /** An end user, as of the last sign-in or renewal. */
 export interface User {

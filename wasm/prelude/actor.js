@@ -3,6 +3,9 @@
 
 import { describe } from "./console.js";
 import { host, reportTimers, setTimeout, unhandled } from "./host.js";
+import { changedPrivateFields, isRecord, notice, store, toJson, watchFields } from "./stored.js";
+
+export { toJson };
 
 /** The entrypoint with which the service runs a script. */
 export const ACTOR_ENTRYPOINT = "commons:actor";
@@ -132,7 +135,7 @@ class Rows {
 
   /** @param {string} key @param {unknown} value */
   put(key, value) {
-    scopeOf(this.#actor).writes.set(text(key, "a row's key"), toJson(value, "a row"));
+    scopeOf(this.#actor).writes.set(text(key, "a row's key"), store(value, "a row"));
   }
 
   /** @param {string} key */
@@ -195,6 +198,8 @@ function compareKeys(a, b) {
 /** @param {unknown} value @param {string} what */
 function text(value, what) {
   if (typeof value !== "string" || !value) throw new TypeError(`${what} must be a string that is not empty`);
+  // Replacing the half, as in other text, would make different keys equal.
+  if (/\p{Surrogate}/u.test(value)) throw new TypeError(`${what} must not have half of a character`);
   return value;
 }
 
@@ -204,28 +209,6 @@ function ownMethod(actor, method) {
   if (!methodsOf(Object.getPrototypeOf(actor)).includes(name)) throw new TypeError(`the class has no method ${name}`);
   return name;
 }
-
-/**
- * Serialises a value, and throws where JSON would silently lose or change a part of it.
- * @param {unknown} value @param {string} what
- */
-export function toJson(value, what) {
-  /** @type {(name: string, part: unknown) => unknown} */
-  const check = (name, part) => {
-    let problem = "";
-    if (typeof part === "number" && !Number.isFinite(part)) problem = String(part);
-    else if (typeof part === "bigint") problem = "a BigInt";
-    else if (part instanceof Promise) problem = "a promise that was not awaited";
-    else if (isRecord(part) && kindOf(part) !== "Object") problem = `of the type ${kindOf(part)}`;
-    else if (typeof part === "string" && /\p{Surrogate}/u.test(part)) problem = "text with half of a character";
-    if (problem) throw new TypeError(`${what} must be JSON, but ${name ? `its field ${name}` : "it"} is ${problem}`);
-    return part;
-  };
-  return JSON.stringify(value, check) ?? "null";
-}
-
-/** @param {object} value @returns {string} The name of a built-in type, such as `Map`, or else `Object`. */
-const kindOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
 
 /** @param {object} prototype @returns {object[]} The prototypes that the script has defined, from the class upwards. */
 function ownPrototypes(prototype) {
@@ -285,8 +268,23 @@ function describeClass([name, Class]) {
   return { name, methods, open, state_version: version };
 }
 
-/** @param {unknown} value @returns {value is object} */
-const isRecord = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
+/**
+ * Logs what a message has changed in vain.
+ * @param {any} actor @param {string[]} fields Its changed instance fields. @param {string[] | undefined} defaults The
+ * fields of the initial state, if that is merged into the stored one.
+ */
+function noticeLosses({ state }, fields, defaults) {
+  const remedy = 'or declare "static mergeState = false"';
+  fields.forEach(noticeField);
+  if (!defaults) return;
+  if (state === null || state === undefined) notice(`the state was cleared, but the initial state comes back. Keep a value in it, ${remedy}`);
+  for (const name of isRecord(state) ? defaults.filter((name) => state[name] === undefined) : []) {
+    notice(`the field ${name} of the state was deleted, but its initial value comes back. Set it to null, ${remedy}`);
+  }
+}
+
+/** @param {string} name */
+const noticeField = (name) => notice(`this.${name} is changed, but every message gets a new instance. Keep it in this.state`);
 
 /**
  * Handles one message in a new instance, and returns its result and the new state as JSON text.
@@ -306,10 +304,14 @@ async function handle(Class, scope, stored, from) {
   unhandled.clear();
   try {
     // The initial state may share objects with the script, in which a refused message would leave its changes.
-    if (actor.state !== undefined) actor.state = JSON.parse(toJson(actor.state, "the state"));
+    if (actor.state !== undefined) actor.state = JSON.parse(store(actor.state, "the state"));
+    const [merges, initial] = [Class.mergeState !== false, actor.state ?? null];
+    const defaults = merges && initial !== null ? Object.keys(isRecord(initial) ? initial : {}) : undefined;
     let state = JSON.parse(stored);
     if (from > 0 && from < version && actor.upgrade) state = (await actor.upgrade(state, from)) ?? state;
-    if (state !== null) actor.state = isRecord(state) && isRecord(actor.state) ? { ...actor.state, ...state } : state;
+    if (merges && isRecord(state) && isRecord(actor.state)) actor.state = { ...actor.state, ...state };
+    else if (state !== null || (!merges && from > 0)) actor.state = state;
+    const changedFields = watchFields(actor);
     const { method, args } = scope.message;
     let result;
     try {
@@ -321,7 +323,8 @@ async function handle(Class, scope, stored, from) {
     if (unhandled.size) throw [...unhandled.values()][0];
     // A predicate that returns `undefined` for an unknown user must refuse that user.
     if (method === "watch") result = Boolean(result);
-    return { result: toJson(result, "the result"), state: toJson(actor.state, "the state") };
+    else noticeLosses(actor, changedFields(), defaults);
+    return { result: toJson(result, "the result"), state: store(actor.state, "the state") };
   } finally {
     scopes.delete(actor);
   }
@@ -340,6 +343,7 @@ function problemOf(error) {
 async function runTurn(Class, turn, env) {
   const root = ownPrototypes(Class.prototype).at(-1);
   Object.setPrototypeOf(root, Actor.prototype);
+  for (const { constructor } of ownPrototypes(Class.prototype)) changedPrivateFields(constructor).forEach(noticeField);
   const [methods, started, outcomes] = [methodsOf(Class.prototype), Date.now(), /** @type {string[]} */ ([])];
   /** @type {Writes} */
   const earlier = new Map();

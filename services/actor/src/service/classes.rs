@@ -165,8 +165,11 @@ pub fn read_code(view: &View, req: ReadCodeRequest) -> Result<Piece> {
     Ok(Piece::default().content(Bytes(blob::read(view, &CONTENT, &SCRIPTS, &version.code, req.at)?)))
 }
 
-pub fn append(tx: &mut Tx, req: AppendRequest) -> Result<Done> {
+pub fn append(tx: &mut Tx, mut req: AppendRequest) -> Result<Done> {
     keep_reply_briefly(tx);
+    if let Some(record) = tx.get(&CLASS)? {
+        super::notices::drop_logged(tx, record.shown.updated, &mut req.lines)?;
+    }
     ClassRecord::append_log(tx, req.lines).map(|()| Done {})
 }
 

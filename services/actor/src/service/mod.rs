@@ -11,6 +11,7 @@ pub mod inbox;
 mod load;
 mod manage;
 pub(crate) mod mutants;
+mod notices;
 pub mod presence;
 pub mod rows;
 mod runner;

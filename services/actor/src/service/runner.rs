@@ -197,7 +197,7 @@ fn without_effects(outcome: &Outcome) -> Outcome {
 
 /// Commits a turn, and writes its log lines and exceptions to the class's log unless the turn will be run again.
 pub async fn commit(cx: &Cx, request: ApplyRequest, Ran { output, mut logs }: Ran) -> Result<Applied> {
-    let (entity, has_failed) = (request.entity.clone(), output.is_err());
+    let (entity, code, has_failed) = (request.entity.clone(), request.code.clone(), output.is_err());
     let request = match output {
         Ok(Output { state, state_version, outcomes }) => {
             request.state(state).state_version(state_version).outcomes(outcomes)
@@ -209,6 +209,7 @@ pub async fn commit(cx: &Cx, request: ApplyRequest, Ran { output, mut logs }: Ra
     let applied = inner::call(cx, request).await?;
     if applied.has_outcomes || applied.is_current && has_failed {
         let (class, key) = split(&entity);
+        super::notices::drop_sent(cx, &code, &mut logs);
         classes::log(cx, class, key, logs).await;
     }
     Ok(applied)

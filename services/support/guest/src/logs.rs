@@ -1,6 +1,7 @@
 //! A guest's stored log, which keeps its newest lines.
 
 use sdk::{Read, Result, Table, Time, Tx};
+use std::collections::BTreeSet;
 use wire::api_types;
 use wire::limits::Bound;
 
@@ -38,6 +39,34 @@ api_types! {
     pub struct LogLines {
         /// The lines, oldest first.
         pub lines: Vec<LogLine>,
+    }
+}
+
+/// Marks a line in which the engine says what storing has changed in a value. See `wasm/prelude/stored.js`.
+const CHANGED_BY_STORING: &str = "changed by storing: ";
+/// The most different notices of one version. The names of fields may be users' ids.
+const NOTICES_MAX: usize = 20;
+
+/// The notices about stored values that have been shown.
+#[doc(hidden)]
+#[derive(Default)]
+pub struct Notices(BTreeSet<String>);
+
+impl Notices {
+    pub fn is_notice(line: &str) -> bool {
+        Notices::text_of(line).is_some()
+    }
+
+    /// A stored line begins with the actor's key in brackets.
+    fn text_of(line: &str) -> Option<&str> {
+        let (before, notice) = line.split_once(CHANGED_BY_STORING)?;
+        (before.is_empty() || before.starts_with('[') && before.ends_with("] ")).then_some(notice)
+    }
+
+    /// Returns false for a notice that repeats an earlier one, apart from its numbers, or that is one too many.
+    pub fn admit(&mut self, line: &str) -> bool {
+        let Some(notice) = Notices::text_of(line) else { return true };
+        self.0.len() < NOTICES_MAX && self.0.insert(notice.chars().filter(|c| !c.is_ascii_digit()).take(256).collect())
     }
 }
 

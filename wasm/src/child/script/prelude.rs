@@ -37,6 +37,7 @@ const MODULES: &[(&str, &str)] = modules![
     "numbers.js",
     "replay.js",
     "rsa.js",
+    "stored.js",
     "subtle.js",
     "symmetric.js",
     "test.js",
