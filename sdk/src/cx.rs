@@ -53,12 +53,25 @@ const FOLLOWS_FOR: Duration = Duration::from_secs(10);
 pub struct Cx {
     caller: Arc<dyn Caller>,
     node: NodeContext,
+    is_background: bool,
 }
 
 impl Cx {
     #[doc(hidden)]
     pub fn new(caller: Arc<dyn Caller>, node: NodeContext) -> Cx {
-        Cx { caller, node }
+        Cx { caller, node, is_background: false }
+    }
+
+    /// Returns whether this is the work of a job, for which no caller waits.
+    #[doc(hidden)]
+    pub fn is_background(&self) -> bool {
+        self.is_background
+    }
+
+    /// Returns a context for which [`Cx::is_background`] is true.
+    #[doc(hidden)]
+    pub fn in_background(self) -> Cx {
+        Cx { is_background: true, ..self }
     }
 
     /// Returns the clock and randomness of the node that runs this code.
@@ -140,7 +153,7 @@ impl Cx {
     /// call is identified by its position in the sequence of calls. Start `id` with a space, which no client's id
     /// contains.
     pub fn under(&self, id: &str) -> Cx {
-        Cx { caller: self.caller.under(id), node: self.node.clone() }
+        Cx { caller: self.caller.under(id), node: self.node.clone(), is_background: self.is_background }
     }
 
     /// Makes all calls concurrently, and returns their results in the order of the requests.

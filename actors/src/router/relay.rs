@@ -17,6 +17,10 @@ use wire::rpc::RequestId;
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(3600);
 /// How many launched handlers run on a node at the same time.
 const LAUNCHED_MAX: usize = 256;
+/// The services whose jobs run users' code, which may wait for minutes. Each has a limit of its own, and the engine
+/// bounds their memory.
+const SLOW_SERVICES: [&str; 2] = ["actor", "function"];
+const SLOW_LAUNCHED_MAX: usize = 2048;
 /// How long a launch waits for a permit when the limit is reached. After that it is dropped, and its job launches it
 /// again later.
 const LAUNCH_WAIT: Duration = Duration::from_secs(5);
@@ -25,6 +29,7 @@ pub(super) struct RouterRelay {
     /// The router. It is set after construction, because the shards are configured before the router exists.
     router: OnceLock<WeakRouter>,
     launch_permits: Arc<Semaphore>,
+    slow_permits: [Arc<Semaphore>; SLOW_SERVICES.len()],
     /// Commits are reported on threads outside the runtime, which need this handle to spawn tasks.
     runtime: Handle,
 }
@@ -32,7 +37,8 @@ pub(super) struct RouterRelay {
 impl RouterRelay {
     pub(super) fn new() -> RouterRelay {
         let launch_permits = Arc::new(Semaphore::new(LAUNCHED_MAX));
-        RouterRelay { router: OnceLock::new(), launch_permits, runtime: Handle::current() }
+        let slow_permits = SLOW_SERVICES.map(|_| Arc::new(Semaphore::new(SLOW_LAUNCHED_MAX)));
+        RouterRelay { router: OnceLock::new(), launch_permits, slow_permits, runtime: Handle::current() }
     }
 
     pub(super) fn connect(&self, router: WeakRouter) {
@@ -58,7 +64,9 @@ impl OutboxRelay for RouterRelay {
     fn launch(&self, launch: Launch) {
         // Dropping a launch is safe, because the job's timer launches the handler again.
         let Some(router) = self.router().filter(|router| !router.meta().backups.paused) else { return };
-        self.runtime.spawn(run_launched(router, self.launch_permits.clone(), launch));
+        let slow = SLOW_SERVICES.iter().position(|service| *service == launch.letter.endpoint.service);
+        let permits = slow.map_or(&self.launch_permits, |at| &self.slow_permits[at]);
+        self.runtime.spawn(run_launched(router, permits.clone(), launch));
     }
 
     fn timer_blockers(&self, group: GroupId) -> TimerBlockers {

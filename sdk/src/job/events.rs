@@ -17,6 +17,14 @@ use wire::{Bytes, Endpoint, Key, Reason, error::reasons};
 
 /// An attempt that has not renewed its lease for this long is considered dead.
 pub(super) const LEASE: Duration = Duration::from_secs(10);
+/// What a [`JobEvent::Renew`] with the code [`LONG_LEASE_CODE`] adds to the lease.
+pub(super) const LEASE_EXTENSION: Duration = Duration::from_secs(20);
+pub(super) const LONG_LEASE_CODE: u16 = 1;
+
+/// A mark among the steps of a row: the job was woken during the running attempt.
+const WOKEN: &str = "~woken";
+/// A mark among the steps of a [`JobResponse`]: no earlier attempt can have had an effect.
+pub(super) const UNTOUCHED: &str = "~untouched";
 
 /// The delay of the next attempt if the account was blocked. Within this time the group's leader learns of that too,
 /// and from then on it holds the job's timer.
@@ -184,7 +192,11 @@ fn apply_event(tx: &mut Tx, event: JobRequest) -> Result<JobResponse> {
     }
     match event.word {
         JobEvent::Begin | JobEvent::Renew => {
-            dispatch_at(tx, &event.name, &row, tx.now().plus(LEASE))?;
+            let lease = if event.code == LONG_LEASE_CODE { LEASE + LEASE_EXTENSION } else { LEASE };
+            // A renewal that arrives late must not shorten a long lease.
+            let ends = tx.timer(&timer(&event.name))?.unwrap_or_default();
+            let ends = ends.clamp(tx.now().plus(lease), tx.now().plus(LEASE + LEASE_EXTENSION));
+            dispatch_at(tx, &event.name, &row, ends)?;
             if event.word == JobEvent::Begin {
                 row.begun += 1;
                 row.write(tx, &event.name)?;
@@ -211,7 +223,23 @@ fn apply_event(tx: &mut Tx, event: JobRequest) -> Result<JobResponse> {
     Ok(JobResponse::default())
 }
 
-fn response(row: Row) -> JobResponse {
+/// See [`Tx::wake_job`].
+pub(super) fn wake(tx: &mut Tx, name: &str) -> Result<()> {
+    let Some(mut row) = Row::read(tx, name)? else { return Ok(()) };
+    match row.state {
+        JobState::Waiting if row.last_error.is_empty() => dispatch_at(tx, name, &row, tx.now()),
+        JobState::Running if !row.steps.contains_key(WOKEN) => {
+            row.steps.insert(WOKEN.into(), Step::Begun);
+            row.write(tx, name)
+        }
+        _ => Ok(()),
+    }
+}
+
+fn response(mut row: Row) -> JobResponse {
+    if row.launches > 1 && row.begun == 1 {
+        row.steps.insert(UNTOUCHED.into(), Step::Begun);
+    }
     let step = |(name, step)| match step {
         Step::Begun => (name, None),
         Step::Ended(result) => (name, Some(result)),
@@ -239,6 +267,7 @@ fn dispatch(tx: &mut Tx, event: JobRequest, mut row: Row) -> Result<()> {
     if row.state == JobState::Running {
         row.last_error = "the attempt stopped responding: the node that ran it stopped, or was cut off".into();
     }
+    row.steps.remove(WOKEN);
     row.launches += 1;
     row.state = JobState::Running;
     dispatch_at(tx, &event.name, &row, tx.now().plus(LEASE))?;
@@ -257,6 +286,11 @@ fn failed(tx: &mut Tx, name: &str, row: &mut Row, failure: Failure, why: String)
         row.begun = row.begun.saturating_sub(1);
     }
     row.state = JobState::Waiting;
+    if let Some(wait_ms) = failure.postponed_ms {
+        row.last_error.clear();
+        let wait = Duration::from_millis(if row.steps.contains_key(WOKEN) { 0 } else { wait_ms });
+        return dispatch_at(tx, name, row, tx.now().plus(wait));
+    }
     match (failure.cause, row.waits_ms.get(row.failures as usize).copied()) {
         (Cause::UnknownEffect, _) => end(tx, name, row, JobState::Unknown(why)),
         (Cause::Permanent, _) | (Cause::Temporary, None) => end(tx, name, row, JobState::Failed(why)),

@@ -30,6 +30,8 @@ pub(super) enum Cause {
 pub(super) struct Declarations {
     pub(super) retries_any_error: bool,
     pub(super) had_no_effect: bool,
+    pub(super) postponed_ms: Option<u64>,
+    pub(super) has_long_lease: bool,
 }
 
 /// The report of a failed attempt. Nodes exchange it as JSON, so that it can get more fields.
@@ -37,6 +39,9 @@ pub(super) struct Declarations {
 pub(super) struct Failure {
     pub(super) cause: Cause,
     pub(super) had_no_effect: bool,
+    /// The delay of the next attempt, if this one only found that it must wait.
+    #[serde(default)]
+    pub(super) postponed_ms: Option<u64>,
 }
 
 impl Failure {
@@ -50,13 +55,13 @@ impl Failure {
         } else {
             Cause::of_status(error.code)
         };
-        Failure { cause, had_no_effect: declared.had_no_effect }
+        Failure { cause, had_no_effect: declared.had_no_effect, postponed_ms: declared.postponed_ms }
     }
 
     /// Interprets the report of a node of release 0.1.2 or earlier, which consists of a status and a message.
     pub(super) fn from_older_node(code: u16, why: &str) -> Failure {
         let cause = if why.starts_with(JOB_UNKNOWN.word) { Cause::UnknownEffect } else { Cause::of_status(code) };
-        Failure { cause, had_no_effect: false }
+        Failure { cause, had_no_effect: false, postponed_ms: None }
     }
 
     /// Returns the status that tells such a node whether to retry.

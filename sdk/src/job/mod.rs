@@ -86,6 +86,12 @@ impl<'a> Tx<'a> {
         self.cancel_timer(&events::timer(name))
     }
 
+    /// Ends the wait of a job that has called [`Job::postpone`], or whose running attempt is about to call it.
+    #[doc(hidden)]
+    pub fn wake_job(&mut self, name: &str) -> Result<()> {
+        events::wake(self, name)
+    }
+
     /// Returns the state of a job, or `None` if it does not exist or has succeeded.
     pub fn job(&self, name: &str) -> Result<Option<JobState>> {
         Ok(Row::read(self, name)?.map(|row| row.state))

@@ -82,6 +82,29 @@ impl Job {
         self.declared.lock().unwrap_or_else(PoisonError::into_inner).had_no_effect = true;
     }
 
+    /// Returns the error that ends an attempt which has changed nothing and must wait for its turn. The next attempt
+    /// begins after `wait`, and no retry is used up.
+    #[doc(hidden)]
+    pub fn postpone(&self, wait: Duration) -> wire::Error {
+        let mut declared = self.declared.lock().unwrap_or_else(PoisonError::into_inner);
+        declared.had_no_effect = true;
+        declared.postponed_ms = Some(wait.as_millis() as u64);
+        reasons::OVERLOADED.refuse("the job is waiting for its turn")
+    }
+
+    /// Returns whether an earlier attempt may have had an effect.
+    #[doc(hidden)]
+    pub fn is_repeated(&self) -> bool {
+        self.attempt() > 1 && self.known(events::UNTOUCHED).is_none()
+    }
+
+    /// Lets a slow attempt outlast a longer outage of its group. The loss of its node is then noticed later too.
+    #[doc(hidden)]
+    pub fn lengthen_lease(&self) {
+        let is_known = self.cx.is_active(crate::Format::V6);
+        self.declared.lock().unwrap_or_else(PoisonError::into_inner).has_long_lease = is_known;
+    }
+
     /// Runs an external effect at least once and records its result, which later attempts get without running it. If
     /// the attempt is interrupted, the next one repeats the effect; the receiver can detect that from [`Job::id`] and
     /// the step's name. `step` must be unique within the job.
@@ -159,9 +182,9 @@ impl Reporter {
 
     /// Renews the lease, and returns when it is lost. `renewed_at` is a time before the last successful renewal was
     /// requested.
-    async fn renew(&self, mut renewed_at: Time) {
+    async fn renew(&self, renewed_at: Time, declared: &Mutex<Declarations>) {
+        let mut ends = renewed_at.plus(SILENT_MAX);
         loop {
-            let ends = renewed_at.plus(SILENT_MAX);
             self.cx.sleep(RENEW.min(self.cx.node_context().now().until(ends))).await;
             let asked = self.cx.node_context().now();
             // Check the deadline here too, because renewals may be rejected so quickly that the timeout below never
@@ -171,8 +194,12 @@ impl Reporter {
             }
             // A late reply does not count as a renewal, because another attempt may already be running by then.
             let late = self.cx.sleep(asked.until(ends));
-            match select(pin!(self.report(JobEvent::Renew, "", Bytes::default())), pin!(late)).await {
-                Either::Left((Ok(_), _)) => renewed_at = asked,
+            let is_long = declared.lock().unwrap_or_else(PoisonError::into_inner).has_long_lease;
+            let (code, extension) =
+                if is_long { (events::LONG_LEASE_CODE, events::LEASE_EXTENSION) } else { (0, Duration::ZERO) };
+            let renewal = JobRequest { word: JobEvent::Renew, code, ..self.attempt.clone() };
+            match select(pin!(self.send(renewal)), pin!(late)).await {
+                Either::Left((Ok(_), _)) => ends = asked.plus(SILENT_MAX + extension),
                 // The group may have no leader at the moment, so the next renewal may succeed.
                 Either::Left((Err(error), _)) if !error.is(&OVER) => {}
                 Either::Left(_) | Either::Right(_) => return,
@@ -196,7 +223,7 @@ pub(super) async fn work(
         reporter.report(JobEvent::Begin, "", Bytes::default()).await?;
     let known = jobs.iter().find(|(known, _)| known.name == endpoint);
     let steps = Mutex::new(steps.into_iter().collect());
-    let cx = cx.under(&format!(" job {}", request.id));
+    let cx = cx.under(&format!(" job {}", request.id)).in_background();
     let declared = Arc::new(Mutex::new(Declarations::default()));
     let job = Job { cx, reporter: reporter.clone(), request, failures, steps, declared: declared.clone() };
     let code = async {
@@ -210,7 +237,7 @@ pub(super) async fn work(
             Err(_) => Err(reasons::PANICKED.refuse("the job's code failed")),
         }
     };
-    let ended = match select(pin!(code), pin!(reporter.renew(asked))).await {
+    let ended = match select(pin!(code), pin!(reporter.renew(asked, &declared))).await {
         Either::Left((ended, _)) => ended,
         Either::Right(_) => return Err(OVER.because("the attempt lost its lease")),
     };
