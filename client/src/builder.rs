@@ -36,6 +36,9 @@ impl Client {
 impl Builder {
     /// Adds the `HOST:PORT` of a node's RPC listener. If you add several, the client uses the first that answers. The
     /// default is the value of `COMMONS_NODE`, or else `127.0.0.1:7070`.
+    ///
+    /// The address may also be the `https://` URL of a node or of a proxy that passes WebSockets. All calls then go
+    /// through that address, and need a secret token.
     pub fn node(mut self, address: impl Into<String>) -> Builder {
         self.nodes.push(address.into());
         self
@@ -65,7 +68,7 @@ impl Builder {
     /// talks only to nodes of that cluster.
     ///
     /// The default is the file that `COMMONS_CA` names. Without either, the client does not use TLS, and nodes accept
-    /// such connections only from their own machine.
+    /// such connections only from their own machine. For a URL, this certificate replaces the public CAs.
     pub fn ca(mut self, pem: impl Into<String>) -> Builder {
         self.ca = Some(pem.into());
         self

@@ -47,6 +47,8 @@ mod session;
 mod stream;
 mod tls;
 mod transaction;
+#[doc(hidden)]
+pub mod tunnel;
 mod warnings;
 mod worker;
 pub mod workflow;

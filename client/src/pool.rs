@@ -4,9 +4,8 @@
 
 use crate::Error;
 use crate::budget;
-use crate::link::{self, Link};
+use crate::link::{self, Link, is_loopback};
 use crate::tls::Tls;
-use std::net::IpAddr;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -76,6 +75,11 @@ impl Pool {
     /// Returns the configured addresses as one string, for error messages.
     pub fn name(&self) -> String {
         self.nodes.join(", ")
+    }
+
+    /// Returns whether the cluster is reached by URL, in which case the nodes' own addresses are of no use.
+    pub fn uses_urls(&self) -> bool {
+        self.nodes.iter().any(|node| link::is_url(node))
     }
 
     /// Makes the first connection. Each address is tried once, so that a wrong address fails at once.
@@ -220,11 +224,6 @@ impl Pool {
 
 fn unreachable(node: &str, why: &str) -> Error {
     Error::Unreachable { node: node.into(), why: why.into(), outcome: Outcome::NotRun }
-}
-
-fn is_loopback(address: &str) -> bool {
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
-    host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
 /// Chooses the error to report when every address failed. An authentication error is preferred, because every node

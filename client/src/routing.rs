@@ -54,7 +54,7 @@ impl Inner {
 
     /// Fetches the topology in a background task if a refresh is due.
     pub fn refresh_topology(self: &Arc<Inner>) {
-        if self.direct.is_due() {
+        if self.direct.is_due() && !self.pool.uses_urls() {
             let inner = self.clone();
             tokio::spawn(async move {
                 let (fetched, link) =

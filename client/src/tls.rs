@@ -1,4 +1,4 @@
-//! TLS connections to a cluster, verified against the cluster's CA certificate.
+//! TLS connections to a cluster, verified against the cluster's CA certificate or, for a URL, as browsers do.
 
 use crate::Error;
 use rustls::client::WebPkiServerVerifier;
@@ -19,7 +19,10 @@ const SERVER: &str = "commons";
 
 /// A TLS connector that accepts only the nodes of one cluster.
 #[derive(Clone)]
-pub struct Tls(TlsConnector);
+pub struct Tls {
+    connector: TlsConnector,
+    roots: Arc<RootCertStore>,
+}
 
 impl Tls {
     /// `pem` is the output of `commons secret ca`. It holds several certificates while the cluster rotates its secret.
@@ -34,8 +37,8 @@ impl Tls {
             return Err(bad("it must begin with -----BEGIN CERTIFICATE-----, as `commons secret ca` prints it".into()));
         }
         let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let trusted = roots.subjects();
-        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone()).build();
+        let (trusted, roots) = (roots.subjects(), Arc::new(roots));
+        let verifier = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider.clone()).build();
         let verifier = verifier.map_err(|why| bad(why.to_string()))?;
         let config = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
@@ -44,14 +47,30 @@ impl Tls {
             config.dangerous().with_custom_certificate_verifier(Arc::new(CaHintVerifier { verifier, trusted }));
         let mut config = checking.with_no_client_auth();
         config.alpn_protocols = vec![PROTOCOL.to_vec()];
-        Ok(Tls(TlsConnector::from(Arc::new(config))))
+        Ok(Tls { connector: TlsConnector::from(Arc::new(config)), roots })
     }
 
     /// Performs the handshake, which verifies that the peer is a node of the cluster.
     pub async fn secure(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(SERVER).map_err(io::Error::other)?;
-        self.0.connect(name, stream).await
+        self.connector.connect(name, stream).await
     }
+}
+
+/// Performs the handshake with an HTTPS server. It trusts the CA certificates of `given`, or else the public ones.
+pub async fn https(given: Option<&Tls>, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+    let (roots, trusted) = match given {
+        Some(tls) => (tls.roots.clone(), "the given CA certificate"),
+        None => (Arc::new(RootCertStore { roots: webpki_roots::TLS_SERVER_ROOTS.to_vec() }), "the public CAs"),
+    };
+    let config = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let config = config.with_safe_default_protocol_versions().map_err(io::Error::other)?;
+    let connector = TlsConnector::from(Arc::new(config.with_root_certificates(roots).with_no_client_auth()));
+    let name = ServerName::try_from(host.trim_matches(['[', ']']).to_string()).map_err(io::Error::other)?;
+    connector.connect(name, stream).await.map_err(|why| match is_certificate_error(&why) {
+        true => io::Error::other(format!("its certificate cannot be verified with {trusted} ({why})")),
+        false => io::Error::other(format!("the TLS handshake failed ({why})")),
+    })
 }
 
 /// Returns whether a handshake failed because of the peer's certificate.

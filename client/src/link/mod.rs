@@ -3,6 +3,9 @@
 
 mod driver;
 mod socket;
+mod url;
+
+pub use url::is_url;
 
 use crate::Error;
 use crate::tls::{self, Tls};
@@ -12,6 +15,7 @@ use socket::Socket;
 use std::any::TypeId;
 use std::collections::BTreeSet;
 use std::io;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -143,7 +147,12 @@ pub async fn connect(
     deadline: Instant,
 ) -> Result<(Link, ClusterId), Error> {
     let deadline = deadline.min(Instant::now() + CONNECT_TIMEOUT);
+    let target = is_url(node).then(|| url::Target::parse(node, &hello.token)).transpose()?;
     let connecting = async {
+        if let Some(target) = target {
+            let greeted = handshake(Box::pin(target.connect(tls)).await?, hello).await;
+            return greeted.map_err(|_| io::Error::other("the node is stopping, or is too old to be reached by URL"));
+        }
         let stream = dial(node).await?;
         match tls {
             None => handshake(stream, hello).await,
@@ -158,6 +167,12 @@ pub async fn connect(
         Ok(Ok(Err(refused))) => Err(Error::Answered(refused)),
         Ok(Ok(Ok(connected))) => Ok(connected),
     }
+}
+
+/// Returns whether a `HOST:PORT` is on this machine.
+pub fn is_loopback(address: &str) -> bool {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
 async fn dial(node: &str) -> io::Result<TcpStream> {

@@ -23,8 +23,8 @@ pub struct ConnectArgs {
     /// Use the settings that `commons context set` saved under this name
     #[arg(long, global = true, help_heading = HEADING, value_name = "NAME")]
     pub context: Option<String>,
-    /// The node to connect to, as HOST:PORT [env: COMMONS_NODE] [default: the current context, the node whose
-    /// DIR/token is the --token-file, or 127.0.0.1:7070]
+    /// The node to connect to, as HOST:PORT or https://HOST [env: COMMONS_NODE] [default: the current context, the
+    /// node whose DIR/token is the --token-file, or 127.0.0.1:7070]
     #[arg(long, global = true, help_heading = HEADING, value_name = "ADDR")]
     pub node: Option<String>,
     /// The token to authenticate with [env: COMMONS_TOKEN]
@@ -33,8 +33,8 @@ pub struct ConnectArgs {
     /// A file that holds the token, such as `token` in a node's data directory [env: COMMONS_TOKEN_FILE]
     #[arg(long, global = true, help_heading = HEADING, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
-    /// The cluster's CA certificate, needed for a node on another machine; `commons secret ca` prints it
-    /// [env: COMMONS_CA]
+    /// The cluster's CA certificate, needed for a HOST:PORT on another machine; `commons secret ca` prints it. For a
+    /// URL, it replaces the public CAs [env: COMMONS_CA]
     #[arg(long, global = true, help_heading = HEADING, value_name = "FILE")]
     pub ca: Option<PathBuf>,
 }
@@ -88,8 +88,13 @@ impl ConnectArgs {
 
     /// Returns what to do when no node can be reached.
     pub fn unreachable_advice(&self) -> String {
+        if self.address().is_ok_and(|address| address.contains("://")) {
+            return "the URL must be a node's, not an app's. A proxy must pass WebSockets, and a private CA needs --ca"
+                .into();
+        }
         if self.is_known() {
-            return "is a node running there? It must be the node's --listen address, not its --http address".into();
+            return "is a node running there? It must be the node's --listen address, or its --http address as a URL"
+                .into();
         }
         let program = std::env::current_exe().unwrap_or_default();
         let has_token = self.resolve().is_ok_and(|context| context.token.is_some() || context.token_file.is_some());

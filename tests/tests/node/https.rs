@@ -2,15 +2,18 @@
 
 use anyhow::Result;
 use rcgen::{CertifiedKey, KeyPair};
+use serde_json::json;
 use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
-use tests::{Node, Setup, Verb, wait};
+use tests::{Node, Setup, Verb, cli, wait};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 use tokio_rustls::{TlsConnector, client::TlsStream};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::http::Request;
+use wire::frame::{Frame, Kind};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -52,6 +55,60 @@ async fn ready(node: &Node, trusted: &Pair) -> Result<()> {
     let poll =
         || async { Ok(get(node, trusted, "/readyz").await.ok().filter(|reply| reply.starts_with("HTTP/1.1 200"))) };
     wait::until("a reply over TLS", TIMEOUT, poll).await.map(drop)
+}
+
+#[tokio::test]
+async fn developers_need_only_the_https_port() -> Result<()> {
+    let keys = pair()?;
+    let node = spawn(&keys, &keys)?;
+    ready(&node, &keys).await?;
+    let [ca, shop, rows] =
+        ["cert", "shop", "rows.csv"].map(|name| node.setup.folder().join(name).display().to_string());
+    let (url, token) = (format!("https://localhost:{}/", node.http().port()), node.token().unwrap_or_default());
+    let run =
+        |token: &str, args: &[&str]| cli::commons([&["--node", &url, "--token", token, "--ca", &ca], args].concat());
+
+    // The file is larger than a message of the WebSocket.
+    fs::write(&rows, (0..300).fold("title\n".to_string(), |all, n| format!("{all}{n:0150}\n")))?;
+    for args in [&["init", &shop][..], &["push", &shop], &["db", "import", "rows", &rows]] {
+        let done = run(&token, args)?;
+        assert_eq!(done.code, Some(0), "{done:?}");
+    }
+    let read = run(&token, &["call", "db", "Read", "--table", "rows", "--limit", "1000"])?.json()?;
+    assert_eq!(read["records"].as_array().map(Vec::len), Some(300));
+
+    assert!(run("cmn_wrong", &["push", &shop])?.err.contains("Unauthorized"));
+    assert!(run("", &["push", &shop])?.err.contains("Unauthorized"));
+    let untrusted = cli::commons(["--node", &url, "--token", &token, "push", &shop])?;
+    assert!(untrusted.err.contains("cannot be verified with the public CAs"), "{untrusted:?}");
+
+    let builder = client::Client::builder().node(&url).ca(keys.cert.pem());
+    let client = builder.clone().token(&token).connect().await?;
+    assert!(client.call_json("_", "Topology", &json!({})).await.is_err());
+    let public = json!({ "scopes": ["db"] });
+    let public = client.call_json("account", "CreatePublishableToken", &public).await?;
+    let refused = builder.token(public["secret"].as_str().unwrap_or_default()).connect().await.err();
+    assert!(refused.as_ref().is_some_and(|error| error.is(&sdk::end_user::CLOSED)), "{refused:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_foreign_page_cannot_use_the_rpc_socket_of_a_development_node() -> Result<()> {
+    let node = Setup::new(Verb::Dev)?.start().await?;
+    for (origin, expected) in [("http://localhost", Kind::Welcome), ("https://foreign.example", Kind::Error)] {
+        let mut request = format!("ws://{}/v1/_/rpc", node.http()).into_client_request()?;
+        request.headers_mut().insert("origin", origin.parse()?);
+        let (socket, _) = tokio_tungstenite::client_async(request, TcpStream::connect(node.http()).await?).await?;
+        let (mut stream, copy) = client::tunnel::open(socket);
+        tokio::spawn(copy);
+        let hello = wire::rpc::Hello { token: String::new(), cluster: None, agent: String::new() };
+        let mut bytes = bytes::BytesMut::new();
+        Frame::new(Kind::Hello, 0, wire::codec::encode(&hello)?).encode(&mut bytes);
+        stream.write_all_buf(&mut bytes).await?;
+        stream.read_buf(&mut bytes).await?;
+        assert_eq!(Frame::decode(&mut bytes)?.map(|frame| frame.kind), Some(expected));
+    }
+    Ok(())
 }
 
 #[tokio::test]

@@ -21,6 +21,10 @@ impl ConnectionGuard {
         ConnectionGuard { stop, _permit: permit }
     }
 
+    pub fn stop(&self) -> Stop {
+        self.stop.clone()
+    }
+
     /// Returns whether the node is about to stop, so that callers should switch to another node.
     pub fn is_leaving(&self) -> bool {
         self.stop.is_leaving()

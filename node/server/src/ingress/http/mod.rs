@@ -6,6 +6,7 @@
 //! | `/v1/{service}/{Endpoint}`, `/v1/{service}/{Service}/{Endpoint}` | yes | the reply or the error; for a stream, one line for each item |
 //! | the same as a WebSocket (GET with `Upgrade`, CONNECT on HTTP/2) | yes | one text frame for each item; the client's first text frame is the request |
 //! | `/v1/_/streams` as a WebSocket | for each stream | many streams on one connection: see `multiplex` |
+//! | `/v1/_/rpc` as a WebSocket | yes | the RPC protocol: see `tunnel` |
 //! | `PUT`, `GET`, `HEAD`, `DELETE /v1/file/PROJECT/PATH` | yes | a file's bytes, of any size: see `files` |
 //! | `GET /v1/_/outcome/{request id}` | yes | what became of the calls with this id (P6); `?fence=1` makes that final |
 //! | `GET /healthz` | no | 200 while the process runs |
@@ -72,6 +73,7 @@ mod socket;
 mod stream;
 mod timeout_stream;
 pub mod tls;
+mod tunnel;
 
 pub use client_address::parse_proxy;
 pub(crate) use connection::Limits;

@@ -2,7 +2,7 @@
 
 use super::{
     call, client_module, console, explore, files, handshake, keys, mcp, metrics, multiplex, openapi, origin, outcome,
-    reply,
+    reply, tunnel,
 };
 use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH, Operation};
 use axum::Router;
@@ -32,6 +32,7 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
         .route("/mcp", any(mcp::answer))
         .route("/v1/_/outcome/{id}", any(outcome::answer))
         .route("/v1/_/streams", any(multiplex::answer))
+        .route(client::tunnel::PATH, any(tunnel::answer))
         .route("/v1/api/{*rest}", any(keys::answer))
         .route("/v1/file/{*rest}", any(files::answer))
         .route("/v1/{service}/{endpoint}", any(call::short))

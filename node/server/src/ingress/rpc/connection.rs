@@ -17,7 +17,6 @@ use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
 use futures::stream::{AbortHandle, Abortable, FuturesUnordered, StreamExt};
 use serde::Serialize;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::io::AsyncReadExt;
@@ -37,6 +36,7 @@ const DISCONNECT_GRACE: Duration = Duration::from_millis(500);
 pub struct Connection {
     ingress: Arc<IngressState>,
     caller: Caller,
+    is_tunnel: bool,
     limits: Limits,
     table: Table,
     steps: FuturesUnordered<Step>,
@@ -60,17 +60,18 @@ impl Connection {
     pub async fn serve(
         mut stream: impl Socket,
         mut input: BytesMut,
-        peer: SocketAddr,
+        origin: hello::Origin,
         ingress: Arc<IngressState>,
         limits: Limits,
         deadline: tokio::time::Instant,
         mut stop: Stop,
     ) -> Result<(), String> {
         input.reserve(4 << 10);
+        let is_tunnel = matches!(origin, hello::Origin::Tunnel(_));
         let admitted = tokio::select! {
             biased;
             () = stop.wait() => return Ok(()),
-            admitted = hello::receive(&mut stream, &mut input, peer, &ingress, deadline) => admitted?,
+            admitted = hello::receive(&mut stream, &mut input, origin, &ingress, deadline) => admitted?,
         };
         let Some(caller) = admitted else { return Ok(()) };
         if stop.is_leaving() {
@@ -80,6 +81,7 @@ impl Connection {
         let now = Instant::now();
         let connection = Connection {
             caller,
+            is_tunnel,
             ingress,
             limits,
             table: Table::default(),
@@ -202,7 +204,7 @@ impl Connection {
         if self.table.has(frame.stream) {
             return Err(format!("call {} is already in flight", frame.stream));
         }
-        if let Some(answer) = system::answer(&self.ingress, &self.caller, &call.service, &call.endpoint) {
+        if let Some(answer) = system::answer(&self.ingress, &self.caller, self.is_tunnel, &call) {
             match answer {
                 Ok(value) => self.send(Kind::Reply, frame.stream, &Reply { body: json_body(&value), stale: false }),
                 Err(refused) => self.fail(frame.stream, refused),

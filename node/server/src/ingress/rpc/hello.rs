@@ -25,11 +25,19 @@ const OTHER_CLUSTER: Reason = Reason::conflict("other_cluster");
 /// A client on another machine must use TLS, because its frames and its token could otherwise be read in transit.
 const TLS_NEEDED: Reason = Reason::forbidden("tls_needed");
 
+/// How a client has reached the node.
+pub enum Origin {
+    /// It has connected to the RPC listener from this address, and its hello holds its token.
+    Listener(SocketAddr),
+    /// The HTTP listener has authenticated it, with this result.
+    Tunnel(Box<Result<Caller, Error>>),
+}
+
 /// Authenticates the client. A refusal is sent to the client and returned for the log.
 pub async fn receive(
     stream: &mut impl Socket,
     input: &mut BytesMut,
-    peer: SocketAddr,
+    origin: Origin,
     ingress: &IngressState,
     deadline: Instant,
 ) -> Result<Option<Caller>, String> {
@@ -44,13 +52,13 @@ pub async fn receive(
         (Kind::Hello, Err(why)) => return Err(format!("cannot decode the client's hello: {why}")),
         (kind, _) => return Err(format!("the client began with {kind:?} instead of a hello")),
     };
-    match admit(&hello, peer, ingress).await {
+    match admit(&hello, origin, ingress).await {
         Ok(caller) => {
             let Identity { cluster, node } = ingress.identity;
             let welcome = Welcome { cluster, node, version: VERSION.to_string() };
             let payload = codec::encode(&welcome).map_err(|why| why.to_string())?;
             send(stream, Frame::new(Kind::Welcome, 0, payload)).await.map_err(|error| error.to_string())?;
-            tracing::debug!(%peer, agent = hello.agent, "a client connected");
+            tracing::debug!(agent = hello.agent, "a client connected");
             Ok(Some(caller))
         }
         Err(refused) => {
@@ -61,10 +69,15 @@ pub async fn receive(
     }
 }
 
-async fn admit(hello: &Hello, peer: SocketAddr, ingress: &IngressState) -> Result<Caller, Error> {
+async fn admit(hello: &Hello, origin: Origin, ingress: &IngressState) -> Result<Caller, Error> {
     let key = Some(hello.token.as_str()).filter(|token| !token.is_empty());
-    let caller = ingress.access.check(key, peer.ip().to_canonical().is_loopback()).await?;
-    let caller = caller.with_address(Some(peer.ip().to_canonical()));
+    let caller = match origin {
+        Origin::Listener(peer) => {
+            let address = peer.ip().to_canonical();
+            ingress.access.check(key, address.is_loopback()).await?.with_address(Some(address))
+        }
+        Origin::Tunnel(caller) => (*caller)?,
+    };
     match hello.cluster {
         Some(wanted) if wanted != ingress.identity.cluster => {
             let detail =

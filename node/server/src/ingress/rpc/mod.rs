@@ -15,6 +15,7 @@ mod waiting;
 
 pub use waiting::serve_waiting;
 
+use crate::accounts::Caller;
 use crate::ingress::IngressState;
 use crate::log_throttle::LogThrottle;
 use crate::shutdown::Stop;
@@ -23,11 +24,13 @@ use bytes::BytesMut;
 use cluster::trust::Keyring;
 use connection::Connection;
 use futures::future::BoxFuture;
+use hello::Origin;
 use socket::Socket;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::io::DuplexStream;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
@@ -163,6 +166,18 @@ pub async fn serve_with(
     Ok(())
 }
 
+/// Serves a client that came through the HTTP listener, or tells it why that listener has refused its token.
+pub(super) async fn serve_tunnel(
+    stream: DuplexStream,
+    caller: Result<Caller, wire::Error>,
+    ingress: Arc<IngressState>,
+    stop: Stop,
+) -> Result<(), String> {
+    let (origin, limits) = (Origin::Tunnel(Box::new(caller)), Limits::default());
+    let deadline = Instant::now() + limits.hello_within;
+    Connection::serve(stream, BytesMut::new(), origin, ingress, limits, deadline, stop).await
+}
+
 /// The slot that a connection holds until it ends or turns out to come from a node.
 enum ConnectionSlot {
     Client(OwnedSemaphorePermit),
@@ -229,7 +244,16 @@ impl Listener {
     ) -> Result<(), String> {
         match slot {
             ConnectionSlot::Client(_permit) => {
-                Connection::serve(stream, input, peer, self.ingress.clone(), self.limits, deadline, stop).await
+                Connection::serve(
+                    stream,
+                    input,
+                    Origin::Listener(peer),
+                    self.ingress.clone(),
+                    self.limits,
+                    deadline,
+                    stop,
+                )
+                .await
             }
             ConnectionSlot::Spare(_permit) => {
                 hello::reject_overloaded(stream).await;

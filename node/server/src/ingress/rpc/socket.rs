@@ -1,8 +1,8 @@
-//! Abstracts over a client's connection, which is plain TCP or TLS.
+//! Abstracts over a client's connection, which is plain TCP, TLS or a tunnel.
 
 use bytes::BytesMut;
 use std::io;
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, DuplexStream};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
@@ -20,6 +20,12 @@ impl Socket for TcpStream {
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Socket for TlsStream<S> {
+    fn halves(&mut self) -> (impl AsyncRead + Unpin + Send, impl AsyncWrite + Unpin + Send) {
+        tokio::io::split(self)
+    }
+}
+
+impl Socket for DuplexStream {
     fn halves(&mut self) -> (impl AsyncRead + Unpin + Send, impl AsyncWrite + Unpin + Send) {
         tokio::io::split(self)
     }

@@ -5,6 +5,7 @@ use crate::accounts::Caller;
 use crate::ingress::IngressState;
 use serde_json::{Value, json};
 use wire::Error;
+use wire::rpc::Call;
 
 /// The name of the system service. No service in the catalogue can have it.
 pub const NAME: &str = actors::system::SERVICE;
@@ -14,8 +15,10 @@ pub const NAME: &str = actors::system::SERVICE;
 /// - `Status` returns the same as `GET /status`.
 /// - `Topology` returns what a client needs to call leaders directly.
 /// - `Services` returns the catalogue with its schemas, as `commons describe` shows it.
-pub fn answer(ingress: &IngressState, caller: &Caller, service: &str, endpoint: &str) -> Option<Result<Value, Error>> {
-    match (service, endpoint) {
+pub fn answer(ingress: &IngressState, caller: &Caller, is_tunnel: bool, call: &Call) -> Option<Result<Value, Error>> {
+    match (call.service.as_str(), call.endpoint.as_str()) {
+        // The nodes' addresses are private to those who can reach them.
+        (NAME, "Topology") if is_tunnel => None,
         (NAME, "Status") => Some(caller.need_admin().map(|()| ingress.status.status())),
         (NAME, "Topology") if caller.is_end_user() => {
             Some(Err(sdk::end_user::CLOSED.refuse("_.Topology is closed to end users").at("v1.blocked")))
