@@ -105,6 +105,7 @@ async fn a_foreign_page_cannot_use_the_rpc_socket_of_a_development_node() -> Res
         let mut bytes = bytes::BytesMut::new();
         Frame::new(Kind::Hello, 0, wire::codec::encode(&hello)?).encode(&mut bytes);
         stream.write_all_buf(&mut bytes).await?;
+        bytes.reserve(client::tunnel::MESSAGE_BYTES_MAX);
         stream.read_buf(&mut bytes).await?;
         assert_eq!(Frame::decode(&mut bytes)?.map(|frame| frame.kind), Some(expected));
     }
