@@ -1,26 +1,25 @@
-//! Reads the body of a response piece by piece, and decodes gzip.
+//! Reads the body of a response piece by piece, and decompresses it.
 
 use crate::Permit;
 use crate::config::Config;
+use crate::decoder::Decoder;
 use crate::pool::Connection;
-use flate2::write::MultiGzDecoder;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use http_body_util::BodyExt;
 use hyper::Response;
 use hyper::body::{Bytes, Incoming};
 use hyper::header::{CONTENT_ENCODING, HeaderValue};
-use sdk::fetch::{ANSWER_TOO_LARGE, BAD_ANSWER, Fetched, Host, Url};
+use sdk::fetch::{ANSWER_TOO_LARGE, BAD_ANSWER, Fetched, Host, Policy, Url};
 use sdk::{Error, Result};
 use std::fmt::Display;
-use std::io::{self, Write};
 use std::sync::Arc;
 use tokio::time::{Instant, timeout_at};
 use wire::error::Outcome;
 
 /// The number of compressed bytes that are decoded at once. Deflate expands data at most about a thousandfold, so this
 /// limits the size of a decoded piece.
-const GZIP_STEP: usize = 1024;
+const DECODED_AT_ONCE: usize = 1024;
 
 /// A response whose body has not been read yet, with everything that must stay alive while the body is read.
 pub(crate) struct Opened {
@@ -34,38 +33,40 @@ pub(crate) struct Opened {
 /// The unread part of a response. Dropping it closes the connection.
 pub(crate) struct Reader {
     body: Incoming,
-    gzip: Option<Gzip>,
+    compressed: Option<Compressed>,
     url: Url,
     connection: Connection,
     pooled_in: Option<Arc<Config>>,
     _permit: Permit,
 }
 
-struct Gzip {
-    decoder: MultiGzDecoder<Vec<u8>>,
+struct Compressed {
+    decoder: Decoder,
     pending: Bytes,
     /// Whether the decoder has had input since it last finished. This keeps an empty body from being reported as
-    /// invalid gzip.
+    /// invalid.
     is_started: bool,
 }
 
 impl Reader {
     /// Splits a response into its head and its body. If the body will be decoded, `Content-Encoding` and
     /// `Content-Length` are removed from the head.
-    pub(crate) fn new(opened: Opened, url: Url, wants_gzip: bool) -> (Fetched, Reader) {
+    pub(crate) fn new(opened: Opened, url: Url, decodes: bool, policy: Policy) -> (Fetched, Reader) {
         let Opened { response, connection, pooled_in, permit } = opened;
         let (head, body) = response.into_parts();
-        let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
+        let text = |value: &HeaderValue| match std::str::from_utf8(value.as_bytes()) {
+            Err(_) if policy == Policy::Script => value.as_bytes().iter().copied().map(char::from).collect::<String>(),
+            _ => String::from_utf8_lossy(value.as_bytes()).into_owned(),
+        };
         let encoding = head.headers.get(CONTENT_ENCODING).map(|value| text(value).trim().to_ascii_lowercase());
-        let is_gzip = wants_gzip && matches!(encoding.as_deref(), Some("gzip" | "x-gzip"));
+        let decoder = encoding.as_deref().filter(|_| decodes).and_then(Decoder::of);
         let headers = head.headers.iter().map(|(name, value)| (name.to_string(), text(value)));
-        let headers =
-            headers.filter(|(name, _)| !(is_gzip && (name == "content-encoding" || name == "content-length")));
+        let headers = headers
+            .filter(|(name, _)| !(decoder.is_some() && (name == "content-encoding" || name == "content-length")));
         let head =
             Fetched { status: head.status.as_u16(), headers: headers.collect(), body: vec![], url: url.to_string() };
-        let gzip =
-            is_gzip.then(|| Gzip { decoder: MultiGzDecoder::new(vec![]), pending: Bytes::new(), is_started: false });
-        (head, Reader { body, gzip, url, connection, pooled_in, _permit: permit })
+        let compressed = decoder.map(|decoder| Compressed { decoder, pending: Bytes::new(), is_started: false });
+        (head, Reader { body, compressed, url, connection, pooled_in, _permit: permit })
     }
 
     /// Returns the body as a stream of pieces. The stream fails with the error `late` if the deadline passes.
@@ -86,23 +87,27 @@ impl Reader {
     }
 
     async fn next(&mut self) -> Result<Option<Bytes>> {
-        let Reader { body, gzip, url, .. } = self;
-        let Some(gzip) = gzip else { return receive(body, &url.host).await };
-        let invalid = |why: io::Error| broken(&url.host, format!("invalid gzip: {why}"));
-        while gzip.decoder.get_ref().is_empty() {
-            if !gzip.pending.is_empty() {
-                let step = gzip.pending.split_to(gzip.pending.len().min(GZIP_STEP));
-                gzip.is_started = true;
-                gzip.decoder.write_all(&step).and_then(|()| gzip.decoder.flush()).map_err(invalid)?;
+        let Reader { body, compressed, url, .. } = self;
+        let Some(Compressed { decoder, pending, is_started }) = compressed else {
+            return receive(body, &url.host).await;
+        };
+        loop {
+            let decoded = if !pending.is_empty() {
+                *is_started = true;
+                decoder.decode(&pending.split_to(pending.len().min(DECODED_AT_ONCE)))
             } else if let Some(piece) = receive(body, &url.host).await? {
-                gzip.pending = piece;
-            } else if std::mem::take(&mut gzip.is_started) {
-                gzip.decoder.try_finish().map_err(invalid)?;
+                *pending = piece;
+                continue;
+            } else if std::mem::take(is_started) {
+                decoder.finish()
             } else {
                 return Ok(None);
+            };
+            let decoded = decoded.map_err(|why| broken(&url.host, format!("invalid {}: {why}", decoder.name())))?;
+            if !decoded.is_empty() {
+                return Ok(Some(decoded.into()));
             }
         }
-        Ok(Some(std::mem::take(gzip.decoder.get_mut()).into()))
     }
 }
 

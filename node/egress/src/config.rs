@@ -1,6 +1,6 @@
 //! The cluster settings of outbound calls, and their parsed form.
 
-use crate::permits::lock;
+use crate::permits::{SCRIPTS, lock};
 use crate::pool::{IDLE_PER_SERVER, Pool};
 use crate::proxy::{Bypass, Proxy};
 use sdk::Result;
@@ -45,10 +45,19 @@ static CONTACT: Setting = Setting::text(
      clients that have none.",
 )
 .validated(|contact| agent(contact).map(drop));
+static SCRIPT_CONNECTIONS: Setting = Setting::number(
+    "outbound.script_connections",
+    "The most connections that the deployed code of one account has open to one host, on each node.",
+)
+.default("256")
+.validated(|text| match text.parse::<usize>() {
+    Ok(count) if (1..=SCRIPTS.account).contains(&count) => Ok(()),
+    _ => Err(format!("expected a number from 1 to {}", SCRIPTS.account)),
+});
 
 /// Returns the declarations of the `outbound.*` settings.
 pub fn settings() -> Vec<&'static Setting> {
-    vec![&CA, &CONTACT, &NO_PROXY, &PROXY]
+    vec![&CA, &CONTACT, &NO_PROXY, &PROXY, &SCRIPT_CONNECTIONS]
 }
 
 /// The certificate authorities that a client trusts whatever the settings are.
@@ -156,6 +165,10 @@ impl Configs {
     pub(crate) fn keeping_idle(&self, idle_per_server: usize) -> Configs {
         let (settings, trust) = (self.settings.clone(), self.trust.clone());
         Configs { settings, trust, uses_proxy: self.uses_proxy, idle_per_server, latest: Mutex::default() }
+    }
+
+    pub(crate) fn script_connections(&self) -> usize {
+        self.settings.number(&SCRIPT_CONNECTIONS).map_or(SCRIPTS.host, |count| count as usize)
     }
 
     /// Returns the current settings. Until the node knows them it makes no outbound calls, because they may require a

@@ -1,22 +1,22 @@
 //! Sends an HTTP/1.1 request and follows its redirects.
 
-use crate::Client;
 use crate::body::{Opened, Reader, broken, too_large};
 use crate::dial::{Target, secure};
 use crate::pool::{Connection, IDLE_MAX, Outgoing};
 use crate::proxy::Proxy;
+use crate::{Client, Permit};
 use futures::future::BoxFuture;
 use futures::stream::{BoxStream, TryStreamExt};
 use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::Request;
 use hyper::body::{Body, Bytes, Frame};
 use hyper::header::{ACCEPT_ENCODING, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, LOCATION, USER_AGENT};
-use sdk::Result;
 use sdk::fetch::{
-    BAD_ANSWER, BAD_FETCH, ChosenBy, Fetch, FetchOptions, Fetched, Method, NO_ANSWER, OUTBOUND_BUSY, REDIRECTS_MAX,
-    Redirects, Streamed, Url,
+    BAD_ANSWER, BAD_FETCH, ChosenBy, Fetch, FetchOptions, Fetched, Method, NO_ANSWER, OUTBOUND_BUSY, Policy, Redirects,
+    Streamed, Url,
 };
 use sdk::runtime::Outbound;
+use sdk::{Error, Result};
 use std::time::Duration;
 use tokio::time::{Instant, timeout, timeout_at};
 use wire::error::Outcome;
@@ -36,7 +36,6 @@ struct Call {
     options: FetchOptions,
     /// The streamed body and its length if that is known, until it is sent.
     upload: Option<(Outgoing, Option<u64>)>,
-    has_had_permit: bool,
     is_sent: bool,
 }
 
@@ -70,47 +69,51 @@ impl Client {
         length: Option<u64>,
     ) -> BoxFuture<'static, Result<Streamed>> {
         let body = StreamBody::new(body.map_ok(|piece| Frame::data(Bytes::from(piece)))).boxed_unsync();
-        let call =
-            fetch.check().map(|url| Call { upload: Some((body, length)), ..Call::new(self, fetch, url, options) });
+        let call = fetch
+            .check_with(&options)
+            .map(|url| Call { upload: Some((body, length)), ..Call::new(self, fetch, url, options) });
         Box::pin(async move { Ok(call?.open().await?.0) })
     }
 }
 
 impl Call {
     fn new(client: &Client, fetch: Fetch, url: Url, options: FetchOptions) -> Call {
-        Call { client: client.clone(), fetch, url, options, upload: None, has_had_permit: false, is_sent: false }
+        Call { client: client.clone(), fetch, url, options, upload: None, is_sent: false }
     }
 
     /// Returns the final response, and a lower bound on the size of its body on the wire.
     async fn open(mut self) -> Result<(Streamed, u64)> {
         let (host, limit) = (self.url.host.clone(), self.fetch.timeout);
-        let (deadline, wants_gzip) = (Instant::now() + limit, wants_gzip(&self.fetch));
+        let mut deadline = Instant::now() + limit;
         let late = NO_ANSWER.refuse(format!("{host}: no answer within {limit:?}"));
-        let opened = match timeout_at(deadline, self.follow(wants_gzip)).await {
-            Ok(opened) => opened,
-            Err(_) if self.has_had_permit => Err(late.clone()),
-            Err(_) => Err(OUTBOUND_BUSY.refuse(format!("{host}: too many calls are in flight"))),
-        };
+        let opened = self.follow(&mut deadline, &late).await;
         // An earlier request in the redirect chain may have had an effect, whatever happened to the last one.
         let opened = opened.map_err(|error| if self.is_sent { error.with_outcome(Outcome::Unknown) } else { error })?;
         let announced_bytes = opened.response.body().size_hint().lower();
-        let (head, reader) = Reader::new(opened, self.url, wants_gzip);
+        let decodes = match self.options.policy {
+            // A part of a compressed body cannot be decoded.
+            Policy::Script => self.fetch.method != Method::Head && opened.response.status() != 206,
+            _ => accept_encoding(&self.fetch, self.options.policy).is_some(),
+        };
+        let (head, reader) = Reader::new(opened, self.url, decodes, self.options.policy);
         let body = reader.until(deadline, late.with_outcome(Outcome::Unknown));
         Ok((Streamed::new(head, body, self.fetch.max_body), announced_bytes))
     }
 
-    async fn follow(&mut self, wants_gzip: bool) -> Result<Opened> {
-        for hop in 0..=REDIRECTS_MAX {
+    async fn follow(&mut self, deadline: &mut Instant, late: &Error) -> Result<Opened> {
+        let (policy, redirects_max) = (self.options.policy, self.options.policy.redirects_max());
+        for hop in 0..=redirects_max {
             let is_upload = self.upload.is_some();
-            let opened = self.hop(wants_gzip).await?;
+            let permit = self.admit(deadline, late).await?;
+            let opened = timeout_at(*deadline, self.hop(permit)).await.map_err(|_| late.clone())??;
             let status = opened.response.status().as_u16();
             let is_followed = self.options.redirects == Redirects::Follow && matches!(status, 301..=303 | 307 | 308);
             let location = opened.response.headers().get(LOCATION).filter(|_| is_followed);
             let Some(location) = location.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned()) else {
                 return Ok(opened);
             };
-            if hop < REDIRECTS_MAX
-                && let Some((fetch, url)) = self.fetch.redirected(&self.url, status, &location)?
+            if hop < redirects_max
+                && let Some((fetch, url)) = self.fetch.redirected_with(policy, &self.url, status, &location)?
             {
                 if is_upload && fetch.method != Method::Get {
                     let why = "a redirect requires the body again, but a streamed body cannot be resent";
@@ -122,21 +125,46 @@ impl Call {
                 (self.fetch, self.url) = (fetch, url);
             }
         }
-        Err(BAD_ANSWER.refuse(format!("{}: more than {REDIRECTS_MAX} redirects", self.url.host)))
+        Err(BAD_ANSWER.refuse(format!("{}: more than {redirects_max} redirects", self.url.host)))
     }
 
-    async fn hop(&mut self, wants_gzip: bool) -> Result<Opened> {
-        let Call { client, fetch, url, options, upload, has_had_permit, is_sent } = self;
+    /// Waits until the next request may start. The wait of deployed code postpones `deadline`.
+    async fn admit(&mut self, deadline: &mut Instant, late: &Error) -> Result<Permit> {
+        let Call { client, url, options, is_sent, .. } = self;
         let target = Target { host: &url.host, port: url.port, chosen_by: options.chosen_by };
-        let permit = client.admit(options.account.as_ref(), target).await?;
-        *has_had_permit = true;
+        if options.policy != Policy::Script {
+            return match timeout_at(*deadline, client.admit(options.account.as_ref(), target)).await {
+                Ok(admitted) => admitted,
+                Err(_) if *is_sent => Err(late.clone()),
+                Err(_) => Err(OUTBOUND_BUSY.refuse(format!("{}: too many calls are in flight", url.host))),
+            };
+        }
+        client.check(target)?;
+        let (started, host_limit) = (Instant::now(), client.configs.script_connections());
+        let permit = client.scripts.take_observed(options, url.host.to_string(), host_limit).await;
+        *deadline += started.elapsed();
+        // The node may have been paused during the wait.
+        client.check_enabled()?;
+        Ok(permit)
+    }
+
+    async fn hop(&mut self, permit: Permit) -> Result<Opened> {
+        let Call { client, fetch, url, options, upload, is_sent } = self;
+        let target = Target { host: &url.host, port: url.port, chosen_by: options.chosen_by };
         let config = client.configs.current().await?;
         let authorization = options.proxy_authorization.as_deref();
         let own_proxy = options.proxy.as_deref().map(|url| Proxy::with_authorization(url, authorization));
         let own_proxy = own_proxy.transpose().map_err(|why| BAD_FETCH.refuse(format!("proxy: {why}")))?;
         let is_pooled = target.chosen_by == ChosenBy::Operator && own_proxy.is_none() && upload.is_none();
         let pooled_in = is_pooled.then(|| config.clone());
-        let mut request = request(fetch, url, &config.agent, wants_gzip)?;
+        let mut request = request(fetch, url, &config.agent, options)?;
+        // hyper sends no length for an empty body, which some servers answer with 411.
+        if upload.is_none()
+            && fetch.body.is_empty()
+            && matches!(fetch.method, Method::Post | Method::Put | Method::Patch)
+        {
+            request.headers_mut().insert(CONTENT_LENGTH, HeaderValue::from_static("0"));
+        }
         let whole = |body: Full<Bytes>| body.map_err(|never| match never {}).boxed_unsync();
 
         let is_safe = matches!(fetch.method, Method::Get | Method::Head | Method::Options);
@@ -171,24 +199,33 @@ impl Call {
     }
 }
 
-/// Returns whether the client asks for gzip and decodes it. It does not if the caller sets `Accept-Encoding` or
+/// Returns the `Accept-Encoding` that the client adds. It asks for no compression if the caller sets that header or
 /// `Range`, or for `HEAD`, which must report the uncompressed size.
-fn wants_gzip(fetch: &Fetch) -> bool {
+fn accept_encoding(fetch: &Fetch, policy: Policy) -> Option<&'static str> {
     let has = |wanted: &str| fetch.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
-    fetch.method != Method::Head && !has("accept-encoding") && !has("range")
+    match policy {
+        _ if fetch.method == Method::Head || has("accept-encoding") => None,
+        Policy::Script => Some(if has("range") { "identity" } else { "gzip, deflate" }),
+        _ => (!has("range")).then_some("gzip"),
+    }
 }
 
-fn request(fetch: &Fetch, url: &Url, agent: &str, wants_gzip: bool) -> Result<Request<Full<Bytes>>> {
+fn request(fetch: &Fetch, url: &Url, agent: &str, options: &FetchOptions) -> Result<Request<Full<Bytes>>> {
     let bad = |why: String| BAD_FETCH.refuse(why);
-    let value = |name: &str, text: &str| HeaderValue::from_str(text).map_err(|_| bad(format!("headers: {name}")));
+    let value = |name: &str, text: &str| {
+        // The Fetch standard sends one byte for each character. Text that does not fit is sent as UTF-8.
+        let latin1: Option<Vec<u8>> = text.chars().map(|c| u8::try_from(c).ok()).collect();
+        let bytes = latin1.as_deref().filter(|_| options.policy == Policy::Script).unwrap_or(text.as_bytes());
+        HeaderValue::from_bytes(bytes).map_err(|_| bad(format!("headers: {name}")))
+    };
     let mut request = Request::new(Full::new(Bytes::from(fetch.body.clone())));
-    *request.method_mut() = fetch.method.name().parse().map_err(|_| bad("method".into()))?;
+    *request.method_mut() = options.method_name(fetch).parse().map_err(|_| bad("method".into()))?;
     *request.uri_mut() = url.path.parse().map_err(|why| bad(format!("url: {why}")))?;
     let headers = request.headers_mut();
     headers.insert(HOST, value("host", &url.authority())?);
     headers.insert(USER_AGENT, value("user-agent", agent)?);
-    if wants_gzip {
-        headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
+    if let Some(codings) = accept_encoding(fetch, options.policy) {
+        headers.insert(ACCEPT_ENCODING, HeaderValue::from_static(codings));
     }
     for (name, text) in &fetch.headers {
         let value = value(name, text)?;

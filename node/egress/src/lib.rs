@@ -14,6 +14,7 @@ mod backups;
 mod body;
 mod browser;
 mod config;
+mod decoder;
 mod dial;
 mod exchange;
 mod guard;
@@ -33,11 +34,10 @@ pub use config::settings;
 pub use dial::{OUTBOUND_PAUSED, Pause};
 pub use guard::Reach;
 pub use names::{Names, SystemNames};
-pub use permits::Permit;
+pub use permits::{Permit, Permits};
 pub use stream::Stream;
 
 use config::{Configs, Trust};
-use permits::Permits;
 use sdk::Resources;
 use sdk::fetch::ChosenBy;
 use sdk::runtime::{Offline, Outbound};
@@ -61,6 +61,8 @@ pub struct Client {
     own: Own,
     callers: Lane,
     operator: Lane,
+    /// The limits of deployed code, whose long responses must not delay webhooks. Its targets count as chosen by callers.
+    scripts: Arc<Permits>,
     configs: Arc<Configs>,
     pause: Arc<Pause>,
     is_loopback_only: bool,
@@ -113,8 +115,9 @@ impl Client {
 
     /// Lowers the number of concurrent calls, for a process that may open few files. Call it once, at startup.
     pub fn limit_calls(&self, calls: usize) {
-        self.callers.permits.reduce(calls / 3);
-        self.operator.permits.reduce(calls / 3 * 2);
+        self.callers.permits.reduce(calls / 5);
+        self.operator.permits.reduce(calls / 5 * 2);
+        self.scripts.reduce(calls / 5 * 2);
     }
 
     fn system(reach: Reach, own: Own, resources: &Resources) -> Client {
@@ -129,6 +132,7 @@ impl Client {
             own,
             callers: Lane { names: for_callers, permits: Arc::new(Permits::new(permits::CALLERS)) },
             operator: Lane { names: for_operator, permits: Arc::new(Permits::new(permits::OPERATOR)) },
+            scripts: Arc::new(Permits::for_scripts()),
             configs: Arc::new(Configs::new(resources.get_or_default(), trust)),
             pause: resources.get_or_default(),
             // This crate's tests are exempt, because they resolve made-up names to loopback. In those tests,

@@ -1,6 +1,9 @@
 //! Limits the number of concurrent outbound calls, for the whole node, for each account and for each host.
 
+use futures::FutureExt;
+use sdk::fetch::{FetchOptions, QueueObserver};
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -20,8 +23,11 @@ pub(super) const CALLERS: Limits = Limits { node: 512, account: 128, host: 10 };
 /// The limits for servers that the operator has configured. Their calls are counted by host and port, since several
 /// such servers often run on one machine.
 pub(super) const OPERATOR: Limits = Limits { node: 1024, account: 512, host: 128 };
+/// The limits for deployed code. The setting `outbound.script_connections` replaces the one for a host.
+pub(super) const SCRIPTS: Limits = Limits { node: 1024, account: 512, host: 256 };
 
-pub(super) struct Permits {
+/// The queues in which one class of outbound calls waits.
+pub struct Permits {
     limits: Limits,
     /// `limits.account`, unless [`Permits::reduce`] has lowered it.
     account: AtomicUsize,
@@ -48,7 +54,39 @@ struct Place {
     permit: Option<OwnedSemaphorePermit>,
 }
 
+/// Reports the end of a wait when it is dropped.
+struct Waiting<'a>(&'a QueueObserver);
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        (self.0.0)(false);
+    }
+}
+
 impl Permits {
+    /// Returns queues with the default limits for deployed code.
+    pub fn for_scripts() -> Permits {
+        Permits::new(SCRIPTS)
+    }
+
+    /// Waits until a fetch may connect to `host`, and reports any wait to the observer in `options`.
+    pub async fn take_for(&self, options: &FetchOptions, host: String) -> Permit {
+        self.take_observed(options, host, self.limits.host).await
+    }
+
+    pub(super) async fn take_observed(&self, options: &FetchOptions, host: String, host_limit: usize) -> Permit {
+        // A changed limit gets a new queue, so that it also applies to a host that is never idle.
+        let mut taking = pin!(self.take_within(options.account.as_ref(), format!("{host} {host_limit}"), host_limit));
+        if let Some(permit) = taking.as_mut().now_or_never() {
+            return permit;
+        }
+        let _waiting = options.on_queue.as_ref().map(|observer| {
+            (observer.0)(true);
+            Waiting(observer)
+        });
+        taking.await
+    }
+
     pub(super) fn new(limits: Limits) -> Permits {
         Permits {
             limits,
@@ -68,7 +106,11 @@ impl Permits {
     /// Acquires the most specific permit first, so that a call that waits for a slow host holds no permit that other
     /// calls need.
     pub(super) async fn take(&self, account: Option<&Arc<str>>, host: String) -> Permit {
-        let of_host = self.wait((account.cloned(), Some(host)), self.limits.host).await;
+        self.take_within(account, host, self.limits.host).await
+    }
+
+    async fn take_within(&self, account: Option<&Arc<str>>, host: String, host_limit: usize) -> Permit {
+        let of_host = self.wait((account.cloned(), Some(host)), host_limit).await;
         let of_account = match account {
             Some(account) => Some(self.wait((Some(account.clone()), None), self.account.load(Ordering::Relaxed)).await),
             None => None,
@@ -113,7 +155,6 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use futures::FutureExt;
 
     #[test]
     fn per_host_and_per_node_limits_both_apply() {

@@ -8,6 +8,8 @@ use wire::limits::Bound;
 /// The size limit of a guest's code. It is high because a WebAssembly component written in an interpreted language
 /// includes the interpreter.
 pub const CODE_BYTES_MAX: u64 = 64 << 20;
+/// The modules of Node that scripts can import, with or without the prefix `node:`.
+pub const NODE_MODULES: [&str; 6] = ["buffer", "crypto", "events", "module", "stream", "util"];
 /// The limit of one piece of an upload.
 pub const PIECE: Bound = Bound::bytes(0, PIECE_BYTES);
 /// The range of an offset in the code.

@@ -6,6 +6,7 @@ use crate::effects::{Effects, Stop};
 use crate::engine::{StreamCall, StreamReply};
 use crate::journal::entry::{Entry, Observed, reply_bytes};
 use crate::journal::pass::OBSERVED_BYTES_MAX;
+use crate::outbound::Connections;
 use crate::streams::{Reply, Streams, closed};
 use futures::FutureExt;
 use futures::future::ready;
@@ -13,9 +14,13 @@ use sdk::Result;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The responses whose bodies have not ended, by stream.
+/// The fetches of one run.
 #[derive(Default)]
-pub struct Fetches(Mutex<BTreeMap<u32, Body>>);
+pub struct Fetches {
+    /// The responses whose bodies have not ended, by stream.
+    bodies: Mutex<BTreeMap<u32, Body>>,
+    pub connections: Connections,
+}
 
 enum Body {
     /// The pieces so far, and their size.
@@ -99,6 +104,6 @@ impl Fetches {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<u32, Body>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.bodies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -7,6 +7,7 @@ use crate::fetches::Fetches;
 use crate::gateway::{Context, GuestCall, Invoker};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
+use crate::outbound;
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings};
@@ -15,7 +16,7 @@ use crate::visit::Visitor;
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use futures::{FutureExt, TryFutureExt};
-use sdk::fetch::{BAD_FETCH, FetchOptions, Method, Redirects};
+use sdk::fetch::{FetchOptions, Method, Streamed};
 use sdk::{Bytes, Cx, Fetch, Result, Time};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -286,13 +287,15 @@ impl GuestHost<'_, '_> {
     fn fetch(&self, stream: Option<u32>, request: HttpRequest, follows_redirects: bool) -> Result<Reply<'_>> {
         let is_safe = ["GET", "HEAD", "OPTIONS"].contains(&request.method.as_str());
         let key = self.effects.has_journal().then(|| self.key_of(&(&request, follows_redirects)));
-        let fetch = self.fetch_of(request)?;
-        let send = move || match stream {
-            None => Ok(self.cx.fetch(fetch).map_ok(|fetched| whole(response_of(fetched))).boxed()),
-            Some(stream) => {
-                let (url, fetch) = (fetch.check()?.to_string(), Fetch { max_body: STREAM_BYTES_MAX, ..fetch });
-                let opening = self.cx.open(fetch, options(follows_redirects)).boxed();
-                self.streams.fetch(self.cx, stream, url, opening, key.is_some())
+        let (fetch, options) = self.fetch_of(request, follows_redirects);
+        let send = move || {
+            let url = fetch.check_with(&options)?.to_string();
+            let max_body = if stream.is_some() { fetch.max_body } else { self.settings.limits().body_bytes };
+            let open = move |options| self.cx.open(Fetch { max_body, ..fetch }, options).boxed();
+            let opening = self.fetches.connections.open(self.cx, options, move || self.time_left(), open).boxed();
+            match stream {
+                None => Ok(opening.and_then(Streamed::read).map_ok(|fetched| whole(response_of(fetched))).boxed()),
+                Some(stream) => self.streams.fetch(self.cx, stream, url, opening, key.is_some()),
             }
         };
         let Some(request) = key else { return send() };
@@ -300,26 +303,15 @@ impl GuestHost<'_, '_> {
         self.fetches.start(self.effects, stream.unwrap_or_default(), Observed { request, source, pieces: vec![] }, send)
     }
 
-    fn fetch_of(&self, request: HttpRequest) -> Result<Fetch> {
-        use Method::{Delete, Get, Head, Options, Patch, Post, Put};
-        let method = [Get, Head, Post, Put, Patch, Delete, Options].into_iter().find(|m| m.name() == request.method);
-        let method = method.ok_or_else(|| BAD_FETCH.refuse(format!("method: {} is not supported", request.method)))?;
-        self.effects.lock().changed.has_other_effects |= !matches!(method, Get | Head | Options);
-        // The HTTP client sets these headers itself. A guest includes them when it forwards a request that it received.
-        let is_own = |name: &str| ["host", "content-length", "accept-encoding", DEPTH_HEADER].contains(&name);
-        let headers = request.headers.into_iter().filter(|header| !is_own(&header.name));
-        let mut fetch = Fetch {
-            method,
-            url: request.url,
-            headers: headers.map(|header| (header.name, header.value)).collect(),
-            body: request.body.0,
-            timeout: self.time_left(),
-            max_body: self.settings.limits().body_bytes,
-        };
+    fn fetch_of(&self, request: HttpRequest, follows_redirects: bool) -> (Fetch, FetchOptions) {
+        let (mut fetch, options) = outbound::fetch_of(request, follows_redirects);
+        self.effects.lock().changed.has_other_effects |=
+            !matches!(fetch.method, Method::Get | Method::Head | Method::Options);
+        (fetch.timeout, fetch.max_body) = (self.time_left(), STREAM_BYTES_MAX);
         if fetch.url.starts_with(self.cx.node_context().public_url()) {
             fetch = fetch.header(DEPTH_HEADER, (self.context.depth + 1).to_string());
         }
-        Ok(fetch)
+        (fetch, options)
     }
 
     fn start(&self, stream: u32, call: StreamCall) -> Result<Reply<'_>> {
@@ -335,10 +327,12 @@ impl GuestHost<'_, '_> {
                 self.effects.lock().pass.add(Entry::Incomplete);
                 let length = request.headers.iter().find(|header| header.name == "content-length");
                 let length = length.and_then(|header| header.value.parse().ok());
-                let fetch = Fetch { max_body: STREAM_BYTES_MAX, ..self.fetch_of(request)? };
-                let (mut options, url) = (options(follows_redirects), fetch.check()?.to_string());
+                let (fetch, mut options) = self.fetch_of(request, follows_redirects);
+                let url = fetch.check_with(&options)?.to_string();
                 options.account = Some(self.cx.account());
-                let opening = gateway(self.cx)?.upload(fetch, options, self.streams.upload(stream)?, length);
+                let (gateway, body) = (gateway(self.cx)?, self.streams.upload(stream)?);
+                let open = move |options| gateway.upload(fetch, options, body, length);
+                let opening = self.fetches.connections.open(self.cx, options, move || self.time_left(), open).boxed();
                 self.streams.fetch(self.cx, stream, url, opening, false)?
             }
             (StreamCall::Open { service, endpoint, json }, None) => {
@@ -358,10 +352,6 @@ fn increment(count: &mut u32) -> u32 {
 
 fn whole(response: HttpResponse) -> StreamReply {
     StreamReply { response, ..StreamReply::default() }
-}
-
-fn options(follows_redirects: bool) -> FetchOptions {
-    FetchOptions::default().redirects(if follows_redirects { Redirects::Follow } else { Redirects::Return })
 }
 
 /// Returns whether the call is a transaction with an empty list of writes, which only checks what it has read.

@@ -27,6 +27,7 @@ mod host;
 pub mod http;
 mod journal;
 pub mod logs;
+mod outbound;
 pub mod reasons;
 pub mod replies;
 mod resources;
