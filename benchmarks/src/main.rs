@@ -45,6 +45,7 @@ mod scale;
 mod sizes;
 mod sql;
 mod stall;
+mod steps;
 mod stores;
 mod timers;
 mod worker;

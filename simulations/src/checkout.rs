@@ -3,7 +3,8 @@
 
 use crate::run::RunState;
 use serde_json::{Value, json};
-use service_support_guest::engine::{Failure, Host, HostCall};
+use service_support_guest::code::digest;
+use service_support_guest::engine::{Failure, Host, HostCall, STEP_MISSED};
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use std::time::Duration;
 
@@ -21,6 +22,13 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
         let workflows = json!([{"name": NAME, "methods": [], "open": [], "state_version": 1}]);
         return Ok(HttpResponse::json(200, workflows.to_string()));
     }
+    // This engine names checkpoints, so that nodes keep the journals of runs, but it always loses them.
+    match (request["checkpoint"] == "", request["step"].is_null()) {
+        (true, _) => {}
+        (false, true) => return Ok(HttpResponse::json(200, r#"{"lacks_checkpoint":true}"#)),
+        (false, false) => return Err(Failure::Unavailable(STEP_MISSED.into())),
+    }
+    let checkpoint = digest(request.to_string().as_bytes());
     let policy = json!({"retries": 4, "backoff_seconds": 0.2});
     let mut steps = vec![
         json!({"name": "charge", "policy": policy}),
@@ -33,12 +41,13 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
     }
     let history = request["history"].as_array().cloned().unwrap_or_default();
     let mut response = json!({"end": {"result": "shipped"}, "is_missed": true});
-    for step in steps {
+    for mut step in steps {
+        step["checkpoint"] = json!(checkpoint);
         response = match history.iter().find(|done| done["name"] == step["name"]) {
             Some(done) if done["error"].is_null() => continue,
             Some(done) => json!({"end": {"error": done["error"]["message"], "step": step["name"]}, "is_missed": true}),
             None if step["name"] == request["step"]["name"] => attempt(&request, host).await,
-            None => json!({"open": [step], "is_missed": true}),
+            None => json!({"open": [step], "checkpoint": checkpoint, "is_missed": true}),
         };
         break;
     }

@@ -5,8 +5,6 @@ import { describe } from "./console.js";
 import { host, reportTimers, setTimeout, unhandled } from "./host.js";
 import { changedPrivateFields, isRecord, notice, store, toJson, watchFields } from "./stored.js";
 
-export { toJson };
-
 /** The entrypoint with which the service runs a script. */
 export const ACTOR_ENTRYPOINT = "commons:actor";
 

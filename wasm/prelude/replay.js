@@ -2,18 +2,42 @@
 // and `Math.random` repeat, and whatever cannot repeat is refused.
 
 import { host, replaceHost } from "./host.js";
+import { followRaces } from "./races.js";
 
-/**
- * Returns a generator of numbers from 0 to below 1 (sfc32).
- * @param {string} seed At least 32 hexadecimal digits.
- */
-function seeded(seed) {
-  let [a, b, c, d] = [0, 8, 16, 24].map((at) => parseInt(seed.slice(at, at + 8), 16) | 0);
-  return () => {
-    const next = (a + b + d) | 0;
-    [a, b, c, d] = [b ^ (b >>> 9), (c + (c << 3)) | 0, (((c << 21) | (c >>> 11)) + next) | 0, (d + 1) | 0];
+/** A generator of numbers from 0 to below 1 (sfc32). */
+class Random {
+  /** How many numbers have been drawn. */
+  draws = 0;
+  #first;
+  #state;
+  /** Where the last seek ended. The next one usually goes to a later point. */
+  #mark;
+
+  /** @param {string} seed At least 32 hexadecimal digits. */
+  constructor(seed) {
+    this.#state = [0, 8, 16, 24].map((at) => parseInt(seed.slice(at, at + 8), 16) | 0);
+    this.#first = this.#mark = { draws: 0, state: [...this.#state] };
+  }
+
+  next() {
+    const state = this.#state;
+    const next = (state[0] + state[1] + state[3]) | 0;
+    state[0] = state[1] ^ (state[1] >>> 9);
+    state[1] = (state[2] + (state[2] << 3)) | 0;
+    state[2] = (((state[2] << 21) | (state[2] >>> 11)) + next) | 0;
+    state[3] = (state[3] + 1) | 0;
+    this.draws++;
     return (next >>> 0) / 2 ** 32;
-  };
+  }
+
+  /** Continues as if this many numbers had been drawn. @param {number} draws */
+  seek(draws) {
+    if (draws === this.draws) return;
+    const from = draws < this.#mark.draws ? this.#first : this.#mark;
+    [this.draws, this.#state] = [from.draws, [...from.state]];
+    while (this.draws < draws) this.next();
+    this.#mark = { draws, state: [...this.#state] };
+  }
 }
 
 /**
@@ -23,13 +47,16 @@ function seeded(seed) {
 export function confine(seed, onMistake) {
   const real = { Date, setTimeout, setInterval };
   const [realHost, realNow, realRandom] = [host, Date.now, Math.random];
+  const releaseRaces = followRaces();
   const environment = {
     now: 0,
+    random: new Random(seed),
     isSilent: false,
     release() {
       Object.assign(globalThis, real);
       [Date.now, Math.random] = [realNow, realRandom];
       replaceHost(realHost);
+      releaseRaces();
     },
   };
   /** @param {string} message @returns {never} */
@@ -44,7 +71,7 @@ export function confine(seed, onMistake) {
     return operation === "log" && environment.isSilent ? undefined : realHost(operation, ...args);
   });
   const timer = () => refuse("a workflow can use timers only inside a step: use flow.sleep");
-  [Date.now, Math.random] = [() => environment.now, seeded(seed)];
+  [Date.now, Math.random] = [() => environment.now, () => environment.random.next()];
   const fixed = new Proxy(Date, {
     construct: (target, args, subclass) => Reflect.construct(target, args.length ? args : [environment.now], subclass),
     apply: (target) => new target(environment.now).toString(),

@@ -3,20 +3,32 @@
 // end as they did before. The response is the steps that it then waits for, or how it ended.
 //
 // A request that names a step replays as far as that step, runs it, and responds with its result.
+//
+// A long replay asks the host for *checkpoints*, which are copies of this instance. A request that names one arrives in
+// such a copy, and has only the rows that have changed since. A step runs in a copy from when it was asked for, so it
+// sees what it would see after a replay from the top, and what it assigns reaches no other request.
 
-import { toJson } from "./actor.js";
-import { describe } from "./console.js";
+import { hasReads } from "./bodies.js";
+import { StepError, StepMistake, chainOf, failureOf, textOf } from "./failures.js";
 import { Response } from "./fetch.js";
-import { host, unhandled } from "./host.js";
+import { History, keyOf } from "./history.js";
+import { hasCalls, hasRequests, host, unhandled } from "./host.js";
+import { follow } from "./races.js";
 import { confine } from "./replay.js";
+import { store, toJson } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
 export const WORKFLOW_ENTRYPOINT = "commons:workflow";
 
 const STEPS_MAX = 1000;
+/** A run with fewer steps is replayed so quickly that a checkpoint is not worth its memory. */
+const CHECKPOINT_FROM_STEPS = 8;
+/** The service starts at most this many steps at a time. */
+const PARALLEL_STEPS_MAX = 16;
+const WARNINGS_MAX = 5;
 const RETRIES_MAX = 20;
 /** The service checks sizes exactly. These keep the response below the engine's limit, so that it gets that far. */
-const CHARS_MAX = { name: 128, result: 56 << 10, error: 1000 };
+const CHARS_MAX = { name: 128, result: 56 << 10 };
 const DAY = 86_400;
 /** The units of a duration in seconds. @type {[RegExp, number][]} */
 const UNITS = [
@@ -28,9 +40,8 @@ const UNITS = [
   [/^(w|weeks?)$/, 7 * DAY],
 ];
 
-/** @typedef {"step" | "sleep" | "signal"} Kind */
-/** @typedef {{ message: string, reason: string, code: number, is_unknown: boolean, is_final?: boolean }} Failure */
-/** @typedef {{ kind: Kind, name: string, order: number, time: number, result: unknown, error: Failure | null }} Finished */
+/** @typedef {import("./history.js").Kind} Kind */
+/** @typedef {import("./history.js").Row} Row */
 /** @typedef {{ name: string, key: string, attempt: number, once: boolean }} Attempt */
 /**
  * @typedef {object} RunRequest
@@ -39,7 +50,9 @@ const UNITS = [
  * @property {unknown} input
  * @property {number} time When the run started.
  * @property {string} seed
- * @property {Finished[]} history
+ * @property {Row[]} history The rows that have finished.
+ * @property {Row[]} unfinished
+ * @property {string} checkpoint The checkpoint to continue from, if any.
  * @property {number | null} replayed The order of the last step that an earlier replay has seen.
  * @property {Attempt | null} step
  */
@@ -54,24 +67,6 @@ class Workflow {
     if (this.keepSeconds < 1 || this.keepSeconds > 365 * DAY) throw new RangeError('workflow: keep is "1s" to "365d"');
   }
 }
-
-/** What `flow.step` throws when a step has failed for good. */
-class StepError extends Error {
-  name = "StepError";
-
-  /** @param {string} step @param {Failure} failure */
-  constructor(step, { message, reason, code, is_unknown }) {
-    const what = is_unknown ? `the outcome of the step "${step}" is unknown` : `the step "${step}" failed`;
-    super(`${what}: ${message.split(/\n\s+at /)[0]}`);
-    this.step = step;
-    this.reason = reason;
-    this.code = code;
-    this.outcome = is_unknown ? "unknown" : "failed";
-  }
-}
-
-/** A mistake in a step that another attempt would repeat. */
-class StepMistake extends Error {}
 
 /** @type {(body: Function, options?: object) => Workflow} */
 const workflow = (body, options) => new Workflow(body, options);
@@ -110,50 +105,48 @@ function nameOf(name, what) {
   throw new TypeError(`${what}: the name must be a string of 1 to ${CHARS_MAX.name} characters`);
 }
 
-/** Continues a replay when all promise callbacks have run. @type {(() => void) | undefined} */
-let resume;
+/** @type {{ isDue: () => boolean, resolve: (value: void) => void } | undefined} */
+let waiting;
+/** The replay of this instance. At the start of a request, only a checkpoint has one. @type {Replay | undefined} */
+let current;
+
+/** Waits until all promise callbacks have run and `isDue` holds. @returns {Promise<void>} */
+const idle = (isDue = () => true) => new Promise((resolve) => (waiting = { isDue, resolve }));
 
 /** Continues a replay that waits for promise callbacks, and returns whether there was one. */
 export function resumeReplay() {
-  const waiting = resume;
-  resume = undefined;
-  waiting?.();
-  return Boolean(waiting);
+  if (!waiting?.isDue()) return false;
+  waiting.resolve();
+  waiting = undefined;
+  return true;
 }
 
 /** One run of a workflow's function from the top. */
 class Replay {
-  /** The steps that the function has asked for and that have not finished. @type {object[]} */
-  open = [];
   /** How the function has ended. @type {{ result: unknown } | { error: unknown } | undefined} */
   end;
-  /** The function of the step that the request names, once the replay has reached it. @type {Function | undefined} */
-  found;
   /** The first misuse of `flow` or of the host. It fails the run even if the function catches it. @type {unknown} */
   mistake;
   isInStep = false;
-  #request;
-  #history;
-  #asked = new Set();
-  /** @type {Map<string, number>} */
-  #counts = new Map();
-  /** The finished steps whose results the function waits for. @type {{ step: Finished, settle: () => void }[]} */
-  #ready = [];
-  #isSorted = true;
-  #seen = 0;
+  /** The steps whose results the function has not got. @type {Map<string, { work: Function, once: boolean, checkpoint?: string }>} */
+  #steps = new Map();
+  /** The names of the steps that it has asked for since the last result. @type {string[]} */
+  #latest = [];
+  /** The checkpoint from which the next replay can continue. @type {string | undefined} */
+  #checkpoint;
+  /** The `draws` of the rows whose results it has got for the first time, by their keys. @type {[string, number][]} */
+  #draws = [];
 
   /** @param {RunRequest} request */
   constructor(request) {
-    this.#request = request;
-    this.#history = new Map(request.history.map((step) => [`${step.kind}/${step.name}`, step]));
+    this.history = new History(request.time);
     this.environment = confine(request.seed, (error) => (this.mistake ??= error));
     this.environment.now = request.time;
     this.environment.isSilent = request.step !== null || request.replayed !== null;
   }
 
-  /** @param {Function} body */
-  async run(body) {
-    const { name, id, input, step: attempt, replayed } = this.#request;
+  /** @param {Function} body @param {RunRequest} request */
+  start(body, { name, id, input }) {
     /** @type {(method: (...args: any[]) => Promise<unknown>) => (...args: unknown[]) => unknown} */
     const checked = (method) => (...args) => {
       if (this.isInStep) throw new StepMistake("flow cannot be used inside a step");
@@ -169,20 +162,64 @@ class Replay {
       (result) => (this.end = { result }),
       (error) => (this.end = { error }),
     );
+  }
+
+  /** Gives the function its results, until there are no more or it reaches the request's step. @param {RunRequest} request */
+  async advance(request) {
+    this.#draws = [];
     for (;;) {
-      await new Promise((resolve) => (resume = () => resolve(undefined)));
-      if (this.mistake || this.end || this.found) break;
-      if (!this.#isSorted) this.#ready.sort((a, b) => b.step.order - a.step.order);
-      this.#isSorted = true;
-      const next = this.#ready.pop();
-      if (!next) break;
-      this.#seen = Math.max(this.#seen, next.step.order);
-      this.environment.now = Math.max(this.environment.now, next.step.time);
-      if (!attempt && next.step.order > (replayed ?? 0)) this.environment.isSilent = false;
-      next.settle();
+      await idle();
+      this.#checkpoint = undefined;
+      if (this.mistake || (request.step && this.workOf(request.step))) return;
+      const next = this.end ? undefined : this.history.next();
+      const unfinished = this.#latest.splice(0).filter((name) => {
+        const entry = this.history.open.get(`step/${name}`);
+        return entry && !entry.row?.order;
+      });
+      const isWorthIt = !request.step && this.history.asked.size >= CHECKPOINT_FROM_STEPS;
+      if (isWorthIt && !this.end && (unfinished.length || !next)) {
+        const checkpoint = (this.#checkpoint = host("checkpoint"));
+        for (const name of unfinished) Object.assign(this.#steps.get(name) ?? {}, { checkpoint });
+        // The host copies the instance during this wait.
+        await idle();
+      }
+      if (!next?.row) return;
+      const { row } = next;
+      const isNew = row.draws === null && row.order > (request.replayed ?? 0);
+      // New code that draws more or fewer numbers does not shift those after this result.
+      if (row.draws !== null && !next.isAdded) this.environment.random.seek(row.draws);
+      if (isNew) this.#draws.push([keyOf(row), this.environment.random.draws]);
+      if (row.kind === "step") this.#steps.delete(row.name);
+      this.environment.now = this.history.now;
+      this.environment.isSilent = request.step !== null || !isNew;
+      next.settle(row);
     }
-    // A failed step that nothing awaits yet is not an error.
-    unhandled.clear();
+  }
+
+  /** Returns the function of an attempt's step, if the replay has reached it. @param {Attempt} attempt */
+  workOf(attempt) {
+    const step = this.#steps.get(attempt.name);
+    // If a deploy has just added `once`, this attempt has not recorded that it begins.
+    return step && (attempt.once || !step.once) ? step.work : undefined;
+  }
+
+  /** Returns what the service must know of the replay, apart from how the function has ended. */
+  progress() {
+    const [open, errors] = [[], [...unhandled.values()]];
+    let pending = 0;
+    for (const { kind, name, after, fields, uses, row, isAdded } of this.history.open.values()) {
+      if (this.end && row?.error && uses.isWanted()) errors.push(new StepError(name, row.error));
+      if (row?.order) continue;
+      const isKnownStep = row && kind === "step" && !this.end;
+      if (isKnownStep && (row.status !== "pending" || ++pending > PARALLEL_STEPS_MAX)) continue;
+      const checkpoint = kind === "step" ? this.#steps.get(name)?.checkpoint : undefined;
+      open.push({ kind, name, after, ...fields, is_added: Boolean(isAdded), is_lost: !uses.isWanted(), checkpoint });
+    }
+    const isCancellation = (/** @type {unknown} */ error) => error instanceof StepError && error.reason === "run_cancelled";
+    const unawaited = errors.filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
+    const needed = new Set([this.#checkpoint, ...[...this.#steps.values()].map((step) => step.checkpoint)]);
+    host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
+    return { open, unawaited, draws: this.#draws, is_paused: this.history.isPaused, checkpoint: this.#checkpoint };
   }
 
   /** @param {unknown} given @param {unknown} work @param {object} options */
@@ -190,7 +227,7 @@ class Replay {
     const name = nameOf(given, "flow.step");
     const what = `the step "${name}"`;
     if (typeof work !== "function") throw new TypeError(`${what} needs a function, as in flow.step(name, () => ...)`);
-    if (this.#asked.has(`step/${name}`)) {
+    if (this.history.asked.has(`step/${name}`)) {
       throw new Error(`duplicate step name "${name}": each step of a run needs its own name, so number those in a loop`);
     }
     const { once = false, retries = once ? 0 : 5, backoff = 1 } = known(options, ["once", "retries", "backoff"], what);
@@ -198,9 +235,8 @@ class Replay {
       throw new RangeError(`${what}: retries is 0 to ${RETRIES_MAX}, and a step with once has none`);
     }
     const policy = { once: Boolean(once), retries, backoff_seconds: secondsOf(backoff, `${what}: backoff`) };
-    const attempt = this.#request.step;
-    // If a deploy has just added `once`, this attempt has not recorded that it begins.
-    if (attempt?.name === name && (attempt.once || !once)) this.found = work;
+    this.#steps.set(name, { work, once: policy.once });
+    this.#latest.push(name);
     return this.#ask("step", name, { policy });
   }
 
@@ -210,68 +246,51 @@ class Replay {
     const isDate = duration instanceof Date;
     const end = isDate ? { until: duration.getTime() } : { seconds: secondsOf(duration, "flow.sleep") };
     if (isDate && Number.isNaN(duration.getTime())) throw new RangeError("flow.sleep: the date is invalid");
-    // A date cannot be the name, because a deploy that adds an earlier step moves the time from which it was computed.
     const shown = isDate ? "until" : typeof duration === "number" ? `${duration}s` : duration;
-    return this.#ask("sleep", this.#numbered("sleep", nameOf(name ?? shown, "flow.sleep")), end);
+    if (name === undefined || name === null) return this.#ask("sleep", nameOf(shown, "flow.sleep"), end, "askUnnamed");
+    return this.#ask("sleep", this.history.numbered("sleep", nameOf(name, "flow.sleep")), end);
   }
 
   /** @param {unknown} name @param {object} options */
   #waitFor(name, options = {}) {
     const [signal, { timeout }] = [nameOf(name, "flow.waitFor"), known(options, ["timeout"], "flow.waitFor")];
     const seconds = timeout === undefined ? null : secondsOf(timeout, "flow.waitFor: timeout");
-    return this.#ask("signal", this.#numbered("signal", signal), { signal, seconds });
+    return this.#ask("signal", this.history.numbered("signal", signal), { signal, seconds });
   }
 
-  /** Tells apart the sleeps or waits that have one name. @param {Kind} kind @param {string} name */
-  #numbered(kind, name) {
-    let [count, numbered] = [this.#counts.get(`${kind}/${name}`) ?? 1, name];
-    while (this.#asked.has(`${kind}/${numbered}`)) numbered = `${name} #${++count}`;
-    this.#counts.set(`${kind}/${name}`, count);
-    return numbered;
-  }
-
-  /** @param {Kind} kind @param {string} name @param {object} fields @returns {Promise<unknown>} */
-  #ask(kind, name, fields) {
-    if (this.#asked.add(`${kind}/${name}`).size > STEPS_MAX) {
+  /**
+   * @param {Kind} kind @param {string} name @param {object} fields @param {"ask" | "askUnnamed"} match
+   * @returns {Promise<unknown>}
+   */
+  #ask(kind, name, fields, match = "ask") {
+    if (this.history.asked.size >= STEPS_MAX) {
       throw new RangeError(`too many steps: a run may have ${STEPS_MAX} steps, sleeps and waits in total`);
     }
-    const step = this.#history.get(`${kind}/${name}`);
-    return new Promise((resolve, reject) => {
-      if (!step) return void this.open.push({ kind, name, after: this.#seen, ...fields });
-      this.#ready.push({ step, settle: () => (step.error ? reject(new StepError(name, step.error)) : resolve(step.result)) });
-      this.#isSorted = false;
+    /** @type {(row: Row) => void} */
+    let settle = () => {};
+    const promise = new Promise((resolve, reject) => {
+      settle = (row) => (row.error ? reject(new StepError(row.name, row.error, row.thrown)) : resolve(row.result));
     });
+    this.history[match]({ kind, name, fields, uses: follow(promise), settle });
+    return promise;
   }
 }
 
-/** @param {unknown} error */
-function textOf(error) {
-  /** @param {string} text */
-  const cut = (text) => text.slice(0, CHARS_MAX.error).replace(/\p{Surrogate}/gu, "\ufffd");
-  return cut(host("map_trace", "", cut(describe(error))));
-}
-
-/** @param {any} error @returns {any[]} The error and its causes. */
-function chainOf(error) {
-  const chain = [];
-  for (let cause = error; cause && chain.length < 8; cause = cause.cause) chain.push(cause);
-  return chain;
-}
-
-/** @param {unknown} result @returns {string} JSON text. */
-function resultOf(result) {
-  const json = toJson(result instanceof Response ? { ok: result.ok, status: result.status } : result, "the result");
+/** @param {unknown} result @param {string} [step] The step that has returned it. @returns {string} JSON text. */
+function resultOf(result, step = undefined) {
+  const value = result instanceof Response ? { ok: result.ok, status: result.status } : result;
+  const json = step ? store(value, "the result", `the result of the step "${step}"`) : toJson(value, "the result");
   if (json.length > CHARS_MAX.result) throw new RangeError("the result is too large: it may have 56 KiB of JSON");
   return json;
 }
 
 /** @param {Replay} replay @returns {string} How the function has ended, as JSON text. */
-function endOf({ mistake, end, open }) {
+function endOf({ mistake, end, history }) {
   try {
     if (mistake) throw mistake;
     if (end && "error" in end) throw end.error;
     if (end) return `{"result":${resultOf(end.result)}}`;
-    if (open.length) return "null";
+    if (history.open.size) return "null";
     throw new Error("the workflow waits for a promise that is not a step, a sleep or a signal");
   } catch (error) {
     const step = chainOf(error).find((cause) => cause instanceof StepError)?.step ?? "";
@@ -280,28 +299,21 @@ function endOf({ mistake, end, open }) {
 }
 
 /** @param {Function} work @param {Attempt} attempt @returns {Promise<string>} The attempt's report, as JSON text. */
-async function runStep(work, { key, attempt }) {
+async function runStep(work, { name, key, attempt }) {
   let hasReturned = false;
+  let outcome, thrown;
   try {
     const result = await work({ key, attempt });
     hasReturned = true;
-    return `{"result":${resultOf(result)}}`;
+    outcome = `"result":${resultOf(result, name)}`;
   } catch (error) {
-    const chain = chainOf(error);
-    const { reason = "step_failed", code, status } = chain.find((cause) => typeof cause.reason === "string") ?? {};
-    const isRefusal = error instanceof Reflect.get(globalThis, "Refusal");
-    const isReused = reason === "request_id_reused";
-    /** @type {Failure} */
-    const failure = {
-      message: textOf(error),
-      reason: textOf(reason),
-      code: [code, status, 500].find((number) => Number.isInteger(number) && number >= 100 && number < 600),
-      // A step whose result cannot be stored has done its work.
-      is_unknown: hasReturned || isReused || chain.some((cause) => cause.outcome === "unknown" || /^(Timeout|Abort)Error$/.test(cause.name)),
-      is_final: hasReturned || isRefusal || isReused || error instanceof StepMistake,
-    };
-    return JSON.stringify({ error: failure });
+    const described = failureOf(error, hasReturned);
+    [outcome, thrown] = [`"error":${JSON.stringify(described.failure)}`, JSON.stringify(described.thrown)];
   }
+  // A call that the step has not awaited may still fail.
+  await idle(() => !hasCalls() && !(hasReads() && hasRequests()));
+  const [unawaited] = [...unhandled.values()].slice(0, 1).map(textOf);
+  return `{${outcome},"details":${JSON.stringify({ thrown, unawaited })}}`;
 }
 
 /**
@@ -318,13 +330,20 @@ export async function answerWorkflowRequest(exports, body) {
   const request = JSON.parse(body);
   const definition = workflows.get(request.name);
   if (!definition) throw new Error(`the script no longer exports the workflow ${request.name}`);
-  const replay = new Replay(request);
-  await replay.run(definition.body);
+  if (request.checkpoint && !current) return request.step ? host("missed") : '{"lacks_checkpoint":true}';
+  const replay = (current ??= new Replay(request));
+  for (const row of [...request.history.splice(0), ...request.unfinished.splice(0)]) replay.history.update(row);
+  if (!request.checkpoint) replay.start(definition.body, request);
+  await replay.advance(request);
   if (!request.step) {
-    return `{"open":${JSON.stringify(replay.open)},"end":${endOf(replay)},"keep_seconds":${definition.keepSeconds}}`;
+    const progress = JSON.stringify({ ...replay.progress(), keep_seconds: definition.keepSeconds });
+    unhandled.clear();
+    return `{"end":${endOf(replay)},${progress.slice(1)}`;
   }
-  if (replay.mistake || !replay.found) return '{"is_missed":true}';
+  unhandled.clear();
+  const work = replay.workOf(request.step);
+  if (replay.mistake || !work) return host("missed");
   replay.isInStep = true;
   replay.environment.release();
-  return runStep(replay.found, request.step);
+  return runStep(work, request.step);
 }

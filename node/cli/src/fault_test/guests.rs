@@ -85,6 +85,7 @@ impl World {
         };
         match &result {
             Ok(_) => {}
+            Err(Failure::Unavailable(why)) if why == service_support_guest::engine::STEP_MISSED => {}
             Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_) | Failure::Crashed(_))) => {
                 self.broken.get_or_init(|| failure.to_string());
             }

@@ -117,6 +117,8 @@ api_types! {
         pub steps: Vec<Step>,
         /// The names of the signals that have arrived but that no `waitFor` has consumed yet, oldest first.
         pub signals: Vec<String>,
+        /// The failures that nothing has awaited, in the workflow or inside its steps.
+        pub warnings: Vec<String>,
     }
 
     /// Checks the workflows that a script exports, without storing them.
@@ -235,6 +237,9 @@ api_types! {
         /// The run's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
+        /// The name of a step. If its attempt can begin at a checkpoint, no other row is returned.
+        #[schemars(transform = STEP.on())]
+        pub step: String,
     }
 
     /// Records which steps of a run may have begun in the time that a restore has undone.

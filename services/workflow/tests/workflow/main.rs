@@ -1,6 +1,7 @@
 //! Tests in the sandbox, with the real `actor` and `event` services. The JavaScript side of workflows (the prelude) is
 //! tested on real nodes.
 
+mod checkpoints;
 mod engine;
 mod runs;
 mod steps;

@@ -9,6 +9,7 @@ mod platform;
 mod retries;
 mod streams;
 mod transactions;
+mod workflow_history;
 mod workflows;
 
 use anyhow::{Context, Result};

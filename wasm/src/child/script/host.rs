@@ -1,5 +1,6 @@
 //! The imports of QuickJS, and the one host function on which the prelude is built: `host(operation, json, data)`.
 
+use super::checkpoint::Orders;
 use super::requests::{self, Requests};
 use super::source_map::SourceMap;
 use super::vm::{Value, Vm};
@@ -7,7 +8,7 @@ use super::{prelude, web};
 use crate::child::upload;
 use crate::child::wasi::Core;
 use serde_json::{Value as Json, from_slice, json};
-use service_support_guest::engine::{Delivery, Failure, Invocation};
+use service_support_guest::engine::{Delivery, Failure, Invocation, STEP_MISSED};
 use service_support_guest::http::HttpResponse;
 use std::sync::Arc;
 use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, format_err};
@@ -15,6 +16,9 @@ use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, for
 /// The operations whose result depends only on their arguments or on the environment variables. If a script's top-level
 /// code uses any other operation, it gets no snapshot and runs again for each call.
 const REPEATABLE: [&str; 8] = ["env", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
+/// The further operations that a workflow's replay may use. After any other it gets no checkpoint, because a replay
+/// from the top could reach a different state.
+const REPLAYABLE: [&str; 5] = ["invocation", "body", "log", "map_trace", "checkpoint"];
 /// The maximum number of random bytes in one call, as in the Web Crypto standard.
 const RANDOM_BYTES_MAX: usize = 65_536;
 
@@ -42,6 +46,8 @@ pub struct Session {
     pub delivery: Option<Delivery>,
     pub source_map: Option<Arc<SourceMap>>,
     pub has_read_env: bool,
+    /// This is `None` unless the call is a replay that may have checkpoints.
+    pub checkpoints: Option<Orders>,
     pub response: Option<HttpResponse>,
     /// The body of the request or the last reply, until the prelude takes it.
     body: Vec<u8>,
@@ -130,7 +136,8 @@ fn host_call(mut caller: Caller<'_, State>, _: u32, _: u32, _: Value, count: u32
 
 fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Result<Returned> {
     let text = |data: Vec<u8>| String::from_utf8_lossy(&data).into_owned();
-    state.is_repeatable &= REPEATABLE.contains(&operation);
+    state.is_repeatable &=
+        REPEATABLE.contains(&operation) || state.extra.checkpoints.is_some() && REPLAYABLE.contains(&operation);
     let session = &mut state.extra;
     match operation {
         "env" => {
@@ -172,6 +179,16 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
             let trace = text(data);
             return Ok(Returned::Text(session.source_map.as_ref().map(|map| map.apply(&trace)).unwrap_or(trace)));
         }
+        "checkpoint" => {
+            if let Some(orders) = session.checkpoints.as_mut().filter(|_| state.is_repeatable) {
+                return Ok(Returned::Text(orders.take.insert(format!("{:032x}", rand::random::<u128>())).clone()));
+            }
+        }
+        "retain_checkpoints" => {
+            if let Some(orders) = &mut session.checkpoints {
+                orders.retain = Some(from_slice(json)?);
+            }
+        }
         "respond" => {
             let (status, pairs) = from_slice(json)?;
             session.response = Some(requests::response(status, pairs, data));
@@ -182,6 +199,7 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
                 (returned, _) => returned,
             });
         }
+        "missed" => bail!(Failure::Unavailable(STEP_MISSED.into())),
         "threw" => bail!(Failure::Threw(text(data))),
         "invalid" => bail!(Failure::Invalid(text(data))),
         _ => return web::operate(operation, json, data),

@@ -4,6 +4,7 @@
 //! snapshot of the memory. Every call gets an instance with a copy of that snapshot, and evaluates the script's
 //! bytecode in it. A script whose top level takes long gets a snapshot of its own: see [`snapshot`](mod@snapshot).
 
+mod checkpoint;
 mod host;
 mod idle;
 mod order;
@@ -17,6 +18,7 @@ mod web;
 use super::call::{self, Call};
 use super::wasi::{self, Core};
 use crate::SUCRASE;
+use checkpoint::{Checkpoint, Checkpoints, Orders, RunRequest};
 use host::{Entries, Session, State};
 use idle::IdleInstances;
 use service_support_guest::engine::{Delivery, Failure, Invocation};
@@ -54,6 +56,7 @@ pub struct QuickJs {
     entries: Entries,
     top_levels: TopLevels,
     idle: IdleInstances,
+    checkpoints: Checkpoints,
 }
 
 /// A compiled script.
@@ -76,8 +79,8 @@ impl QuickJs {
         let entries = evaluate_prelude(vm)?;
         prepare_for_snapshot(vm)?;
         let (prelude, scratch) = (Arc::new(Snapshot::of(vm.memory().0)?), store.data().extra.scratch);
-        let (top_levels, idle) = Default::default();
-        Ok((QuickJs { linked, prelude, scratch, entries, top_levels, idle }, store.into_data().call))
+        let (top_levels, idle, checkpoints) = Default::default();
+        Ok((QuickJs { linked, prelude, scratch, entries, top_levels, idle, checkpoints }, store.into_data().call))
     }
 
     /// Returns a new instance in the state of a snapshot.
@@ -165,12 +168,19 @@ impl Script {
 
     pub fn run(&self, mut call: Call, invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
         call.engine_bytes = self.quickjs.prelude.bytes();
-        let top_level = self.quickjs.top_levels.get(self.id, &invocation.env);
+        // What a test's seed does must not depend on the content of a cache.
+        let run = RunRequest::of(&invocation).filter(|_| call.simulated.is_none());
+        let (base, checkpoint) =
+            run.as_ref().and_then(|run| self.quickjs.checkpoints.get(self.id, run, &invocation.env)).unzip();
+        let top_level = base.or_else(|| self.quickjs.top_levels.get(self.id, &invocation.env));
         let snapshot = top_level.as_ref().unwrap_or(&self.quickjs.prelude);
         let mut store = match self.quickjs.idle.take(self.id, snapshot) {
             Some(store) => idle::reuse(store, snapshot, call)?,
             None => self.quickjs.restore(snapshot, call)?,
         };
+        if let Some((checkpoint, (_, memory))) = checkpoint.zip(store.data().extra.instance) {
+            checkpoint.changes.apply(&mut store, memory)?;
+        }
         let session = &mut store.data_mut().extra;
         (session.invocation, session.delivery) = (Some(invocation), delivery);
         session.source_map = self.source_map.clone();
@@ -179,9 +189,13 @@ impl Script {
             if top_level.is_none() {
                 self.run_top_level(vm)?;
             }
+            vm.store.data_mut().extra.checkpoints = run.as_ref().map(|_| Orders::default());
             vm.call(entries.start, entries.start)?;
             loop {
                 vm.run_jobs()?;
+                if let Some(run) = &run {
+                    self.update_checkpoints(vm, run, snapshot);
+                }
                 let nothing = vm.call(entries.step, entries.step)?;
                 vm.export::<_, ()>("qjs_free_value", nothing)?;
                 if let Some(response) = vm.store.data_mut().extra.response.take() {
@@ -198,6 +212,20 @@ impl Script {
             (Some(Failure::Threw(why)), Some(map)) => Err(Failure::Threw(map.apply(why)).into()),
             _ => Err(error),
         })
+    }
+
+    /// Takes and drops the checkpoints that the prelude has asked for. No JavaScript is running, so the stack is empty.
+    fn update_checkpoints(&self, vm: &mut Vm, run: &RunRequest, snapshot: &Arc<Snapshot>) {
+        let orders = vm.store.data_mut().extra.checkpoints.as_mut().map(std::mem::take).unwrap_or_default();
+        if let Some(id) = orders.take.filter(|_| vm.memory().0.len() <= checkpoint::RUN_BYTES_MAX) {
+            let env = vm.store.data().extra.invocation.as_ref().map(|one| one.env.clone()).unwrap_or_default();
+            let changes = snapshot.changes(vm.memory().0);
+            let checkpoint = Arc::new(Checkpoint { id, env, snapshot: Arc::downgrade(snapshot), changes });
+            self.quickjs.checkpoints.change(self.id, run, |own| own.push(checkpoint));
+        }
+        if let Some(needed) = orders.retain {
+            self.quickjs.checkpoints.change(self.id, run, |own| own.retain(|one| needed.contains(&one.id)));
+        }
     }
 
     /// Runs the script's top-level code as far as it gets without waiting, and takes a snapshot if the code is slow and

@@ -71,6 +71,19 @@ impl Snapshot {
         true
     }
 
+    /// Returns what has changed in a memory that was restored from this snapshot.
+    pub fn changes(&self, memory: &[u8]) -> Changes {
+        let heap = &memory[STACK_END..];
+        let originals = self.content.chunks(PAGE_BYTES).chain(std::iter::repeat(&[0_u8; PAGE_BYTES][..]));
+        let (unwritten, mut pages) = (page_map::unwritten(&heap[..self.content.len()]), vec![]);
+        for (n, (page, original)) in heap.chunks(PAGE_BYTES).zip(originals).enumerate() {
+            if unwritten.get(n) != Some(&true) && page != original {
+                pages.push((STACK_END + n * PAGE_BYTES, page.to_vec()));
+            }
+        }
+        Changes { memory_bytes: memory.len(), pages }
+    }
+
     #[cfg(target_os = "linux")]
     fn fill(&self, pages: &mut [u8]) -> Result<()> {
         use rustix::mm::{MapFlags, ProtFlags, mmap};
@@ -86,6 +99,29 @@ impl Snapshot {
     #[cfg(not(target_os = "linux"))]
     fn fill(&self, pages: &mut [u8]) -> Result<()> {
         pages.copy_from_slice(&self.content);
+        Ok(())
+    }
+}
+
+/// The pages in which a memory differs from its snapshot, with their addresses.
+pub struct Changes {
+    memory_bytes: usize,
+    pages: Vec<(usize, Vec<u8>)>,
+}
+
+impl Changes {
+    pub fn bytes(&self) -> usize {
+        self.pages.len() * PAGE_BYTES
+    }
+
+    /// Repeats the changes in a memory that is in the state of the same snapshot.
+    pub fn apply<T>(&self, store: &mut Store<T>, memory: Memory) -> Result<()> {
+        let missing = (self.memory_bytes - memory.data_size(&*store)) / WASM_PAGE_BYTES;
+        memory.grow(&mut *store, missing as u64)?;
+        let bytes = memory.data_mut(store);
+        for (at, page) in &self.pages {
+            bytes[*at..at + PAGE_BYTES].copy_from_slice(page);
+        }
         Ok(())
     }
 }

@@ -9,9 +9,10 @@ use sdk::runtime::JOB_CALLS_KEPT;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 use std::time::Duration;
 
-/// The most steps, sleeps and waits of a run. Every turn replays them all.
+/// The most steps, sleeps and waits of a run.
 pub const STEPS_MAX: usize = 1000;
 /// The maximum total size of a run's step results and consumed signals.
 const RESULTS_BYTES_MAX: usize = 2 << 20;
@@ -90,6 +91,12 @@ pub struct State {
     pub attempts: u32,
     /// How many replays in a row have crashed or timed out.
     pub crashes: u32,
+    /// The engine's checkpoint at the end of the last replay, if it took one. No two turns store the same one.
+    #[serde(skip_serializing_if = "is_default")]
+    pub checkpoint: String,
+    /// The failures in the function that nothing has awaited.
+    #[serde(skip_serializing_if = "is_default")]
+    pub warnings: Vec<String>,
 }
 
 /// A step, a sleep or a wait. Each is one row.
@@ -124,6 +131,50 @@ pub struct StoredStep {
     pub started: Option<Time>,
     pub finished: Option<Time>,
     pub due: Option<Time>,
+    /// Whether a deploy added the step at a place that the run had passed. See `wasm/prelude/history.js`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_added: bool,
+    /// Whether a wait takes no signal for now, because it has lost a race.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_lost: bool,
+    /// How many random numbers the function had used when it first got the result.
+    #[serde(skip_serializing_if = "is_default")]
+    pub draws: Option<u64>,
+    /// The engine's checkpoint at which the current attempt can begin, if any.
+    #[serde(skip_serializing_if = "is_default")]
+    pub checkpoint: String,
+    #[serde(skip_serializing_if = "is_default")]
+    pub details: Details,
+    #[serde(skip)]
+    pub memo: Memo,
+}
+
+/// What the last attempt of a step has reported beside its outcome. It is written from format 6 on.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Details {
+    /// The fields and causes of its error, as JSON text that only the prelude reads.
+    pub thrown: String,
+    /// The first failure inside it that nothing awaited.
+    pub unawaited: String,
+}
+
+/// What a node remembers about a row to save work. It is not stored, and comparisons ignore it.
+#[derive(Clone, Debug, Default)]
+pub struct Memo {
+    /// The status and the order that the row has in [`State::checkpoint`].
+    pub replayed: Option<(StepStatus, u32)>,
+    result_bytes: OnceLock<usize>,
+}
+
+impl PartialEq for Memo {
+    fn eq(&self, _: &Memo) -> bool {
+        true
+    }
+}
+
+pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// How a step is retried.
@@ -203,6 +254,15 @@ impl StoredStep {
         matches!(self.status, StepStatus::Failed | StepStatus::Unknown)
     }
 
+    pub fn takes_signal(&self) -> bool {
+        self.kind == Kind::Signal && self.order == 0 && !self.is_lost
+    }
+
+    fn result_bytes(&self) -> usize {
+        let count = || bytes(&self.result);
+        if self.status == StepStatus::Completed { *self.memo.result_bytes.get_or_init(count) } else { count() }
+    }
+
     /// Returns whether the request ids of the step's earlier calls may have expired.
     pub fn is_too_old(&self, now: Time) -> bool {
         self.started.is_some_and(|started| started.plus(REPEATABLE_FOR) <= now)
@@ -211,6 +271,7 @@ impl StoredStep {
     pub fn finish(&mut self, state: &mut State, status: StepStatus) {
         state.finished += 1;
         (self.status, self.order, self.finished, self.due) = (status, state.finished, Some(state.updated), None);
+        (self.draws, self.checkpoint) = Default::default();
     }
 
     pub fn fail(&mut self, state: &mut State, error: StepError) {
@@ -227,12 +288,39 @@ impl Journal {
         Ok(Some(Journal { state, steps: rows.into_iter().map(step).collect::<Result<_>>()? }))
     }
 
-    /// Returns the writes that turn the rows of `old` into those of this journal.
-    pub fn changed_rows(&self, old: &Journal) -> Vec<Entry> {
-        let deleted = old.steps.keys().filter(|key| !self.steps.contains_key(*key));
-        let changed = self.steps.iter().filter(|(key, step)| old.steps.get(*key) != Some(*step));
-        let rows = changed.map(|(key, step)| Entry { key: key.clone(), value: Json(json!(step)) });
-        rows.chain(deleted.map(|key| Entry::default().key(key.clone()))).collect()
+    /// Makes `old` equal to this journal, and returns the writes that do the same to its stored rows.
+    pub fn write_over(&self, old: &mut Journal) -> Vec<Entry> {
+        let is_same_run = old.state.seed == self.state.seed;
+        // A completed row no longer changes once the function has got its result, which may be long to compare.
+        let is_final = |row: &StoredStep| is_same_run && row.status == StepStatus::Completed && row.draws.is_some();
+        let (mut before, mut changed) = (old.steps.iter().peekable(), vec![]);
+        for (key, step) in &self.steps {
+            while let Some((deleted, _)) = before.next_if(|(other, _)| *other < key) {
+                changed.push(deleted.clone());
+            }
+            if !before.next_if(|(other, _)| *other == key).is_some_and(|(_, row)| is_final(row) || row == step) {
+                changed.push(key.clone());
+            }
+        }
+        changed.extend(before.map(|(deleted, _)| deleted.clone()));
+        old.state = self.state.clone();
+        let write = |key: String| {
+            let step = self.steps.get(&key);
+            match step {
+                Some(step) => old.steps.insert(key.clone(), step.clone()),
+                None => old.steps.remove(&key),
+            };
+            Entry { key, value: Json(json!(step)) }
+        };
+        changed.into_iter().map(write).collect()
+    }
+
+    /// Returns whether a step has begun that the function may have asked for because of the outcome of `step`.
+    pub fn has_reacted_to(&self, step: &StoredStep) -> bool {
+        // The result of an added step does not count in `after`.
+        let follows =
+            |other: &StoredStep| step.is_added && other.position > step.position && other.started >= step.finished;
+        self.steps.values().any(|other| other.started.is_some() && (other.after >= step.order || follows(other)))
     }
 
     pub fn is_running(&self) -> bool {
@@ -244,10 +332,13 @@ impl Journal {
         self.steps.values().filter(|step| step.status == StepStatus::Running).count()
     }
 
+    pub fn results_bytes(&self) -> usize {
+        self.steps.values().map(StoredStep::result_bytes).sum()
+    }
+
     /// Fails if adding `result` would make the run's results exceed their size limit.
     pub fn check_room(&self, result: &Json) -> Result<(), String> {
-        let used: usize = self.steps.values().map(|step| bytes(&step.result)).sum();
-        if used + bytes(result) <= RESULTS_BYTES_MAX {
+        if self.results_bytes() + bytes(result) <= RESULTS_BYTES_MAX {
             return Ok(());
         }
         Err(format!("the results and signals of a run may have {} MiB in total", RESULTS_BYTES_MAX >> 20))
@@ -257,6 +348,7 @@ impl Journal {
         let state = &mut self.state;
         let kept = state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
         (state.status, state.expires) = (status, Some(state.updated.plus(kept)));
+        state.checkpoint.clear();
     }
 
     /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
@@ -273,6 +365,7 @@ impl Journal {
     pub fn show(self, entity: &str) -> StatusResponse {
         let (Run { name, id, status, error, created, updated, expires }, is_running) =
             (self.summary(entity), self.is_running());
+        let warnings = self.warnings();
         let mut steps: Vec<StoredStep> = self.steps.into_values().collect();
         steps.sort_by_key(|step| step.position);
         let shown = |step: StoredStep| {
@@ -291,6 +384,6 @@ impl Journal {
         };
         let State { input, result, signals, .. } = self.state;
         let (steps, signals) = (steps.into_iter().map(shown).collect(), signals.into_iter().map(|one| one.0).collect());
-        StatusResponse { name, id, status, input, result, error, created, updated, expires, steps, signals }
+        StatusResponse { name, id, status, input, result, error, created, updated, expires, steps, signals, warnings }
     }
 }

@@ -37,6 +37,8 @@ pub struct Args {
     /// The id of the attempt that `report` describes.
     pub attempt: String,
     pub report: Report,
+    #[serde(skip_serializing_if = "is_default")]
+    pub details: Details,
 }
 
 /// How an attempt ended.
@@ -93,6 +95,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
         ALARM if journal.state.expires.is_some_and(|expires| expires <= args.due) => *run = None,
         ALARM | REPORT => {
             journal.state.updated = now;
+            journal.record_details(&args.attempt, args.details);
             if method == ALARM { journal.pass_time(args.due) } else { journal.record(&args.attempt, args.report) }
         }
         other => return Err(METHOD_NOT_FOUND.because(format!("a run has no method {other}"))),
@@ -130,9 +133,9 @@ impl Journal {
     }
 
     /// Returns the key of the `waitFor` step that receives a signal. Later waits take precedence, because an earlier
-    /// wait that is still open has usually lost a `Promise.race`.
+    /// wait that is still open is usually in a branch that has lost a race.
     fn next_wait(&self, signal: &str) -> Option<String> {
-        let is_open = |step: &StoredStep| step.kind == Kind::Signal && step.order == 0 && step.signal == signal;
+        let is_open = |step: &StoredStep| step.takes_signal() && step.signal == signal;
         let waits = self.steps.iter().filter(|(_, step)| is_open(step));
         waits.min_by_key(|(_, step)| (Reverse(step.after), step.position)).map(|(key, _)| key.clone())
     }
@@ -151,7 +154,7 @@ impl Journal {
 
     /// Delivers the oldest stored signal that the run is now waiting for, and returns whether there was such a signal.
     pub fn use_signal(&mut self) -> bool {
-        let open = self.steps.values().filter(|step| step.kind == Kind::Signal && step.order == 0);
+        let open = self.steps.values().filter(|step| step.takes_signal());
         let awaited: Vec<&String> = open.map(|step| &step.signal).collect();
         let Some(at) = self.state.signals.iter().position(|(name, _)| awaited.contains(&name)) else { return false };
         let signal = self.state.signals.remove(at);
@@ -222,11 +225,9 @@ impl Journal {
         if self.state.status != Status::Failed {
             return Err(RUN_NOT_FAILED.because(format!("the run has the status {}", word(self.state.status))));
         }
-        let begun = self.steps.values().filter(|step| step.started.is_some());
-        let seen = begun.map(|step| step.after).max().unwrap_or(0);
         let mut repeated = vec![];
         for (key, step) in self.steps.iter().filter(|(_, step)| step.kind == Kind::Step && step.has_failed()) {
-            let (is_cause, is_handled) = (step.name == self.state.failed_step, step.order <= seen);
+            let (is_cause, is_handled) = (step.name == self.state.failed_step, self.has_reacted_to(step));
             let risks = [
                 (is_handled, "later steps have reacted to its failure"),
                 (step.policy.once, "it may run only once"),

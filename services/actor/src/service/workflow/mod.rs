@@ -5,18 +5,23 @@
 //! steps it now waits for. The commit starts a job for each new *attempt* of a [`step`]. That job replays the function
 //! as far as its step, runs the step, and posts a report. Sleeps, timeouts, back-off and expiry share one timer.
 //!
+//! Two caches keep the cost of a step from growing with the run. The node keeps the journal between turns, and the
+//! engine keeps *checkpoints* of the script, from which a replay continues. Either may be lost at any time.
+//!
 //! The class is Rust and not part of the script, so a script that crashes can fail its run but cannot lose a message.
 
+mod cache;
 pub mod journal;
 pub mod messages;
 mod replay;
 pub mod restored;
 pub mod step;
 pub mod turn;
+mod warnings;
 
 use super::rows::{ROWS, Record, STATE, split};
 use crate::api::runs::*;
-use journal::{Journal, STEPS_MAX};
+use journal::{Journal, Kind, STEPS_MAX};
 use sdk::prelude::*;
 
 /// The entrypoint that tells the engine's JavaScript prelude to run a script's workflows.
@@ -27,7 +32,11 @@ static BY_START: Index<Run, String> =
 /// The summary of a run, for listings.
 pub static RUN: Row<Run> = Row::new("run").index(&BY_START);
 
-pub fn read(view: &View, _: ReadRunRequest) -> Result<StoredRun> {
+pub fn read(view: &View, req: ReadRunRequest) -> Result<StoredRun> {
+    let own = view.get_at(&ROWS, &journal::key(Kind::Step, &req.step))?;
+    if let Some(row) = own.filter(|row| !req.step.is_empty() && row.0["checkpoint"].is_string()) {
+        return Ok(StoredRun { state: view.get_or_default(&STATE)?, rows: vec![row] });
+    }
     let rows = view.scan(&ROWS).take(STEPS_MAX)?.into_iter().map(|(_, row)| row).collect();
     Ok(StoredRun { state: view.get_or_default(&STATE)?, rows })
 }

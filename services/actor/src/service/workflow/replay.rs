@@ -21,10 +21,20 @@ const KEEP_SECONDS_MAX: u32 = 365 * 86_400;
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Replayed {
-    /// The steps that the function has asked for, and that have not finished.
+    /// The steps that the function has asked for, and that have not finished. Stored steps that cannot begin now
+    /// may be left out.
     pub open: Vec<Wanted>,
     pub end: Option<End>,
     pub keep_seconds: Option<u32>,
+    /// Whether the function has not got all results, because it waits for a step that a deploy has added.
+    pub is_paused: bool,
+    /// The failures that nothing has awaited.
+    pub unawaited: Vec<String>,
+    /// The new values of [`StoredStep::draws`], by the keys of their rows.
+    draws: Vec<(String, u64)>,
+    checkpoint: String,
+    /// Whether nothing was replayed, because the engine does not have the request's checkpoint.
+    pub lacks_checkpoint: bool,
 }
 
 /// A step, a sleep or a wait that the workflow function has requested.
@@ -39,6 +49,9 @@ pub struct Wanted {
     /// When a sleep ends or a wait times out, as a delay or in milliseconds since 1970.
     seconds: Option<f64>,
     until: Option<f64>,
+    is_added: bool,
+    is_lost: bool,
+    checkpoint: String,
 }
 
 /// How the function has ended.
@@ -52,6 +65,14 @@ pub struct End {
 }
 
 impl Replayed {
+    /// Drops what only format 6 stores.
+    pub fn limit_to_format_5(&mut self) {
+        (self.draws, self.checkpoint) = Default::default();
+        for wanted in &mut self.open {
+            (wanted.is_added, wanted.is_lost, wanted.checkpoint) = Default::default();
+        }
+    }
+
     pub fn failed(why: impl Into<String>) -> Replayed {
         Replayed { end: Some(End { error: Some(why.into()), ..End::default() }), ..Replayed::default() }
     }
@@ -73,14 +94,24 @@ impl Journal {
     pub fn request(&self, entity: &str, step: Value) -> String {
         let ((name, id), state, ms) = (name_and_id(entity), &self.state, |time: Time| time.0 / 1_000_000);
         let entry = |step: &StoredStep| {
+            let may_have_run =
+                step.failures + step.misses > 0 || step.error.as_ref().is_some_and(|error| error.is_unknown);
             json!({
                 "kind": step.kind, "name": step.name, "order": step.order, "time": step.finished.map(ms),
                 "result": step.result, "error": step.error.as_ref().filter(|_| step.has_failed()),
+                "thrown": step.details.thrown, "status": step.status, "position": step.position, "after": step.after,
+                "has_begun": step.status != StepStatus::Pending || may_have_run, "is_added": step.is_added,
+                "draws": step.draws,
             })
         };
-        let history: Vec<Value> = self.steps.values().filter(|step| step.order > 0).map(entry).collect();
+        let own = step["name"].as_str().and_then(|name| self.steps.get(&key(Kind::Step, name)));
+        let checkpoint = own.map_or(&state.checkpoint, |own| &own.checkpoint);
+        let is_needed = |row: &&StoredStep| checkpoint.is_empty() || row.memo.replayed != Some((row.status, row.order));
+        let rows = self.steps.values().filter(is_needed).map(entry);
+        let (unfinished, history): (Vec<Value>, Vec<Value>) = rows.partition(|row| row["order"] == 0);
         let request = json!({
-            "name": name, "id": id, "input": state.input, "time": ms(state.created), "history": history,
+            "name": name, "id": id, "input": checkpoint.is_empty().then_some(&state.input), "time": ms(state.created),
+            "history": history, "unfinished": unfinished, "checkpoint": checkpoint,
             "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step,
         });
         wire::exact::print(request.to_string())
@@ -92,18 +123,23 @@ impl Journal {
             replayed = Replayed::failed(why);
         }
         let keep_seconds = replayed.keep_seconds.map(|seconds| seconds.min(KEEP_SECONDS_MAX));
-        (self.state.keep_seconds, self.state.replayed) =
-            (keep_seconds.or(self.state.keep_seconds), Some(self.state.finished));
+        self.state.keep_seconds = keep_seconds.or(self.state.keep_seconds);
+        self.record_progress(&replayed);
         let has_thrown = replayed.end.as_ref().is_some_and(|end| end.error.is_some());
         let mut in_flight = self.in_flight();
         for wanted in replayed.open.into_iter().filter(|_| !has_thrown) {
             let (position, policy, state) = (self.steps.len() as u32, wanted.policy.clone(), &mut self.state);
+            let (checkpoint, is_lost) = (wanted.checkpoint.clone(), wanted.is_lost);
             let step = self.steps.entry(key(wanted.kind, &wanted.name));
             let step = step.or_insert_with(|| wanted.into_step(position, state.updated));
+            // A paused replay has not got as far as the races of the older steps.
+            if step.kind == Kind::Signal && (step.is_added || !replayed.is_paused) {
+                step.is_lost = is_lost;
+            }
             // If the function has returned without awaiting a step, that step still gets one attempt.
             let is_wanted = step.status == StepStatus::Pending && (replayed.end.is_none() || step.attempts == 0);
             if is_wanted && in_flight < PARALLEL_STEPS_MAX {
-                step.policy = policy;
+                (step.policy, step.checkpoint) = (policy, checkpoint);
                 let attempt = step.begin(state, entity);
                 in_flight += usize::from(attempt.is_some());
                 attempts.extend(attempt);
@@ -118,10 +154,30 @@ impl Journal {
         }
     }
 
+    /// Records which results the function has got.
+    fn record_progress(&mut self, replayed: &Replayed) {
+        self.state.checkpoint = replayed.checkpoint.clone();
+        if !replayed.is_paused {
+            self.state.replayed = Some(self.state.finished);
+        }
+        for step in self.steps.values_mut() {
+            step.memo.replayed = Some((step.status, step.order));
+        }
+        for (key, draws) in &replayed.draws {
+            if let Some(step) = self.steps.get_mut(key) {
+                step.draws.get_or_insert(*draws);
+            }
+        }
+    }
+
     fn check(&self, replayed: &Replayed) -> Result<(), String> {
         let is_too_long = |wanted: &Wanted| wanted.name.len().max(wanted.signal.len()) > NAME_BYTES_MAX;
         if replayed.open.iter().any(is_too_long) {
             return Err("the name of a step or a signal may have 128 bytes".into());
+        }
+        let mut checkpoints = replayed.open.iter().map(|wanted| &wanted.checkpoint).chain([&replayed.checkpoint]);
+        if checkpoints.any(|id| id.len() > NAME_BYTES_MAX) {
+            return Err("the script has reported an invalid checkpoint".into());
         }
         let new = replayed.open.iter().filter(|wanted| !self.steps.contains_key(&key(wanted.kind, &wanted.name)));
         if self.steps.len() + new.count() > STEPS_MAX {
@@ -133,8 +189,8 @@ impl Journal {
 
 impl Wanted {
     fn into_step(self, position: u32, now: Time) -> StoredStep {
-        let Wanted { kind, name, after, signal, seconds, until, .. } = self;
-        let step = StoredStep { kind, name, position, after, signal, ..StoredStep::default() };
+        let Wanted { kind, name, after, signal, seconds, until, is_added, .. } = self;
+        let step = StoredStep { kind, name, position, after, signal, is_added, ..StoredStep::default() };
         if kind == Kind::Step {
             return step;
         }

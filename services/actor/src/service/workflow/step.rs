@@ -3,10 +3,10 @@
 //! If the job's node is lost, the job runs again as the same attempt. All attempts of a step are one invocation, with
 //! one journal (P39). For a step that may run only once, the job durably records that the step has begun.
 
-use super::journal::{Journal, Kind, StepError, StepStatus, StoredStep, cut, key};
+use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, key};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
 use super::replay::{WOULD_REPEAT, check_result};
-use super::restored;
+use super::{cache, restored};
 use crate::api::runs::*;
 use crate::api::*;
 use crate::service::load::{self, Work};
@@ -15,10 +15,11 @@ use crate::service::rows::{ACTOR, Queued, fresh, keep_reply_briefly, split};
 use crate::service::{classes, inbox, script};
 use futures::FutureExt;
 use sdk::prelude::*;
-use sdk::{JobState, Retry};
+use sdk::{Format, JobState, Retry};
 use serde_json::json;
 use service_support_guest::code::digest;
 use service_support_guest::effects::Effects;
+use service_support_guest::engine::STEP_MISSED;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use service_support_guest::replies::{self, GuestService, Retriable};
@@ -44,6 +45,7 @@ impl GuestService for Steps {
 struct Output {
     lines: Vec<(String, String)>,
     effects: Arc<Effects>,
+    details: Details,
 }
 
 pub fn job_name(attempt: &str) -> String {
@@ -61,12 +63,13 @@ pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
     let Some(job) = tx.job(&job_name(&req.id))? else { return Ok(Done {}) };
     tx.cancel_job(&job_name(&req.id))?;
     let Some(mut record) = tx.get(&ACTOR)? else { return Ok(Done {}) };
+    let details = Details::deserialize(&req.report.0["details"]).unwrap_or_default();
     let report = match req.report.0.is_null() {
         true if matches!(job, JobState::Unknown(_)) => failed(StepError::unknown("the attempt was cut off")),
         true => failed(StepError::unknown(format!("the attempt was given up: {}", req.why))),
         false => super::journal::decode(req.report)?,
     };
-    let args = Json(json!(Args { attempt: req.id, report, ..Args::default() }));
+    let args = Json(json!(Args { attempt: req.id, report, details, ..Args::default() }));
     let message = Message::default().id(tx.new_id()).method(REPORT.into()).args(args);
     inbox::push(tx, &mut record, Queued::default().message(message))?;
     record.save(tx).map(|()| Done {})
@@ -82,7 +85,8 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     let (cx, (class, id)) = (&fresh(job), split(&req.entity));
     let _running = load::enter_job(cx, Work::Step)?;
     let end = EndStepRequest::default().entity(req.entity.clone()).id(req.id.clone());
-    let journal = Journal::decode(cx.call(ReadRunRequest { entity: req.entity.clone() }).await?)?.unwrap_or_default();
+    let read = ReadRunRequest::default().entity(req.entity.clone()).step(req.step.clone());
+    let journal = Journal::decode(cx.call(read).await?)?.unwrap_or_default();
     let is_current = |step: &&StoredStep| step.status == StepStatus::Running && step.attempt == req.id;
     let Some(step) = journal.steps.get(&key(Kind::Step, &req.step)).filter(is_current) else { return Ok(()) };
     let loaded = if journal.is_running() { classes::find(cx, class).await? } else { None };
@@ -101,7 +105,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
             Some(_) if req.number > 1 && step.is_too_old(cx.node_context().now()) => {
                 Ok(failed(StepError { is_final: true, ..StepError::unknown(WOULD_REPEAT) }))
             }
-            Some(loaded) => execute(job, loaded, &journal, step, &req, &mut output).await,
+            Some(loaded) => resume_or_replay(job, loaded, &journal, step, &req, &mut output).await,
             None => Ok(Report { is_missed: true, ..Report::default() }),
         }
     };
@@ -111,11 +115,38 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     };
     // Write the log before reporting, so that the lines can already be read when the run continues.
     classes::log(cx, class, id, output.lines).await;
-    cx.call(end.report(Json(json!(report)))).await?;
+    // The details are not a field of `Report`, because `run_once` stores that in a binary encoding which cannot grow.
+    let mut reported = json!(report);
+    if cx.is_active(Format::V6) && !is_default(&output.details) {
+        reported["details"] = json!(output.details);
+    }
+    cx.call(end.report(Json(reported))).await?;
     if report.error.is_none() && !report.is_missed {
         output.effects.drop_observations().await;
     }
     Ok(())
+}
+
+/// Runs the step from its checkpoint or, if the engine does not have that, after a replay of the whole journal.
+async fn resume_or_replay(
+    job: &Job,
+    loaded: &Loaded,
+    journal: &Journal,
+    step: &StoredStep,
+    req: &RunStepRequest,
+    output: &mut Output,
+) -> Result<Report> {
+    let report = execute(job, loaded, journal, step, req, output).await?;
+    if !report.is_missed || step.checkpoint.is_empty() {
+        return Ok(report);
+    }
+    let whole =
+        cache::read(&fresh(job), &req.entity).await.map_err(|error| error.with_outcome(wire::Outcome::NotRun))?;
+    let mut whole = whole.unwrap_or_default();
+    let is_current = |row: &&mut StoredStep| row.status == StepStatus::Running && row.attempt == req.id;
+    let Some(row) = whole.steps.get_mut(&key(Kind::Step, &req.step)).filter(is_current) else { return Ok(report) };
+    row.checkpoint.clear();
+    execute(job, loaded, &whole, step, req, output).await
 }
 
 /// Runs the step. An error means that the job may run it again.
@@ -141,11 +172,15 @@ async fn execute(
     let (guest, context, kept) = (Guest { label, settings, digest, code: &read }, &context, &mut *output);
     let attempt = |effects: Arc<Effects>| async move {
         let ran = guest.run_recording(job, context, request, &effects).await;
-        *kept = Output { lines: ran.logs.into_iter().map(|line| (line.level, line.text)).collect(), effects };
+        let details = ran.result.as_ref().map(Details::of).unwrap_or_default();
+        *kept = Output { lines: ran.logs.into_iter().map(|line| (line.level, line.text)).collect(), effects, details };
         ran.result
     };
     let report = match invocation.run(attempt).await {
         Ok(response) => report_of(&response),
+        Err(error) if error.outcome == wire::Outcome::NotRun && error.detail.contains(STEP_MISSED) => {
+            Report { is_missed: true, ..Report::default() }
+        }
         Err(error) if error.outcome == wire::Outcome::NotRun => return Err(error),
         // The next replay gets the same error, which then fails the run.
         Err(error) if error.is(&BAD_ENV) || error.is(&BAD_CODE) => Report { is_missed: true, ..Report::default() },

@@ -1,13 +1,14 @@
 //! Runs one turn (a batch of messages) of a workflow run. Like any actor's turn, it has no effect until it is committed
 //! (P33).
 
-use super::journal::{Journal, Status, word};
+use super::journal::{Journal, Status, StoredStep, word};
 use super::messages::{self, ALARM, Args, TurnContext};
-use super::name_and_id;
 use super::replay::Replayed;
+use super::{cache, name_and_id};
 use crate::api::runs::*;
 use crate::api::*;
 use crate::service::script::{self, Output, Ran};
+use sdk::Format;
 use sdk::prelude::*;
 use serde_json::{Value, json};
 use service_support_guest::engine::{Failure, Report};
@@ -32,15 +33,17 @@ struct Progress {
 /// Handles the messages of a turn. `loaded` is the workflow's class, unless it has been deleted.
 pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, RunChanges)> {
     let entity = &actor_id(&turn.class, &turn.key);
-    // The journal is read separately from `turn`. If another turn commits between the two reads, this turn's commit
-    // fails.
-    let old = match turn.state.0.is_null() {
-        true => None,
-        false => Journal::decode(cx.call(ReadRunRequest { entity: entity.clone() }).await?)?,
-    };
+    let (mut old, mut run) = cache::take(cx, entity, &turn.state).await?;
     let (code, now) = (loaded.map_or("", |loaded| &loaded.revision), cx.node_context().now());
-    let (mut run, mut handled) = (old.clone(), vec![]);
+    let mut handled = vec![];
     for message in &turn.messages {
+        // An earlier message of this turn may have made a wait lose its race, which only a replay can tell.
+        let is_undecided = |journal: &Journal| {
+            journal.state.finished != old.state.finished && journal.steps.values().any(StoredStep::takes_signal)
+        };
+        if message.method == "signal" && run.as_ref().is_some_and(is_undecided) {
+            break;
+        }
         let existed = run.is_some();
         handled.push((message.id.clone(), messages::handle(&mut run, message, &TurnContext { entity, code, now })));
         // The run was deleted. A new run with the same id must wait for the next turn, so that the two runs' rows never
@@ -64,13 +67,21 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
     };
     let mut outcomes: Vec<Outcome> = handled.into_iter().map(outcome).collect();
     if let Some(last) = last {
+        // The cache relies on each turn having a checkpoint of its own.
+        if let Some(journal) = run.as_mut().filter(|journal| journal.state.checkpoint == old.state.checkpoint) {
+            journal.state.checkpoint.clear();
+        }
         let nothing = Journal::default();
         let new = run.as_ref().unwrap_or(&nothing);
-        outcomes[last].rows = new.changed_rows(old.as_ref().unwrap_or(&nothing));
+        outcomes[last].rows = new.write_over(&mut old);
         outcomes[last].timers = vec![alarm(new.next_due().into_iter().chain(progress.again).min(), cx)];
     }
     let state = Json(json!(run.as_ref().map(|journal| &journal.state)));
-    let changes = RunChanges { summary: run.map(|journal| journal.summary(entity)), attempts: progress.attempts };
+    let changes =
+        RunChanges { summary: run.as_ref().map(|journal| journal.summary(entity)), attempts: progress.attempts };
+    if let Some(journal) = run {
+        cache::put(cx, entity, old, journal);
+    }
     Ok((Ran { output: Ok(Output { state, state_version: 1, outcomes }), logs: progress.logs }, changes))
 }
 
@@ -88,14 +99,26 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
     let mut progress = Progress::default();
     journal.state.code = loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default();
     for _ in 0..REPLAYS_MAX {
-        let Some(replayed) = replay(cx, loaded, entity, journal, &mut progress.logs).await? else {
+        let Some(mut replayed) = replay(cx, loaded, entity, journal, &mut progress.logs).await? else {
             return Ok(Progress { again: Some(journal.state.updated.plus(AFTER_CRASH)), ..progress });
         };
+        if replayed.lacks_checkpoint && !std::mem::take(&mut journal.state.checkpoint).is_empty() {
+            continue;
+        }
+        let is_format_6 = cx.is_active(Format::V6);
+        if !is_format_6 {
+            replayed.limit_to_format_5();
+        }
+        let (finished, is_paused, unawaited) =
+            (journal.state.finished, replayed.is_paused, std::mem::take(&mut replayed.unawaited));
         journal.advance(replayed, entity, &mut progress.attempts);
+        if is_format_6 && !is_paused && journal.state.status != Status::Failed {
+            progress.logs.extend(journal.record_unawaited(unawaited).into_iter().map(|text| ("error".into(), text)));
+        }
         if journal.state.status == Status::Failed {
             progress.logs.push(("error".into(), format!("the run failed: {}", journal.state.error)));
         }
-        if !journal.is_running() || !journal.use_signal() && journal.state.replayed == Some(journal.state.finished) {
+        if !journal.is_running() || !journal.use_signal() && journal.state.finished == finished {
             return Ok(progress);
         }
     }

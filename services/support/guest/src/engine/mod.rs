@@ -210,6 +210,9 @@ impl From<Failure> for Report {
 
 /// The text of a [`Failure::Limit`] when other guests have used up the shared memory. A retry may succeed later.
 pub const MEMORY_IN_USE: &str = "the functions that are running on this node have used up the memory that they share";
+/// The text of the [`Failure::Unavailable`] with which a workflow's attempt ends before its step has begun. The step's
+/// journal would take a response for the end of an attempt that has left out its earlier writes.
+pub const STEP_MISSED: &str = "the replay did not reach the step";
 
 /// Why an invocation has no response. Each text is a full explanation for the guest's author.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

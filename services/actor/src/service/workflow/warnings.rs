@@ -1,0 +1,65 @@
+//! Failures that do not fail a run, because nothing awaits them. They are logged, and shown in the run's status.
+
+use super::journal::{Details, Journal, StepStatus};
+use sdk::prelude::*;
+use service_support_guest::http::HttpResponse;
+
+/// These limits fit the room that is left in a run's state, and in a row beside its result.
+const WARNINGS_MAX: usize = 5;
+const WARNING_BYTES_MAX: usize = 500;
+const THROWN_BYTES_MAX: usize = 20 << 10;
+
+fn shortened(mut text: String) -> String {
+    text.retain(|letter| letter == '\n' || !letter.is_control());
+    text.truncate(text.floor_char_boundary(WARNING_BYTES_MAX));
+    text
+}
+
+impl Details {
+    /// Reads the details in the response of an attempt.
+    pub fn of(response: &HttpResponse) -> Details {
+        #[derive(Deserialize)]
+        struct Reported {
+            details: Details,
+            error: Option<serde::de::IgnoredAny>,
+        }
+        let Ok(Reported { details, error }) = serde_json::from_slice(&response.body.0) else {
+            return Details::default();
+        };
+        let fits = error.is_some() && serde_json::json!(details.thrown).to_string().len() <= THROWN_BYTES_MAX;
+        Details { thrown: if fits { details.thrown } else { String::new() }, unawaited: shortened(details.unawaited) }
+    }
+}
+
+impl Journal {
+    pub fn record_details(&mut self, attempt: &str, details: Details) {
+        let mut running = self.steps.values_mut().filter(|step| step.status == StepStatus::Running);
+        if let Some(step) = running.find(|step| step.attempt == attempt) {
+            step.details = details;
+        }
+    }
+
+    /// Records the failures that a replay has left unawaited, and returns the warnings that are new.
+    pub fn record_unawaited(&mut self, mut failures: Vec<String>) -> Vec<String> {
+        // The function may await a failure as soon as a parallel step has finished.
+        if self.in_flight() > 0 && !failures.is_empty() {
+            return vec![];
+        }
+        if !self.is_running() {
+            let abandoned = self.steps.values().filter(|step| step.order == 0 && step.failures > 0);
+            let errors = abandoned.filter_map(|step| Some((&step.name, &step.error.as_ref()?.message)));
+            failures.extend(errors.map(|(name, message)| format!("the step {name:?} failed: {message}")));
+        }
+        let warning = |failure| shortened(format!("nothing has awaited this failure: {failure}"));
+        let warnings = failures.into_iter().take(WARNINGS_MAX).map(warning).collect();
+        let before = std::mem::replace(&mut self.state.warnings, warnings);
+        self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
+    }
+
+    pub fn warnings(&self) -> Vec<String> {
+        let steps = self.steps.values().filter(|step| !step.details.unawaited.is_empty());
+        let inside = steps
+            .map(|step| format!("the step {:?} did not await this failure: {}", step.name, step.details.unawaited));
+        self.state.warnings.iter().cloned().chain(inside).collect()
+    }
+}

@@ -1,0 +1,187 @@
+// A property test of the real `workflow.js`: steps are inserted at random places into runs that are stopped at random
+// places, and nothing that a run has acted on may change. A model stands in for the service, so that many runs
+// take only seconds. The arguments are the number of seeds and the first one.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+
+const read = (name) => readFileSync(new URL(`../../../../wasm/prelude/${name}.js`, import.meta.url), "utf8");
+const modules = ["failures", "history", "races", "replay", "workflow"].map(read).join("\n");
+const imports = {
+  host: (operation, _, data) => (operation === "map_trace" ? data : undefined),
+  replaceHost() {},
+  unhandled: new Map(),
+  describe: String,
+  toJson: (value) => JSON.stringify(value ?? null),
+};
+const source = `"use strict"; ${modules.replace(/^import .*|^export /gm, "")} return { answerWorkflowRequest, resumeReplay, workflow };`;
+const load = new Function(...Object.keys(imports), source);
+
+/** Returns a function that answers requests in a new instance of the prelude. */
+function instance(body) {
+  const prelude = load(...Object.values(imports));
+  const replaced = [[globalThis, "Date"], [globalThis, "setTimeout"], [globalThis, "setInterval"], [Date, "now"], [Math, "random"], [Promise, "race"], [Promise, "any"]];
+  const others = replaced.map(([owner, name]) => owner[name]);
+  const swap = () => replaced.forEach(([owner, name], n) => ([owner[name], others[n]] = [others[n], owner[name]]));
+  return async (request) => {
+    swap();
+    const answer = prelude.answerWorkflowRequest({ flow: prelude.workflow(body) }, JSON.stringify(request));
+    do await new Promise(setImmediate);
+    while (prelude.resumeReplay());
+    swap();
+    return JSON.parse(await answer);
+  };
+}
+
+class Run {
+  rows = [];
+  now = 1000;
+  finished = 0;
+  replayed = null;
+
+  deploy(body) {
+    [this.body, this.kept] = [body, undefined];
+    return this.replay();
+  }
+
+  /** Replays from the top and in a kept instance, which must agree. `seen` is what the function has noted. */
+  async replay() {
+    const [history, unfinished] = [this.rows.filter((row) => row.order), this.rows.filter((row) => !row.order)];
+    const request = { name: "flow", time: 1000, seed: "5eed".repeat(8), history, unfinished, replayed: this.replayed, step: null };
+    const begin = (seen = {}) => ({ seen, answer: instance((flow) => this.body(flow, seen)) });
+    const [fresh, checkpoint] = [begin(), this.kept ? "kept" : ""];
+    const reply = await fresh.answer(request);
+    this.kept ??= begin();
+    assert.deepEqual([await this.kept.answer({ ...request, checkpoint }), this.kept.seen], [reply, fresh.seen]);
+    assert.equal(reply.end?.error, undefined);
+    [this.seen, this.end, this.open] = [fresh.seen, reply.end, reply.open];
+    if (!reply.is_paused) this.replayed = this.finished;
+    for (const [key, draws] of reply.draws) this.rows.find((row) => `${row.kind}/${row.name}` === key).draws = draws;
+    for (const wanted of reply.open.filter(({ name }) => !this.rows.some((row) => row.name === name))) {
+      this.rows.push({ ...wanted, status: "running", position: this.rows.length, order: 0, has_begun: true, draws: null });
+    }
+  }
+
+  unfinished() {
+    return this.rows.filter((row) => !row.order).map((row) => row.name);
+  }
+
+  record(name) {
+    assert.ok(this.unfinished().includes(name), `${name} is not one of ${this.unfinished()}`);
+    Object.assign(this.rows.find((row) => row.name === name), { order: ++this.finished, time: (this.now += 1000), result: name });
+  }
+
+  async finish(...names) {
+    for (const name of names) {
+      this.record(name);
+      await this.replay();
+    }
+  }
+}
+
+async function checkInsertions(seed) {
+  let [state, count] = [Math.imul(seed, 0x9e3779b1), 0];
+  const below = (bound) => ((state = (Math.imul(state, 1664525) + 1013904223) | 0) >>> 8) % bound;
+  const pick = (list) => list[below(list.length)];
+  const [blocks, leaves] = [[], ["step", "step", "sleep", "waitFor"]];
+  const block = (depth) => {
+    const statements = Array.from({ length: 1 + depth + below(2) }, () => {
+      const kind = pick(depth ? [...leaves, "race", "race", "all", "if"] : leaves);
+      return { kind, id: ++count, branches: leaves.includes(kind) ? [] : [block(depth - 1), block(depth - 1)] };
+    });
+    blocks.push(statements);
+    return statements;
+  };
+  const program = block(2);
+  const body = (flow, seen) => {
+    const execute = async (statements, hasWaited) => {
+      let last;
+      for (const { kind, id, branches } of statements) {
+        if (kind === "added") {
+          await flow.step(`added ${id}`, () => {});
+          continue;
+        }
+        // Branches that start together draw from one sequence in the order in which they run, which a step changes.
+        seen[id] = [Date.now(), hasWaited ? Math.random() : 0, last];
+        if (kind === "step") last = await flow.step(`step ${id} ${seen[id].slice(0, 2)}`, () => {});
+        else if (kind === "sleep") last = await flow.sleep(id);
+        else if (kind === "waitFor") last = await flow.waitFor(`signal ${id}`);
+        else if (kind === "if") last = await execute(branches[Math.round(Date.now() / 1000 + seen[id][1]) % 2], hasWaited);
+        else last = await Promise[kind](branches.map((branch) => execute(branch, false)));
+        hasWaited = true;
+      }
+      return last;
+    };
+    return execute(program, true);
+  };
+  const [run, decided] = [new Run(), {}];
+  const proceed = async (events) => {
+    for (; events > 0 && !run.end; events--) await run.finish(pick(run.unfinished()));
+  };
+  await run.deploy(body);
+  for (let deploys = 0; deploys < 3; deploys++) {
+    await proceed(below(8));
+    if (run.end) break;
+    // A decision counts once its statement has a row.
+    for (const { name } of run.rows) {
+      const id = name.match(/\d+/)[0];
+      if (run.seen[id]) decided[id] ??= run.seen[id];
+    }
+    // The rows of release 0.1.2 have no `draws`.
+    if (deploys === 0 && seed % 2) for (const row of run.rows) row.draws = null;
+    for (let n = below(6); n >= 0; n--) {
+      const statements = pick([program, pick(blocks), pick(blocks)]);
+      statements.splice(below(statements.length + 1), 0, { kind: "added", id: ++count });
+    }
+    if (below(2)) run.record(pick(run.unfinished()));
+    await run.deploy(body);
+  }
+  await proceed(Infinity);
+  for (const id in decided) assert.deepEqual(run.seen[id], decided[id], `seed ${seed}, statement ${id}`);
+  return run.rows.filter((row) => row.is_added).length;
+}
+
+/** Makes a function of words: a duration is a sleep, `?` begins a wait, `&` a wait that is not awaited, and `#` draws. */
+const script = (words) => async (flow, seen) => {
+  for (const word of words.split(" ")) {
+    if (word === "#") Math.random();
+    else if (word[0] === "&") flow.waitFor(word).then(() => (seen[word] = Date.now()));
+    else if (word[0] === "?") await flow.waitFor(word);
+    else if (/^\d/.test(word)) await flow.sleep(word);
+    else await flow.step(word, () => {}, void (seen[word] = [Date.now(), /^new/.test(word) || Math.random()]));
+  }
+};
+
+// Each case has the old code, what finishes under it, the new code, and all that must then finish for the run to end.
+const CHANGES = [
+  ["a 1h b ?end", "a,1h,b", "a 2h b ?end", "?end"],
+  ["a 1h b", "a", "a 2h b", "1h,b"],
+  ["1h a 1h b 1h", "1h,a", "2h a 2h b 2h", "1h #2,b,2h"],
+  ["1h a 2h b", "1h,a", "2h a 2h b", "2h,b"],
+  ["1h a 1h b", "1h", "2h a 1h b", "a,1h #2,b"],
+  ["a 1h b ?end", "a,1h,b", "a 5s 1h b ?end", "?end"],
+  ["a 1h b ?end", "a,1h,b", "5s a 1h b ?end", "5s,?end"],
+  ["?go a 1h b ?end", "?go,a,1h,b", "1h ?go a 1h b ?end", "?end"],
+  ["a 1h b ?end", "a,1h,b", "1h b ?end", "?end"],
+  ["a b ?end", "a,b", "?new new a b ?end", "?new,new,?end"],
+  ["a b ?end", "a,b", "&new a b ?end", "&new,?end"],
+  ["&old a b ?end", "a,b", "&new a new b ?end", "new,?end"],
+  ["?go a b ?end", "?go,a,b", "# new ?go a b ?end", "new,?end"],
+];
+for (const [before, first, after, rest] of CHANGES) {
+  const run = new Run();
+  await run.deploy(script(before));
+  await run.finish(...first.split(","));
+  const decided = run.seen;
+  await run.deploy(script(after));
+  await run.finish(...rest.split(","));
+  assert.ok(run.end, `${after} waits for ${run.unfinished()}`);
+  for (const word of after.split(" ").filter((word) => decided[word])) assert.deepEqual(run.seen[word], decided[word], after);
+}
+
+const [seeds = 60, first = 1] = process.argv.slice(2).map(Number);
+let added = 0;
+for (let seed = first; seed < first + seeds; seed++) {
+  added += await checkInsertions(seed).catch((cause) => Promise.reject(new Error(`seed ${seed} failed`, { cause })));
+}
+assert.ok(added >= seeds - 10, `only ${added} steps were added to finished history`);

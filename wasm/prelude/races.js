@@ -1,0 +1,89 @@
+// Follows what a workflow's function does with the promises of `flow`, to tell which of them have lost a race.
+//
+// They stay native promises, because a subclass would take more turns to await and could change the winner of a race.
+
+const then = Promise.prototype.then;
+const USES = Symbol("uses");
+/** Whether this module is using a promise, and not the function. */
+let isOwnUse = false;
+
+/** What the function has done with one promise. */
+export class Uses {
+  isAwaited = false;
+  /** @type {{ isOver: boolean }[]} */
+  races = [];
+  /** The promises that `then`, `catch` and `finally` have made of it. @type {Uses[]} */
+  derived = [];
+
+  /** @returns {boolean} */
+  hasRaced() {
+    return this.races.length > 0 || this.derived.some((uses) => uses.hasRaced());
+  }
+
+  /** @returns {boolean} False if the promise was used only in races that are over. A further use makes it true again. */
+  isWanted() {
+    if (this.isAwaited || this.races.length + this.derived.length === 0) return true;
+    return this.races.some((race) => !race.isOver) || this.derived.some((uses) => uses.isWanted());
+  }
+}
+
+/** @template T @param {() => T} use */
+function unnoticed(use) {
+  const before = isOwnUse;
+  isOwnUse = true;
+  try {
+    return use();
+  } finally {
+    isOwnUse = before;
+  }
+}
+
+/** @type {ThisType<any>} */
+const followed = {
+  __proto__: Promise.prototype,
+  // This is the only property that `await` reads.
+  get constructor() {
+    if (!isOwnUse && this[USES]) this[USES].isAwaited = true;
+    return Promise;
+  },
+  /** @param {any[]} handlers */
+  then(...handlers) {
+    return derive(this, then, handlers);
+  },
+  /** @param {any[]} handlers */
+  finally(...handlers) {
+    return derive(this, Promise.prototype.finally, handlers);
+  },
+};
+
+/** @param {any} promise @param {Function} method @param {unknown[]} handlers */
+function derive(promise, method, handlers) {
+  const derived = unnoticed(() => method.apply(promise, handlers));
+  if (!isOwnUse) promise[USES].derived.push(follow(derived));
+  return derived;
+}
+
+/** Begins to record the uses of a promise. @param {Promise<unknown>} promise */
+export function follow(promise) {
+  const uses = new Uses();
+  Object.defineProperty(Object.setPrototypeOf(promise, followed), USES, { value: uses });
+  return uses;
+}
+
+/** Makes `Promise.race` and `Promise.any` record their races. Returns a function that undoes this. */
+export function followRaces() {
+  const real = { race: Promise.race, any: Promise.any };
+  /** @param {Function} method @returns {(this: unknown, promises: any) => unknown} */
+  const recording = (method) =>
+    function (promises) {
+      if (!promises?.[Symbol.iterator]) return method.call(this, promises);
+      const [all, race] = [[...promises], { isOver: false }];
+      for (const promise of all) promise?.[USES]?.races.push(race);
+      const result = unnoticed(() => method.call(this, all));
+      const end = () => void (race.isOver = true);
+      then.call(result, end, end);
+      return result;
+    };
+  Object.assign(Promise, { race: recording(real.race), any: recording(real.any) });
+  return () => void Object.assign(Promise, real);
+}
