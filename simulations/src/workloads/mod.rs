@@ -30,6 +30,8 @@ mod queue;
 mod registers;
 #[cfg(test)]
 mod relay;
+#[cfg(test)]
+mod renames;
 mod searches;
 mod sign_ins;
 mod tables;

@@ -60,9 +60,18 @@ fn workflows_end_and_their_steps_take_effect_once() {
 
 #[test]
 fn deletions_are_whole_under_concurrent_writes_and_lost_leaders() {
-    // The workload lowers the limits of `db` for its thread, which no other test may share.
-    let seeds = std::thread::spawn(|| {
-        let workloads = [crate::workload::Workload::new("deletions", super::deletions::run).within_ms(120_000)];
+    run_with_low_limits(|| crate::workload::Workload::new("deletions", super::deletions::run));
+}
+
+#[test]
+fn renames_fail_no_call_and_lose_no_write_when_nodes_are_lost() {
+    run_with_low_limits(|| crate::workload::Workload::new("renames", super::renames::run));
+}
+
+/// Runs a workload that lowers the limits of `db` for its thread, which no other test may share.
+fn run_with_low_limits(workload: fn() -> crate::workload::Workload) {
+    let seeds = std::thread::spawn(move || {
+        let workloads = [workload().within_ms(120_000)];
         for seed in 0..if cfg!(feature = "long-tests") { 12 } else { 2 } {
             if let Err(why) = run_with(Plan::of(seed), Trace::default(), &super::apps().0, &workloads) {
                 panic!("seed {seed}: {why}");

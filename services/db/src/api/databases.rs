@@ -37,7 +37,9 @@ api_types! {
         /// The tables, by name. Each can have a `schema` (JSON Schema 2020-12), `rules` (`read`, `create`, `update`,
         /// `delete`), `fields` (`fixed`, `server`, `creator`, `created_at`, `updated_at` or a rule), `indexes` (each
         /// with `fields` and `unique`), `references` (such as `"team": "teams cascade"`, or with `restrict` or
-        /// `unset`), `search` (a list of fields) and a `topic` for its changes.
+        /// `unset`), `search` (a list of fields) and a `topic` for its changes. `renamed` (such as
+        /// `{"old": "new"}`), `backfill` (values for the records that lack them) and `dropped` (a list of fields)
+        /// change all its records at once.
         #[schemars(transform = SCHEMA.on())]
         pub tables: JsonObject,
         /// Whether names, types and keywords that do not fit the schema are refused, here and in every query. Otherwise

@@ -80,7 +80,7 @@ api_types! {
         /// The version of the table's last change.
         pub version: i64,
         /// A digest that identifies the table. For an end user it also covers the read rule and the values of the
-        /// rule's lookups.
+        /// rule's lookups. What follows a dot covers the backfilled and dropped fields in the query and the rule.
         pub digest: String,
         /// A digest that changes with the related records and the time that the query and the rule depend on. It is
         /// empty if they depend on neither.

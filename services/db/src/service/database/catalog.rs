@@ -1,7 +1,7 @@
 //! Stores the schema of a database, and brings its tables in line with it.
 
 use super::schema::{Schema, Source, TableSchema, bad};
-use super::{deletion, marks, misfits, review};
+use super::{alteration, deletion, marks, misfits, review};
 use crate::api::{inner::*, *};
 use crate::service::index::{FieldIndex, State, replacement};
 use crate::service::table::head::TableState;
@@ -132,7 +132,11 @@ pub fn set_schema(tx: &mut Tx, req: SetSchemaRequest) -> Result<SetSchemaRespons
     let old = stored(tx)?;
     let earlier = old.iter().flat_map(|old| old.names());
     let left_out = earlier.filter(|name| !tables.contains_key(*name)).map(String::from).collect();
-    replace(tx, old.as_deref(), Source { lookups: req.lookups.0, tables, left_out, strict: req.strict })
+    replace(
+        tx,
+        old.as_deref(),
+        Source { lookups: req.lookups.0, tables, left_out, strict: req.strict, ..Default::default() },
+    )
 }
 
 pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaResponse> {
@@ -149,11 +153,12 @@ pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaRespons
 /// Makes `source` the schema. If the schema is unchanged, this only restarts the builds of failed indexes, and the
 /// checks of tables whose records have been repaired.
 pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetSchemaResponse> {
-    let text = serde_json::to_string(&source).map_err(|why| bad("tables", why))?;
-    if text.len() > SCHEMA_BYTES_MAX {
+    if serde_json::to_string(&source).map_err(|why| bad("tables", why))?.len() > SCHEMA_BYTES_MAX {
         return Err(bad("tables", format!("a schema has at most {SCHEMA_BYTES_MAX} bytes")));
     }
-    let schema = Schema::parse(source)?;
+    let mut schema = Schema::parse(source)?;
+    alteration::retire_names(old, &mut schema)?;
+    let text = serde_json::to_string(&schema.source).map_err(|why| bad("tables", why))?;
     let changed = old.is_none_or(|old| old.source != schema.source);
     if changed {
         schema.compile()?;
@@ -164,6 +169,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
     }
     let (mut ready, mut warnings) = (true, [review::check(tx, old, &schema)?, schema.warnings.clone()].concat());
     for table in schema.tables.values() {
+        let is_upgraded = changed && alteration::apply(tx, old, &schema, table)?;
         let mut section = tx.section(&table.name);
         for index in Part::load(&section)?.indexes {
             if let State::Failed(why) = index.state
@@ -181,7 +187,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
                 table.name, table.topic
             ));
         }
-        align(&mut section, before, table)?;
+        align(&mut section, before, table, is_upgraded)?;
         ready &= is_ready(&section)?;
         // This does not affect `ready`, because a caller may repeat the call until that is true.
         misfits::recount(&mut section, table)?;
@@ -190,7 +196,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
 }
 
 /// Updates a table's stored rules, indexes and other state to match its definition in the schema.
-fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema) -> Result<()> {
+fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, is_upgraded: bool) -> Result<()> {
     if tx.get(&INCARNATION)?.is_none() {
         let incarnation = tx.random();
         tx.put(&INCARNATION, &incarnation)?;
@@ -201,8 +207,9 @@ fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema) -> Result<
         tx.put(&RULES, &StoredRules { rules: table.rules.clone(), read_since: 0 })?;
     }
     let mut state = TableState::load(tx)?;
-    let before = old.map_or(&[][..], |old| &old.indexes[..]);
-    replacement::reconcile(tx, &mut state.own.indexes, before, &table.indexes, &mut state.head.indexes_made)?;
+    let before = old.iter().flat_map(|old| &old.indexes);
+    let before: Vec<_> = before.map(|(name, unique)| (table.declared.keys(name), *unique)).collect();
+    replacement::reconcile(tx, &mut state.own.indexes, &before, &table.indexes, &mut state.head.indexes_made)?;
     if let Some(outdated) = state.own.search_index().filter(|index| index.field != table.search) {
         state.own.drop_index(tx, outdated.number)?;
     }
@@ -215,7 +222,7 @@ fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema) -> Result<
         }
         state.own.indexes.push(search);
     }
-    if old.is_none_or(|old| old.json_schema != table.json_schema || old.references != table.references) {
+    if is_upgraded || old.is_none_or(|old| old.json_schema != table.json_schema || old.references != table.references) {
         misfits::start(tx, table, &state)?;
     }
     state.save(tx).map(|_| ())

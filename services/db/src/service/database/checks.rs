@@ -22,7 +22,7 @@ pub fn run(tx: &Tx, schema: &Schema, reader: Option<&Reader>, checks: &[Check], 
             let table = catalog::existing(tx, schema, &check.table)?;
             let bindings = Bindings::default().params(check.params.clone()).reader(reader.cloned());
             visibility.need_rule(tx, &table)?;
-            let request = request(check)?;
+            let request = schema.declared(&table).request(request(check)?);
             let asked = conditions::of_read(tx, &table, &request, &bindings, &mut visibility)?;
             if holds(&tx.read_section(&table), check, request, &asked, budget)? {
                 return Ok(());

@@ -67,7 +67,7 @@ impl Deletion {
 pub fn check_schema(tx: &Tx, old: &Schema, new: &Schema) -> Result<()> {
     let changes = |it: &Deletion| matches!((it.condition(old), it.condition(new)), (Ok(old), Ok(new)) if old != new);
     if all(tx)?.iter().any(|deletion| !deletion.status.done && changes(deletion)) {
-        return Err(TABLE_IN_USE.because("the query of a deletion follows a reference that would change: wait for it"));
+        return Err(TABLE_IN_USE.because("the query of a deletion uses a field that would change: wait for it"));
     }
     Ok(())
 }
@@ -82,6 +82,10 @@ fn all(rows: &impl Read) -> Result<Vec<Deletion>> {
         }
     }
     Ok(all)
+}
+
+pub fn running_queries(rows: &impl Read) -> Result<Vec<String>> {
+    Ok(all(rows)?.into_iter().filter(|deletion| !deletion.status.done).map(|deletion| deletion.query).collect())
 }
 
 pub fn statuses(rows: &impl Read) -> Result<Vec<DeletionStatus>> {

@@ -45,14 +45,18 @@ impl Events {
         let mut message: Map<String, Value> = texts.into_iter().map(|(key, text)| (key.into(), text.into())).collect();
         message.insert("version".into(), version.into());
         message.insert("user".into(), self.user.as_str().into());
-        let bytes: usize = new.into_iter().chain(old).map(|record| record.json.len()).sum();
+        let size = |record: &Record| match table.declared.renamed.is_empty() {
+            true => Ok(record.json.len()),
+            false => record.document().map(|document| table.declared.shown(document, &[]).to_string().len()),
+        };
+        let bytes = new.into_iter().chain(old).map(size).sum::<Result<usize>>()?;
         if bytes > EVENT_BYTES_MAX || self.bytes + bytes > COMMIT_BYTES_MAX {
             message.insert("truncated".into(), true.into());
         } else {
             self.bytes += bytes;
             for (key, record) in [("record", new), ("old", old)] {
                 if let Some(record) = record {
-                    message.insert(key.into(), record.document()?.shown(&[]));
+                    message.insert(key.into(), table.declared.shown(record.document()?, &[]));
                 }
             }
         }

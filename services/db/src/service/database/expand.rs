@@ -1,5 +1,6 @@
 //! `expand`, which adds related records to those of a page, under each table's read rule.
 
+use super::declared::Declared;
 use super::permissions::Visibility;
 use super::resolver::{DEPTH_MAX, suggest_link};
 use crate::api::{inner::*, *};
@@ -25,6 +26,8 @@ pub struct Expansion {
     name: String,
     link: Link,
     is_backwards: bool,
+    /// The declarations of the table that the link leads to.
+    declared: Declared,
     nested: Vec<Expansion>,
 }
 
@@ -36,7 +39,7 @@ pub fn resolve(view: &View, table: &str, bindings: &Bindings, seen: &mut Visibil
         let (mut rest, mut from, mut level, mut depth) = (&names[..], table, &mut all, 0);
         while let Some(first) = rest.first() {
             let back = rest.get(1).and_then(|field| schema.referrer(from, first, field));
-            let forward = schema.tables.get(from).and_then(|from| from.references.get(*first));
+            let forward = schema.tables.get(from).and_then(|from| from.reference(first));
             let Some((to, reference)) = back.or(forward.map(|to| (&*to.table, to))) else {
                 let name = rest.join(".");
                 let advice = if bindings.reader.is_some() { String::new() } else { suggest_link(schema, from, &name) };
@@ -53,7 +56,8 @@ pub fn resolve(view: &View, table: &str, bindings: &Bindings, seen: &mut Visibil
             if at == level.len() {
                 let rule = seen.rule(view, to)?.unwrap_or_else(|| Arc::new(NEVER));
                 let link = Link { table: to.into(), path: reference.path.clone(), rule };
-                level.push(Expansion { name, link, is_backwards: back.is_some(), nested: vec![] });
+                let declared = schema.declared(to).clone();
+                level.push(Expansion { name, link, declared, is_backwards: back.is_some(), nested: vec![] });
             }
             level = &mut level[at].nested;
             (rest, from, depth) = (others, to, depth + 1);
@@ -86,7 +90,7 @@ fn explained(error: Error) -> Error {
 
 fn related(relations: &Relations, expansions: &[Expansion], document: &Document) -> Result<Value> {
     let (mut all, mut truncated) = (Map::new(), vec![]);
-    for Expansion { name, link, is_backwards, nested } in expansions {
+    for expansion @ Expansion { name, link, is_backwards, .. } in expansions {
         let (section, part) = relations.table(&link.table)?;
         if *is_backwards {
             let query = link.visible(find::equals(&link.path, document.id.clone()));
@@ -95,16 +99,17 @@ fn related(relations: &Relations, expansions: &[Expansion], document: &Document)
             let found = merge::here(&section, &part, StepRequest::default(), wanted, CHILDREN_MAX, &mut left)?;
             relations.spend(before.rows - left.rows, before.bytes - left.bytes)?;
             truncated.extend(found.beyond.map(|_| name.as_str()));
-            let child =
-                |hit: Hit| shown(relations, nested, Document { id: hit.id.into(), data: stored::object(&hit.json)? });
+            let child = |hit: Hit| {
+                shown(relations, expansion, Document { id: hit.id.into(), data: stored::object(&hit.json)? })
+            };
             all.insert(name.clone(), found.hits.into_values().map(child).collect::<Result<Value>>()?);
-        } else if let Some(Value::String(id)) = document.data.get(name)
+        } else if let Some(Value::String(id)) = document.value(&link.path).as_deref()
             && let Some(record) = part::record(&section, id)?
         {
             relations.spend(1, record.json.len())?;
             let parent = record.document()?;
             if relations.matches(&link.rule, &parent)? {
-                all.insert(name.clone(), shown(relations, nested, parent)?);
+                all.insert(name.clone(), shown(relations, expansion, parent)?);
             }
         }
     }
@@ -114,9 +119,11 @@ fn related(relations: &Relations, expansions: &[Expansion], document: &Document)
     Ok(all.into())
 }
 
-fn shown(relations: &Relations, expansions: &[Expansion], document: Document) -> Result<Value> {
-    let related = (!expansions.is_empty()).then(|| related(relations, expansions, &document)).transpose()?;
-    let mut shown = document.shown(&[]);
+fn shown(relations: &Relations, Expansion { declared, nested, .. }: &Expansion, document: Document) -> Result<Value> {
+    let related = (!nested.is_empty()).then(|| related(relations, nested, &document)).transpose()?;
+    let copies = declared.renamed.values().filter_map(|name| document.data.get(name));
+    relations.spend(0, copies.map(|value| value.to_string().len()).sum())?;
+    let mut shown = declared.shown(document, &[]);
     if let Some(related) = related {
         shown["_expand"] = related;
     }

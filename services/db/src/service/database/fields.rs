@@ -52,6 +52,7 @@ pub fn check_operators(write: &TableWrite) -> Result<()> {
 pub fn defaults(table: &TableSchema) -> Data {
     let mut data = Data::new();
     table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::All));
+    table.declared.fill(&mut data);
     data
 }
 
@@ -72,8 +73,9 @@ pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) ->
     let mut data = old.map(|old| completed(table, old)).unwrap_or_default();
     data.retain(|name, _| !write.unset.contains(name));
     data.extend(write.record.0.clone());
-    if let (None, Some(schema)) = (old, &table.json_schema) {
-        fill_defaults(schema, &mut data, Defaults::All);
+    if old.is_none() {
+        table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::All));
+        table.declared.fill(&mut data);
     }
     for (name, by) in &write.increment.0 {
         let sum = sum(data.get(name).unwrap_or(&Value::Null), by);

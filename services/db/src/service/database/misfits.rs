@@ -1,14 +1,17 @@
-//! Finds the stored records that do not fit a table's schema or references. They are reported, and never changed.
+//! Finds the stored records that do not fit a table's schema or references. They are reported, and never repaired.
+//! The same pass stores the records that have been [upgraded](upgrades).
 
 use super::schema::TableSchema;
-use super::{catalog, references};
+use super::{alteration, catalog, references};
 use crate::api::{inner::*, *};
 use crate::service::index::BUILD_PAUSE;
 use crate::service::record::stored::{self, RECORDS, Record, place};
+use crate::service::record::upgrades::{self, Upgrade};
 use crate::service::table::head::TableState;
 use crate::service::table::part;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
+use std::time::Duration;
 
 /// The state of the check that began when the table's definition last changed.
 pub static PROGRESS: Row<Progress> = Row::new("checked");
@@ -18,6 +21,8 @@ const TIMER: &str = "check";
 const BATCH_ROWS: Limit<usize> = Limit { normal: 500, in_tests: 5 };
 const BATCH_BYTES: usize = 1 << 20;
 const MISFITS_KEPT: usize = 20;
+/// How often a check looks whether the restore for which it waits has finished.
+const RESTORE_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Default, Serialize, Deserialize)]
 pub struct Progress {
@@ -33,7 +38,8 @@ pub struct Progress {
 
 /// Begins to check the records of the table in this section.
 pub fn start(tx: &mut Tx, table: &TableSchema, state: &TableState) -> Result<()> {
-    if state.head.count == 0 || (table.json_schema.is_none() && table.references.is_empty()) {
+    let is_rewritten = upgrades::of(tx)?.iter().all(Upgrade::is_finished);
+    if state.head.count == 0 || (table.json_schema.is_none() && table.references.is_empty() && is_rewritten) {
         return forget(tx);
     }
     tx.put(&PROGRESS, &Progress { until: state.head.version, unchecked: state.head.count, ..Default::default() })?;
@@ -66,8 +72,7 @@ fn check_later(tx: &mut Tx) -> Result<()> {
 
 /// Returns the next records of the table in this section, in the order of their creation.
 pub fn batch(rows: &impl Read, after: i64) -> Result<Vec<Record>> {
-    let rows = rows.scan(&RECORDS).after(&place(after)).within(BATCH_BYTES).take(BATCH_ROWS.get())?;
-    Ok(rows.into_iter().map(|(_, record)| record).collect())
+    stored::batch(rows, after, BATCH_ROWS.get(), BATCH_BYTES)
 }
 
 /// Returns the `created` version of the batch's last record, if more records follow it.
@@ -90,7 +95,13 @@ fn misfits(rows: &impl Read, table: &TableSchema, records: &[Record]) -> Result<
 }
 
 pub fn check_records(tx: &mut Tx, req: CheckRecordsRequest) -> Result<Done> {
-    let (schema, name) = (catalog::stored(tx)?, req.table.split_once('/').unwrap_or_default().1);
+    let name = req.table.split_once('/').unwrap_or_default().1;
+    // The pass would skip the records that have not arrived yet.
+    if tx.get(&catalog::RESTORE)?.is_some() {
+        let due = tx.now().plus(RESTORE_PAUSE);
+        return tx.section(name).set_timer(TIMER, due, req.clone()).map(|()| Done {});
+    }
+    let schema = catalog::stored(tx)?;
     let mut section = tx.section(name);
     let (Some(table), Some(mut progress)) =
         (schema.as_ref().and_then(|it| it.tables.get(name)), section.get(&PROGRESS)?)
@@ -102,7 +113,9 @@ pub fn check_records(tx: &mut Tx, req: CheckRecordsRequest) -> Result<Done> {
     progress.misfit_count += found.len() as i64;
     progress.misfits.extend(found);
     progress.misfits.truncate(MISFITS_KEPT);
-    match continues(&section, &records)?.filter(|last| *last < progress.until) {
+    let next = continues(&section, &records)?.filter(|last| *last < progress.until);
+    alteration::rewrite(&mut section, &records, next.is_none())?;
+    match next {
         Some(last) => {
             (progress.after, progress.unchecked) = (last, (progress.unchecked - records.len() as i64).max(1));
             check_later(&mut section)?;

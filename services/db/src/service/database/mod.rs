@@ -9,6 +9,7 @@
 //! | [`schema`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
 //! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
 //! | [`catalog`] | Stores the schema, and brings the tables in line with it. |
+//! | [`declared`], [`old_names`], [`alteration`] | Rename, backfill and drop fields. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
 //! | [`transaction`] | Decides and makes writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
 //! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
@@ -19,10 +20,12 @@
 
 pub mod address_use;
 pub mod admin;
+mod alteration;
 mod cascade;
 pub mod catalog;
 pub mod checks;
 pub mod conditions;
+pub mod declared;
 pub mod deletion;
 pub mod events;
 mod examples;
@@ -31,6 +34,7 @@ pub mod fields;
 mod marks;
 pub mod misfits;
 mod names;
+mod old_names;
 pub mod permissions;
 pub mod reads;
 pub mod references;
@@ -83,6 +87,7 @@ pub fn register(service: Service) -> Service {
         .row(&catalog::RESTORE)
         .row(&catalog::INCARNATION)
         .row(&misfits::PROGRESS)
+        .row(&super::record::upgrades::UPGRADES)
         .table(&deletion::DELETIONS)
         .row(&marks::CASCADES)
         .table(&marks::MARKS)
@@ -122,7 +127,15 @@ pub fn register(service: Service) -> Service {
         .refuses::<DescribeDatabaseRequest>(MISSING)
         .refuses::<ExportDatabaseRequest>(&[BAD_CURSOR, NO_DATABASE, RESTORING])
         .refuses::<ValidateRecordsRequest>(&[BAD_CURSOR, BAD_TABLE, NO_DATABASE, NO_TABLE, RESTORING])
-        .refuses::<TryRuleRequest>(&[BAD_RULE, BAD_TABLE, NO_DATABASE, NO_TABLE, RESTORING, TRANSACTION_TOO_LARGE])
+        .refuses::<TryRuleRequest>(&[
+            BAD_RULE,
+            BAD_RECORD,
+            BAD_TABLE,
+            NO_DATABASE,
+            NO_TABLE,
+            RESTORING,
+            TRANSACTION_TOO_LARGE,
+        ])
         .refuses::<DeleteWhereRequest>(&[
             BAD_QUERY,
             BAD_TABLE,

@@ -20,7 +20,7 @@ pub fn shape_of(table: &TableSchema) -> Shape<'_> {
     Shape(table.json_schema.as_ref().unwrap_or(&Value::Null))
 }
 
-/// Looks up a canonical path. The entries of `fields` and `references` count as declarations.
+/// Looks up a canonical path. The entries of `fields`, `references` and `backfill` count as declarations.
 pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
     let (mut names, mut rest) = (vec![], Some(path));
     while let Some((name, more)) = rest.map(field::split_first) {
@@ -30,7 +30,8 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
     if path == "id" {
         return Named { types: TEXT, is_declared: true, problem: None };
     }
-    let others: Vec<&str> = table.fields.keys().chain(table.references.keys()).map(String::as_str).collect();
+    let others = table.fields.keys().chain(table.references.keys()).chain(table.declared.backfill.keys());
+    let others: Vec<&str> = others.map(String::as_str).collect();
     let mut named = in_json_schema(table, &names, &others);
     if names.len() == 1 && named.types == ANY && table.references.contains_key(&names[0]) {
         named.types = TEXT | NULL;

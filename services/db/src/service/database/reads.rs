@@ -3,6 +3,7 @@
 
 use super::catalog::{self, DATABASE, INCARNATION};
 use super::conditions::{self, Asked};
+use super::declared::mentions;
 use super::expand;
 use super::permissions::Visibility;
 use super::schema::Schema;
@@ -40,13 +41,29 @@ fn digest(parts: &[Vec<u8>], seen: &Visibility) -> String {
 }
 
 /// Returns [`Access::digest`]. `seen` must not have been used yet.
-fn access_digest(view: &View, table: &str, reader: Option<&Reader>, seen: &mut Visibility) -> Result<String> {
+fn access_digest(
+    view: &View,
+    table: &str,
+    query: &str,
+    reader: Option<&Reader>,
+    seen: &mut Visibility,
+) -> Result<String> {
     seen.need_rule(view, table)?;
+    let mut rule = "";
     let mut parts = vec![view.read_section(table).get_or_default(&INCARNATION)?.to_be_bytes().to_vec()];
     if let (Some(reader), Some(table)) = (reader, seen.schema.tables.get(table)) {
+        rule = &table.rules.read;
         parts.extend([&table.rules.read, &reader.user, &reader.email].map(|text| text.as_bytes().to_vec()));
     }
-    Ok(digest(&parts, seen))
+    // A backfill or a drop changes which records match, and leaves nothing in the change log.
+    let (declared, access) = (seen.schema.declared(table), digest(&parts, seen));
+    let is_tested = |name: &&String| declared.names(name).any(|name| mentions(query, name) || mentions(rule, name));
+    let filled: Vec<_> = declared.backfill.keys().filter(is_tested).collect();
+    let dropped: Vec<_> = declared.dropped.iter().filter(is_tested).collect();
+    if filled.is_empty() && dropped.is_empty() {
+        return Ok(access);
+    }
+    Ok(format!("{access}.{}", sdk::hex(&Sha256::digest(serde_json::json!([filled, dropped]).to_string())[..8])))
 }
 
 /// Returns [`Access::related`].
@@ -66,7 +83,7 @@ fn access_changed() -> Error {
 /// Resolves a read. Fails if the caller is a watcher whose access has changed.
 fn resolve(view: &View, table: &str, req: &StepRequest, bindings: &Bindings, seen: &mut Visibility) -> Result<Asked> {
     let Bindings { access, reader, .. } = bindings;
-    if !access.is_empty() && *access != access_digest(view, table, reader.as_ref(), seen)? {
+    if !access.is_empty() && *access != access_digest(view, table, &req.query, reader.as_ref(), seen)? {
         return Err(access_changed());
     }
     conditions::of_read(view, table, req, bindings, seen)
@@ -75,7 +92,7 @@ fn resolve(view: &View, table: &str, req: &StepRequest, bindings: &Bindings, see
 pub fn access(view: &View, AccessRequest { table, reader, query, params }: AccessRequest) -> Result<Access> {
     let (schema, table) = open(view, &table, reader.as_ref())?;
     let mut seen = Visibility::new(&schema, reader.as_ref());
-    let digest = access_digest(view, &table, reader.as_ref(), &mut seen)?;
+    let digest = access_digest(view, &table, &query, reader.as_ref(), &mut seen)?;
     let (req, bindings) = (StepRequest { query, ..Default::default() }, Bindings::default().params(params));
     let warnings = resolve(view, &table, &req, &bindings.reader(reader), &mut seen)?.warnings;
     let related = if seen.is_indirect() { related_digest(view, &seen)? } else { String::new() };
@@ -95,7 +112,11 @@ pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
         return Err(if view.is_active(Format::V6) { access_changed() } else { pending });
     }
     let rule = (*seen.need_rule(view, &table)?).clone();
-    feed::feed_of(&view.read_section(&table), req.after, &req.filter, query, rule)
+    let mut feed = feed::feed_of(&view.read_section(&table), req.after, &req.filter, query, rule)?;
+    for (change, effect) in feed.changes.iter().zip(&mut feed.effects) {
+        schema.declared(&table).show(&change.id, &mut effect.json, &[])?;
+    }
+    Ok(feed)
 }
 
 pub fn step(view: &View, step: StepRequest) -> Result<Stepped> {
@@ -112,6 +133,8 @@ pub fn checked_step(
 ) -> Result<CheckedStep> {
     let reader = bindings.reader.as_ref();
     let (schema, table) = open(view, &req.part, reader)?;
+    let (declared, fields) = (schema.declared(&table), req.fields.clone());
+    let req = declared.request(req);
     let mut seen = Visibility::new(&schema, reader);
     let Asked { query, derived, warnings } = resolve(view, &table, &req, &bindings, &mut seen)?;
     let expansions = expand::resolve(view, &table, &bindings, &mut seen)?;
@@ -122,6 +145,9 @@ pub fn checked_step(
     let state = TableState::load(&section)?;
     let mut stepped = step::execute(&section, &state.own, &req, (&query, &derived), &bindings.text)?;
     stepped.scan_rows = state.head.scan_rows;
+    if req.want > 0 && !declared.renamed.is_empty() {
+        declared.show_hits(&mut stepped.hits, &fields)?;
+    }
     if !expansions.is_empty() && !req.keys_only {
         expand::apply(&section, &expansions, &mut stepped.hits)?;
     }

@@ -45,6 +45,8 @@ pub struct Findings {
     /// A mistake that makes records match because they lack a field that they cannot have.
     pub matches_by_absence: Option<Error>,
     pub followed: Vec<Followed>,
+    /// In a new schema, the table and the name of each top-level field that is tested.
+    pub tested: Vec<(String, String)>,
     pub uses_time: bool,
     /// Whether a node that only knows format 5 would misread the paths.
     pub needs_format_6: bool,
@@ -121,7 +123,9 @@ impl<'a> Resolver<'a> {
     /// Checks a field in a place where references are not followed. `advice` says what to do instead.
     pub fn own_field(&mut self, table: &str, field: &str, advice: &str) {
         let scope = Scope { table: table.into(), ..Default::default() };
-        if self.forward(&scope, field::path_of(field)).is_some() {
+        if let Err(error) = self.current(&scope, field) {
+            self.findings.problems.push(error);
+        } else if self.forward(&scope, field::path_of(field)).is_some() {
             self.report(&format!("{field} is a field of another record. {advice}"));
         } else {
             self.check(&scope, field, false);
@@ -154,11 +158,28 @@ impl<'a> Resolver<'a> {
         }
     }
 
+    /// Returns a canonical field with the current form of its first name.
+    fn current(&mut self, scope: &Scope, field: &str) -> Result<String> {
+        if !scope.array.is_empty() {
+            return Ok(field.into());
+        }
+        let (declared, is_new) = (self.schema.declared(&scope.table), matches!(self.author, Author::NewSchema));
+        let field = declared.field(field);
+        let name = field::split_first(field::path_of(&field)).0;
+        if let Some(why) = declared.objection(&name)
+            && (is_new || (!scope.is_closed && declared.retired.contains_key(&*name)))
+        {
+            return Err(self.error(&why));
+        }
+        self.findings.tested.extend(is_new.then(|| (scope.table.clone(), name.to_string())));
+        Ok(field)
+    }
+
     /// If a path goes through a reference, returns the reference and the rest of the path.
     fn forward<'p>(&self, scope: &Scope, path: &'p str) -> Option<(&'a Reference, &'p str)> {
         let (name, rest) = field::split_first(path);
         let rest = rest.filter(|_| scope.array.is_empty())?;
-        Some((self.schema.tables.get(&scope.table)?.references.get(&*name)?, rest))
+        Some((self.schema.tables.get(&scope.table)?.reference(&name)?, rest))
     }
 
     /// If a path names the records that refer back, returns their table and its reference.
@@ -188,6 +209,7 @@ impl<'a> Resolver<'a> {
 
     fn comparison(&mut self, scope: &Scope, comparison: Comparison) -> Result<Query> {
         let Comparison { field, mut test, is_strict } = comparison;
+        let field = self.current(scope, &field)?;
         if let Some((reference, rest)) = self.forward(scope, field::path_of(&field)) {
             let ((link, scope), field) = (self.follow(scope, reference, None)?, field::with_path(&field, rest));
             let inner = self.comparison(&scope, Comparison { field, test, is_strict })?;
@@ -221,6 +243,7 @@ impl<'a> Resolver<'a> {
             scope.counts_absence |= scope.is_negated;
             return Ok(Related::Children(link, self.condition(&scope, inner)?).into_query());
         }
+        let path = &self.current(scope, path)?;
         if let Some((reference, rest)) = self.forward(scope, path) {
             let (link, scope) = self.follow(scope, reference, None)?;
             return Ok(Related::Parent(link, self.any(&scope, rest, inner)?).into_query());
@@ -248,6 +271,7 @@ impl<'a> Resolver<'a> {
     }
 
     fn field(&mut self, scope: &Scope, field: &str) -> Result<(Operand, Named)> {
+        let field = &self.current(scope, field)?;
         let Some((reference, rest)) = self.forward(scope, field::path_of(field)) else {
             return Ok((Operand::Field(field.into()), self.check(scope, field, false)));
         };
@@ -318,7 +342,15 @@ impl<'a> Resolver<'a> {
         let Some(table) = self.schema.tables.get(&scope.table).filter(|_| is_checked) else {
             return Named { types: ANY, is_declared: true, problem: None };
         };
-        let named = names::look_up(self.schema, table, &format!("{}{}", scope.array, field::path_of(field)));
+        let path = format!("{}{}", scope.array, field::path_of(field));
+        // Old code may go on asking for a dropped field, but must not delete every record because none has it.
+        if let Some(why) = table.declared.objection(&field::split_first(&path).0) {
+            if matches_if_absent || scope.counts_absence {
+                self.findings.matches_by_absence = Some(self.error(&why));
+            }
+            return Named { types: ANY, is_declared: true, problem: None };
+        }
+        let named = names::look_up(self.schema, table, &path);
         if let Some((problem, advice)) = &named.problem {
             let advice = if matches!(self.author, Author::EndUser(_)) { "" } else { advice.as_str() };
             let why = format!("{problem}{advice}");

@@ -73,6 +73,12 @@ pub fn check_unread(schema: &Schema, table: &str) -> Result<()> {
     }
 }
 
+/// Returns the top-level fields of `table` that rules and lookups test.
+pub fn tested_names(schema: &Schema, table: &str) -> Vec<String> {
+    let all = conditions(schema).unwrap_or_default().into_iter().flat_map(|one| one.findings.tested);
+    all.filter(|(of, _)| of == table).map(|(_, name)| name).collect()
+}
+
 fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
     let (user, mut all) = (User::default(), vec![]);
     let new_resolver = || Resolver::new(schema, Time::default(), Author::NewSchema);

@@ -86,10 +86,11 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     catalog::replace(tx, Some(&old), source).map(|_| DropTableResponse {})
 }
 
-pub fn add_index(tx: &mut Tx, req: AddIndexRequest) -> Result<CreateIndexResponse> {
+pub fn add_index(tx: &mut Tx, mut req: AddIndexRequest) -> Result<CreateIndexResponse> {
     let schema = catalog::load(tx)?;
     let table = catalog::defined(tx, &schema, &req.table)?;
     let mut listed = catalog::listed_indexes(&schema, table);
+    req.field = table.declared.keys(&req.field);
     match table.indexes[..listed.len()].iter().find(|(name, _)| *name == req.field) {
         Some((_, unique)) if *unique == req.unique => {}
         Some(_) => return Err(ALREADY_EXISTS.because(format!("field {} has another index already", req.field))),
@@ -105,7 +106,7 @@ pub fn end_index(tx: &mut Tx, req: EndIndexRequest) -> Result<Done> {
     let schema = catalog::load(tx)?;
     let table = catalog::defined(tx, &schema, &req.table)?;
     let mut listed = catalog::listed_indexes(&schema, table);
-    match table.indexes.iter().position(|(name, _)| *name == req.field) {
+    match table.indexes.iter().position(|(name, _)| *name == table.declared.keys(&req.field)) {
         Some(at) if at < listed.len() => listed.remove(at),
         Some(_) => return Err(TABLE_IN_USE.because(format!("a reference or a lookup needs the index {}", req.field))),
         None => return Err(NOT_FOUND.because(format!("field {} has no index", req.field))),

@@ -1,5 +1,7 @@
 //! The schema of a database: the form in which it is written and stored, and the checked form that calls use.
 
+use super::declared::Declared;
+use super::shape::Shape;
 use super::validator::{Measure, Validator};
 use crate::api::{inner::*, *};
 use crate::service::index::{definition, postings};
@@ -8,6 +10,7 @@ use crate::service::query::rule::{self, User};
 use crate::service::record::field;
 use crate::service::table::kind::is_name;
 use sdk::prelude::*;
+use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,6 +36,9 @@ pub struct Source {
     /// Whether mistaken paths are refused. Only format 6 has this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub strict: bool,
+    /// [`Declared::retired`], by table. Only format 6 has this.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub retired: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -45,6 +51,13 @@ struct Definition {
     references: BTreeMap<String, String>,
     search: Vec<String>,
     topic: String,
+    // [`Declared`] reads these.
+    #[serde(rename = "renamed")]
+    _renamed: IgnoredAny,
+    #[serde(rename = "backfill")]
+    _backfill: IgnoredAny,
+    #[serde(rename = "dropped")]
+    _dropped: IgnoredAny,
 }
 
 #[derive(Default, Deserialize)]
@@ -68,6 +81,8 @@ pub struct Schema {
     pub lookups: BTreeMap<String, Lookup>,
     pub tables: BTreeMap<String, TableSchema>,
     pub warnings: Vec<String>,
+    /// The declarations of a table that is left out.
+    nothing_declared: Declared,
 }
 
 #[derive(Default)]
@@ -85,6 +100,7 @@ pub struct TableSchema {
     /// The name of the search index, or empty.
     pub search: String,
     pub topic: String,
+    pub declared: Declared,
 }
 
 /// Who sets a field.
@@ -124,7 +140,13 @@ impl Schema {
         if source.lookups.len() > LOOKUPS_MAX {
             return Err(bad("lookups", format!("a database has at most {LOOKUPS_MAX} lookups")));
         }
-        let mut parser = Parser { source: &source, warnings: vec![], patterns: BTreeSet::new() };
+        let mut declared = BTreeMap::new();
+        for (name, definition) in &source.tables {
+            let retired = source.retired.get(name).cloned().unwrap_or_default();
+            declared
+                .insert(name.clone(), Declared { retired, ..Declared::parse(&format!("tables.{name}"), definition)? });
+        }
+        let mut parser = Parser { source: &source, declared, warnings: vec![], patterns: BTreeSet::new() };
         let (mut lookups, mut tables) = (BTreeMap::new(), BTreeMap::new());
         for (name, text) in &source.lookups {
             lookups.insert(name.clone(), parser.lookup(name, text)?);
@@ -135,7 +157,11 @@ impl Schema {
         let left_out = |name| format!("tables.{name}: is left out of the schema, but keeps its records until dropped");
         let mut warnings = parser.warnings;
         warnings.extend(source.left_out.iter().map(left_out));
-        Ok(Schema { source, lookups, tables, warnings })
+        Ok(Schema { source, lookups, tables, warnings, nothing_declared: Declared::default() })
+    }
+
+    pub fn declared(&self, table: &str) -> &Declared {
+        self.tables.get(table).map_or(&self.nothing_declared, |table| &table.declared)
     }
 
     /// Compiles every JSON Schema, to find those that are invalid.
@@ -160,7 +186,7 @@ impl Schema {
     /// Returns the normalised name of the table `child` and its reference `field`, if that refers to `table`.
     pub fn referrer(&self, table: &str, child: &str, field: &str) -> Option<(&str, &Reference)> {
         let child = self.tables.get(&normalized(child))?;
-        child.references.get(field).filter(|to| to.table == table).map(|to| (&*child.name, to))
+        child.reference(field).filter(|to| to.table == table).map(|to| (&*child.name, to))
     }
 
     /// Fails if a lookup, or a reference of another table, names `table`.
@@ -176,6 +202,11 @@ impl Schema {
 }
 
 impl TableSchema {
+    /// Returns the reference in the field that has this current or old name.
+    pub fn reference(&self, name: &str) -> Option<&Reference> {
+        self.references.get(self.declared.current(name))
+    }
+
     fn validator(&self) -> Option<Result<&Validator, &String>> {
         let schema = self.json_schema.as_ref()?;
         Some(self.validator.get_or_init(|| Validator::new(schema)).as_ref())
@@ -232,7 +263,7 @@ fn is_required(schema: &Value, field: &str) -> bool {
 
 /// Returns the canonical form of the name of a top-level field. A nested path is refused, because only top-level fields
 /// can be protected.
-fn top_level(place: &str, name: &str) -> Result<String> {
+pub fn top_level(place: &str, name: &str) -> Result<String> {
     if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(['.', '`', '"']) || name == "id" {
         return Err(bad(place, "must be the plain name of a top-level field other than id"));
     }
@@ -241,6 +272,7 @@ fn top_level(place: &str, name: &str) -> Result<String> {
 
 struct Parser<'a> {
     source: &'a Source,
+    declared: BTreeMap<String, Declared>,
     warnings: Vec<String>,
     patterns: BTreeSet<String>,
 }
@@ -266,8 +298,10 @@ impl Parser<'_> {
         for (table, definition) in &self.source.tables {
             for (field, to) in definition["references"].as_object().into_iter().flatten() {
                 let to = to.as_str().and_then(|to| to.split_whitespace().next()).map(normalized);
-                lookup.links.extend((*table == own).then(|| field.clone()));
-                lookup.links.extend((to.as_ref() == Some(&own)).then(|| format!("{table}.{field}")));
+                for field in self.declared[table].names(field) {
+                    lookup.links.extend((*table == own).then(|| field.to_string()));
+                    lookup.links.extend((to.as_ref() == Some(&own)).then(|| format!("{table}.{field}")));
+                }
             }
         }
         Ok(lookup)
@@ -298,28 +332,42 @@ impl Parser<'_> {
         if !written.is_object() {
             return Err(bad(&place, "must be an object"));
         }
-        let Definition { schema, rules, fields, indexes, references, search, topic } =
+        let Definition { schema, rules, fields, indexes, references, search, topic, .. } =
             Definition::deserialize(written).map_err(|why| bad(&place, why))?;
         if topic.len() > NAME_BYTES_MAX {
             return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
         }
         let mut table = TableSchema { name: name.into(), json_schema: schema, topic, ..Default::default() };
         self.measure(&format!("{place}.schema"), table.json_schema.as_ref())?;
+        table.declared = self.declared[name].clone();
+        if let Some(schema) = &mut table.json_schema {
+            self.warn_of_unlisted(&place, &table.declared, schema);
+            table.declared.json_schema(&format!("{place}.schema"), &written["schema"], schema)?;
+        }
         table.rules = Rules::default()
             .read(self.rule(&format!("{place}.rules.read"), &rules.read)?)
             .create(self.rule(&format!("{place}.rules.create"), &rules.create)?)
             .update(self.rule(&format!("{place}.rules.update"), &rules.update)?)
             .delete(self.rule(&format!("{place}.rules.delete"), &rules.delete)?);
-        for (field, text) in fields {
+        for (field, text) in table.declared.by_current_name(&format!("{place}.fields"), fields)? {
             let setter = self.setter(&format!("{place}.fields.{field}"), &field, &text)?;
             table.fields.insert(field, setter);
         }
-        for (field, text) in references {
+        for (field, text) in table.declared.by_current_name(&format!("{place}.references"), references)? {
             let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
             table.references.insert(field, reference);
         }
         add_indexes(&mut table, &indexes, &search, lookups).map_err(|error| bad(&place, error.detail))?;
         Ok(table)
+    }
+
+    fn warn_of_unlisted(&mut self, place: &str, declared: &Declared, schema: &Value) {
+        let listed: Vec<&str> = Shape(schema).names(&[]).into_iter().map(|name| declared.current(name)).collect();
+        for name in declared.targets().into_iter().chain(declared.backfill.keys()) {
+            if !listed.is_empty() && !listed.contains(&name.as_str()) && !declared.dropped.contains(name) {
+                self.warnings.push(format!("{place}: records get the field {name}, which the JSON Schema lacks"));
+            }
+        }
     }
 
     fn measure(&mut self, place: &str, schema: Option<&Value>) -> Result<()> {
@@ -372,7 +420,7 @@ fn add_indexes(
     lookups: &BTreeMap<String, Lookup>,
 ) -> Result<()> {
     for index in listed {
-        let name = definition::name(&index.fields, index.unique)?;
+        let name = table.declared.keys(&definition::name(&index.fields, index.unique)?);
         if table.indexes.iter().any(|(known, _)| *known == name) {
             return Err(BAD_SCHEMA.because(format!("the index {name} is listed twice")));
         }
@@ -380,7 +428,7 @@ fn add_indexes(
     }
     for lookup in lookups.values() {
         if let Some(name) = lookup.index().filter(|_| normalized(&lookup.table) == table.name) {
-            table.need_index(name);
+            table.need_index(table.declared.keys(&name));
         }
     }
     for path in table.references.values().map(|reference| reference.path.clone()).collect::<Vec<_>>() {
@@ -390,7 +438,7 @@ fn add_indexes(
     }
     if !search.is_empty() {
         let fields = search.iter().map(|field| field::canonical_path(field)).collect::<Result<Vec<_>>>()?;
-        table.search = postings::name(&fields)?;
+        table.search = postings::name(&Vec::from_iter(fields.iter().map(|field| table.declared.field(field))))?;
     }
     if table.indexes.len() + usize::from(!search.is_empty()) > ALL_INDEXES_MAX {
         let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, counting those for references and lookups");

@@ -28,7 +28,7 @@ pub static OPENS_FILES: Row<()> = Row::new("opens_files");
 fn table_of_values<'a>(schema: &'a Schema, lookup: &Lookup) -> Option<&'a str> {
     let (mut table, mut rest) = (schema.tables.get(&normalized(&lookup.table))?, Some(field::path_of(&lookup.field)));
     while let Some((name, more)) = rest.filter(|path| *path != "id").map(field::split_first) {
-        (table, rest) = (schema.tables.get(&table.references.get(&*name)?.table)?, more);
+        (table, rest) = (schema.tables.get(&table.reference(&name)?.table)?, more);
     }
     Some(&table.name)
 }
@@ -100,7 +100,9 @@ pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record,
         if schema.source.lookups[name].as_str().is_some_and(|text| text.contains("$user"))
             && let Some(field) = lookup.index().and_then(|index| definition::paths(&index).into_iter().next())
         {
-            owners.extend(document.value(&field).and_then(|value| value.as_str().map(String::from)));
+            owners.extend(
+                document.value(&table.declared.field(&field)).and_then(|value| value.as_str().map(String::from)),
+            );
         }
     }
     if owners.is_empty() {

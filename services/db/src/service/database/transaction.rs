@@ -310,6 +310,10 @@ impl<'a> Transaction<'a> {
                 self.need(tx, table, &table.rules.read, id, old)?;
             }
         }
+        let is_closed = self.user.is_some() && rule.is_empty();
+        let mut readable = |old| Ok(self.allows(tx, table, &table.rules.read, id, old)?.then_some(old));
+        let write = table.declared.write(write, || old.as_ref().map_or(Ok(None), &mut readable));
+        let write = &*write.map_err(|error| if is_closed { not_allowed() } else { error })?;
         let requested = match fields::requested(table, old.as_ref(), write) {
             Err(_) if old.is_none() && self.user.is_some() => return Err(not_allowed()),
             requested => requested?,

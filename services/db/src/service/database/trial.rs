@@ -33,10 +33,12 @@ fn with_schema(view: &View, req: &TryRuleRequest) -> Result<TryRuleResponse> {
     resolver.at("rule", BAD_RULE).query(&table.name, permissions::parse(&schema, &req.rule, &user)?)?;
     let warnings = conditions::warnings(view, &schema, &resolver.findings)?;
     let judge = |record: &JsonObject| {
-        let mut data = record.0.clone();
+        let given = TableWrite::default().record(record.clone());
+        let write = table.declared.write(&given, || Ok(None))?;
+        let mut data = write.record.0.clone();
         if req.is_new {
-            data = fields::requested(table, None, &TableWrite::default().record(record.clone()))?;
-            fields::stamp(table, None, &record.0, &mut data, Some(&user), view.now());
+            data = fields::requested(table, None, &write)?;
+            fields::stamp(table, None, &write.record.0, &mut data, Some(&user), view.now());
         }
         permissions::allows(view, &schema, &user, (&table.name, &req.rule), &document(data), &mut budget)
     };

@@ -16,7 +16,7 @@
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition, instants};
 use crate::api::inner::BuildRequest;
 use crate::service::record::document::Document;
-use crate::service::record::stored::{self, RECORDS, place};
+use crate::service::record::stored::{self, place};
 use crate::service::record::{field, keys};
 use sdk::Format;
 use sdk::prelude::*;
@@ -108,11 +108,11 @@ pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
             continue;
         }
         let Some(last) = tx.get_at(&SCANNED, &index.number)?.filter(|last| *last != COMPLETE) else { continue };
-        let records = tx.scan(&RECORDS).after(&place(last)).within(BUILD_BYTES).take(BUILD_ROWS.get())?;
-        for (_, record) in &records {
+        let records = stored::batch(tx, last, BUILD_ROWS.get(), BUILD_BYTES)?;
+        for record in &records {
             add(tx, index, &record.document()?, record.created)?;
         }
-        tx.put_at(&SCANNED, &index.number, &records.last().map_or(COMPLETE, |(_, record)| record.created))?;
+        tx.put_at(&SCANNED, &index.number, &records.last().map_or(COMPLETE, |record| record.created))?;
         return scan_later(tx);
     }
     Ok(())

@@ -9,7 +9,7 @@
 use super::{BUILD_BYTES, BUILD_PAUSE, BUILD_ROWS, ENTRIES, FieldIndex, definition};
 use crate::api::inner::BuildRequest;
 use crate::service::record::document::Document;
-use crate::service::record::stored::{self, RECORDS, place};
+use crate::service::record::stored;
 use crate::service::record::{field, keys};
 use sdk::Format;
 use sdk::prelude::*;
@@ -67,8 +67,8 @@ pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
             continue;
         }
         let Some(last) = tx.get_at(&REFILED, &index.number)?.filter(|last| *last != COMPLETE) else { continue };
-        let records = tx.scan(&RECORDS).after(&place(last)).within(BUILD_BYTES).take(BUILD_ROWS.get())?;
-        for (_, record) in &records {
+        let records = stored::batch(tx, last, BUILD_ROWS.get(), BUILD_BYTES)?;
+        for record in &records {
             let document = record.document()?;
             if was_missing(index, &document) {
                 index.remove(tx, &SortKey::of(None), &record.id, record.created)?;
@@ -76,7 +76,7 @@ pub fn scan(tx: &mut Tx, indexes: &[FieldIndex]) -> Result<()> {
                 entries.try_for_each(|key| tx.put_at(&ENTRIES, &key, &record.created))?;
             }
         }
-        tx.put_at(&REFILED, &index.number, &records.last().map_or(COMPLETE, |(_, record)| record.created))?;
+        tx.put_at(&REFILED, &index.number, &records.last().map_or(COMPLETE, |record| record.created))?;
         return scan_later(tx);
     }
     Ok(())

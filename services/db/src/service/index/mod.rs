@@ -165,7 +165,7 @@ impl FieldIndex {
             instants::track_new(tx, self)?;
         }
         let (tracks_arrays, mut written) = (arrays::is_tracked(tx, self)?, 0);
-        for (_, record) in tx.scan(&RECORDS).after(&place(last)).within(BUILD_BYTES).take(BUILD_ROWS.get())? {
+        for record in stored::batch(tx, last, BUILD_ROWS.get(), BUILD_BYTES)? {
             if written > ENTRIES_BYTES {
                 break;
             }

@@ -14,6 +14,7 @@ use crate::api::{inner::*, *};
 use crate::service::record::document::Document;
 use crate::service::record::stored::{self, RECORDS, Record, place};
 use crate::service::record::text::{Term, Text};
+use crate::service::record::upgrades;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::{SortKey, Span};
@@ -122,7 +123,7 @@ fn index_after(tx: &mut Tx, delay: Duration) -> Result<()> {
 /// Brings the postings of the next batch of pending records up to date.
 pub fn index_words(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
     let (fields, Span { from, to }) = (fields(&index.field), Span::under(pending(index)));
-    let (mut postings, mut bytes) = (0, 0);
+    let (upgrades, mut postings, mut bytes) = (upgrades::of(tx)?, 0, 0);
     for (done, (mark, created)) in
         tx.scan(&ENTRIES).from(&from).before(&to).take(BATCH_ROWS.get() + 1)?.iter().enumerate()
     {
@@ -131,6 +132,7 @@ pub fn index_words(tx: &mut Tx, index: &FieldIndex) -> Result<()> {
         }
         let mut words = BTreeSet::new();
         if let Some(record) = tx.get_at(&RECORDS, &place(*created))? {
+            let record = record.upgraded(&upgrades)?;
             bytes += record.json.len();
             words.extend(Text::of(&record.document()?, &fields).tokens().map(|token| shortened(token).to_string()));
         }

@@ -6,7 +6,7 @@ use crate::service::access::rules;
 use crate::service::query::{self, ALWAYS, Query, related};
 use crate::service::record::stored::Record;
 use crate::service::table::head::{self, TableState};
-use crate::service::table::history::{self, PAST};
+use crate::service::table::history;
 use crate::service::table::part::{self, Part};
 use sdk::prelude::*;
 use std::cell::Cell;
@@ -98,7 +98,7 @@ impl Examiner<'_> {
         let mut record = part::record(self.view, &change.id)?;
         if record.as_ref().is_none_or(|current| current.version != change.version) {
             self.charge(record.as_ref().map_or(0, |current| current.json.len()));
-            let Some(past) = self.view.get_at(&PAST, &change.version)? else { return Ok(Effect::default()) };
+            let Some(past) = history::past(self.view, change.version)? else { return Ok(Effect::default()) };
             if !self.is_replay(change) {
                 record = Some(past);
             } else if !self.test(&self.rule, &past)? {

@@ -231,8 +231,7 @@ impl Watcher {
                 return Err(CHANGES_GONE.because("after: the table or the caller's access to it has changed"));
             }
         } else if self.table_id != digest {
-            // An ordinary token's digest changes only if the table has been replaced.
-            if self.user.is_none() {
+            if self.user.is_none() && is_replaced(&self.table_id, digest) {
                 return Err(NO_TABLE.because("the table was dropped"));
             }
             (self.position, self.is_outdated) = (None, true);
@@ -288,7 +287,7 @@ impl Watcher {
     /// Runs the query after each change of what it depends on, for as long as the caller's access stays the same.
     async fn rerun(&mut self, mut access: Access) -> Result<(), Stop> {
         let earlier = self.rerun_under.replace(access.digest.clone());
-        if self.user.is_none() && earlier.is_some_and(|earlier| earlier != access.digest) {
+        if self.user.is_none() && earlier.is_some_and(|earlier| is_replaced(&earlier, &access.digest)) {
             return Err(NO_TABLE.because("the table was dropped").into());
         }
         let request = self.access_request();
@@ -444,6 +443,11 @@ impl Watcher {
         let item = item.warnings(std::mem::take(&mut self.warnings));
         Ok(self.out.send(item.table_id(self.table_id.clone())).await?)
     }
+}
+
+/// Whether two digests of an ordinary token's [`Access`] belong to different tables.
+fn is_replaced(earlier: &str, digest: &str) -> bool {
+    earlier.split('.').next() != digest.split('.').next()
 }
 
 fn is_dropped(error: &Error) -> bool {

@@ -17,7 +17,7 @@ use service_support_common::inner::{as_own, call};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-const PAGE_BYTES: usize = 4 << 20;
+pub const PAGE_BYTES: usize = 4 << 20;
 
 /// What a query found.
 #[derive(Default)]

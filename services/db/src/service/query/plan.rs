@@ -16,10 +16,12 @@ use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
 use crate::service::record::stored::place;
 use crate::service::record::text::{Term, Wanted};
+use crate::service::record::upgrades::Upgrade;
 use crate::service::table::part::Part;
 use sdk::{Format, Read, Result};
 use service_support_query::sort_key::{SortKey, Span};
 use service_support_query::syntax::Expr;
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 /// To choose among several indexes, the planner counts at least this many entries of each.
@@ -70,6 +72,8 @@ pub struct Plan {
     pub repeats: Vec<FieldIndex>,
     /// Whether every index entry in the spans is a match, so that a count does not have to read the records.
     pub is_exact: bool,
+    /// The table's upgrades, which are loaded with the first record.
+    pub upgrades: OnceCell<Result<Vec<Upgrade>>>,
     /// The conditions that narrow the spans. The planner can drop this plan if another plan uses all of these
     /// conditions too.
     limited: BTreeSet<String>,
@@ -91,8 +95,8 @@ pub enum Sequence {
 impl Plan {
     fn new(id: i64, index: Option<String>, spans: Vec<Span>, sequence: Sequence, reach: Reach) -> Plan {
         let (only_entry, extra, term) = (None, Extra::Nothing, None);
-        let (repeats, limited) = (vec![], BTreeSet::new());
-        Plan { id, index, spans, sequence, only_entry, extra, term, repeats, is_exact: false, limited, reach }
+        let (repeats, limited, upgrades) = Default::default();
+        Plan { id, index, spans, sequence, only_entry, extra, term, repeats, is_exact: false, upgrades, limited, reach }
     }
 
     fn merged(id: i64, index: Option<String>, runs: Vec<Run>, reach: Reach) -> Plan {

@@ -4,7 +4,8 @@ use super::plan::{Plan, Sequence};
 use super::values::covers;
 use crate::service::index::{ENTRIES, definition, postings};
 use crate::service::record::document::Document;
-use crate::service::record::stored::{RECORDS, Record, record_at};
+use crate::service::record::stored::{RECORDS, Record, row_at};
+use crate::service::record::upgrades;
 use sdk::{Read, Result};
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::cmp::Reverse;
@@ -35,11 +36,13 @@ impl Found {
 
     /// Reads the record. Returns `None` if it was deleted but has not been removed from the search index yet.
     pub fn record(&mut self, rows: &impl Read, plan: &Plan) -> Result<Option<Record>> {
-        match (self.record.take(), &plan.term) {
-            (Some(record), _) => Ok(Some(record)),
-            (None, Some((index, term))) => postings::record(rows, index, term, &self.key, self.created),
-            (None, None) => record_at(rows, self.created).map(Some),
-        }
+        let row = match (self.record.take(), &plan.term) {
+            (Some(record), _) => Some(record),
+            (None, Some((index, term))) => postings::record(rows, index, term, &self.key, self.created)?,
+            (None, None) => Some(row_at(rows, self.created)?),
+        };
+        let upgrades = plan.upgrades.get_or_init(|| upgrades::of(rows)).as_ref().map_err(Clone::clone)?;
+        row.map(|row| row.upgraded(upgrades)).transpose()
     }
 
     /// Whether the plan also reads an index entry with a lower key for the same record. Only the lowest entry counts,

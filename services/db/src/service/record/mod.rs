@@ -7,3 +7,4 @@ pub mod keys;
 pub mod mark;
 pub mod stored;
 pub mod text;
+pub mod upgrades;

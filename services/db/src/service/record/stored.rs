@@ -1,6 +1,7 @@
 //! A record as it is stored, and the rows that hold the records of one part of a table.
 
 use super::document::Document;
+use super::upgrades::{self, Upgrade};
 use crate::api::inner::Patch;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
@@ -8,10 +9,10 @@ use service_support_query::sort_key::SortKey;
 use wire::error::reasons::STORAGE;
 use wire::exact;
 
-/// The records, keyed by [`place`].
+/// The records, keyed by [`place`]. They must be [upgraded](Record::upgraded) when they are loaded.
 pub static RECORDS: Table<SortKey, Record> = Table::new("records").large();
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Record {
     pub id: String,
     /// The version at which the record was created.
@@ -29,6 +30,27 @@ impl Record {
         let created = old.map_or(patch.version, |old| old.created);
         let json = exact::print(Value::Object(data).to_string());
         Ok(Record { id: patch.id, created, version: patch.version, json })
+    }
+
+    /// Whether the record's row in [`RECORDS`] has the form from before an upgrade.
+    pub fn needs(&self, upgrade: &Upgrade) -> bool {
+        self.version <= upgrade.version && self.created > upgrade.rewritten
+    }
+
+    /// Converts a row of [`RECORDS`] to the table's current form.
+    pub fn upgraded(self, all: &[Upgrade]) -> Result<Record> {
+        self.upgraded_if(all, Record::needs)
+    }
+
+    pub fn upgraded_if(self, all: &[Upgrade], needs: fn(&Record, &Upgrade) -> bool) -> Result<Record> {
+        if !all.iter().any(|upgrade| needs(&self, upgrade)) {
+            return Ok(self);
+        }
+        let mut data = object(&self.json)?;
+        all.iter().filter(|upgrade| needs(&self, upgrade)).for_each(|upgrade| upgrade.change.apply(&mut data));
+        let json = exact::print(Value::Object(data).to_string());
+        // If only the reserved field `$commons:integer` remains, the record is printed as a number.
+        Ok(Record { json: if json.starts_with('{') { json } else { "{}".into() }, ..self })
     }
 
     pub fn document(&self) -> Result<Document> {
@@ -51,8 +73,22 @@ pub fn place(created: i64) -> SortKey {
     SortKey(created.to_be_bytes().to_vec())
 }
 
-/// The record that an entry of an index leads to.
-pub fn record_at(rows: &impl Read, created: i64) -> Result<Record> {
+/// Returns the records after a `created` version, up to a number of records and about a number of bytes.
+pub fn batch(rows: &impl Read, after: i64, count: usize, bytes: usize) -> Result<Vec<Record>> {
+    let (upgrades, mut records, mut total) = (upgrades::of(rows)?, vec![], 0);
+    for (_, row) in rows.scan(&RECORDS).after(&place(after)).within(bytes).take(count)? {
+        let record = row.upgraded(&upgrades)?;
+        total += record.json.len();
+        records.push(record);
+        if total > bytes {
+            break;
+        }
+    }
+    Ok(records)
+}
+
+/// The row that an entry of an index leads to. It has yet to be upgraded.
+pub fn row_at(rows: &impl Read, created: i64) -> Result<Record> {
     rows.get_at(&RECORDS, &place(created))?
         .ok_or_else(|| STORAGE.refuse("an index refers to a record that does not exist"))
 }

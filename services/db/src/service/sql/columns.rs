@@ -1,6 +1,7 @@
 //! Finds the tables that a query may read, and the fields that their definitions declare.
 
 use crate::api::*;
+use crate::service::database::declared::Declared;
 use crate::service::index::definition;
 use crate::service::record::field;
 use sdk::{Cx, Result};
@@ -35,13 +36,19 @@ fn fields(written: &Value, state: &TableStatus) -> Vec<(String, FieldType)> {
     let searched = texts(&written["search"]).filter_map(|path| field::canonical_path(path).ok());
     names.extend(indexed.chain(searched).map(|path| field::split_first(field::path_of(&path)).0.into_owned()));
 
+    let declared = Declared::parse("", written).unwrap_or_default();
+    names.extend(declared.renamed.values().chain(declared.backfill.keys()).cloned());
+    names.extend(declared.renamed.keys().chain(&declared.dropped).cloned());
     let mut seen = BTreeSet::from(["id".to_string()]);
     names.retain(|name| seen.insert(name.clone()));
     let typed = |name: String| {
-        let schemas = parts.iter().flat_map(|part| expanded(root, &part["properties"][&name]));
+        let all: Vec<&str> = declared.names(&name).collect();
+        let properties = parts.iter().flat_map(|part| all.iter().map(move |name| &part["properties"][name]));
+        let schemas = properties.flat_map(|property| expanded(root, property));
+        let is_id = |name: &&str| written["references"].get(name).is_some() || written["fields"][name] == "creator";
         let types: BTreeSet<_> = schemas.flat_map(types_of).filter(|of| *of != "null").collect();
         let field_type = match Vec::from_iter(types)[..] {
-            _ if written["references"].get(&name).is_some() || written["fields"][&name] == "creator" => FieldType::Text,
+            _ if all.iter().any(is_id) => FieldType::Text,
             ["string" | "array" | "object"] => FieldType::Text,
             ["integer"] => FieldType::Integer,
             ["number"] | ["integer", "number"] => FieldType::Number,

@@ -3,11 +3,13 @@
 //! Each step reads one snapshot. It scans some more of the records that existed when the copy began, and reads the
 //! current state of each record that the change log has named since the previous step. Once a step has finished both
 //! for all tables, the copy equals the snapshot of that step. Nothing is held between steps, so any replica can answer
-//! the next one. A table starts over if it was emptied or replaced, or if its change log no longer reaches back.
+//! the next one. A table starts over if it was emptied, replaced or upgraded, or if its change log is too short.
 
 use crate::api::{inner::*, *};
 use crate::service::database::catalog::{self, INCARNATION};
-use crate::service::record::stored::{RECORDS, place};
+use crate::service::database::declared::Declared;
+use crate::service::record::stored::{self, RECORDS, Record, place};
+use crate::service::record::upgrades;
 use crate::service::table::head::{self, TableState};
 use crate::service::table::kind::Kind;
 use crate::service::table::part::{self, Part};
@@ -15,6 +17,7 @@ use crate::service::table::rules::RULE_CHANGE;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use service_support_sql::pack;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 /// About how much one step scans.
@@ -32,19 +35,21 @@ pub fn step(view: &View, req: CopyRecordsRequest) -> Result<CopiedRecords> {
     for position in req.positions {
         let section = schema.as_ref().map(|schema| catalog::existing(view, schema, &position.table)).transpose()?;
         let rows = view.read_section(&section.unwrap_or_default());
+        let declared = schema.as_ref().map(|schema| schema.declared(rows.section_name()));
         let mut table = CopiedTable::default().position(position);
         if req.spread_until > 0 {
             table.position.until = req.spread_until;
         } else {
-            let origin = format!("{}.{}", view.history()?, rows.get_or_default(&INCARNATION)?);
+            let upgraded = upgrades::of(&rows)?.last().map_or(0, |upgrade| upgrade.at.0);
+            let origin = format!("{}.{}.{upgraded}", view.history()?, rows.get_or_default(&INCARNATION)?);
             let last = TableState::load(&rows)?.head.version;
-            if table.position.origin != origin || !follow(&rows, last, &mut table, &mut change_room)? {
+            if table.position.origin != origin || !follow(&rows, declared, last, &mut table, &mut change_room)? {
                 let start = table.position.origin(origin).scanned(0).until(last).followed(last);
                 table = CopiedTable::default().position(start).starts_over(true);
             }
             step.done &= table.position.followed == last;
         }
-        scan(&rows, &mut table, &mut scan_room)?;
+        scan(&rows, declared, &mut table, &mut scan_room)?;
         step.done &= table.position.scanned >= table.position.until;
         step.tables.push(table);
     }
@@ -52,7 +57,13 @@ pub fn step(view: &View, req: CopyRecordsRequest) -> Result<CopiedRecords> {
 }
 
 /// Copies the changes up to the version `last`, as far as there is room. Returns false if the table must start over.
-fn follow(rows: &View, last: i64, table: &mut CopiedTable, room: &mut usize) -> Result<bool> {
+fn follow(
+    rows: &View,
+    declared: Option<&Declared>,
+    last: i64,
+    table: &mut CopiedTable,
+    room: &mut usize,
+) -> Result<bool> {
     let mut seen = BTreeSet::new();
     while table.position.followed != last {
         let logged = match head::logged(rows, last, table.position.followed) {
@@ -67,7 +78,8 @@ fn follow(rows: &View, last: i64, table: &mut CopiedTable, room: &mut usize) -> 
                 return Ok(true);
             }
             if change.op != RULE_CHANGE && seen.insert(change.id.clone()) {
-                let json = part::record(rows, &change.id)?.map(|record| record.json).unwrap_or_default();
+                let record = part::record(rows, &change.id)?;
+                let json = record.as_ref().map(|record| text(declared, record)).transpose()?.unwrap_or_default();
                 let before = table.changes.0.len();
                 pack(&mut table.changes, &change.id, &json);
                 *room = room.saturating_sub(table.changes.0.len() - before);
@@ -78,16 +90,30 @@ fn follow(rows: &View, last: i64, table: &mut CopiedTable, room: &mut usize) -> 
     Ok(true)
 }
 
-fn scan(rows: &View, table: &mut CopiedTable, room: &mut usize) -> Result<()> {
+fn scan(rows: &View, declared: Option<&Declared>, table: &mut CopiedTable, room: &mut usize) -> Result<()> {
     let CopyPosition { scanned, until, .. } = &mut table.position;
+    let upgrades = upgrades::of(rows)?;
     while *scanned < *until && table.records.0.len() < *room {
         let rest = rows.scan(&RECORDS).after(&place(*scanned)).before(&place(until.saturating_add(1)));
         let records = rest.within(*room - table.records.0.len()).take(usize::MAX)?;
-        *scanned = records.last().map_or(*until, |(_, record)| record.created);
-        for (_, record) in &records {
-            pack(&mut table.records, &record.id, &record.json);
+        *scanned = *until;
+        for (_, row) in records {
+            let record = row.upgraded(&upgrades)?;
+            pack(&mut table.records, &record.id, &text(declared, &record)?);
+            *scanned = record.created;
+            if table.records.0.len() >= *room {
+                break;
+            }
         }
     }
     *room = room.saturating_sub(table.records.0.len());
     Ok(())
+}
+
+/// Returns the JSON of a record, with the old names of its renamed fields.
+fn text<'a>(declared: Option<&Declared>, record: &'a Record) -> Result<Cow<'a, str>> {
+    let Some(declared) = declared.filter(|it| !it.renamed.is_empty()) else { return Ok(record.json.as_str().into()) };
+    let mut data = stored::object(&record.json)?;
+    declared.add_old_names(&mut data);
+    Ok(wire::exact::print(serde_json::Value::Object(data).to_string()).into())
 }

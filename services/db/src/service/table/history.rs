@@ -8,6 +8,7 @@ use super::part::{self, Part};
 use super::rules::RULES;
 use crate::api::inner::*;
 use crate::service::record::stored::Record;
+use crate::service::record::upgrades;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use std::time::Duration;
@@ -15,7 +16,8 @@ use std::time::Duration;
 /// This row exists while a table without a read rule keeps a history.
 pub static WATCHED: Row<()> = Row::new("watched").expiring();
 pub static TALLY: Row<Tally> = Row::new("history");
-/// The replaced records, keyed by the record's own version.
+/// The replaced records, keyed by the record's own version. If the table has [`upgrades`], a row's `version` is that
+/// of the change that replaced it, which shows the upgrades that it has had.
 pub static PAST: Table<i64, Record> = Table::new("past").large().expiring();
 /// The entries of the history, keyed by the version of the change that replaced the record.
 pub static REPLACED: Table<i64, Replaced> = Table::new("replaced").expiring();
@@ -51,6 +53,7 @@ pub struct Recorder {
     tally: Tally,
     /// [`Tally::bytes`] before the command.
     start: u64,
+    has_upgrades: bool,
 }
 
 impl Recorder {
@@ -62,7 +65,7 @@ impl Recorder {
 
     fn load(tx: &Tx) -> Result<Recorder> {
         let tally = tx.get_or_default(&TALLY)?;
-        Ok(Recorder { start: tally.bytes, tally })
+        Ok(Recorder { start: tally.bytes, tally, has_upgrades: !upgrades::of(tx)?.is_empty() })
     }
 
     /// Keeps the record that the change with this version replaces.
@@ -74,7 +77,8 @@ impl Recorder {
         }
         self.tally.bytes = end;
         tx.put_at_until(&REPLACED, &change, &Replaced { version: old.version, offset }, due)?;
-        tx.put_at_until(&PAST, &old.version, old, due)
+        let row = self.has_upgrades.then(|| Record { version: change, ..old.clone() });
+        tx.put_at_until(&PAST, &old.version, row.as_ref().unwrap_or(old), due)
     }
 
     /// Deletes the oldest records until the history is within its size limit.
@@ -96,7 +100,14 @@ impl Recorder {
 
 /// Returns the record that the change with this version replaced, if this part still has it.
 pub fn before(view: &View, change: i64) -> Result<Option<Record>> {
-    view.get_at(&REPLACED, &change)?.map_or(Ok(None), |replaced| view.get_at(&PAST, &replaced.version))
+    view.get_at(&REPLACED, &change)?.map_or(Ok(None), |replaced| past(view, replaced.version))
+}
+
+/// Returns the replaced record that had this version, in the table's current form.
+pub fn past(view: &View, version: i64) -> Result<Option<Record>> {
+    let Some(row) = view.get_at(&PAST, &version)? else { return Ok(None) };
+    let record = row.upgraded_if(&upgrades::of(view)?, |row, upgrade| row.version <= upgrade.version)?;
+    Ok(Some(Record { version, ..record }))
 }
 
 pub fn clear(tx: &mut Tx) {

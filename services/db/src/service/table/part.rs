@@ -4,7 +4,8 @@ use super::history;
 use crate::api::{inner::*, *};
 use crate::service::index::{self, ENTRIES, FieldIndex, postings};
 use crate::service::record::field;
-use crate::service::record::stored::{RECORDS, Record, place, record_at};
+use crate::service::record::stored::{RECORDS, Record, place, row_at};
+use crate::service::record::upgrades;
 use sdk::prelude::*;
 
 pub static PART: Row<Part> = Row::new("part");
@@ -14,6 +15,7 @@ pub static DROPPED: Row<()> = Row::new("dropped").expiring();
 #[derive(Default, Serialize, Deserialize)]
 pub struct Part {
     pub count: i64,
+    /// The size of the records. Only standalone tables use it, so it ignores [`upgrades`].
     pub bytes: u64,
     /// The sequence number of the last message from the table's first part (the head), which forwards all writes.
     pub mark: i64,
@@ -25,7 +27,9 @@ pub fn has(rows: &impl Read, id: &str) -> Result<bool> {
 }
 
 pub fn record(rows: &impl Read, id: &str) -> Result<Option<Record>> {
-    rows.get_at(&ENTRIES, &index::entry_of_id(id))?.map(|created| record_at(rows, created)).transpose()
+    rows.get_at(&ENTRIES, &index::entry_of_id(id))?
+        .map(|created| row_at(rows, created)?.upgraded(&upgrades::of(rows)?))
+        .transpose()
 }
 
 impl Part {
@@ -68,7 +72,7 @@ impl Part {
         index::update(tx, &self.indexes, created, old, Some(new))?;
         tx.put_at(&RECORDS, &place(created), new)?;
         match old {
-            Some(old) => self.bytes -= old.json.len() as u64,
+            Some(old) => self.bytes = self.bytes.saturating_sub(old.json.len() as u64),
             None => {
                 tx.put_at(&ENTRIES, &index::entry_of_id(&new.id), &created)?;
                 self.count += 1;
@@ -81,7 +85,7 @@ impl Part {
     pub fn remove(&mut self, tx: &mut Tx, old: &Record) -> Result<()> {
         index::update(tx, &self.indexes, old.created, Some(old), None)?;
         self.count -= 1;
-        self.bytes -= old.json.len() as u64;
+        self.bytes = self.bytes.saturating_sub(old.json.len() as u64);
         tx.delete_at(&ENTRIES, &index::entry_of_id(&old.id))?;
         tx.delete_at(&RECORDS, &place(old.created))
     }

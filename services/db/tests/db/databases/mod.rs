@@ -3,6 +3,8 @@
 mod background;
 mod cascades;
 mod constraints;
+mod declared;
+mod declared_model;
 mod json_schema;
 mod model;
 mod path_model;
