@@ -78,6 +78,9 @@ export async function readRows(table, request, signal) {
   });
   const rows = page.records.map((/** @type {Row} */ found, /** @type {number} */ at) => {
     const { _expand: related = {}, ...record } = found;
+    // A renamed field is shown and edited only under its current name.
+    const renamed = table.definition?.renamed;
+    if (renamed) for (const name of ["_renamed", ...Object.keys(renamed)]) delete record[name];
     // In a standalone table, `_expand` is an ordinary field.
     return { record: table.database ? record : found, related, version: page.versions[at] };
   });

@@ -62,7 +62,13 @@ impl Entries {
         let known: Vec<&str> = keys.iter().flatten().map(String::as_str).collect();
         let before = self.mistakes.len();
         for key in table.keys().filter(|key| !known.is_empty() && !known.contains(&key.as_str())) {
-            self.mistakes.push(file.mistake(&[path, std::slice::from_ref(key)].concat(), &unknown(key, known.clone())));
+            let why = match (kinds[0].id, key.as_str()) {
+                ("table", "renamed" | "backfill" | "dropped") => {
+                    "only the tables of a database have this. Use a migration".into()
+                }
+                _ => unknown(key, known.clone()),
+            };
+            self.mistakes.push(file.mistake(&[path, std::slice::from_ref(key)].concat(), &why));
         }
         for (kind, keys) in kinds.iter().zip(&keys).filter(|_| self.mistakes.len() == before).collect::<Vec<_>>() {
             let named = path.iter().zip(kind.path).filter(|(_, part)| **part == "*");

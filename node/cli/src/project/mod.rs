@@ -32,6 +32,7 @@ use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::Format;
 use clap::Subcommand;
+pub use kinds::declared;
 
 type Object = serde_json::Map<String, serde_json::Value>;
 type Result<T, E = Failure> = std::result::Result<T, E>;

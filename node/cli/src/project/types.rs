@@ -6,7 +6,7 @@ use super::entries::Entries;
 use super::file::File;
 use super::kinds::Entry;
 use super::kinds::databases::{normal, parse_schemas};
-use super::{Object, Result};
+use super::{Object, Result, declared};
 use crate::failure::Failure;
 use crate::output;
 use clap::Args;
@@ -85,6 +85,9 @@ impl Project {
     }
 
     fn add(&mut self, database: &str, table: &str, definition: &Value) {
+        // Old names are left out, so that the compiler finds the code that still uses them.
+        let mut definition = definition.clone();
+        declared::use_current_names(&mut definition);
         let name = format!("{database}{table}");
         let words = name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
         let mut type_name: String = words.map(|word| word[..1].to_uppercase() + &word[1..]).collect();
@@ -131,6 +134,11 @@ impl Project {
             properties.entry(&field).or_insert(if is_text { json!({ "type": "string" }) } else { json!({}) });
             // A record that an ordinary token creates has no creator.
             if is_text && (setter != "creator" || given.contains(&field)) {
+                filled.push(field);
+            }
+        }
+        for (field, _) in pairs("backfill") {
+            if properties.contains_key(&field) && !filled.contains(&field) {
                 filled.push(field);
             }
         }

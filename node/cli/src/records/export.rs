@@ -4,6 +4,7 @@ use super::file::csv::{COLUMNS_MAX, needs_guard};
 use super::file::{FileFormat, Record};
 use crate::failure::Failure;
 use crate::output::{self, Format};
+use crate::project::declared;
 use clap::Args;
 use client::Client;
 use indicatif::{ProgressBar, ProgressFinish};
@@ -38,13 +39,32 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
     let described = client.call_json("db", "DescribeTable", &json!({ "table": asked.table })).await?;
     let read = async |cursor: String| {
         let request = json!({ "table": asked.table, "query": asked.query, "limit": 1000, "cursor": cursor });
-        let page = client.call_json("db", "Read", &request).await?;
+        let mut page = client.call_json("db", "Read", &request).await?;
+        // A renamed field is exported only under its current name.
+        if asked.table.contains('/')
+            && page["records"].as_array().into_iter().flatten().any(|it| it["_renamed"].is_object())
+        {
+            let (_, definition) = super::definitions(client, &asked.table).await?;
+            remove_old_names(&mut page["records"], &definition);
+        }
         if cursor.is_empty() {
             output::warnings(&page);
         }
         Ok(page)
     };
     write(&asked.to, described["count"].as_u64(), format, read).await
+}
+
+fn remove_old_names(records: &mut Value, definition: &Value) {
+    let records = records.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut);
+    for record in records.filter(|_| definition["renamed"].is_object()) {
+        // The digests name the fields that were current when the page was read.
+        let Some(digests) = record.shift_remove("_renamed") else { continue };
+        let is_old = |name: &str| {
+            digests.get(name).is_none() && declared::names(definition, name).iter().any(|it| digests.get(it).is_some())
+        };
+        record.retain(|name, _| !is_old(name));
+    }
 }
 
 /// Writes all pages. `read` takes a cursor, and returns an object with `records` and the next `cursor`.

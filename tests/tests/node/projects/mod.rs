@@ -2,6 +2,7 @@
 
 mod apps;
 mod databases;
+mod declared;
 mod migrations;
 mod round_trip;
 mod safety;

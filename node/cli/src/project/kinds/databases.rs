@@ -1,5 +1,6 @@
 //! `[databases.NAME]`, in the shape of `db.SetSchema`. A table that is removed keeps its records.
 
+use super::declared::{check_removal, current_index, use_current_names};
 use super::{BASE, Context, Entry, Files, Kind, Live, each, mistake, simple, words};
 use crate::function::text;
 use crate::project::api::{Api, items, strings};
@@ -97,9 +98,13 @@ fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
         let Value::Object(new) = entry.value.entry(part).or_insert(json!({})) else {
             return mistake(format!("{part}: must be a table"));
         };
-        for (name, old) in old.into_iter().filter(|_| !context.prune) {
+        for (name, table) in new.iter() {
+            check_removal(name, old.get(&normal(name)).unwrap_or(&Value::Null), table)?;
+        }
+        for (name, mut old) in old.into_iter().filter(|_| !context.prune) {
             match new.iter_mut().find(|(key, _)| **key == name || (part == "tables" && normal(key) == name)) {
                 Some((_, Value::Object(table))) => {
+                    use_current_names(&mut old);
                     let kept = keep_indexes(table, &old["indexes"]).into_iter();
                     entry.kept.extend(kept.map(|index| format!("the index {index} of tables.{name}")));
                 }
@@ -122,13 +127,14 @@ pub fn keep_indexes(table: &mut Object, old: &Value) -> Vec<String> {
         // An index can be scanned in both directions, so an all-ascending index equals the all-descending one.
         a == b || [(&a, &b), (&b, &a)].iter().any(|(up, down)| format!("{}desc", up.replace(',', "desc,")) == **down)
     };
-    let mut kept = vec![];
-    for index in items(old) {
+    let (definition, mut kept) = (Value::from(table.clone()), vec![]);
+    let current = |index: &Value| current_index(&definition, index);
+    for index in items(old).filter_map(current) {
         if let Value::Array(new) = table.entry("indexes").or_insert(json!([]))
-            && !new.iter().any(|new| is_same(new, index))
+            && !new.iter().filter_map(current).any(|new| is_same(&new, &index))
         {
-            kept.push(name(index));
-            new.push(index.clone());
+            kept.push(name(&index));
+            new.push(index);
         }
     }
     kept

@@ -5,6 +5,7 @@ mod actors;
 mod apps;
 mod archive;
 pub mod databases;
+pub mod declared;
 mod events;
 mod functions;
 mod rules;

@@ -1,5 +1,6 @@
 //! The fields of a table, as far as an import needs to know them: their names and types.
 
+use crate::project::declared;
 use serde_json::Value;
 use std::cell::Cell;
 
@@ -120,6 +121,15 @@ impl Fields {
             required.iter().copied().chain(setters.keys().map(String::as_str)).map(|name| Field::new(name, None)),
         );
         all.iter_mut().for_each(|field| field.is_required = required.contains(&field.name.as_str()));
+        // `db` resolves old names and ignores dropped fields, so a file from before such a change can be imported.
+        let filled = entries(&table["backfill"]);
+        let dropped = table["dropped"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        all.extend(dropped.chain(filled.keys().map(String::as_str)).map(|name| Field::new(name, None)));
+        for mut field in std::mem::take(&mut all) {
+            field.has_default |= filled.contains_key(&field.name);
+            let names = declared::names(table, &field.name).into_iter();
+            all.extend(names.map(|name| Field { name: name.into(), ..field.clone() }));
+        }
         let is_closed = schema["additionalProperties"] == false && schema["patternProperties"].is_null();
         let renamed = renamed.into_iter().map(|(from, to)| (from, to, Cell::new(false))).collect();
         Fields { all, is_closed, renamed }

@@ -1,0 +1,58 @@
+//! Renamed, backfilled and dropped fields in a project, and in the other commands that handle records.
+
+use super::*;
+
+const BEFORE: &str = r#"[databases.app.tables.posts]
+schema = { properties = { zip.type = "string", legacy = {} }, required = ["zip"], additionalProperties = false }
+indexes = [{ fields = ["lower(zip)"], unique = true }, { fields = ["legacy", "zip desc"] }, { fields = ["zip desc"] }]
+"#;
+const AFTER: &str = r#"[databases.app.tables.posts]
+schema = { properties = { code.type = "string", state = {} }, required = ["code"], additionalProperties = false }
+indexes = [{ fields = ["lower(code)"], unique = true }]
+"#;
+const CHANGES: &str = "renamed.zip = \"code\"\nbackfill.state = \"open\"\ndropped = [\"legacy\"]\n";
+
+#[tokio::test]
+async fn declared_changes_reach_indexes_sql_files_and_types() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "declared").await?;
+    let token = project.http.token.clone().unwrap_or_default();
+    let command = |words: &[&str]| -> Result<String> {
+        let done = commons_in(vec![], [&["--node", &*project.node, "--token", &*token][..], words].concat())?;
+        assert_eq!(done.code, Some(0), "{done:?}");
+        Ok(done.out)
+    };
+    let folder = project.folder.display().to_string();
+    let import = |row: &str| {
+        project.write("old.csv", format!("id,zip,legacy\n{row}\n"))?;
+        command(&["db", "import", "app/posts", &format!("{folder}/old.csv")])
+    };
+    project.write("commons.toml", BEFORE)?;
+    project.done("push")?;
+    import("a,10115,x")?;
+    project.write("commons.toml", [AFTER, CHANGES].concat())?;
+    project.done("push")?;
+    assert_has(&project.run("push")?.err, &["up to date"]);
+    import("b,20095,y")?;
+
+    let exported: Value = serde_json::from_str(&command(&["db", "export", "app/posts", "--format", "json"])?)?;
+    let expected = [("a", "10115"), ("b", "20095")].map(|(id, code)| json!({"id": id, "code": code, "state": "open"}));
+    assert_eq!(exported, json!(expected));
+    let sql = json!({"database": "app", "sql": "SELECT code, state, legacy FROM posts WHERE zip = '10115'"});
+    assert_eq!(project.call("db.Sql", sql).await?["rows"], json!([["10115", "open", null]]));
+    let indexes = project.call("db.DescribeTable", json!({"table": "app/posts"})).await?["indexes"].take();
+    assert_eq!(json!([indexes[0]["field"], indexes[1]["field"], indexes[2]]), json!(["lower(code)", "code", null]));
+    assert_has(&command(&["types", &folder])?, &["code: string", "state: unknown", "state?: unknown"]);
+    let copy = project.with_folder("copy");
+    copy.done("pull")?;
+    assert_has(&std::fs::read_to_string(copy.folder.join("commons.toml"))?, &["renamed", "backfill", "dropped"]);
+
+    project.write("commons.toml", BEFORE)?;
+    assert_has(&project.refused("push")?, &["zip is the old name of code"]);
+    project.write("commons.toml", format!("[tables.plain]\n{CHANGES}"))?;
+    assert_has(&project.refused("push")?, &["only the tables of a database"]);
+    project.write("commons.toml", AFTER)?;
+    project.done("push")?;
+    assert_eq!(project.call("db.Read", json!({"table": "app/posts"})).await?["records"], exported);
+    node.check_no_panic()
+}
