@@ -13,6 +13,34 @@ indexes = [{ fields = ["lower(code)"], unique = true }]
 const CHANGES: &str = "renamed.zip = \"code\"\nbackfill.state = \"open\"\ndropped = [\"legacy\"]\n";
 
 #[tokio::test]
+async fn a_rollback_keeps_both_names_and_is_refused_after_a_drop() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "reverted").await?;
+    let count = async |query: &str| -> Result<Value> {
+        Ok(project.call("db.Count", json!({"table": "app/posts", "query": query})).await?["count"].take())
+    };
+    project.write("commons.toml", BEFORE)?;
+    project.done("push")?;
+    project.call("db.Create", json!({"table": "app/posts", "record": {"zip": "1"}})).await?;
+    project.write("commons.toml", format!("{}renamed.zip = \"code\"", BEFORE.replace("zip", "code")))?;
+    project.done("push")?;
+    project.done("rollback")?;
+    project.call("db.Create", json!({"table": "app/posts", "record": {"code": "2"}})).await?;
+    assert_eq!(count("zip == code").await?, 2);
+    project.write("commons.toml", BEFORE)?;
+    project.done("push")?;
+    assert_eq!(count("exists(zip)").await?, 2);
+
+    project.write("commons.toml", [AFTER, CHANGES].concat())?;
+    project.done("push")?;
+    let refused = project.run("rollback")?;
+    assert_ne!(refused.code, Some(0));
+    assert_has(&refused.err, &["legacy has been dropped"]);
+    assert_eq!(count("exists(code) and state == 'open'").await?, 2);
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn declared_changes_reach_indexes_sql_files_and_types() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "declared").await?;

@@ -14,6 +14,9 @@ pub fn before_switch(stage: &mut Object, live: &Object, wanted: &Object) {
         let Some(new) = find(wanted, name) else { continue };
         let old = find(live, name).unwrap_or(&Value::Null);
         declare_both(table, old, new);
+        for (field, to) in entries(&old["references"]).filter(|(field, _)| is_dropped(new, field)) {
+            table["references"][field] = to.clone();
+        }
         // A protected field stays protected until it is dropped. Its rule may need a lookup that is gone.
         for (field, setter) in entries(&old["fields"]).filter(|(field, _)| is_dropped(new, field)) {
             if table["fields"].get(field).is_none() {

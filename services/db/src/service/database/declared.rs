@@ -96,6 +96,10 @@ impl Declared {
         self.renamed.iter().filter(move |(_, new)| *new == current).map(|(old, _)| old.as_str()).chain([current])
     }
 
+    pub fn is_dropped(&self, name: &str) -> bool {
+        self.dropped.contains(self.current(name))
+    }
+
     /// Returns the current names of the renamed fields.
     pub fn targets(&self) -> BTreeSet<&String> {
         self.renamed.values().collect()

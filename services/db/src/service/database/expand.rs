@@ -41,6 +41,12 @@ pub fn resolve(view: &View, table: &str, bindings: &Bindings, seen: &mut Visibil
             let back = rest.get(1).and_then(|field| schema.referrer(from, first, field));
             let forward = schema.tables.get(from).and_then(|from| from.reference(first));
             let Some((to, reference)) = back.or(forward.map(|to| (&*to.table, to))) else {
+                // Old code may still ask for a dropped reference, which leads to no record.
+                if schema.declared(from).is_dropped(first)
+                    || rest.get(1).is_some_and(|field| schema.declared(&normalized(first)).is_dropped(field))
+                {
+                    break;
+                }
                 let name = rest.join(".");
                 let advice = if bindings.reader.is_some() { String::new() } else { suggest_link(schema, from, &name) };
                 return Err(BAD_PATH.because(format!(

@@ -148,7 +148,7 @@ pub fn checked_step(
     if req.want > 0 && !declared.renamed.is_empty() {
         declared.show_hits(&mut stepped.hits, &fields)?;
     }
-    if !expansions.is_empty() && !req.keys_only {
+    if !bindings.expand.is_empty() && !req.keys_only {
         expand::apply(&section, &expansions, &mut stepped.hits)?;
     }
     Ok(CheckedStep { stepped, warnings })

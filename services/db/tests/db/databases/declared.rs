@@ -158,6 +158,8 @@ fn a_dropped_field_leaves_the_stored_rows_and_is_ignored_in_writes() {
         BAD_QUERY,
         "dropped",
     );
+    let page = s.ask::<ReadV2Request>(json!({"table": "app/posts", "expand": ["secret", "posts.secret"]})).unwrap();
+    assert_eq!(page.records[0].0["_expand"], json!({}));
     set(&s, json!({})).unwrap();
     assert_eq!(exported(&s), json!([{"n": 1}, {"n": 2}]));
     settle(&s);
