@@ -9,6 +9,7 @@
 // sees what it would see after a replay from the top, and what it assigns reaches no other request.
 
 import { hasReads } from "./bodies.js";
+import { encode } from "./encoding.js";
 import { StepError, StepMistake, chainOf, failureOf, textOf } from "./failures.js";
 import { Response } from "./fetch.js";
 import { History, keyOf } from "./history.js";
@@ -27,8 +28,10 @@ const CHECKPOINT_FROM_STEPS = 8;
 const PARALLEL_STEPS_MAX = 16;
 const WARNINGS_MAX = 5;
 const RETRIES_MAX = 20;
+const CONCURRENCY_MAX = 1000;
+const TIMEOUT_SECONDS_MAX = 900;
 /** The service checks sizes exactly. These keep the response below the engine's limit, so that it gets that far. */
-const CHARS_MAX = { name: 128, result: 56 << 10 };
+const CHARS_MAX = { name: 128, result: 56 << 10, stepResult: 1 << 20 };
 const DAY = 86_400;
 /** The units of a duration in seconds. @type {[RegExp, number][]} */
 const UNITS = [
@@ -61,7 +64,11 @@ class Workflow {
   /** @param {Function} body @param {{ keep?: unknown }} [options] */
   constructor(body, options = {}) {
     if (typeof body !== "function") throw new TypeError("workflow takes a function: async (flow, input) => ...");
-    const { keep = 30 * DAY } = known(options, ["keep"], "workflow");
+    const { keep = 30 * DAY, concurrency } = known(options, ["keep", "concurrency"], "workflow");
+    if (concurrency !== undefined && !(Number.isInteger(concurrency) && concurrency >= 1 && concurrency <= CONCURRENCY_MAX)) {
+      throw new RangeError(`workflow: concurrency is a whole number from 1 to ${CONCURRENCY_MAX}`);
+    }
+    this.concurrency = concurrency;
     this.body = body;
     this.keepSeconds = Math.ceil(secondsOf(keep, "workflow: keep"));
     if (this.keepSeconds < 1 || this.keepSeconds > 365 * DAY) throw new RangeError('workflow: keep is "1s" to "365d"');
@@ -97,6 +104,14 @@ function secondsOf(duration, what) {
   }
   if (seconds > 3650 * DAY) throw new RangeError(`${what}: a duration is at most 3650 days`);
   return Math.max(seconds, 0);
+}
+
+/** @param {unknown} timeout @param {string} what @returns {number | undefined} Whole seconds. */
+function timeoutOf(timeout, what) {
+  if (timeout === undefined) return undefined;
+  const seconds = secondsOf(timeout, `${what}: timeout`);
+  if (seconds < 1 || seconds > TIMEOUT_SECONDS_MAX) throw new RangeError(`${what}: timeout is "1s" to "15m"`);
+  return Math.ceil(seconds);
 }
 
 /** @param {unknown} name @param {string} what */
@@ -230,11 +245,13 @@ class Replay {
     if (this.history.asked.has(`step/${name}`)) {
       throw new Error(`duplicate step name "${name}": each step of a run needs its own name, so number those in a loop`);
     }
-    const { once = false, retries = once ? 0 : 5, backoff = 1 } = known(options, ["once", "retries", "backoff"], what);
+    const names = ["once", "retries", "backoff", "timeout", "large"];
+    const { once = false, retries = once ? 0 : 5, backoff = 1, timeout, large } = known(options, names, what);
     if (!Number.isInteger(retries) || retries < 0 || retries > (once ? 0 : RETRIES_MAX)) {
       throw new RangeError(`${what}: retries is 0 to ${RETRIES_MAX}, and a step with once has none`);
     }
     const policy = { once: Boolean(once), retries, backoff_seconds: secondsOf(backoff, `${what}: backoff`) };
+    Object.assign(policy, { timeout_seconds: timeoutOf(timeout, what), large: Boolean(large) });
     this.#steps.set(name, { work, once: policy.once });
     this.#latest.push(name);
     return this.#ask("step", name, { policy });
@@ -280,8 +297,8 @@ class Replay {
 function resultOf(result, step = undefined) {
   const value = result instanceof Response ? { ok: result.ok, status: result.status } : result;
   const json = step ? store(value, "the result", `the result of the step "${step}"`) : toJson(value, "the result");
-  if (json.length > CHARS_MAX.result) throw new RangeError("the result is too large: it may have 56 KiB of JSON");
-  return json;
+  if (json.length <= CHARS_MAX.result || (step && encode(json).byteLength <= CHARS_MAX.stepResult)) return json;
+  throw new RangeError(`the result is too large: it may have 56 KiB of JSON${step ? ", or 1 MiB with the step's option large" : ""}`);
 }
 
 /** @param {Replay} replay @returns {string} How the function has ended, as JSON text. */
@@ -325,7 +342,9 @@ export async function answerWorkflowRequest(exports, body) {
   /** @type {Map<string, Workflow>} */
   const workflows = new Map(/** @type {any[]} */ (entries).filter(([, value]) => value instanceof Workflow));
   if (workflows.has("default")) throw new TypeError("a workflow needs a name: write export const NAME = workflow(...)");
-  if (!body) return JSON.stringify([...workflows.keys()].map((name) => ({ name, methods: [], open: [], state_version: 1 })));
+  if (!body) {
+    return JSON.stringify([...workflows].map(([name, { concurrency }]) => ({ name, methods: [], open: [], state_version: 1, concurrency })));
+  }
   /** @type {RunRequest} */
   const request = JSON.parse(body);
   const definition = workflows.get(request.name);

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use service_support_guest::engine::lockstep::{Pause, Start};
 use service_support_guest::engine::{Delivery, HostCall, Invocation, Replay, Report, StreamCall, StreamReply};
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// The first argument of the worker process.
 pub const WORKER: &str = "--wasm-worker";
@@ -35,6 +36,12 @@ pub enum ToWorker {
         delivery: Option<Delivery>,
         lockstep: Option<Start>,
         replay: Option<Replay>,
+        is_step: bool,
+    },
+    /// Says how long a step has waited for connections so far.
+    Waited {
+        id: u64,
+        time: Duration,
     },
     Reply {
         id: u64,
@@ -62,6 +69,10 @@ pub enum FromWorker {
         call: u32,
         request: Request,
         observed: Option<wire::Bytes>,
+    },
+    /// The guest has been waiting for a while. This is sent once.
+    Idle {
+        id: u64,
     },
     Done {
         id: u64,

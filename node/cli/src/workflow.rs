@@ -90,7 +90,7 @@ pub struct Deploy {
     /// Start a run for each event of this topic; "" removes the topic
     #[arg(long)]
     topic: Option<String>,
-    /// The time limit of one attempt of a step, up to 30 [default: 30]
+    /// The time limit of one attempt of a step, up to 900 [default: 30]
     #[arg(long, value_name = "SECONDS")]
     timeout: Option<u32>,
     /// The memory limit, up to 256 [default: 128]

@@ -7,7 +7,7 @@ use super::tape::Clock;
 use crate::lock;
 use rand::RngCore;
 use rustix::time::{ClockId, clock_gettime};
-use service_support_guest::engine::{Failure, Limits, MEMORY_IN_USE};
+use service_support_guest::engine::{Failure, Limits, MEMORY_IN_USE, STEP_WAIT_MAX};
 use service_support_guest::http::{HEADERS_MAX, Header};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -35,6 +35,8 @@ pub struct Call {
     pub shared_memory_bytes: u64,
     /// The memory that the engine needs for itself, which the guest gets on top of its limit.
     pub engine_bytes: usize,
+    /// Whether the guest is a step of a workflow, which waits for memory that others are using.
+    pub is_step: bool,
     /// The call's registration with the scheduler. It is `None` once the call has ended.
     running: Option<Running>,
     /// The thread's CPU time at the start and at the last tick.
@@ -53,6 +55,7 @@ impl Call {
             simulated: None,
             shared_memory_bytes: u64::MAX,
             engine_bytes: 0,
+            is_step: false,
             running: Some(running),
             cpu: (cpu, cpu),
             memory_bytes: 0,
@@ -124,12 +127,20 @@ impl Call {
             let mib = self.limits.memory_bytes >> 20;
             return Err(Failure::Limit(format!("the function needs more than its {mib} MiB of memory")).into());
         }
-        if !self.running.as_mut().is_some_and(|running| running.reserve(bytes as u64, self.shared_memory_bytes)) {
-            let why = match self.memory_bytes as u64 > self.shared_memory_bytes / 2 {
-                true => "the function needs more memory than this node has for the functions of one account",
-                false => MEMORY_IN_USE,
-            };
+        let (bytes, max) = (bytes as u64, self.shared_memory_bytes);
+        if self.memory_bytes as u64 > max / 2 {
+            let why = "the function needs more memory than this node has for the functions of one account";
             return Err(Failure::Limit(why.into()).into());
+        }
+        let reserve = if self.is_step { Running::reserve_for_step } else { Running::reserve };
+        while !self.running.as_mut().is_some_and(|running| reserve(running, bytes, max)) {
+            if !self.is_step || self.link.is_cancelled() || self.link.time_waited() >= STEP_WAIT_MAX {
+                return Err(Failure::Limit(MEMORY_IN_USE.into()).into());
+            }
+            let start = Instant::now();
+            // tidy: sleep because both the memory and the cancellation are being watched
+            std::thread::sleep(CANCEL_CHECKED_EVERY);
+            lock(&self.link.waits).for_memory += start.elapsed();
         }
         Ok(true)
     }
@@ -171,12 +182,14 @@ pub fn store<T: AsMut<Call> + 'static>(engine: &Engine, data: T) -> Store<T> {
 
 /// See [`Call::time_left`].
 pub fn time_left(link: &Link, started: Instant, limits: Limits) -> Result<Duration, Failure> {
-    limits.wall.checked_sub(started.elapsed()).filter(|_| !link.is_cancelled()).ok_or_else(|| {
-        Failure::Time(format!(
-            "the function did not finish within its time limit of {:.1} s",
-            limits.wall.as_secs_f64()
-        ))
-    })
+    (limits.wall + link.time_waited()).checked_sub(started.elapsed()).filter(|_| !link.is_cancelled()).ok_or_else(
+        || {
+            Failure::Time(format!(
+                "the function did not finish within its time limit of {:.1} s",
+                limits.wall.as_secs_f64()
+            ))
+        },
+    )
 }
 
 /// Refuses a request or response that is over the size limits. `what` is its name in the error message.

@@ -3,7 +3,7 @@
 use super::tape::{Clock, Tape};
 use crate::lock;
 use crate::protocol::{FromWorker, Reply, Request, frame};
-use service_support_guest::engine::{HostCall, HostReply, Replay};
+use service_support_guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX, slots::IDLE_AFTER};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
@@ -20,12 +20,33 @@ pub struct Link {
     waiting: Mutex<BTreeMap<u32, OnReply>>,
     cancelled: AtomicBool,
     tape: OnceLock<Mutex<Tape>>,
+    has_idled: AtomicBool,
+    pub waits: Mutex<Waits>,
+}
+
+/// The time that does not count towards the limit of a step.
+#[derive(Default)]
+pub struct Waits {
+    pub for_connections: Duration,
+    pub for_memory: Duration,
 }
 
 impl Link {
     pub fn new(id: u64, output: Arc<Mutex<File>>) -> Link {
-        let (calls, waiting, cancelled, tape) = Default::default();
-        Link { id, output, calls, waiting, cancelled, tape }
+        let (calls, waiting, cancelled, tape, has_idled, waits) = Default::default();
+        Link { id, output, calls, waiting, cancelled, tape, has_idled, waits }
+    }
+
+    pub fn time_waited(&self) -> Duration {
+        let waits = lock(&self.waits);
+        (waits.for_connections + waits.for_memory).min(STEP_WAIT_MAX)
+    }
+
+    /// Lets the node give the guest's running slot to another one, if `time` is long.
+    pub fn note_idle(&self, time: Duration) {
+        if time >= IDLE_AFTER && !self.has_idled.swap(true, Ordering::Relaxed) {
+            self.send(&FromWorker::Idle { id: self.id });
+        }
     }
 
     pub fn start_tape(&self, replay: Replay) {

@@ -5,7 +5,7 @@
 
 use crate::lock;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Condvar, Mutex};
+use std::sync::{Arc, Condvar, Mutex, Weak};
 use std::time::{Duration, Instant};
 use wasmtime::Engine;
 
@@ -21,6 +21,10 @@ pub struct Scheduler {
 struct Usage {
     guests: usize,
     memory_bytes: u64,
+    /// The part of `memory_bytes` that steps use.
+    step_bytes: u64,
+    /// Refers to the one step that may exceed the share of the account's steps.
+    exempt: Weak<()>,
     /// The time until which the account has used up its fair share of CPU time. Its guests pause until then.
     covered_at: Instant,
 }
@@ -30,6 +34,8 @@ pub struct Running {
     scheduler: Arc<Scheduler>,
     account: String,
     memory_bytes: u64,
+    /// The identity of the guest, if it is a step.
+    step: Option<Arc<()>>,
 }
 
 impl Scheduler {
@@ -50,21 +56,53 @@ impl Scheduler {
     pub fn enter(self: &Arc<Scheduler>, account: String) -> Running {
         lock(&self.accounts)
             .entry(account.clone())
-            .or_insert(Usage { guests: 0, memory_bytes: 0, covered_at: Instant::now() })
+            .or_insert(Usage {
+                guests: 0,
+                memory_bytes: 0,
+                step_bytes: 0,
+                exempt: Weak::new(),
+                covered_at: Instant::now(),
+            })
             .guests += 1;
         self.started.notify_one();
-        Running { scheduler: self.clone(), account, memory_bytes: 0 }
+        Running { scheduler: self.clone(), account, memory_bytes: 0, step: None }
     }
 }
 
 impl Running {
     /// Reserves more memory, unless all guests together would then exceed `max`, or this account's guests would exceed
-    /// half of it.
+    /// half of it without its steps.
     pub fn reserve(&mut self, bytes: u64, max: u64) -> bool {
         let mut accounts = lock(&self.scheduler.accounts);
         let total: u64 = accounts.values().map(|usage| usage.memory_bytes).sum();
-        let fits = |usage: &&mut Usage| total + bytes <= max && usage.memory_bytes + bytes <= max / 2;
+        let fits =
+            |usage: &&mut Usage| total + bytes <= max && usage.memory_bytes - usage.step_bytes + bytes <= max / 2;
         let Some(usage) = accounts.get_mut(&self.account).filter(fits) else { return false };
+        usage.memory_bytes += bytes;
+        self.memory_bytes += bytes;
+        true
+    }
+
+    /// Reserves more memory for a step. All steps share half of `max`, and those of one account three eighths. A step
+    /// begins only while that leaves the others room to grow. One step of each account may exceed these shares, so
+    /// that steps never wait for each other in a circle.
+    pub fn reserve_for_step(&mut self, bytes: u64, max: u64) -> bool {
+        let mut accounts = lock(&self.scheduler.accounts);
+        let total: u64 = accounts.values().map(|usage| usage.memory_bytes).sum();
+        let steps: u64 = accounts.values().map(|usage| usage.step_bytes).sum();
+        let Some(usage) = accounts.get_mut(&self.account).filter(|_| total + bytes <= max) else { return false };
+        let fits = |bytes: u64| usage.step_bytes + bytes <= max / 8 * 3 && steps + bytes <= max / 2;
+        if self.memory_bytes == 0 && usage.step_bytes > 0 && !fits(bytes + max / 8) {
+            return false;
+        }
+        let own = Arc::downgrade(self.step.get_or_insert_default());
+        if !fits(bytes) {
+            if !fits(0) && usage.exempt.strong_count() > 0 && !usage.exempt.ptr_eq(&own) {
+                return false;
+            }
+            usage.exempt = own;
+        }
+        usage.step_bytes += bytes;
         usage.memory_bytes += bytes;
         self.memory_bytes += bytes;
         true
@@ -85,6 +123,7 @@ impl Drop for Running {
         let mut accounts = lock(&self.scheduler.accounts);
         let left = accounts.get_mut(&self.account).map(|usage| {
             usage.memory_bytes -= self.memory_bytes;
+            usage.step_bytes -= if self.step.is_some() { self.memory_bytes } else { 0 };
             usage.guests -= 1;
             usage.guests
         });
@@ -97,6 +136,17 @@ impl Drop for Running {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn steps_leave_callers_their_memory_and_one_of_them_can_always_grow() {
+        let scheduler = Scheduler::new(1);
+        let [mut first, mut second, mut late, mut caller] = [(); 4].map(|()| scheduler.enter("a".into()));
+        assert!(first.reserve_for_step(10, 80) && second.reserve_for_step(10, 80) && !late.reserve_for_step(1, 80));
+        assert!(first.reserve_for_step(15, 80) && !second.reserve_for_step(1, 80) && first.reserve_for_step(5, 80));
+        assert!(caller.reserve(40, 80));
+        drop(first);
+        assert!(second.reserve_for_step(30, 80));
+    }
 
     #[test]
     fn an_account_can_use_at_most_half_of_the_memory() {

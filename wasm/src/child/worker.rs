@@ -32,6 +32,9 @@ const LOAD_LIMITS: Limits = Limits {
     log_bytes: 0,
 };
 
+/// Each guest has a thread, so this is more than the node has slots.
+const THREADS_MAX: usize = 4096;
+
 enum Program {
     Script(Script),
     Command(Command),
@@ -66,7 +69,12 @@ pub fn main(cache: PathBuf) -> Result<()> {
     super::page_map::open();
     confine::this_process(Some(&cache))?;
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
-    let runtime = runtime.worker_threads(1).thread_stack_size(STACK_BYTES).enable_time().build()?;
+    let runtime = runtime
+        .worker_threads(1)
+        .max_blocking_threads(THREADS_MAX)
+        .thread_stack_size(STACK_BYTES)
+        .enable_time()
+        .build()?;
     let _entered = runtime.enter();
     let ticking = worker.clone();
     std::thread::spawn(move || ticking.scheduler.tick(&ticking.engine));
@@ -98,11 +106,12 @@ impl Worker {
                 Ok(HttpResponse::default())
             }),
             ToWorker::Unload { program } => drop(lock(&self.programs).remove(&program)),
-            ToWorker::Run { id, account, program, invocation, delivery, lockstep, replay } => {
+            ToWorker::Run { id, account, program, invocation, delivery, lockstep, replay, is_step } => {
                 let program = lock(&self.programs).get(&program).cloned();
                 let limits = Limits { wall: invocation.time, ..invocation.limits };
                 self.start(id, account, limits, move |_, mut call| match program {
                     Some(program) => {
+                        call.is_step = is_step;
                         call.simulated = lockstep.map(Simulated::new);
                         // A WASI command can make no calls, so its retries need no tape.
                         if let Some(replay) = replay.filter(|_| !matches!(*program, Program::Command(_))) {
@@ -118,6 +127,7 @@ impl Worker {
                     link.reply(call, reply);
                 }
             }
+            ToWorker::Waited { id, time } => link(id).iter().for_each(|link| lock(&link.waits).for_connections = time),
             ToWorker::Cancel { id } => link(id).iter().for_each(|link| link.cancel()),
         }
     }

@@ -2,12 +2,12 @@
 //!
 //! A file holds wasmtime's artefact, followed by its CRC-32. Any file may be deleted at any time.
 
-use super::slots::PerAccount;
 use crate::protocol::COMPILER;
 use crate::{lock, sha256};
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared};
 use service_support_guest::engine::Failure;
+use service_support_guest::engine::slots::PerAccount;
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Write};

@@ -2,18 +2,18 @@
 
 mod cache;
 mod process;
-mod slots;
 
 use crate::protocol::{Source, ToWorker};
 use crate::{QUICKJS, lock};
 use cache::Cache;
+use futures::FutureExt;
 use futures::future::BoxFuture;
 use lru::LruCache;
 use process::Worker;
-use service_support_guest::engine::{Engine, Failure, Host, Invocation, Language, Program, Report};
-use slots::Slots;
+use service_support_guest::engine::slots::{self, Slot, Slots};
+use service_support_guest::engine::{Engine, Failure, Host, Invocation, Lane, Language, Program, Report};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
@@ -25,10 +25,13 @@ const LOADED_BYTES_MAX: usize = 256 << 20;
 const SCRIPT_BYTES_MAX: usize = 8 << 20;
 /// The longest time that the worker may take to load a program.
 const LOAD_TIME: Duration = Duration::from_secs(60);
+/// The longest time for which a step waits for a slot, before its job tries again.
+const STEP_SLOT_WAIT: Duration = Duration::from_secs(60);
 
 pub struct Supervisor {
     cache: Arc<Cache>,
-    slots: Slots,
+    /// They are created at the first call, which tells how much memory the node has.
+    slots: OnceLock<Slots>,
     session: Mutex<Option<Arc<Session>>>,
 }
 
@@ -61,31 +64,45 @@ impl Engine for Supervisor {
 
 impl Supervisor {
     pub fn new(cache: PathBuf) -> Supervisor {
-        Supervisor { cache: Arc::new(Cache::new(cache)), slots: Slots::new(), session: Mutex::default() }
+        Supervisor { cache: Arc::new(Cache::new(cache)), slots: OnceLock::new(), session: Mutex::default() }
     }
 
     async fn invoke(&self, program: &Program, mut invocation: Invocation, host: &dyn Host) -> Result<Report, Failure> {
         let (until, session) = (Instant::now() + invocation.time, self.session()?);
+        self.slots.get_or_init(|| Slots::new(invocation.shared_memory_bytes));
         let cell = session.cell(program);
         let loading = cell.get_or_try_init(|| self.load(&session, program, host, until));
         let loaded = timeout_at(until, loading).await.map_err(|_| Failure::Compiling)??;
-        // If compiling has used up nearly all of the caller's time, the code would be stopped halfway.
-        if until.saturating_duration_since(Instant::now()) < invocation.time.min(invocation.limits.wall) / 10 {
-            return Err(Failure::Compiling);
-        }
+        check_time_left(until.saturating_duration_since(Instant::now()), invocation.time, invocation.limits.wall)?;
         let (delivery, lockstep) = (host.delivery(), host.lockstep().map(|lockstep| lockstep.start()));
-        let slot = match delivery.is_some_and(|delivery| delivery.has_more) {
-            true => self.slots.take_for_upload(&program.account, until).await?,
-            // A script under a virtual clock keeps its slot while it is paused, so waiting for one of the account's
-            // slots might never end. Each such script is therefore counted as an account of its own.
-            false if lockstep.is_some() => self.slots.take(&session.worker.new_id().to_string(), until).await?,
-            false => self.slots.take(&program.account, until).await?,
-        };
+        let slot = self.slot(program, host, delivery.is_some_and(|delivery| delivery.has_more), until).await?;
         invocation.time = invocation.limits.wall.min(until.saturating_duration_since(Instant::now()));
         let (id, time, account) = (session.worker.new_id(), invocation.time, program.account.clone());
-        let message =
-            ToWorker::Run { id, account, program: loaded.id, invocation, delivery, lockstep, replay: host.replay() };
+        let message = ToWorker::Run {
+            id,
+            account,
+            program: loaded.id,
+            invocation,
+            delivery,
+            lockstep,
+            replay: host.replay(),
+            is_step: host.lane() == Lane::Step,
+        };
         Ok(session.worker.request(id, message, slot, time, host).await)
+    }
+
+    async fn slot(
+        &self,
+        program: &Program,
+        host: &dyn Host,
+        is_upload: bool,
+        until: Instant,
+    ) -> Result<Option<Slot>, Failure> {
+        // The host of a script under a virtual clock applies the limits itself.
+        let Some(slots) = self.slots.get().filter(|_| host.lockstep().is_none()) else { return Ok(None) };
+        let wait = if host.lane() == Lane::Step { STEP_SLOT_WAIT } else { slots::WAIT };
+        let late = timeout_at(until.min(Instant::now() + wait), std::future::pending::<()>()).map(drop);
+        slots.take(&program.account, host.lane(), is_upload, late).await.map(Some)
     }
 
     /// Returns the running worker, or starts one.
@@ -137,7 +154,7 @@ impl Supervisor {
             let is_typescript = program.language == Language::TypeScript;
             (Source::Script { text, is_typescript, quickjs: quickjs.clone() }, quickjs, bytes)
         };
-        let (worker, slot) = (&session.worker, self.slots.take(&program.account, until).await?);
+        let (worker, slot) = (&session.worker, self.slot(program, host, false, until).await?);
         let loaded = Loaded { id: worker.new_id(), bytes, worker: Arc::downgrade(worker) };
         let message = ToWorker::Load { id: loaded.id, account: program.account.clone(), source };
         let result = worker.request(loaded.id, message, slot, LOAD_TIME, host).await.result;
@@ -172,9 +189,28 @@ impl Session {
     }
 }
 
+/// Fails if compiling has used up nearly all of the caller's `time`, because the code would be stopped halfway.
+fn check_time_left(left: Duration, time: Duration, wall: Duration) -> Result<(), Failure> {
+    if left < time.min(wall) / 10 { Err(Failure::Compiling) } else { Ok(()) }
+}
+
 fn script(code: Vec<u8>) -> Result<String, Failure> {
     if code.len() > SCRIPT_BYTES_MAX {
         return Err(Failure::Invalid(format!("a script may have at most {} MiB", SCRIPT_BYTES_MAX >> 20)));
     }
     String::from_utf8(code).map_err(|error| Failure::Invalid(format!("the script is not UTF-8: {error}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn code_does_not_start_when_compiling_has_left_less_than_a_tenth_of_its_time() {
+        let ms = Duration::from_millis;
+        for (time, wall, least) in [(10_000, 30_000, 1000), (630_000, 30_000, 3000), (10_000, 900_000, 1000)] {
+            assert_eq!(check_time_left(ms(least), ms(time), ms(wall)), Ok(()));
+            assert_eq!(check_time_left(ms(least - 1), ms(time), ms(wall)), Err(Failure::Compiling));
+        }
+    }
 }

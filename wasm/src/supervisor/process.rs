@@ -1,12 +1,14 @@
 //! The node's connection to one worker process.
 
-use super::slots::Slot;
 use crate::lock;
 use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, REQUESTS_MAX, Reply, Request, ToWorker, WORKER, frame};
 use futures::future::{AbortHandle, BoxFuture, abortable};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt, TryFutureExt};
-use service_support_guest::engine::{CONCURRENT_CALLS_MAX, Failure, Host, Report, StreamCall, StreamReply};
+use service_support_guest::engine::slots::Slot;
+use service_support_guest::engine::{
+    CONCURRENT_CALLS_MAX, Failure, Host, HostCall, Lane, Report, STEP_WAIT_MAX, StreamCall, StreamReply,
+};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
@@ -22,6 +24,8 @@ use wire::error::reasons::BAD_BODY;
 /// The worker enforces the time limits itself, so it is killed only if a request is overdue by this much.
 const OVERDUE: Duration = Duration::from_secs(10);
 const OVERDUE_CHECKED_EVERY: Duration = Duration::from_secs(1);
+/// How often the worker is told that a step is waiting for a connection.
+const WAITS_REPORTED_EVERY: Duration = Duration::from_millis(100);
 
 pub struct Worker {
     outbox: mpsc::UnboundedSender<Vec<u8>>,
@@ -35,7 +39,7 @@ pub struct Worker {
 struct Pending {
     messages: mpsc::Sender<FromWorker>,
     due: Instant,
-    _slot: Slot,
+    slot: Option<Slot>,
 }
 
 /// Cancels a request when its caller stops waiting for it.
@@ -75,19 +79,30 @@ impl Worker {
     }
 
     /// Sends a `Load` or a `Run`, and answers its host calls until it ends.
-    pub async fn request(&self, id: u64, message: ToWorker, slot: Slot, time: Duration, host: &dyn Host) -> Report {
+    pub async fn request(
+        &self,
+        id: u64,
+        message: ToWorker,
+        slot: Option<Slot>,
+        time: Duration,
+        host: &dyn Host,
+    ) -> Report {
         let crashed = || Failure::Crashed("the process that runs functions ended during this call".into()).into();
         let (messages, mut inbox) = mpsc::channel(REQUESTS_MAX + 1);
+        let is_step = host.lane() == Lane::Step;
+        let due = Instant::now() + if is_step { time + STEP_WAIT_MAX } else { time };
         match lock(&self.pending).as_mut() {
-            Some(pending) => pending.insert(id, Pending { messages, due: Instant::now() + time, _slot: slot }),
+            Some(pending) => pending.insert(id, Pending { messages, due, slot }),
             None => return crashed(),
         };
         self.send(&message);
         drop(message);
         let (mut cancel, mut requests) = (Cancel(Some((self, id))), Requests::default());
+        let mut reporting = std::pin::pin!(self.report_waits(id, host));
         loop {
             tokio::select! {
                 biased;
+                () = &mut reporting, if is_step => {}
                 Some((call, reply)) = requests.next() => self.send(&ToWorker::Reply { id, call, reply }),
                 message = inbox.recv() => match message {
                     Some(FromWorker::Call { call, request, observed, .. }) => {
@@ -100,8 +115,21 @@ impl Worker {
                         cancel.0.take();
                         return report;
                     }
+                    Some(FromWorker::Idle { .. }) => {}
                     None => return crashed(),
                 },
+            }
+        }
+    }
+
+    /// Keeps a step's clock stopped while it waits for connections. It never returns.
+    async fn report_waits(&self, id: u64, host: &dyn Host) {
+        let (mut checks, mut reported) = (tokio::time::interval(WAITS_REPORTED_EVERY), Duration::ZERO);
+        loop {
+            checks.tick().await;
+            let time = host.time_waited();
+            if time > std::mem::replace(&mut reported, time) {
+                self.send(&ToWorker::Waited { id, time });
             }
         }
     }
@@ -110,7 +138,18 @@ impl Worker {
         let mut pending = lock(&self.pending);
         let Some(pending) = pending.as_mut() else { return };
         let messages = match &message {
-            FromWorker::Call { id, .. } => pending.get(id).map(|request| request.messages.clone()),
+            FromWorker::Call { id, request, .. } => pending.get(id).map(|Pending { messages, slot, .. }| {
+                match (slot, request) {
+                    (Some(slot), Request::Stream(_, call)) => slot.observe(call),
+                    (Some(slot), Request::Call(HostCall::Fetch(_))) => slot.begin_waiting(),
+                    _ => {}
+                }
+                messages.clone()
+            }),
+            FromWorker::Idle { id } => {
+                pending.get(id).and_then(|request| request.slot.as_ref()).into_iter().for_each(Slot::begin_waiting);
+                None
+            }
             FromWorker::Done { id, .. } => pending.remove(id).map(|request| request.messages),
         };
         // A failed send is ignored. Either the caller is gone, or the channel is full, which happens only if the worker

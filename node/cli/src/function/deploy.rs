@@ -61,7 +61,7 @@ pub struct Deploy {
     /// Undo --respond-early: respond only after the work passed to waitUntil has finished
     #[arg(long)]
     no_respond_early: bool,
-    /// The time limit of a call, up to 30 [default: 30]
+    /// The time limit of a call, up to 900 [default: 30]
     #[arg(long, value_name = "SECONDS")]
     timeout: Option<u32>,
     /// The memory limit of a call, up to 256 [default: 128]

@@ -49,7 +49,7 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
 }
 
 /// Returns the kind under which an endpoint counts against the limits. A request to the public URL of a function or app
-/// counts as a handler: it is a stream only to carry the HTTP bodies, and lasts no longer than a handler.
+/// counts as a handler: it is a stream only to carry the HTTP bodies, and ends at the time limit of its code.
 pub fn charged_kind(endpoint: &Endpoint) -> Kind {
     if endpoint.name == VISIT { Kind::Handler } else { endpoint.kind }
 }

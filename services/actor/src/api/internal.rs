@@ -2,6 +2,7 @@
 
 use super::classes::SOURCE;
 use super::runs::RunChanges;
+use super::steps::CONCURRENCY;
 use super::turns::OUTCOMES;
 use super::{Class, Event, KEY, METHODS, Message, NUMBER, Outcome, Problem, ServiceCall, Turn};
 use super::{STATE, TEXT, VALUE, VERSION, WORD};
@@ -28,6 +29,9 @@ api_types! {
         /// The version of its state.
         #[schemars(transform = VERSION.on())]
         pub state_version: u32,
+        /// The most steps of a workflow that run at once, or 0 for no limit. It needs format 6.
+        #[schemars(transform = CONCURRENCY.on())]
+        pub concurrency: u32,
     }
 
     /// A message's position in a chain. A chain consists of all messages that result from one external message or
@@ -63,6 +67,8 @@ api_types! {
         pub revision: String,
         /// The request id of the last change.
         pub request_id: String,
+        /// The concurrency of the version in use.
+        pub concurrency: u32,
     }
 
     /// Reads a piece of a script.

@@ -5,6 +5,8 @@ mod classes;
 mod internal;
 #[doc(hidden)]
 pub mod runs;
+#[doc(hidden)]
+pub mod steps;
 mod turns;
 
 pub use actors::*;
@@ -19,6 +21,7 @@ pub use turns::*;
 use runs::*;
 use service_support_guest::code::Piece;
 use service_support_guest::logs::LogLines;
+use steps::*;
 use wire::limits::Bound;
 use wire::{Format, Reason, endpoints};
 
@@ -82,6 +85,11 @@ endpoints! { actor since(Format::V5):
     internal Query ReadRun(ReadRunRequest) -> StoredRun, key entity;
     internal Command EndStep(EndStepRequest) -> Done, key entity;
     internal Handler RunStep(RunStepRequest) -> Done;
+    internal since(Format::V6) Command AdmitStep(AdmitStepRequest) -> Admission, key entity;
+    internal since(Format::V6) Command ReleaseStep(ReleaseStepRequest) -> Done, key entity;
+    internal since(Format::V6) Command ReviewSteps(ReviewStepsRequest) -> Done, key entity;
+    internal since(Format::V6) Command WakeStep(WakeStepRequest) -> Done, key entity;
+    internal since(Format::V6) body(2 << 20) Command StoreResult(StoreResultRequest) -> Done, key entity;
     internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
     internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
 }

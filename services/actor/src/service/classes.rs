@@ -27,6 +27,7 @@ api_types! {
         pub error: String,
         pub revision: String,
         pub request_id: String,
+        pub concurrency: u32,
     }
 }
 
@@ -51,7 +52,8 @@ impl Deployed for ClassRecord {
     }
 
     fn fields(&mut self) -> Fields<'_> {
-        let ClassRecord { shown: Class { version, updated, .. }, newest, status, error, revision, request_id } = self;
+        let ClassRecord { shown: Class { version, updated, .. }, newest, status, error, revision, request_id, .. } =
+            self;
         Fields { version, newest, status, error, updated, revision, request_id }
     }
 
@@ -61,11 +63,12 @@ impl Deployed for ClassRecord {
 
     fn show(&mut self, tx: &Tx, version: &StoredVersion) -> Result<()> {
         let (shown, settings) = (&mut self.shown, open_settings(tx, &version.settings)?);
-        let (limits, Shape { methods, open, state_version }) = (settings.limits(), version.shape.clone());
+        let (limits, Shape { methods, open, state_version, .. }) = (settings.limits(), version.shape.clone());
         (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
         (shown.runtime, shown.scopes, shown.digest) =
             (settings.runtime, settings.scopes, Code::of(&version.code).digest);
         (shown.methods, shown.open, shown.state_version) = (methods, open, state_version);
+        self.concurrency = version.shape.concurrency;
         Ok(())
     }
 
@@ -143,6 +146,7 @@ pub fn read(view: &View, req: LoadRequest) -> Result<Loaded> {
         code: Code::of(&version.code),
         revision: record.revision,
         request_id: record.request_id,
+        concurrency: record.concurrency,
     })
 }
 

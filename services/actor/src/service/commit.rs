@@ -61,6 +61,9 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
         Some((problem, attempted)) => fail(tx, &mut record, attempted, problem)?,
         None => {
             let run = req.run.take();
+            if run.is_some() {
+                workflow::before_commit(tx, &messages, &req.outcomes)?;
+            }
             succeed(tx, &mut record, req, messages)?;
             run.map_or(Ok(()), |changes| workflow::commit(tx, &mut record, changes))?;
         }

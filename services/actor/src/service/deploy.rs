@@ -123,6 +123,11 @@ async fn exported(cx: &Cx, req: &DeployRequest, runtime: &str, kind: Kind) -> Re
         let bad = |error: Error| BAD_CODE.because(format!("the {one} {name:?}: {}", error.detail));
         check(DescribeRequest { class: name.clone() }).map_err(bad)?;
         check(StoreRequest::default().shape(shape.clone())).map_err(bad)?;
+        if shape.concurrency > 0 && !cx.is_active(sdk::Format::V6) {
+            return Err(
+                wire::error::reasons::UPGRADE_PENDING.refuse("concurrency needs format 6: upgrade every node first")
+            );
+        }
     }
     Ok(shapes)
 }

@@ -2,15 +2,25 @@
 //! them.
 
 use crate::api::runs::workflow_name;
+use futures::future::{Either, select};
 use sdk::prelude::*;
+use service_support_guest::engine::slots::{Place, Pool};
 use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
 use service_support_guest::reasons::{ENGINE_DOWN, TOO_BUSY};
+use service_support_memory::WorkMemory;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-/// How many jobs of one kind an account may run on a node. All accounts and services share the node's 256 jobs.
+/// How many jobs of one kind an account may run on a node. All accounts share the node's 2,048 jobs of actors.
 const JOBS_MAX: u32 = 40;
+/// How many steps of an account, and of all accounts, wait on a node for a place, and for how long. The jobs of further
+/// steps are postponed.
+const WAITING_STEPS_MAX: (usize, usize) = (64, 512);
+const STEP_WAIT: Duration = Duration::from_secs(300);
+/// The node holds several copies of a history, so this much of one counts like a small script.
+const HISTORY_PLACE_BYTES: usize = 640 << 10;
 
 /// A kind of work, which is counted separately for each account.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,8 +29,6 @@ pub enum Work {
     Run,
     /// A job that calls a service.
     Call,
-    /// A job that runs a step of a workflow.
-    Step,
     /// A runner of the actor with this entity key.
     Turn(String),
 }
@@ -66,6 +74,38 @@ pub fn enter(cx: &Cx, work: Work, max: u32) -> Option<Running> {
 /// Counts a job as in progress. If the account is at its limit, this fails so that the job is retried later.
 pub fn enter_job(cx: &Cx, work: Work) -> Result<Running> {
     enter(cx, work, JOBS_MAX).ok_or_else(|| TOO_BUSY.refuse("too many of the account's actors are busy on this node"))
+}
+
+/// The places of the steps that are in progress on a node, and of those that wait for one.
+#[derive(Default)]
+struct Steps(OnceLock<(Pool, Pool)>);
+
+/// Waits until a step may begin on this node. Returns `None` if it should try again later.
+pub async fn enter_step(cx: &Cx) -> Option<Place> {
+    let (steps, account) = (cx.node_context().resources().get_or_default::<Steps>(), cx.account());
+    let (places, queue) = steps.0.get_or_init(|| {
+        (Pool::for_steps(WorkMemory::of(cx).work_bytes()), Pool::new(WAITING_STEPS_MAX.0, WAITING_STEPS_MAX.1))
+    });
+    if let Some(place) = places.try_take(&account) {
+        return Some(place);
+    }
+    let _waiting = queue.try_take(&account)?;
+    match select(pin!(places.take(&account)), pin!(cx.sleep(STEP_WAIT))).await {
+        Either::Left((place, _)) => Some(place),
+        Either::Right(_) => None,
+    }
+}
+
+/// Bounds the memory of the long histories that running steps hold on a node.
+#[derive(Default)]
+struct Histories(OnceLock<Pool>);
+
+/// Counts the history of a step as held. If there is no room, this fails so that the step is tried later.
+pub fn hold_history(cx: &Cx, bytes: usize) -> Result<Vec<Place>> {
+    let (histories, account) = (cx.node_context().resources().get_or_default::<Histories>(), cx.account());
+    let pool = histories.0.get_or_init(|| Pool::for_steps(WorkMemory::of(cx).work_bytes()));
+    let places: Option<_> = (0..bytes / HISTORY_PLACE_BYTES).map(|_| pool.try_take(&account)).collect();
+    places.ok_or_else(|| TOO_BUSY.refuse("too many steps with long histories are running on this node"))
 }
 
 /// Charges the account's quotas for a turn that a job runs, as if it were a call of `actor.Send`.

@@ -11,7 +11,7 @@ use super::workflow;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
-use service_support_guest::gateway::Context;
+use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::reasons::TOO_BUSY;
 use std::time::Duration;
 use wire::Outcome as CallOutcome;
@@ -48,7 +48,8 @@ pub async fn call_as(cx: &Cx, loaded: Option<Loaded>, req: CallRequest, user: Op
     // This request must be the same in every attempt (P12), so nothing in it depends on the class.
     let post = PostRequest { entity: entity.clone(), message, keep_seconds: retention(&req.context).as_secs() as u32 };
     let posted = inner::call(&if Mutant::PostAgain.is_on() { fresh(cx) } else { cx.clone() }, post).await?;
-    let outcome = wait(&fresh(cx), entity, loaded, posted).await.map_err(|error| match error.is(&ACTOR_DELETED) {
+    let runner = if req.context.invoker().0 == Invoker::Trigger { fresh(cx).in_background() } else { fresh(cx) };
+    let outcome = wait(&runner, entity, loaded, posted).await.map_err(|error| match error.is(&ACTOR_DELETED) {
         true => as_own(error),
         false => {
             let detail = format!("the message is stored and will be handled, but: {}", error.detail);
@@ -161,7 +162,8 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
     (request.attempted, request.continues) = (turn.messages.len() as u32, continues);
     let ran = match loaded {
         _ if classes::is_workflow(&turn.class) => {
-            let (ran, changes) = workflow::turn::run(cx, loaded.as_ref(), &turn).await?;
+            let (mut ran, changes) = workflow::turn::run(cx, loaded.as_ref(), &turn).await?;
+            ran.output.iter_mut().for_each(|output| workflow::results::refer(&mut output.outcomes));
             (request.code, request.run) = (loaded.map(|loaded| loaded.revision).unwrap_or_default(), Some(changes));
             ran
         }

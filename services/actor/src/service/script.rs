@@ -9,7 +9,7 @@ use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
 use serde::de::DeserializeOwned;
 use service_support_guest::code::digest;
-use service_support_guest::engine::{Failure, Host, HostCall, HostReply, Report};
+use service_support_guest::engine::{Failure, Host, HostCall, HostReply, Lane, Report};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse};
 use service_support_guest::run::{Guest, ReadCode};
@@ -44,6 +44,8 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
         methods: Vec<String>,
         open: Vec<String>,
         state_version: u32,
+        #[serde(default)]
+        concurrency: u32,
     }
     let read = || async { Ok(source.as_bytes().to_vec()) }.boxed();
     let guest = Guest { label: label(""), settings, digest: &digest(source.as_bytes()), code: &read };
@@ -53,7 +55,9 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
         Err(failure) => return Err(failure.into()),
     };
     let classes: Vec<Exported> = parse(&response).map_err(|why| BAD_CODE.because(why))?;
-    let shape = |Exported { name, methods, open, state_version }| (name, Shape { methods, open, state_version });
+    let shape = |Exported { name, methods, open, state_version, concurrency }| {
+        (name, Shape { methods, open, state_version, concurrency })
+    };
     Ok(classes.into_iter().map(shape).collect())
 }
 
@@ -115,6 +119,10 @@ struct TurnHost<'a, 'code> {
 impl Host for TurnHost<'_, '_> {
     fn code(&self) -> BoxFuture<'_, Result<Vec<u8>>> {
         (self.code)()
+    }
+
+    fn lane(&self) -> Lane {
+        if self.cx.is_background() { Lane::Background } else { Lane::Caller }
     }
 
     fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply> {

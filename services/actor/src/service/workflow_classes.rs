@@ -47,6 +47,15 @@ pub async fn call(cx: Cx, req: CallRunRequest) -> Result<RunReply> {
     journal::decode(reply.result)
 }
 
+/// Like [`inbox::read_turn`], but with the large results that the messages of a run refer to.
+pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
+    let mut next = inbox::read_turn(view, req)?;
+    if is_workflow(&next.turn.class) {
+        super::workflow::results::resolve_messages(view, &mut next.turn.messages)?;
+    }
+    Ok(next)
+}
+
 /// Like [`inbox::post`], but first prepares a run for its deletion.
 pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     if req.message.method == "delete" && is_workflow(split(tx.key()).0) {

@@ -5,7 +5,7 @@ use service_support_guest::code::{Code, OFFSET, PIECE};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::ID;
 use service_support_guest::logs::{LINES, LogLine};
-use service_support_guest::settings::{Settings, WORD};
+use service_support_guest::settings::{LONG_TIMEOUT, Settings, WORD};
 use wire::limits::Bound;
 use wire::{Bytes, api_types};
 
@@ -102,6 +102,9 @@ api_types! {
         pub redirects: Vec<RedirectRule>,
         /// Whether the module's response is sent before the work passed to `waitUntil` has finished.
         pub respond_early: bool,
+        /// The module's time limit in seconds, or 0 for the default. It needs format 6.
+        #[schemars(transform = LONG_TIMEOUT.on())]
+        pub timeout: u32,
     }
 
     /// A header for the files whose path matches a pattern.

@@ -41,6 +41,9 @@ async fn deploy(
         return try_module(cx, loaded, &loaded.layout, &code, logged).await;
     }
     let (bundle, branch) = bundle(cx, loaded).await?;
+    if bundle.layout.timeout > 0 && !cx.is_active(sdk::Format::V6) {
+        return Err(super::manifest::invalid("timeout needs every node to be upgraded"));
+    }
     logged.extend(bundle.notes.iter().map(|note| ("info".into(), note.clone())));
     let code = &bundle.content[..bundle.layout.code_bytes as usize];
     try_module(cx, loaded, &bundle.layout, code, logged).await?;
@@ -85,7 +88,7 @@ async fn try_module(
     if layout.runtime.is_empty() {
         return Ok(());
     }
-    let settings = loaded.settings.clone().runtime(layout.runtime.clone());
+    let settings = loaded.settings.clone().runtime(layout.runtime.clone()).timeout(layout.timeout);
     let (label, read) = (serve::label(&loaded.app.name), || async { Ok(code.to_vec()) }.boxed());
     let guest = Guest { label, settings: &settings, digest: &layout.code_digest, code: &read };
     let (base, path) = (ids::addressed(cx, loaded.app.clone())?.url, &layout.health);

@@ -5,6 +5,7 @@ use crate::api::*;
 use percent_encoding::{percent_decode_str, utf8_percent_encode};
 use sdk::prelude::*;
 use sdk::settings::parse_duration;
+use service_support_guest::settings::TIME_MAX;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,6 +49,7 @@ pub struct Manifest {
     spa: bool,
     health: Option<String>,
     respond_early: bool,
+    timeout: Option<u32>,
     routes: Vec<String>,
     cache: BTreeMap<String, String>,
     headers: BTreeMap<String, BTreeMap<String, String>>,
@@ -86,7 +88,10 @@ impl Manifest {
                 "there may be at most {RULES_MAX} routes, headers and redirects, of {kib} KiB in total"
             )));
         }
-        Ok(layout)
+        if self.timeout.is_some_and(|seconds| !(1..=TIME_MAX.as_secs()).contains(&u64::from(seconds))) {
+            return Err(invalid(&format!("timeout must be 1 to {} seconds", TIME_MAX.as_secs())));
+        }
+        Ok(layout.timeout(self.timeout.unwrap_or(0)))
     }
 
     fn header_rules(&self) -> Result<Vec<HeaderRule>> {

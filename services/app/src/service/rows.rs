@@ -81,7 +81,10 @@ impl Deployed for Record {
 impl StoredVersion {
     pub fn open_settings(&self, rows: &impl Read) -> Result<Settings> {
         let settings = deployments::open_settings(rows, &self.settings)?;
-        Ok(settings.runtime(self.layout.runtime.clone()).respond_early(self.layout.respond_early))
+        Ok(settings
+            .runtime(self.layout.runtime.clone())
+            .respond_early(self.layout.respond_early)
+            .timeout(self.layout.timeout))
     }
 }
 

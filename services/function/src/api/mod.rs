@@ -13,7 +13,7 @@ use service_support_guest::directory::{Claimed, normal};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{BODY_BYTES_MAX, HttpResponse, Owned};
 use service_support_guest::logs::{LogLines, NUMBER};
-use service_support_guest::settings::{ENV, MEMORY, SCOPES, TIMEOUT, WORD};
+use service_support_guest::settings::{ENV, LONG_TIMEOUT, MEMORY, SCOPES, WORD};
 use std::collections::BTreeMap;
 use wire::Format;
 use wire::limits::Bound;
@@ -180,7 +180,7 @@ api_types! {
         /// Whether the function has no public URL.
         pub private: bool,
         /// The time limit of a call in seconds. The default is 30.
-        #[schemars(transform = TIMEOUT.on())]
+        #[schemars(transform = LONG_TIMEOUT.on())]
         pub timeout: i32,
         /// The memory limit of a call in MiB. The default is 128.
         #[schemars(transform = MEMORY.on())]
@@ -237,7 +237,7 @@ api_types! {
         /// Whether the function has no public URL.
         pub private: Option<bool>,
         /// The new time limit in seconds.
-        #[schemars(transform = TIMEOUT.on())]
+        #[schemars(transform = LONG_TIMEOUT.on())]
         pub timeout: i32,
         /// The new memory limit in MiB.
         #[schemars(transform = MEMORY.on())]

@@ -94,6 +94,7 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         return Err(BAD_SOURCE.because("source and upload: give only one of them"));
     }
     change.settings.check_env()?;
+    change.settings.check_timeout(cx)?;
     if change.settings.respond_early && !cx.is_active(Format::V5) {
         return Err(UPGRADE_PENDING.refuse("respond_early needs format 5: upgrade every node, then try again"));
     }

@@ -20,6 +20,9 @@ use service_support_guest::triggers::*;
 use std::time::Duration;
 use wire::Outcome;
 
+/// A job begins no further event after this time, so that a slow function finishes within the job's own time limit.
+const BATCH_TIME: Duration = Duration::from_secs(600);
+
 /// Makes `new` the function's triggers. An unchanged schedule keeps its timing, and an unchanged topic keeps its
 /// position.
 pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
@@ -92,9 +95,10 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
         let append = AppendRequest { name: progress.name.clone(), lines: logs::lines(vec![("warn".into(), line)]) };
         job.under(&format!(" gap {} {}", job.id(), job.attempt())).call(append).await?;
     }
+    let until = job.node_context().now().plus(BATCH_TIME);
     for event in batch.events.into_iter().take(BATCH_MAX) {
         let loaded = job.call(LoadRequest::default().name(progress.name.clone())).await?;
-        if loaded.function.topic != progress.topic {
+        if loaded.function.topic != progress.topic || job.node_context().now() >= until {
             break;
         }
         let request = with(invoke::post(&job, event.message.clone()), [("trigger", "event"), ("event-id", &event.id)]);
@@ -136,7 +140,11 @@ pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
 }
 
 /// Runs the function, and treats an error status as a failure.
-async fn trigger(cx: &Cx, loaded: &Loaded, id: String, request: HttpRequest) -> Result<()> {
+async fn trigger(job: &Job, loaded: &Loaded, id: String, request: HttpRequest) -> Result<()> {
+    let cx: &Cx = job;
+    if loaded.settings.is_slow() {
+        job.lengthen_lease();
+    }
     let context = Context { request_id: Invoker::Trigger.request_id(&id), ..Context::default() };
     let attempt = |effects| invoke::run(cx, &context, loaded, request, effects);
     let response = invoke::retriable(cx, &loaded.function.name, &context).run(attempt).await?;

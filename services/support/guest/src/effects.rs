@@ -129,6 +129,10 @@ impl Effects {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(crate) fn is_step(&self) -> bool {
+        matches!(self.policy.success, Success::Nothing(_))
+    }
+
     pub(crate) fn has_journal(&self) -> bool {
         self.store.is_some()
     }

@@ -1,7 +1,7 @@
 //! Answers the host calls of a running guest, from its journal where that has the reply.
 
 use crate::effects::{Effects, Stop};
-use crate::engine::{Delivery, Host, HostCall, HostReply, Replay};
+use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
 use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
 use crate::fetches::Fetches;
 use crate::gateway::{Context, GuestCall, Invoker};
@@ -82,6 +82,18 @@ impl Host for GuestHost<'_, '_> {
         // The response of a retry may yet be replaced by that of another pass.
         let is_early = self.settings.respond_early && !self.effects.lock().pass.is_retry();
         self.visitor.map(|visitor| visitor.delivery(is_early))
+    }
+
+    fn lane(&self) -> Lane {
+        match self.cx.is_background() || self.context.invoker().0 == Invoker::Trigger {
+            _ if self.effects.is_step() => Lane::Step,
+            true => Lane::Background,
+            false => Lane::Caller,
+        }
+    }
+
+    fn time_waited(&self) -> Duration {
+        self.fetches.connections.time_waited(self.cx.node_context().now()).min(self.pauses_max())
     }
 
     fn replay(&self) -> Option<Replay> {
@@ -248,7 +260,16 @@ impl GuestHost<'_, '_> {
     }
 
     fn time_left(&self) -> Duration {
-        self.cx.node_context().now().until(self.until).min(self.settings.limits().wall)
+        self.cx.node_context().now().until(self.until.plus(self.pauses_max())).min(self.settings.limits().wall)
+    }
+
+    /// Returns the timeout of a fetch, which must not end before the guest does.
+    fn fetch_time(&self) -> Duration {
+        self.time_left() + self.pauses_max()
+    }
+
+    fn pauses_max(&self) -> Duration {
+        if self.effects.is_step() { STEP_WAIT_MAX } else { Duration::ZERO }
     }
 
     fn call_of(&self, service: &str, endpoint: &str, json: String) -> GuestCall {
@@ -307,7 +328,7 @@ impl GuestHost<'_, '_> {
         let (mut fetch, options) = outbound::fetch_of(request, follows_redirects);
         self.effects.lock().changed.has_other_effects |=
             !matches!(fetch.method, Method::Get | Method::Head | Method::Options);
-        (fetch.timeout, fetch.max_body) = (self.time_left(), STREAM_BYTES_MAX);
+        (fetch.timeout, fetch.max_body) = (self.fetch_time(), STREAM_BYTES_MAX);
         if fetch.url.starts_with(self.cx.node_context().public_url()) {
             fetch = fetch.header(DEPTH_HEADER, (self.context.depth + 1).to_string());
         }

@@ -10,7 +10,7 @@ use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
 use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP};
 use crate::resources::engine;
-use crate::settings::{Settings, language};
+use crate::settings::{Settings, USUAL_TIME, language};
 use crate::visit::Visitor;
 use futures::future::{Either, select, try_join_all};
 use sdk::{Cx, Error, Result, Time};
@@ -27,6 +27,8 @@ const RESTARTS_MAX: u32 = 100;
 const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The time for compiling, if the caller has no deadline.
 const COMPILE_TIME: Duration = Duration::from_secs(600);
+/// The room in a step's response for what it reports beside a result of the greatest size.
+const REPORT_BYTES: usize = 64 << 10;
 
 /// The start of an error's detail when a guest has responded with an error status. The status code follows this text.
 pub const FAILED_WITH_STATUS: &str = "function failed: status ";
@@ -109,7 +111,11 @@ impl<'code> Guest<'code> {
         visitor: Option<&Visitor>,
         logged: &mut Logged,
     ) -> Result<HttpResponse> {
-        let (until, mut restarts, mut replayed) = (self.deadline(cx, context), 0, None);
+        let (mut until, mut restarts, mut replayed) = (self.deadline(cx, context), 0, None);
+        if let Some(visitor) = visitor.filter(|_| self.settings.is_slow() && cx.is_active(sdk::Format::V6)) {
+            visitor.announce_long_limit().await;
+            until = until.plus(self.settings.limits().wall - USUAL_TIME);
+        }
         let host = || GuestHost { visitor, until, ..self.host(cx, context, effects) };
         if !effects.has_journal() {
             return self.pass(&host(), request, logged).await.unwrap_or_else(|stop| Err(effects.error_of(stop)));
@@ -174,9 +180,9 @@ impl<'code> Guest<'code> {
         };
         let result = report.and_then(|Report { result, logs }| {
             logged.extend(logs);
-            result.map_err(|failure| {
-                if effects.policy.can_wait { failure.busy_if_memory_in_use() } else { failure }.into()
-            })
+            // A step that has made calls is repeated only as its own options allow.
+            let can_wait = if effects.is_step() { host.counts().total == 0 } else { effects.policy.can_wait };
+            result.map_err(|failure| if can_wait { failure.busy_if_memory_in_use() } else { failure }.into())
         });
         let unfinished = host.counts().unfinished.join(", ");
         if !unfinished.is_empty() {
@@ -216,7 +222,10 @@ impl<'code> Guest<'code> {
         if context.depth >= DEPTH_MAX {
             return Err(TOO_DEEP.because(format!("functions may call each other at most {DEPTH_MAX} levels deep")));
         }
-        let (engine, limits) = (engine(cx)?, self.settings.limits());
+        let (engine, mut limits) = (engine(cx)?, self.settings.limits());
+        if host.effects.is_step() {
+            limits.body_bytes += REPORT_BYTES;
+        }
         let env = try_join_all(self.settings.env.iter().map(|(name, value)| host.variable(name, value))).await?;
         let invocation = Invocation {
             request,

@@ -9,6 +9,7 @@ use sdk::{Cx, Result};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::api_types;
+use wire::error::reasons::UPGRADE_PENDING;
 use wire::limits::Bound;
 
 /// An environment variable whose value starts with this stands for the secret with the key that follows.
@@ -16,7 +17,10 @@ pub const SECRET_PREFIX: &str = "secret:";
 /// The scope that is needed to refer to secrets.
 pub const SECRET_SCOPE: &str = "secret:Get";
 
-const TIMEOUT_SECS_MAX: u32 = 30;
+/// The default time limit, and the greatest one before format 6.
+pub(crate) const USUAL_TIME: Duration = Duration::from_secs(30);
+/// The greatest time limit of a function, an app or a step.
+pub const TIME_MAX: Duration = Duration::from_secs(15 * 60);
 const CPU_MAX: Duration = Duration::from_secs(10);
 const MEMORY_MIB_DEFAULT: u32 = 128;
 const LOG_BYTES_MAX: usize = 64 << 10;
@@ -30,8 +34,10 @@ const ENV_VALUE: Bound = Bound::bytes(0, 8 << 10);
 pub const ENV: Bound = Bound::entries(0, 64).names(&ENV_NAME).each(&ENV_VALUE);
 /// The limits on the number and length of the scopes.
 pub const SCOPES: Bound = Bound::items(0, 64).each(&WORD);
-/// The range of the wall time in seconds.
-pub const TIMEOUT: Bound = Bound::range(0, TIMEOUT_SECS_MAX as i64);
+/// The range of the wall time of an actor's turn in seconds.
+pub const TIMEOUT: Bound = Bound::range(0, USUAL_TIME.as_secs() as i64);
+/// The range of the wall time of a function, an app or a step in seconds.
+pub const LONG_TIMEOUT: Bound = Bound::range(0, TIME_MAX.as_secs() as i64);
 /// The range of the memory in MiB.
 pub const MEMORY: Bound = Bound::range(0, 256);
 
@@ -51,7 +57,7 @@ api_types! {
         #[schemars(transform = SCOPES.on())]
         pub scopes: Vec<String>,
         /// The wall time of a call in seconds, or 0 for the default.
-        #[schemars(transform = TIMEOUT.on())]
+        #[schemars(transform = LONG_TIMEOUT.on())]
         pub timeout: u32,
         /// The memory of a call in MiB, or 0 for the default.
         #[schemars(transform = MEMORY.on())]
@@ -89,7 +95,7 @@ pub fn scopes_for(requested: &[String], caller: &Context) -> Vec<String> {
 impl Settings {
     pub fn limits(&self) -> Limits {
         let or = |value: u32, default: u32| if value == 0 { default } else { value };
-        let wall = Duration::from_secs(or(self.timeout, TIMEOUT_SECS_MAX).into());
+        let wall = if self.timeout == 0 { USUAL_TIME } else { Duration::from_secs(self.timeout.into()).min(TIME_MAX) };
         Limits {
             wall,
             cpu: CPU_MAX,
@@ -97,6 +103,21 @@ impl Settings {
             body_bytes: BODY_BYTES_MAX,
             log_bytes: LOG_BYTES_MAX,
         }
+    }
+
+    /// Returns whether the time limit is above the default.
+    #[doc(hidden)]
+    pub fn is_slow(&self) -> bool {
+        self.limits().wall > USUAL_TIME
+    }
+
+    /// Refuses a time limit that some node would not honour.
+    #[doc(hidden)]
+    pub fn check_timeout(&self, cx: &Cx) -> Result<()> {
+        if self.is_slow() && !cx.is_active(sdk::Format::V6) {
+            return Err(UPGRADE_PENDING.refuse("a timeout above 30 seconds needs format 6: upgrade every node first"));
+        }
+        Ok(())
     }
 
     /// Applies an update. An empty value removes a variable, and an empty list leaves the scopes as they are.

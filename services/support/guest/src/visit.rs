@@ -51,7 +51,8 @@ api_types! {
         pub piece: Bytes,
         /// Whether the response is complete. If the stream ends without such a part, the response is truncated.
         pub is_last: bool,
-        /// Whether the guest keeps running after the response. Only nodes of release 0.1.2 need to know.
+        /// Whether the guest keeps running after the response. Only nodes of release 0.1.2 need to know. From
+        /// format 6 on, a first part with only this field says that the guest's time limit is above 30 seconds.
         pub goes_on: bool,
         /// Whether the guest waits for the next piece of the request's body.
         pub wants_piece: bool,
@@ -222,6 +223,12 @@ impl Visitor {
     /// Returns whether the guest can run again for this visitor.
     pub(crate) fn can_repeat(&self) -> bool {
         self.is_whole() && self.state().ready.is_some()
+    }
+
+    /// Tells the server to wait for longer than usual.
+    pub(crate) async fn announce_long_limit(&self) {
+        // The guest runs even if its visitor has left.
+        let _ = self.send(Part::default().goes_on(true)).await;
     }
 
     pub(crate) fn delivery(&self, is_early: bool) -> Delivery {

@@ -9,7 +9,7 @@ pub use service_actor::runs::{Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAF
 pub use service_support_guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 
 use service_support_guest::gateway::Context;
-use service_support_guest::settings::{ENV, MEMORY, SCOPES, TIMEOUT};
+use service_support_guest::settings::{ENV, LONG_TIMEOUT, MEMORY, SCOPES};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Format, Json, Reason, Rfc3339, api_types, endpoints};
@@ -117,7 +117,7 @@ api_types! {
         #[schemars(transform = SCOPES.on())]
         pub scopes: Vec<String>,
         /// The time limit of one attempt of a step, in seconds. The default is 30.
-        #[schemars(transform = TIMEOUT.on())]
+        #[schemars(transform = LONG_TIMEOUT.on())]
         pub timeout: i32,
         /// The memory limit in MiB. The default is 128.
         #[schemars(transform = MEMORY.on())]

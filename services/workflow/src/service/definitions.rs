@@ -21,8 +21,13 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
         Schedule::parse(schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
     }
     let deploy = actor::DeployRequest::default().source(source.clone()).runtime(runtime).class(name);
-    let deploy = deploy.env_vars(env_vars).scopes(scopes).timeout(timeout).memory(memory).context(context.clone());
-    let changes = inner::call(cx, runs::PrepareWorkflowsRequest::default().deploy(deploy)).await?.changes;
+    let deploy = deploy.env_vars(env_vars).scopes(scopes).memory(memory).context(context.clone());
+    let mut changes = inner::call(cx, runs::PrepareWorkflowsRequest::default().deploy(deploy)).await?.changes;
+    // The request of `actor` cannot carry a time limit as long as a step's.
+    for change in changes.iter_mut().filter(|_| timeout > 0) {
+        change.settings.timeout = timeout.unsigned_abs();
+        change.settings.check_timeout(cx)?;
+    }
     if changes.len() > 1 && (is_set(&schedule) || is_set(&topic)) {
         return Err(BAD_SOURCE.because("name: the script exports several workflows, so say which one gets the trigger"));
     }

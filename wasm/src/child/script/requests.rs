@@ -118,7 +118,9 @@ impl Requests {
         let (time, start) = (timeout.unwrap_or(Duration::MAX), Instant::now());
         let numbered = loop {
             let slice = time.saturating_sub(start.elapsed()).min(call.time_left()?).min(CANCEL_CHECKED_EVERY);
-            match self.replies.recv_timeout(slice) {
+            let received = self.replies.recv_timeout(slice);
+            call.link.note_idle(start.elapsed());
+            match received {
                 Ok(numbered) => break numbered,
                 Err(_) if start.elapsed() >= time => return Ok(None),
                 Err(_) => {}

@@ -15,7 +15,7 @@ use std::time::Duration;
 /// The most steps, sleeps and waits of a run.
 pub const STEPS_MAX: usize = 1000;
 /// The maximum total size of a run's step results and consumed signals.
-const RESULTS_BYTES_MAX: usize = 2 << 20;
+const RESULTS_BYTES_MAX: usize = 4 << 20;
 const ERROR_BYTES_MAX: usize = 1000;
 /// For this long after a step's first attempt, the replies to its calls are certain to be stored, so the calls are safe
 /// to repeat.
@@ -177,13 +177,19 @@ pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// How a step is retried.
+/// A step's options.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Policy {
     pub retries: u32,
     pub backoff_seconds: f64,
     pub once: bool,
+    /// The time limit of an attempt, in place of the workflow's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timeout_seconds: Option<u32>,
+    /// Whether the result may have 1 MiB.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub large: bool,
 }
 
 /// Why an attempt failed.

@@ -11,15 +11,18 @@
 //! The class is Rust and not part of the script, so a script that crashes can fail its run but cannot lose a message.
 
 mod cache;
+pub(super) mod concurrency;
 pub mod journal;
 pub mod messages;
 mod replay;
 pub mod restored;
+pub(super) mod results;
 pub mod step;
 pub mod turn;
 mod warnings;
 
-use super::rows::{ROWS, Record, STATE, split};
+use super::rows::{Queued, ROWS, Record, STATE, split};
+use crate::api::Outcome;
 use crate::api::runs::*;
 use journal::{Journal, Kind, STEPS_MAX};
 use sdk::prelude::*;
@@ -37,7 +40,8 @@ pub fn read(view: &View, req: ReadRunRequest) -> Result<StoredRun> {
     if let Some(row) = own.filter(|row| !req.step.is_empty() && row.0["checkpoint"].is_string()) {
         return Ok(StoredRun { state: view.get_or_default(&STATE)?, rows: vec![row] });
     }
-    let rows = view.scan(&ROWS).take(STEPS_MAX)?.into_iter().map(|(_, row)| row).collect();
+    let rows = view.scan(&ROWS).take(STEPS_MAX)?;
+    let rows = rows.into_iter().map(|(_, row)| results::resolve_row(view, row)).collect::<Result<_>>()?;
     Ok(StoredRun { state: view.get_or_default(&STATE)?, rows })
 }
 
@@ -50,6 +54,14 @@ pub fn list() -> Listing<RunsRequest, Run> {
     let item =
         |_: &str, run: Run, req: &RunsRequest| (req.status.is_empty() || run.status == req.status).then_some(run);
     Listing::of(&RUN, item).by(&BY_START).prefix(|req| &req.prefix).backwards()
+}
+
+/// Does the part of a run's commit that needs its messages and its old rows.
+pub(super) fn before_commit(tx: &mut Tx, messages: &[Queued], outcomes: &[Outcome]) -> Result<()> {
+    if tx.is_active(sdk::Format::V6) && messages.iter().any(|queued| queued.message.method == "cancel") {
+        concurrency::wake_all(tx)?;
+    }
+    results::delete_unused(tx, messages, outcomes)
 }
 
 /// Stores what only workflow runs commit: the run's summary and the jobs for new step attempts. The caller must save

@@ -5,11 +5,12 @@
 
 use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, key};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
-use super::replay::{WOULD_REPEAT, check_result};
-use super::{cache, restored};
+use super::replay::WOULD_REPEAT;
+use super::{cache, concurrency, restored, results};
 use crate::api::runs::*;
+use crate::api::steps::StoreResultRequest;
 use crate::api::*;
-use crate::service::load::{self, Work};
+use crate::service::load;
 use crate::service::mutants::Mutant;
 use crate::service::rows::{ACTOR, Queued, fresh, keep_reply_briefly, split};
 use crate::service::{classes, inbox, script};
@@ -22,14 +23,20 @@ use service_support_guest::effects::Effects;
 use service_support_guest::engine::STEP_MISSED;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::reasons::{TIME_LIMIT, TOO_BUSY};
 use service_support_guest::replies::{self, GuestService, Retriable};
 use service_support_guest::run::Guest;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The first delay before a job is retried on a busy node. Each further delay is 10% longer, for seven hours in total.
+/// The first delay before a job is retried after an error. Each further delay is 10% longer, for seven hours in total.
 const FIRST_WAIT: Duration = Duration::from_millis(200);
 const WAITS: usize = 99;
+/// The longest delay before a step asks a busy node again.
+const BUSY_WAIT_MAX: Duration = Duration::from_secs(60);
+/// How often an attempt repeats a command that stores its outcome, and the delay before it does.
+const STORE_RETRIES: usize = 60;
+const STORE_WAIT: Duration = Duration::from_secs(1);
 const REASON_BYTES_MAX: usize = 64;
 
 /// A marker type that supplies this service's name to the internal endpoints that store the journals of steps.
@@ -62,6 +69,7 @@ pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
     keep_reply_briefly(tx);
     let Some(job) = tx.job(&job_name(&req.id))? else { return Ok(Done {}) };
     tx.cancel_job(&job_name(&req.id))?;
+    concurrency::leave(tx, &req.id)?;
     let Some(mut record) = tx.get(&ACTOR)? else { return Ok(Done {}) };
     let details = Details::deserialize(&req.report.0["details"]).unwrap_or_default();
     let report = match req.report.0.is_null() {
@@ -78,18 +86,36 @@ pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
 pub async fn run(job: Job, req: RunStepRequest) -> Result<()> {
     // The job's errors do not come from the step's code.
     job.retry_any_error();
-    attempt(&job, req).await
+    let postpone = || job.postpone((FIRST_WAIT * job.attempt()).min(BUSY_WAIT_MAX));
+    let _place = load::enter_step(&job).await.ok_or_else(postpone)?;
+    attempt(&job, req).await.map_err(|error| if error.is(&TOO_BUSY) { postpone() } else { error })
+}
+
+/// Makes a call that stores the attempt's outcome. It outlasts an overload, because the step would otherwise run again.
+async fn store<R: sdk::Request>(cx: &Cx, request: R) -> Result<()> {
+    for _ in 0..STORE_RETRIES {
+        let stored = cx.call(request.clone()).await.map(drop);
+        match stored {
+            Err(error) if [429, 503, 504].contains(&error.code) && !error.is(&wire::error::reasons::STOPPING) => {
+                cx.sleep(STORE_WAIT).await;
+            }
+            stored => return stored,
+        }
+    }
+    cx.call(request).await.map(drop)
 }
 
 async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     let (cx, (class, id)) = (&fresh(job), split(&req.entity));
-    let _running = load::enter_job(cx, Work::Step)?;
     let end = EndStepRequest::default().entity(req.entity.clone()).id(req.id.clone());
     let read = ReadRunRequest::default().entity(req.entity.clone()).step(req.step.clone());
     let journal = Journal::decode(cx.call(read).await?)?.unwrap_or_default();
     let is_current = |step: &&StoredStep| step.status == StepStatus::Running && step.attempt == req.id;
     let Some(step) = journal.steps.get(&key(Kind::Step, &req.step)).filter(is_current) else { return Ok(()) };
     let loaded = if journal.is_running() { classes::find(cx, class).await? } else { None };
+    if loaded.as_ref().is_some_and(|loaded| loaded.concurrency > 0) {
+        concurrency::enter(job, &req).await?;
+    }
     if step.policy.once && loaded.is_some() {
         // Such a step cannot wait halfway, and it may write to any service.
         load::gateway(cx)?.check_room(cx.account()).await.inspect_err(|_| job.declare_no_effect())?;
@@ -111,7 +137,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     };
     let report = match step.policy.once && !Mutant::RepeatOnce.is_on() {
         true => job.run_once("step", effect).await?,
-        false => Report { is_repeated: job.attempt() > 1, ..effect.await? },
+        false => Report { is_repeated: job.is_repeated(), ..effect.await? },
     };
     // Write the log before reporting, so that the lines can already be read when the run continues.
     classes::log(cx, class, id, output.lines).await;
@@ -120,7 +146,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     if cx.is_active(Format::V6) && !is_default(&output.details) {
         reported["details"] = json!(output.details);
     }
-    cx.call(end.report(Json(reported))).await?;
+    store(cx, end.report(Json(reported))).await?;
     if report.error.is_none() && !report.is_missed {
         output.effects.drop_observations().await;
     }
@@ -158,16 +184,25 @@ async fn execute(
     req: &RunStepRequest,
     output: &mut Output,
 ) -> Result<Report> {
+    if step.policy.large && !job.is_active(Format::V6) {
+        let why = "the option large needs format 6: upgrade every node, then retry the run";
+        return Ok(failed(StepError::of(wire::error::reasons::UPGRADE_PENDING, why)));
+    }
     let run = if Mutant::RenumberStep.is_on() { &req.id } else { &journal.state.seed };
     let key = digest(format!("{run}/{}", step.name).as_bytes());
     let wanted = json!({"name": step.name, "key": &key[..32], "attempt": req.number, "once": step.policy.once});
     let request = HttpRequest::post_json(script::URL.into(), journal.request(&req.entity, wanted));
+    let _memory = load::hold_history(job, request.body.0.len())?;
     let read = || script::read_code(job, loaded).boxed();
-    let (label, settings, digest) = (load::label(&loaded.class.name), &loaded.settings, &loaded.code.digest);
+    let settings = &loaded.settings.clone().timeout(step.policy.timeout_seconds.unwrap_or(loaded.settings.timeout));
+    if settings.is_slow() {
+        job.lengthen_lease();
+    }
+    let (label, digest) = (load::label(&loaded.class.name), &loaded.code.digest);
     let context = Context { request_id: Invoker::Trigger.request_id(&key), ..Context::default() };
-    let is_retry = req.number > 1 || job.attempt() > 1;
+    let is_retry = req.number > 1 || job.is_repeated();
     let earlier = replies::Step::default().once(step.policy.once).is_retry(is_retry).refusals(step.refusals.clone());
-    let has_failed = |response: &HttpResponse| report_of(response).error.is_some();
+    let has_failed = |response: &HttpResponse| report_of(response, true).error.is_some();
     let invocation = Retriable::<Steps>::new(job, &label, &context).for_step(earlier, has_failed);
     let (guest, context, kept) = (Guest { label, settings, digest, code: &read }, &context, &mut *output);
     let attempt = |effects: Arc<Effects>| async move {
@@ -176,16 +211,26 @@ async fn execute(
         *kept = Output { lines: ran.logs.into_iter().map(|line| (line.level, line.text)).collect(), effects, details };
         ran.result
     };
-    let report = match invocation.run(attempt).await {
-        Ok(response) => report_of(&response),
+    let mut report = match invocation.run(attempt).await {
+        Ok(response) => report_of(&response, step.policy.large),
         Err(error) if error.outcome == wire::Outcome::NotRun && error.detail.contains(STEP_MISSED) => {
             Report { is_missed: true, ..Report::default() }
         }
         Err(error) if error.outcome == wire::Outcome::NotRun => return Err(error),
         // The next replay gets the same error, which then fails the run.
         Err(error) if error.is(&BAD_ENV) || error.is(&BAD_CODE) => Report { is_missed: true, ..Report::default() },
+        Err(error) if error.is(&TIME_LIMIT) => {
+            let why =
+                format!("{}. The option timeout gives a step up to 15 minutes, but no more CPU time", error.detail);
+            failed(StepError { reason: error.reason.into(), ..StepError::unknown(why) })
+        }
         Err(error) => failed(StepError { reason: error.reason.into(), ..StepError::unknown(error.detail) }),
     };
+    if let Some(result) = results::take_large(&mut report.result.0, &req.id) {
+        let stored =
+            store(&fresh(job), StoreResultRequest { entity: req.entity.clone(), id: req.id.clone(), result }).await;
+        stored.map_err(|error| error.with_outcome(wire::Outcome::Unknown))?;
+    }
     let Some(mut error) = report.error else { return Ok(Report { refused: vec![], ..report }) };
     error.message = cut(error.message);
     error.reason.truncate(error.reason.floor_char_boundary(REASON_BYTES_MAX));
@@ -195,8 +240,9 @@ async fn execute(
     Ok(Report { refused: output.effects.refused().into_iter().take(REFUSALS_MAX).collect(), ..failed(error) })
 }
 
-fn report_of(response: &HttpResponse) -> Report {
-    let checked = script::parse(response).and_then(|report: Report| check_result(&report.result).map(|()| report));
+fn report_of(response: &HttpResponse, may_be_large: bool) -> Report {
+    let checked = script::parse(response)
+        .and_then(|report: Report| results::check(&report.result, may_be_large).map(|()| report));
     checked.unwrap_or_else(|why| failed(StepError::unstored(why)))
 }
 

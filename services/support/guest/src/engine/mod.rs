@@ -1,6 +1,8 @@
 //! The interface of the sandbox that runs guests.
 
 pub mod lockstep;
+#[doc(hidden)]
+pub mod slots;
 
 use crate::http::{HttpRequest, HttpResponse};
 use futures::future::BoxFuture;
@@ -21,6 +23,21 @@ pub const STREAM_BYTES_MAX: usize = 128 << 20;
 /// The number of the stream that connects the guest to the visitor, who is the HTTP client of its public URL. The guest
 /// chooses the numbers of its other streams.
 pub const VISITOR_STREAM: u32 = 0;
+
+/// The most time for which the clock of a step stops while it waits for connections and memory.
+#[doc(hidden)]
+pub const STEP_WAIT_MAX: Duration = Duration::from_secs(30 * 60);
+
+/// The kind of work that a guest does. One kind never takes the slots of another.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lane {
+    Caller,
+    /// Schedules, events, messages without a caller, and what those and steps call.
+    Background,
+    /// The steps of workflows.
+    Step,
+}
 
 /// The node's guest engine, in the form in which it is registered in the node's `Resources`.
 #[derive(Clone)]
@@ -49,6 +66,15 @@ pub trait Host: Send + Sync {
     /// response is streamed.
     fn delivery(&self) -> Option<Delivery> {
         None
+    }
+    #[doc(hidden)]
+    fn lane(&self) -> Lane {
+        Lane::Caller
+    }
+    /// Returns how long the guest has waited for connections, as far as that does not count towards its time limit.
+    #[doc(hidden)]
+    fn time_waited(&self) -> Duration {
+        Duration::ZERO
     }
     /// Returns the virtual clock of a script that is being tested. The script's requests then go to [`Lockstep::pause`]
     /// instead of this trait's methods.

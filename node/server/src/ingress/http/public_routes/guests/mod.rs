@@ -35,7 +35,7 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, Format, error::reasons};
 
-/// The longest time limit of a function or app, plus a margin for the reply.
+/// The default time limit of a function or app, plus a margin for the reply.
 const TIME: Duration = Duration::from_secs(31);
 const ID_BYTES_MAX: usize = 63;
 

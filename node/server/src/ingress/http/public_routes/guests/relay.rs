@@ -12,15 +12,20 @@ use actors::call::{Call, Dispatch};
 use axum::body::Body;
 use axum::http::request::Parts;
 use service_support_guest::http::{HttpResponse, Serve};
+use service_support_guest::settings::TIME_MAX;
 use service_support_guest::visit::{Part, Signal, Visit};
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 use tokio::time::{timeout, timeout_at};
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Outcome, error::reasons};
+
+/// Takes the place of [`TIME`] for a guest with a longer time limit, which its own node enforces.
+const LONG_TIME: Duration = TIME_MAX.saturating_add(Duration::from_secs(1));
 
 /// Returns the guest's response, and its body if that is streamed.
 pub(super) async fn visit(
@@ -39,24 +44,37 @@ pub(super) async fn visit(
     let (dispatcher, endpoint) = (ingress.dispatch.clone(), route.signal.endpoint.clone());
     let signals = Signals { dispatcher, endpoint, account: account.into(), id };
     let (request_piece, piece_requests) = mpsc::channel(1);
+    // The body is dropped with the relay, even while its sender is stalling.
+    let mut feeding = JoinSet::new();
     if let Some(unread) = unread {
-        tokio::spawn(timeout(TIME, signals.clone().feed(unread, piece_requests)));
+        feeding.spawn(signals.clone().feed(unread, piece_requests));
     }
     let has_older_nodes = ingress.status.active_format() < wire::Format::V6;
-    let mut relay = Relay { items, request_piece, signals, has_older_nodes, _guard: parts.extensions.get().cloned() };
-    let first = timeout_at(deadline.into(), relay.next()).await.unwrap_or_else(|_| Err(too_late(&route.visit)));
+    let mut relay = Relay {
+        items,
+        request_piece,
+        signals,
+        has_older_nodes,
+        _feeding: feeding,
+        _guard: parts.extensions.get().cloned(),
+    };
+    let (mut first, mut time) = (timeout_at(deadline.into(), relay.next()).await, TIME);
+    if matches!(first, Ok(Ok(Some(Part { response: None, goes_on: true, .. })))) {
+        (first, time) = (timeout(LONG_TIME, relay.next()).await, LONG_TIME);
+    }
+    let first = first.unwrap_or_else(|_| Err(too_late(&route.visit)));
     let Some(Part { response: Some(response), is_last, goes_on, .. }) = first.map_err(redact_for_visitors)? else {
         return Err(reasons::PANICKED.refuse("the response is missing").with_outcome(Outcome::Unknown));
     };
     if is_last {
         if goes_on {
-            tokio::spawn(timeout(TIME, relay.finish()));
+            tokio::spawn(timeout(time, relay.finish()));
         }
         return Ok((response, None));
     }
     // hyper stops polling a body while it cannot send, so a separate task must time out a visitor who has stalled.
     let (pieces, received) = mpsc::channel(1);
-    tokio::spawn(timeout(TIME + STALL_TIMEOUT, relay.pump(pieces)));
+    tokio::spawn(timeout(time + STALL_TIMEOUT, relay.pump(pieces)));
     Ok((response, Some(body(received))))
 }
 
@@ -81,6 +99,7 @@ struct Relay {
     request_piece: mpsc::Sender<()>,
     signals: Signals,
     has_older_nodes: bool,
+    _feeding: JoinSet<Result<(), Error>>,
     /// Makes a stopping node wait for the guest to finish, as it waits for any request in flight.
     _guard: Option<ConnectionGuard>,
 }
@@ -108,7 +127,7 @@ impl Relay {
             };
             // An error can be dropped here, because it is already in the guest's log.
             let Ok(Some(part)) = part else { return };
-            if pieces.send((!part.is_last).then_some(part.piece.0)).await.is_err() {
+            if pieces.send_timeout((!part.is_last).then_some(part.piece.0), TIME + STALL_TIMEOUT).await.is_err() {
                 break;
             }
             if part.is_last {
