@@ -14,9 +14,9 @@ use wire::error::reasons;
 use wire::rpc::Body;
 
 /// JSON pointers to the objects in which the server may put the field `context`: a request, and the request inside an
-/// end user's call. The field is not in the schema, so that callers cannot set it. Coercing a request to the schema
-/// therefore drops it.
-const CONTEXT_PARENTS: [&str; 2] = ["", "/request"];
+/// end user's call or a workflow's deploy. The field is not in the schema, so that callers cannot set it. Coercing a
+/// request to the schema therefore drops it.
+const CONTEXT_PARENTS: [&str; 3] = ["", "/request", "/deploy"];
 const CONTEXT: &str = "context";
 
 /// The encoding of a body.

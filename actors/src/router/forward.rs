@@ -198,7 +198,9 @@ impl Forwarder {
     /// JSON request. A function would then run without its request id, and a retry would repeat its writes. The failure
     /// is retryable, so that an upgraded node can take the call.
     fn check_json_is_safe(&self, call: &Call, node: NodeId) -> Result<(), Failure> {
-        let is_upgraded = self.cluster.meta().active >= Format::V5;
+        // A node of release 0.1.2 still drops the context that is nested in this request.
+        let is_nested = (call.endpoint.service, call.endpoint.name) == ("actor", "PrepareWorkflows");
+        let is_upgraded = self.cluster.meta().active >= if is_nested { Format::V6 } else { Format::V5 };
         if is_upgraded || !has_context(&call.endpoint, &call.body).map_err(Failure::fatal)? {
             return Ok(());
         }
