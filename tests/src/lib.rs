@@ -30,6 +30,7 @@ pub mod place;
 pub mod port;
 pub mod providers;
 pub mod python;
+pub mod slow_server;
 pub mod visitor;
 pub mod wait;
 

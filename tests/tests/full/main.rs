@@ -9,4 +9,5 @@ mod package;
 mod partial_partitions;
 mod retention;
 mod scrub;
+mod slow_work;
 mod workflows;

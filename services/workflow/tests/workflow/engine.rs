@@ -30,6 +30,8 @@ pub struct State {
     pub failures: Vec<Failure>,
     /// Runs in the middle of the next step.
     pub meanwhile: Option<Hook>,
+    /// The concurrency that the next deploy declares.
+    pub concurrency: u32,
     replies: BTreeMap<String, Result<String>>,
 }
 
@@ -67,9 +69,10 @@ impl World {
             } else {
                 vec!["flow"]
             };
+            let concurrency = self.lock().concurrency;
             return names
                 .iter()
-                .map(|name| json!({"name": name, "methods": [], "open": [], "state_version": 1}))
+                .map(|name| json!({"name": name, "methods": [], "open": [], "state_version": 1, "concurrency": concurrency}))
                 .collect();
         }
         let history = request["history"].as_array().unwrap().iter();

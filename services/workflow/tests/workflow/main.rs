@@ -4,6 +4,7 @@
 mod checkpoints;
 mod engine;
 mod runs;
+mod slow;
 mod steps;
 mod triggers;
 

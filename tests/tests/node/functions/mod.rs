@@ -7,6 +7,7 @@ mod isolation;
 mod journal;
 mod platform;
 mod retries;
+mod slow_steps;
 mod streams;
 mod transactions;
 mod workflow_history;
