@@ -46,4 +46,6 @@ export interface TestOf<Client> {
   ok(condition: unknown, message?: string): void;
   /** Fails the test unless the call fails with this reason. It returns the error. */
   rejects(call: Promise<unknown> | (() => unknown), reason: string, message?: string): Promise<CommonsError>;
+  /** Expects a failed run or a dead letter whose report contains `text`. With `optional`, it need not happen in every seed. */
+  expectFailure(text: string, options?: { optional?: boolean }): void;
 }

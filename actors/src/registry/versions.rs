@@ -13,7 +13,7 @@ pub(crate) struct ClaimRule {
 }
 
 /// Returns the rule for `endpoint`, or `None` if its calls never need a claim.
-pub(super) fn claim_rule(service: &Service, endpoint: &Endpoint) -> Option<ClaimRule> {
+pub(crate) fn claim_rule(service: &Service, endpoint: &Endpoint) -> Option<ClaimRule> {
     if endpoint.reads || endpoint.internal || endpoint.kind == Kind::Stream {
         return None;
     }

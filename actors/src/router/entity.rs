@@ -105,6 +105,13 @@ impl EntityCall<'_> {
     }
 }
 
+/// Returns the call and the empty command with which a shard stores a claim.
+pub(super) fn claim_command(mut claim: Call) -> (Call, RunCommand) {
+    (claim.endpoint.key, claim.endpoint.frees) = ("", true);
+    let run: RunCommand = Arc::new(|_, _| Err(CLAIMED.because("")));
+    (claim, run)
+}
+
 /// Routes commands, queries and live queries.
 pub(super) struct EntityRouter {
     cluster: Arc<ClusterView>,
@@ -243,9 +250,7 @@ impl EntityRouter {
                 self.local.command(service, *group, call.clone(), entity.clone(), run.clone()).await.map(fresh)
             }
             RunEntity::Claim => {
-                let mut claim = call.clone();
-                (claim.endpoint.key, claim.endpoint.frees) = ("", true);
-                let run: RunCommand = Arc::new(|_, _| Err(CLAIMED.because("")));
+                let (claim, run) = claim_command(call.clone());
                 boxed(|| self.local.command(service, *group, claim, entity.clone(), run)).await.map(fresh)
             }
             RunEntity::Query(run) => self.local.query(service, *group, entity, call, run, until).await,

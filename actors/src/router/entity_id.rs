@@ -16,14 +16,19 @@ const ENTITY_BYTES_MAX: usize = 1024;
 /// the key is decoded from the body.
 pub(super) fn of(call: &Call, key: Option<Key>, cluster_key: &[u8; 32], env: &dyn Env) -> Result<Arc<str>, Error> {
     match key.map_or_else(|| (call.endpoint.key_of)(&call.body), Ok)? {
-        Key::Entity(key) if key.len() > ENTITY_BYTES_MAX => {
-            Err(reasons::BAD_BODY.refuse(format!("{}: over {ENTITY_BYTES_MAX} bytes", call.endpoint.key)))
-        }
-        Key::Entity(key) => Ok(key.into()),
+        Key::Entity(key) => check_length(call, &key).map(|()| key.into()),
         Key::New if env.has(Mutant::RandomEntity) => Ok(sdk::runtime::uuid(env.random().random()).into()),
         Key::New => Ok(generate(call, cluster_key, env).into()),
         Key::None => Ok("".into()),
     }
+}
+
+/// Refuses the id of an entity if it is too long.
+pub fn check_length(call: &Call, entity: &str) -> Result<(), Error> {
+    if entity.len() > ENTITY_BYTES_MAX {
+        return Err(reasons::BAD_BODY.refuse(format!("{}: over {ENTITY_BYTES_MAX} bytes", call.endpoint.key)));
+    }
+    Ok(())
 }
 
 fn generate(call: &Call, cluster_key: &[u8; 32], env: &dyn Env) -> String {

@@ -27,12 +27,13 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 
 /// How many items a stream may produce ahead of its reader.
-const STREAM_BUFFER: usize = 16;
+pub const STREAM_BUFFER: usize = 16;
 /// How long a stream's code may keep running after its reader has gone.
-const STREAM_GRACE: Duration = Duration::from_secs(1);
-const NO_DEADLINE: Duration = Duration::from_secs(100 * 365 * 86_400);
+pub const STREAM_GRACE: Duration = Duration::from_secs(1);
+/// The time limit of a stream.
+pub const NO_DEADLINE: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// The longest that one call from a handler may take, however far away the handler's own deadline is.
-const CALL_TIME_MAX: Duration = Duration::from_secs(30);
+pub const CALL_TIME_MAX: Duration = Duration::from_secs(30);
 
 type RunHandler = Arc<dyn Fn(Cx, Bytes) -> BoxFuture<'static, Result<Vec<u8>, Error>> + Send + Sync>;
 type RunStream = Arc<dyn Fn(Cx, Bytes, RawSink) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;

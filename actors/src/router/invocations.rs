@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use wire::Kind;
 
 /// Returns whether the endpoint runs or deploys users' code. Such a call ends by itself, at its deadline.
-pub(super) fn is_invocation(endpoint: &Endpoint) -> bool {
+pub fn is_invocation(endpoint: &Endpoint) -> bool {
     let runs_code = if endpoint.kind == Kind::Stream { endpoint.name == "~Visit" } else { !endpoint.reads };
     runs_code && ["function", "app"].contains(&endpoint.service)
 }

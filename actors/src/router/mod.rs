@@ -23,6 +23,8 @@ mod handlers;
 mod invocations;
 mod live_query;
 mod relay;
+#[doc(hidden)]
+pub mod rules;
 mod serve;
 mod session;
 mod start;

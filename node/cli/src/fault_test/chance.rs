@@ -37,10 +37,18 @@ pub enum Fault {
     CrashInService,
     FetchNotSent,
     FetchNotAnswered,
+    /// A server has acted, and does not answer before the fetch's timeout.
+    Stall,
+    /// The calls that code makes to one service fail for some seconds.
+    Outage,
+    /// A client disconnects during its call, and repeats it some seconds later.
+    CallerLeaves,
+    /// Code that is running gets a new version.
+    Redeploy,
 }
 
 /// The kinds of fault, each with how often seeds pick it.
-const WEIGHTS: [(Fault, u32); 9] = [
+const WEIGHTS: [(Fault, u32); 13] = [
     (Fault::LostReply, 2),
     (Fault::EarlyRetry, 2),
     (Fault::Delay, 2),
@@ -50,6 +58,10 @@ const WEIGHTS: [(Fault, u32); 9] = [
     (Fault::CrashInService, 1),
     (Fault::FetchNotSent, 1),
     (Fault::FetchNotAnswered, 2),
+    (Fault::Stall, 2),
+    (Fault::Outage, 3),
+    (Fault::CallerLeaves, 2),
+    (Fault::Redeploy, 1),
 ];
 
 /// For each kind of fault, how many opportunities to inject it a run has had.
@@ -69,6 +81,10 @@ pub struct Chance {
     hop_micros: u64,
     rates: BTreeMap<Fault, f64>,
     switches: Switches,
+    /// Whether the limits of a node and the faults of `--strict` apply.
+    pub is_strict: bool,
+    /// Whether the test has changed code itself, which a redeploy could undo.
+    has_changed_code: bool,
     pub points: Points,
     /// How many faults have been injected.
     pub faults: u32,
@@ -78,7 +94,8 @@ impl Chance {
     /// Returns the `Chance` that is used while a project is being loaded. It has no faults and almost no delays.
     pub fn for_loading() -> Chance {
         let (rates, switches, points) = Default::default();
-        Chance { random: StdRng::seed_from_u64(0), hop_micros: 0, rates, switches, points, faults: 0 }
+        let (random, is_strict, has_changed_code) = (StdRng::seed_from_u64(0), false, false);
+        Chance { random, hop_micros: 0, rates, switches, is_strict, has_changed_code, points, faults: 0 }
     }
 
     /// Chooses the fault rates of a seed. `calm` counts the fault points that the run with [`CALM_SEED`] passed.
@@ -98,7 +115,8 @@ impl Chance {
         // Some fault points, such as the fetch that makes a refund, are reached only after another fault or in a
         // different order of events. The fault-free run has not counted them, so they get a fixed rate.
         if kinds > 0 {
-            rates.extend(WEIGHTS.iter().filter(|(fault, _)| !calm.contains_key(fault)).map(|(fault, _)| (*fault, 0.1)));
+            let is_uncounted = |fault: &Fault| !calm.contains_key(fault) && *fault != Fault::Redeploy;
+            rates.extend(WEIGHTS.iter().filter(|(fault, _)| is_uncounted(fault)).map(|(fault, _)| (*fault, 0.1)));
         }
         Chance { random, hop_micros, rates, ..Chance::for_loading() }
     }
@@ -112,25 +130,48 @@ impl Chance {
         };
     }
 
-    /// Counts an opportunity to inject `fault`, and returns whether to inject it now.
-    pub fn strikes(&mut self, fault: Fault) -> bool {
+    /// Injects no further fault.
+    pub fn calm_down(&mut self) {
+        self.rates.clear();
+    }
+
+    /// Injects no redeploy from now on. In the run with [`CALM_SEED`], this also rules them out for all other seeds.
+    pub fn forbid_redeploys(&mut self) {
+        self.has_changed_code = true;
+        self.points.remove(&Fault::Redeploy);
+    }
+
+    pub fn is_on(&self, fault: Fault) -> bool {
         let Switches { repeats, interruptions, fetches } = self.switches;
         let is_on = match fault {
-            Fault::LostReply | Fault::EarlyRetry => repeats,
+            Fault::Outage | Fault::CallerLeaves | Fault::Redeploy if !self.is_strict => Some(false),
+            Fault::Redeploy if self.has_changed_code => Some(false),
+            Fault::LostReply | Fault::EarlyRetry | Fault::CallerLeaves => repeats,
             Fault::Delay
             | Fault::DelayToTimer
             | Fault::CrashAfterCall
             | Fault::CrashAfterFetch
-            | Fault::CrashInService => interruptions,
-            Fault::FetchNotSent | Fault::FetchNotAnswered => fetches,
+            | Fault::CrashInService
+            | Fault::Outage
+            | Fault::Redeploy => interruptions,
+            Fault::FetchNotSent | Fault::FetchNotAnswered | Fault::Stall => fetches,
         };
-        if is_on == Some(false) {
+        is_on != Some(false)
+    }
+
+    /// Counts an opportunity to inject `fault`, and returns whether to inject it now.
+    pub fn strikes(&mut self, fault: Fault) -> bool {
+        if !self.is_on(fault) {
             return false;
         }
         *self.points.entry(fault).or_default() += 1;
         let rate = self.rates.get(&fault).filter(|_| self.faults < FAULTS_MAX);
         let strikes = rate.is_some_and(|rate| self.random.random_bool(*rate));
         self.faults += u32::from(strikes);
+        // Several outages could use up the default retries, and several stalls the patience of a client.
+        if strikes && matches!(fault, Fault::Outage | Fault::Stall | Fault::Redeploy) {
+            self.rates.remove(&fault);
+        }
         strikes
     }
 
@@ -144,6 +185,16 @@ impl Chance {
     /// Returns a random delay of up to about the duration of a call.
     pub fn jitter(&mut self) -> Duration {
         Duration::from_micros(self.random.random_range(0..=self.hop_micros * 10))
+    }
+
+    /// Returns after how long a caller leaves, which is between a hop and a few seconds.
+    pub fn patience(&mut self) -> Duration {
+        self.jitter() * [1, 1, 3, 100][self.random.random_range(0..4_usize)]
+    }
+
+    /// Returns the length of a [`Fault::Outage`], or of a caller's absence.
+    pub fn outage(&mut self) -> Duration {
+        Duration::from_millis(self.random.random_range(2000..5000))
     }
 
     /// Returns the length of a [`Fault::Delay`].

@@ -2,11 +2,14 @@
 
 use super::chance::Fault;
 use super::executor::Role;
+use super::redeploy::changes_code;
 use super::shards::PUBLIC_URL;
 use super::timeline::{self, quote};
 use super::world::World;
 use actors::call::{Answer, Call};
-use futures::future::BoxFuture;
+use actors::router::rules::is_invocation;
+use futures::channel::oneshot;
+use futures::future::{AbortRegistration, Abortable, BoxFuture, Either, select};
 use node_server::accounts::LOCAL;
 use node_server::ingress::{check_request_id, simulated};
 use rand::Rng;
@@ -16,6 +19,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use service_support_guest::gateway::{Context, Gateway, Pieces, SERVICES};
 use service_support_guest::http::{Header, HttpRequest, HttpResponse, Serve};
+use service_support_guest::visit::{self, Part, VISIT};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,10 +80,31 @@ pub struct Client {
 }
 
 impl Client {
-    /// Makes a call as a task of its own, and returns the JSON of its reply.
-    pub fn call(&self, request: Request) -> impl Future<Output = Result<String>> + Send + use<> {
-        let (client, label) = (self.clone(), format!("#{}", self.world.next_task()));
-        let called = self.world.executor.spawn(Role::Work, &label, async move {
+    /// Returns a client that makes no calls as end users.
+    pub fn owner(world: &World) -> Client {
+        Client { world: world.clone(), publishable: Arc::default() }
+    }
+
+    /// Runs a caller as a task of its own, until it has its answer or `leaves`.
+    fn spawn<T: Send + 'static>(
+        &self,
+        leaves: AbortRegistration,
+        caller: impl Future<Output = Result<T>> + Send + 'static,
+    ) -> BoxFuture<'static, Result<T>> {
+        let (world, label) = (self.world.clone(), format!("#{}", self.world.next_task()));
+        let ended = self.world.executor.spawn(Role::Work, &label, async move {
+            Abortable::new(caller, leaves).await.inspect_err(|_| world.note("the caller leaves")).ok()
+        });
+        Box::pin(async { ended.await.ok().flatten().unwrap_or_else(|| Err(no_answer())) })
+    }
+
+    /// Makes a call, and returns the JSON of its reply.
+    pub fn call(&self, request: Request, leaves: AbortRegistration) -> BoxFuture<'static, Result<String>> {
+        if changes_code(&request.service, &request.endpoint) {
+            self.world.chance().forbid_redeploys();
+        }
+        let client = self.clone();
+        self.spawn(leaves, async move {
             let world = client.world.clone();
             let id = request.id.clone().unwrap_or_else(|| sdk::hex(&world.chance().random.random::<[u8; 16]>()));
             check_request_id(&id)?;
@@ -92,12 +117,12 @@ impl Client {
                 let (client, request, id) = (client.clone(), request.clone(), RequestId::Caller(id.clone()));
                 Box::pin(async move { client.attempt(client.admit(request, id).await?).await })
             };
-            let reply = retry(&world, writes, attempt).await;
+            let goes_on = world.endpoint(&request.service, &request.endpoint).is_some_and(|one| is_invocation(&one));
+            let reply = retry(&world, Attempts { writes, goes_on }, attempt).await;
             world.note(&format!("{who} gets {}", timeline::result(&reply)));
             world.hop().await;
             reply
-        });
-        async { called.await.unwrap_or_else(|_| Err(no_answer())) }
+        })
     }
 
     pub async fn open(&self, request: Request) -> Result<Pieces> {
@@ -125,7 +150,12 @@ impl Client {
             Identity { token: Some(token), .. } => {
                 let (_, credential) = parse_access_token(&token).ok_or_else(unauthorized)?;
                 let asked = encode(&AuthenticateRequest::default().credential(credential.into()))?;
-                Some(decode(&self.inside(Endpoint::of::<AuthenticateRequest>(), asked).await?)?)
+                match self.inside(Endpoint::of::<AuthenticateRequest>(), asked).await? {
+                    Answer::Reply(reply) | Answer::Stale(reply) => Some(decode(&reply)?),
+                    Answer::Items(_) => {
+                        return Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"));
+                    }
+                }
             }
             Identity { anonymous, .. } => anonymous.then(|| EndUser::default().token(TOKEN.into())),
         };
@@ -162,23 +192,34 @@ impl Client {
     }
 
     /// Calls an internal endpoint, as the node itself does.
-    async fn inside(&self, endpoint: Endpoint, body: Vec<u8>) -> Result<bytes::Bytes> {
+    async fn inside(&self, endpoint: Endpoint, body: Vec<u8>) -> Result<Answer> {
         let (account, request_id, deadline) = (LOCAL.into(), RequestId::None, self.world.instant() + ATTEMPT_TIME);
         let (trace, body) = (Default::default(), body.into());
-        match self
-            .world
-            .dispatch(Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false })
-            .await?
+        self.world.dispatch(Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false }).await
+    }
+
+    /// Reads the whole response to a visit. Unless the test is strict, it also waits for the code to end.
+    async fn response(&self, endpoint: Endpoint, serve: Serve) -> Result<HttpResponse> {
+        let Answer::Items(mut parts) = self.inside(endpoint, encode(&visit::Visit::default().serve(serve))?).await?
+        else {
+            return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
+        };
+        let (mut response, mut is_complete) = (HttpResponse::default(), false);
+        while !(is_complete && self.world.is_strict())
+            && let Some(part) = parts.recv().await
         {
-            Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
-            Answer::Items(_) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
+            let part: Part = decode(&part?)?;
+            parts.took(1);
+            (response, is_complete) = (part.response.unwrap_or(response), part.is_last);
+            response.body.0.extend(part.piece.0);
         }
+        if is_complete { Ok(response) } else { Err(no_answer()) }
     }
 
     /// Sends a request to a public URL. It is repeated until it has an answer, as the sender of a webhook does.
-    pub fn visit(&self, visit: Visit) -> impl Future<Output = Result<HttpResponse>> + Send + use<> {
-        let (client, label) = (self.clone(), format!("#{}", self.world.next_task()));
-        let visited = self.world.executor.spawn(Role::Work, &label, async move {
+    pub fn visit(&self, visit: Visit, leaves: AbortRegistration) -> BoxFuture<'static, Result<HttpResponse>> {
+        let client = self.clone();
+        self.spawn(leaves, async move {
             let (world, body) = (client.world.clone(), quote(&String::from_utf8_lossy(&visit.body.0)));
             world.note(&format!(
                 "a visitor sends {} {} to {} {} {body}",
@@ -186,10 +227,10 @@ impl Client {
             ));
             let (endpoint, serve) = client.serve_request(visit).await?;
             let attempt = || -> BoxFuture<'static, Result<HttpResponse>> {
-                let (client, endpoint, body) = (client.clone(), endpoint.clone(), encode(&serve));
-                Box::pin(async move { decode(&client.inside(endpoint, body?).await?) })
+                let (client, endpoint, serve) = (client.clone(), endpoint.clone(), serve.clone());
+                Box::pin(async move { client.response(endpoint, serve).await })
             };
-            let response = retry(&world, true, attempt)
+            let response = retry(&world, Attempts { writes: true, goes_on: false }, attempt)
                 .await
                 .unwrap_or_else(|error| HttpResponse::json(error.code, json!(error).to_string()));
             world.note(&format!(
@@ -198,14 +239,13 @@ impl Client {
                 quote(&String::from_utf8_lossy(&response.body.0))
             ));
             Ok::<_, Error>(response)
-        });
-        async { visited.await.unwrap_or_else(|_| Err(no_answer())) }
+        })
     }
 
     async fn serve_request(&self, visit: Visit) -> Result<(Endpoint, Serve)> {
         let Visit { service, name, method, path, headers, body } = visit;
         let known = SERVICES.iter().find(|(known, _)| *known == service);
-        let endpoint = known.and_then(|(service, _)| self.world.program.services.get(service)?.run("Serve"));
+        let endpoint = known.and_then(|(service, _)| self.world.program.services.get(service)?.run(VISIT));
         let (endpoint, _) =
             endpoint.ok_or_else(|| reasons::NO_SUCH_SERVICE.refuse("only functions and apps have URLs"))?;
         let (describe, field) =
@@ -229,11 +269,18 @@ impl Request {
     }
 }
 
-/// Makes attempts until one has a final answer. Lost replies and early retries are injected only if the call `writes`,
-/// because repeating a read cannot reveal a bug.
+#[derive(Clone, Copy)]
+struct Attempts {
+    /// Whether the call writes. Only then is it repeated by faults, because repeating a read cannot reveal a bug.
+    writes: bool,
+    /// Whether the node finishes an attempt whose caller has left.
+    goes_on: bool,
+}
+
+/// Makes attempts until one has a final answer.
 async fn retry<T: Send + 'static>(
     world: &World,
-    writes: bool,
+    Attempts { writes, goes_on }: Attempts,
     attempt: impl Fn() -> BoxFuture<'static, Result<T>>,
 ) -> Result<T> {
     let (until, mut pause, mut known) = (world.executor.now().plus(RETRY_TIME), FIRST_PAUSE, Outcome::NotRun);
@@ -243,13 +290,30 @@ async fn retry<T: Send + 'static>(
     world.jitter().await;
     loop {
         let (node, running) = (world.clone(), attempt());
-        let answer = world.executor.spawn(Role::OnNode, &world.executor.label(), async move {
+        let (connection, closed) = oneshot::channel();
+        let mut answer = world.executor.spawn(Role::OnNode, &world.executor.label(), async move {
             node.travel(|| "the call".into()).await;
-            running.await
+            match select(running, closed).await {
+                Either::Left((answer, _)) => answer,
+                Either::Right((Err(_), _)) if !goes_on => Err(no_answer()),
+                Either::Right((_, running)) => running.await,
+            }
         });
         if writes && world.strikes(Fault::EarlyRetry) {
             world.jitter().await;
             world.note_fault("the connection breaks, and the client retries while the first attempt still runs");
+            // The node does not notice.
+            let _ = connection.send(());
+            known = Outcome::Unknown;
+            continue;
+        }
+        if writes && world.strikes(Fault::CallerLeaves) {
+            let patience = world.chance().patience();
+            world.executor.timeout(patience, &mut answer).await;
+            let absence = world.chance().outage();
+            world.note_fault(&format!("the caller leaves, and repeats the call after {:.1} s", absence.as_secs_f64()));
+            drop(connection);
+            world.executor.sleep(absence).await;
             known = Outcome::Unknown;
             continue;
         }

@@ -28,6 +28,8 @@ pub enum Role {
     Work,
     /// The task is work on one node, and ends if that node dies.
     OnNode,
+    /// The task only reads, and its calls take no time.
+    Observer,
 }
 
 /// Why a future did not finish.
@@ -112,8 +114,9 @@ impl Executor {
         lock(&self.state).current.as_ref().map_or_else(Arc::default, |(_, label)| label.clone())
     }
 
-    pub fn is_on_node(&self) -> bool {
-        matches!(lock(&self.state).current, Some((Role::OnNode, _)))
+    /// Returns whether the running task has this role.
+    pub fn has_role(&self, role: Role) -> bool {
+        lock(&self.state).current.as_ref().is_some_and(|(current, _)| *current == role)
     }
 
     /// Aborts the running task: it is dropped at this await point.

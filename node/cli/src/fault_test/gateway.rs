@@ -1,6 +1,7 @@
 //! The calls that functions, actors and steps make to services.
 //!
-//! Faults delay and interrupt them, but cause no errors: a node retries such a call while its group has a quorum.
+//! Faults delay and interrupt them. Only an outage causes errors, because a node retries such a call while its group
+//! has a quorum.
 
 use super::chance::Fault;
 use super::executor::lock;
@@ -10,11 +11,14 @@ use futures::TryStreamExt;
 use futures::future::BoxFuture;
 use node_server::deadline::time_for;
 use node_server::ingress::{check_for_code, simulated};
+use rand::Rng;
 use sdk::fetch::{FetchOptions, Streamed};
 use sdk::{Fetch, Result};
 use service_support_guest::engine::SharedEngine;
 use service_support_guest::gateway::{Gateway, GuestCall, Pieces, SharedGateway};
 use std::sync::Arc;
+use wire::Outcome;
+use wire::error::reasons::NO_LEADER;
 use wire::unknown::Strictness;
 
 impl World {
@@ -37,6 +41,28 @@ impl World {
         ignored.ok().filter(|fields| !fields.is_empty())
     }
 
+    /// Makes a call, unless its service has an outage. A write during which one begins may still take effect.
+    async fn call_unless_down(&self, request: simulated::Request, writes: bool) -> Result<String> {
+        let (service, now) = (request.service.to_lowercase(), self.executor.now());
+        let error = NO_LEADER.refuse(format!("{service} has no quorum (an injected fault)")).retry_after_ms(1000);
+        let (down, until) = lock(&self.outage).clone();
+        if down == service && now < until && self.chance().is_on(Fault::Outage) {
+            return Err(error);
+        }
+        if !self.strikes(Fault::Outage) {
+            return simulated::call(&self.program.catalogue, self, request).await;
+        }
+        let time = self.chance().outage();
+        self.note_fault(&format!("calls of {service} fail for {:.1} s", time.as_secs_f64()));
+        *lock(&self.outage) = (service, now.plus(time));
+        if !writes || self.chance().random.random_bool(0.5) {
+            return Err(error);
+        }
+        let reply = simulated::call(&self.program.catalogue, self, request).await;
+        self.note(&format!("  the call has run, but its reply is lost: {}", timeline::result(&reply)));
+        Err(error.with_outcome(Outcome::Unknown))
+    }
+
     fn request_of(&self, call: GuestCall) -> simulated::Request {
         let GuestCall { scopes, depth, service, endpoint, json, request_id, time, .. } = call;
         let (request_id, now, time) = (simulated::guest_request_id(&request_id), self.instant(), time_for(Some(time)));
@@ -51,6 +77,9 @@ impl Gateway for World {
         let ignored = self.ignored_fields(&call).map(|fields| format!(" (ignored: {})", fields.join(", ")));
         let line = format!("  {} calls {name} {}{}", call.guest, quote(&call.json), ignored.unwrap_or_default());
         let writes = self.writes(&call.service, &call.endpoint);
+        if let Some((service @ ("function" | "app"), guest)) = call.guest.split_once(':').filter(|_| writes) {
+            self.may_redeploy(service, guest);
+        }
         let request = self.request_of(call);
         Box::pin(async move {
             // The node itself makes this call for each environment variable that names a secret, so it gets no faults
@@ -59,7 +88,7 @@ impl Gateway for World {
                 return simulated::call(&world.program.catalogue, &world, request).await;
             }
             world.travel(|| format!("a call of {name}")).await;
-            let reply = simulated::call(&world.program.catalogue, &world, request).await;
+            let reply = world.call_unless_down(request, writes).await;
             world.note(&format!("{line} -> {}", timeline::result(&reply)));
             // Inject a crash only after a write, because a crash after a read is no different from one before it.
             if writes {

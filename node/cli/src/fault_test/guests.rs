@@ -14,19 +14,21 @@ use rand::Rng;
 use sdk::{Bytes, Error, Time};
 use serde_json::Value;
 use service_support_guest::engine::lockstep::{Lockstep, Pause, Request, Resume, Start};
+use service_support_guest::engine::slots::{self, Slot, Slots};
+use service_support_guest::engine::{Delivery, Replay, StreamCall, StreamReply};
 use service_support_guest::engine::{
     Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report,
 };
-use service_support_guest::engine::{Replay, StreamCall, StreamReply};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use wire::error::reasons::BAD_BODY;
 
-/// The most guests (user code, such as functions) that run at once. The engine allows twice as many, which leaves room
-/// for guests that are still stopping.
-const GUESTS_MAX: usize = 128;
+/// The most guests (user code, such as functions) that run at once. Each has a thread in the engine.
+const GUESTS_MAX: usize = 1024;
+/// A timer is not taken for the timeout of a fetch unless the script has this much time left after it.
+const TIME_AFTER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The wall-clock limit of a guest. It is long because a guest mostly waits for other tasks. The guest's limit of CPU
 /// time still applies.
 const REAL_TIME: Duration = Duration::from_secs(86_400);
@@ -55,27 +57,33 @@ impl World {
         if self.guests.load(Ordering::Relaxed) >= GUESTS_MAX {
             return Err(Failure::Busy(format!("a test may run at most {GUESTS_MAX} calls of functions at once")));
         }
-        self.note_turn(&invocation);
-        let wall = invocation.limits.wall.min(invocation.time);
-        let (until, mut requests, mut logs) = (self.executor.now().plus(wall), Requests::default(), vec![]);
-        let (_running, events) = self.start_guest(program, invocation, code, host.replay());
+        let caller_leaves = self.executor.now().plus(invocation.time);
+        let slot = self.take_slot(program, &invocation, host).await?;
+        let name = self.note_turn(&invocation);
+        let (began, wall) = (self.executor.now(), invocation.limits.wall.min(invocation.time));
+        let left = || self.executor.now().until(began.plus(wall).min(caller_leaves).plus(host.time_waited()));
+        let (mut requests, mut logs) = (Requests::default(), vec![]);
+        let (_running, events) = self.start_guest(program, invocation, code, host);
         let result = loop {
             let ended = || Event::Done(Failure::Crashed("the engine has stopped".into()).into());
             let event = events.recv().unwrap_or_else(|_| ended());
             match event {
                 Event::Done(report) => {
-                    self.note_logs(report.logs, &mut logs);
+                    self.note_logs(&name, report.logs, &mut logs);
                     break report.result;
                 }
                 Event::Observed(piece) => host.record(piece),
                 Event::Call(call, reply) => drop(reply.send(host.call(call).await)),
                 Event::Pause(pause, resume) => {
-                    self.note_logs(pause.logs, &mut logs);
-                    pause.requests.into_iter().for_each(|(number, request)| requests.start(host, number, request));
-                    let left = self.executor.now().until(until);
-                    let time = pause.timeout.map_or(left, |time| time.max(WAIT_MIN).min(left));
-                    let reply = self.executor.timeout(time, requests.next()).await;
-                    if self.executor.now() >= until {
+                    self.note_logs(&name, pause.logs, &mut logs);
+                    for (number, request) in pause.requests {
+                        if let (Some(slot), Request::Stream(_, call)) = (&slot, &request) {
+                            slot.observe(call);
+                        }
+                        requests.start(host, number, request);
+                    }
+                    let reply = self.next_reply(&mut requests, pause.timeout, &left).await;
+                    if left().is_zero() {
                         let limit = format!("its time limit of {:.1} s", wall.as_secs_f64());
                         break Err(Failure::Time(format!("the function did not finish within {limit}")));
                     }
@@ -96,6 +104,46 @@ impl World {
         Ok(Report { result, logs })
     }
 
+    /// In a strict test, waits for one of the node's slots. The test's own script needs none.
+    async fn take_slot(
+        &self,
+        program: &Program,
+        invocation: &Invocation,
+        host: &dyn Host,
+    ) -> Result<Option<Slot>, Failure> {
+        if program.account.is_empty() || !self.is_strict() {
+            return Ok(None);
+        }
+        let all = self.slots.get_or_init(|| Slots::new(invocation.shared_memory_bytes));
+        let late = self.executor.sleep(slots::WAIT.min(invocation.time));
+        all.take(&program.account, host.lane(), false, late).await.map(Some)
+    }
+
+    /// Waits for a reply until the script's `timeout`, or until no time is `left`. That time can grow meanwhile.
+    async fn next_reply(
+        &self,
+        requests: &mut Requests<'_>,
+        timeout: Option<Duration>,
+        left: &(impl Fn() -> Duration + Sync),
+    ) -> Option<(u32, Result<StreamReply, Error>)> {
+        let due = timeout.map(|time| self.executor.now().plus(time.max(WAIT_MIN)));
+        let timer = due.filter(|due| self.executor.now().until(due.plus(TIME_AFTER_TIMEOUT)) < left());
+        let mut next = std::pin::pin!(requests.next());
+        let mut next = std::future::poll_fn(|context| {
+            let outer = std::mem::replace(&mut *lock(&self.script_timer), timer);
+            let polled = next.as_mut().poll(context);
+            *lock(&self.script_timer) = outer;
+            polled
+        });
+        loop {
+            let time = due.map_or(Duration::MAX, |due| self.executor.now().until(due)).min(left());
+            let reply = self.executor.timeout(time, &mut next).await;
+            if reply.is_some() || time.is_zero() {
+                return reply;
+            }
+        }
+    }
+
     /// Reads a guest's code once in each run. The engine's own cache would make a run depend on earlier ones.
     async fn code_of(&self, program: &Program, host: &dyn Host) -> Result<Arc<Vec<u8>>, Failure> {
         let known = lock(&self.code).get(&program.digest).cloned();
@@ -113,12 +161,13 @@ impl World {
         program: &Program,
         mut invocation: Invocation,
         code: Arc<Vec<u8>>,
-        replay: Option<Replay>,
+        host: &dyn Host,
     ) -> (Running<'_>, mpsc::Receiver<Event>) {
         (invocation.time, invocation.limits.wall, invocation.shared_memory_bytes) = (REAL_TIME, REAL_TIME, u64::MAX);
         let start = Start { now: self.since_1970(), seed: self.chance().random.random() };
         let ((sender, events), engine, program) = (mpsc::channel(), self.program.engine.clone(), program.clone());
-        let relay = Relay { code, start: (program.language != Language::Wasm).then_some(start), replay, sender };
+        let start = (program.language != Language::Wasm).then_some(start);
+        let relay = Relay { code, start, replay: host.replay(), delivery: start.and_then(|_| host.delivery()), sender };
         self.guests.fetch_add(1, Ordering::Relaxed);
         let task = self.program.runtime.spawn(async move {
             let report = engine.0.run(&program, invocation, &relay).await;
@@ -131,16 +180,18 @@ impl World {
         Time::default().until(self.executor.now())
     }
 
-    fn note_logs(&self, new: Vec<(String, String)>, all: &mut Vec<(String, String)>) {
+    fn note_logs(&self, name: &str, new: Vec<(String, String)>, all: &mut Vec<(String, String)>) {
         new.iter().for_each(|(level, text)| self.note(&format!("  console.{level}: {}", quote(text))));
+        new.iter().for_each(|(_, text)| lock(&self.findings).add_log(name, text));
         all.extend(new);
     }
 
     /// Adds to the timeline the messages that an actor is about to handle, or the workflow step that is about to begin.
-    fn note_turn(&self, invocation: &Invocation) {
+    /// Returns the name of the class or the workflow.
+    fn note_turn(&self, invocation: &Invocation) -> String {
         let Some(request) = invocation.request.as_ref().filter(|_| invocation.entrypoint.starts_with("commons:"))
         else {
-            return;
+            return String::new();
         };
         let turn: Value = serde_json::from_slice(&request.body.0).unwrap_or_default();
         let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
@@ -152,6 +203,12 @@ impl World {
             let (class, key, method) = (text(&turn["class"]), text(&turn["key"]), text(&message["method"]));
             self.note(&format!("  {class} {key} handles {method} {}", quote(&message["args"].to_string())));
         }
+        let (service, field) = if turn["class"].is_string() { ("actor", "class") } else { ("workflow", "name") };
+        let name = text(&turn[field]);
+        if !name.is_empty() {
+            self.may_redeploy(service, &name);
+        }
+        name
     }
 }
 
@@ -202,6 +259,7 @@ struct Relay {
     code: Arc<Vec<u8>>,
     start: Option<Start>,
     replay: Option<Replay>,
+    delivery: Option<Delivery>,
     sender: mpsc::Sender<Event>,
 }
 
@@ -226,6 +284,10 @@ impl Host for Relay {
 
     fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply> {
         self.ask(|reply| Event::Call(call, reply))
+    }
+
+    fn delivery(&self) -> Option<Delivery> {
+        self.delivery
     }
 
     fn replay(&self) -> Option<Replay> {

@@ -1,6 +1,8 @@
 // Builds the object `t` that a test receives, and runs the test. `client/typescript/test.d.ts` documents its members.
 //
-// This file is added to the test's script, so it imports nothing. The host owns the services, the clock and the faults.
+// This file is added to the test's script, together with `values.js`. The host owns the services, the clock and the faults.
+
+import { differences, show } from "./values.js";
 
 /** @typedef {Record<string, any>} Fields */
 /**
@@ -10,7 +12,7 @@
  * @property {typeof import("../../../../client/typescript/actor.js").actorProxy} actorProxy
  * @property {typeof import("../../../../client/typescript/transaction.js").runTransaction} runTransaction
  */
-/** @typedef {{ test: string | null, streams?: string[] }} Input */
+/** @typedef {{ test: string | null, streams?: string[], strict?: boolean }} Input */
 /** @typedef {(request: Request) => Response | Promise<Response>} FetchHandler */
 
 /** @type {Record<string, number>} */
@@ -22,10 +24,11 @@ const MISTAKES = [
 ];
 /** The errors of calls to functions that do not exist, whose reason is too common for that list. @type {WeakSet<object>} */
 const misspelt = new WeakSet();
+/** For each error of `result`, how the report of its failed run begins. @type {WeakMap<object, string>} */
+const failedRuns = new WeakMap();
 /** For how long `result` waits for a workflow, and its longest pause. */
 const [RUN_MS_MAX, POLL_MS_MAX] = [366 * UNIT_MS.d, 7 * UNIT_MS.d];
 const DIFFERENCES_MAX = 10;
-const VALUE_CHARS_MAX = 300;
 
 class AssertionError extends Error {
   name = "AssertionError";
@@ -36,6 +39,8 @@ class Run {
   assertions = 0;
   /** How many calls have not been answered. */
   calls = 0;
+  /** Whether the test waits for the work in flight at its end, to see what fails. */
+  settles = false;
   /** The first assertion that failed. It fails the test even if the test catches it. @type {Error | undefined} */
   failure;
   /** The sleeps that have not ended. @type {Set<Promise<void>>} */
@@ -54,18 +59,20 @@ class Run {
   }
 
   /** @param {Fields | undefined} as @param {string} service @param {string} endpoint @param {Fields} body @param {Fields} options */
-  async call(as, service, endpoint, body = {}, { idempotencyKey, ...others } = {}) {
+  async call(as, service, endpoint, body = {}, { idempotencyKey, signal, ...others } = {}) {
     // The stack is taken now, while it has the line of the test.
     const { stack } = new Error();
     const [option] = Object.keys(others);
     if (option) throw new TypeError(`${option}: a call in a test has no such option`);
     const isStream = this.streams.includes(`${service}.${endpoint}`);
+    if (isStream && signal) throw new TypeError("signal: a stream in a test has no such option");
     this.calls++;
     try {
       const request = { service, endpoint, body: await toJson(body), as, id: idempotencyKey };
-      const reply = await this.host.request(isStream ? "open" : "call", request);
+      const reply = await requestUntil(signal, this.host, isStream ? "open" : "call", request);
       return isStream ? this.#items(reply.stream) : reply;
     } catch (error) {
+      signal?.throwIfAborted();
       this.origins.set(Object.assign(/** @type {Error} */ (error), { stack }), `${service}.${endpoint}`);
       if (service === "function" && endpoint === "Call" && Object(error).reason === "not_found") misspelt.add(Object(error));
       throw error;
@@ -100,7 +107,7 @@ class Run {
     const [unawaited] = this.waits;
     if (unawaited) throw unawaited;
     if (this.sleeps.size) await Promise.all(this.sleeps).then(() => sleep(1));
-    if (this.calls) await this.host.request("settle", {});
+    if (this.calls || this.settles) await this.host.request("settle", {});
     if (this.failure) throw this.failure;
     // A call or a sleep that has just ended may have begun another sleep.
     if (this.sleeps.size) await this.finish();
@@ -157,6 +164,20 @@ class Run {
     const text = this.host.describe(error).replace(/^(AssertionError|CommonsError): /, "");
     return error?.name === "CommonsError" ? `${origin ?? "a call"} failed with ${error.code} ${error.reason}: ${text}` : text;
   }
+}
+
+let lastCaller = 0;
+
+/**
+ * Makes a call whose caller leaves for good when `signal` is aborted.
+ * @param {AbortSignal | null | undefined} signal @param {Host} host @param {string} operation @param {object} args
+ */
+function requestUntil(signal, host, operation, args) {
+  if (!signal) return host.request(operation, args);
+  signal.throwIfAborted();
+  const caller = ++lastCaller;
+  signal.addEventListener("abort", () => void host.request("leave", { number: caller }));
+  return host.request(operation, { ...args, caller }).finally(() => signal.throwIfAborted());
 }
 
 /**
@@ -237,7 +258,7 @@ function workflowRun(host, call, name, id) {
     /** @type {(signal: string, value?: unknown, options?: Fields) => Promise<void>} */
     signal: async (signal, value, options) => void (await call("Signal", { name, id, signal, value }, options)),
     /** @type {(options?: Fields) => Promise<void>} */
-    cancel: async (options) => void (await call("Cancel", { name, id }, options)),
+    cancel: async ({ undo, ...options } = {}) => void (await call("Cancel", { name, id, undo }, options)),
     status: () => call("Status", { name, id }),
 
     /** It asks far less often than the real client, because a run may wait for weeks. */
@@ -250,7 +271,9 @@ function workflowRun(host, call, name, id) {
         if (status !== "running") {
           const detail = status === "failed" ? error : "the run was cancelled";
           const fields = { code: 409, reason: `run_${status}`, outcome: "ran", source: "service", stack: failure.stack };
-          throw Object.assign(new (Reflect.get(globalThis, "CommonsError"))(detail), fields, { detail });
+          const ended = Object.assign(new (Reflect.get(globalThis, "CommonsError"))(detail), fields, { detail });
+          if (status === "failed") failedRuns.set(ended, `the run ${id} of ${name} failed`);
+          throw ended;
         }
         const waits = steps.map((/** @type {Fields} */ step) => Date.parse(step.due) - Date.now() + UNIT_MS.s);
         await sleep(Math.min(pause, ...waits.filter((/** @type {number} */ ms) => ms > 0)));
@@ -275,7 +298,7 @@ async function visit(host, address, init) {
   if (!app && !name) throw new TypeError(`t.fetch reaches /fn/NAME/… and http://NAME.localhost/…, but not ${address}`);
   const target = app ? { service: "app", name: app, path: pathname + search } : { service: "function", name, path: path + search };
   const content = { method: request.method, headers: [...request.headers], body: base64(await request.arrayBuffer()) };
-  const { status, headers, body } = await host.request("http", { ...target, ...content });
+  const { status, headers, body } = await requestUntil(init?.signal, host, "http", { ...target, ...content });
   return new Response(bytesOf(body), { status, headers });
 }
 
@@ -304,63 +327,6 @@ function milliseconds(duration) {
     throw new TypeError(`a duration is text such as "500ms", "30s", "15m", "1h30m" or "3d", but this is ${show(duration)}`);
   }
   return Math.round([...duration.matchAll(part)].reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS[unit], 0));
-}
-
-/** @type {(value: unknown) => string} */
-const kindOf = (value) => Object.prototype.toString.call(value).slice("[object ".length, -1);
-
-/**
- * Returns the data by which a value is compared. It throws for those whose content cannot be seen, which would all be equal.
- * @param {any} value
- */
-function contentOf(value) {
-  if (value instanceof Promise) throw new TypeError("the value is a promise: add await");
-  if (value instanceof Set) return [...value].sort((a, b) => order(text(a), text(b)));
-  if (value instanceof Map) return [...value].sort((a, b) => order(text(a[0]), text(b[0])));
-  if (value instanceof Error) return { ...value, message: value.message };
-  if (value instanceof ArrayBuffer) return [...new Uint8Array(value)];
-  if (value instanceof Uint8Array) return [...value];
-  if (typeof value !== "object" || value === null || ["Object", "Array"].includes(kindOf(value))) return value;
-  if (typeof value.toJSON === "function") return value.toJSON();
-  throw new TypeError(`values of the type ${kindOf(value)} cannot be compared`);
-}
-
-/** @type {(a: string, b: string) => number} */
-const order = (a, b) => Number(a > b) - Number(a < b);
-
-/** @param {unknown} value @returns {string} */
-function text(value) {
-  if (typeof value === "bigint") return `${value}n`;
-  const content = contentOf(value);
-  if (typeof content !== "object" || content === null) return typeof content === "string" ? JSON.stringify(content) : String(content);
-  if (Array.isArray(content)) return `[${content.map(text).join(", ")}]`;
-  return `{${Object.entries(content).map(([name, part]) => `${name}: ${text(part)}`).join(", ")}}`;
-}
-
-/** @param {unknown} value */
-function show(value) {
-  const whole = text(value);
-  return whole.length > VALUE_CHARS_MAX ? `${whole.slice(0, VALUE_CHARS_MAX)}…` : whole;
-}
-
-/**
- * Yields a line for each place at which two values differ. A field that is `undefined` equals a missing one.
- * @param {unknown} actual @param {unknown} expected @param {string} path
- * @returns {Generator<string>}
- */
-function* differences(actual, expected, path = "") {
-  const [found, wanted] = [contentOf(actual), contentOf(expected)];
-  const isSameKind = kindOf(actual) === kindOf(expected);
-  const hasParts = typeof found === "object" && found !== null;
-  if (isSameKind && hasParts && (!Array.isArray(found) || found.length === wanted.length)) {
-    for (const name of new Set([...Object.keys(wanted), ...Object.keys(found)])) {
-      yield* differences(found[name], wanted[name], Array.isArray(found) ? `${path}[${name}]` : path ? `${path}.${name}` : name);
-    }
-  } else if (!isSameKind || !(found === wanted || Object.is(found, wanted))) {
-    const [is, should] = [show(actual), show(expected)];
-    const kinds = is === should ? ` (the types are ${kindOf(expected)} and ${kindOf(actual)})` : "";
-    yield `${path && `${path}: `}expected ${should}, but got ${is}${kinds}`;
-  }
 }
 
 /** @param {any} error Whether the application refused or failed a call, as opposed to a mistake of the test. */
@@ -399,6 +365,15 @@ function assertionsOf(run) {
       if (!condition) run.fail(new AssertionError(message ?? `expected a true value, but got ${show(condition)}`));
     },
 
+    /** @param {string} text @param {{ optional?: boolean }} [options] */
+    expectFailure(text, { optional = false, ...others } = {}) {
+      if (typeof text !== "string" || !text) throw new TypeError("t.expectFailure needs a part of the text that reports the failure");
+      for (const option of Object.keys(others)) throw new TypeError(`${option}: t.expectFailure has no such option`);
+      if (!optional) run.assertions++;
+      run.settles = true;
+      void run.host.request("expect", { text, optional: Boolean(optional) });
+    },
+
     /** @param {unknown} work @param {string} reason @param {string} [message] */
     async rejects(work, reason, message) {
       const failure = new AssertionError();
@@ -406,6 +381,7 @@ function assertionsOf(run) {
       run.assertions++;
       /** @type {Fields} */
       const { ok, value, error } = await outcomeOf(work).catch((error) => (error?.reason === reason ? { error } : Promise.reject(error)));
+      if (failedRuns.has(error)) await run.host.request("expect", { text: failedRuns.get(error), optional: true });
       if (error?.reason === reason) return error;
       const found = ok ? `the call succeeded with ${show(value)}` : `got ${error.code} ${error.reason}: ${error.message}`;
       run.fail(Object.assign(failure, { message: labelled(message, `expected the error ${reason}, but ${found}`) }));
@@ -481,6 +457,7 @@ export default async function run(exports, host, input) {
     return { tests: Object.keys(tests).filter((name) => typeof tests[name] === "function"), secrets: tests.secrets ?? {} };
   }
   const one = new Run(host, input.streams ?? []);
+  one.settles = Boolean(input.strict);
   const finish = async (/** @type {string} */ name) => {
     await tests[name](testOf(one));
     await one.finish();

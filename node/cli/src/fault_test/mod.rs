@@ -11,14 +11,17 @@
 //! | [`client`], [`gateway`] | the calls of users, with their retries; the calls of guests |
 //! | [`world`], [`router`], [`shards`] | the simulated cluster |
 //! | [`guests`], [`outside`] | scripts under the virtual clock; outbound requests |
+//! | [`findings`], [`redeploy`] | failed runs, dead letters and changed values; deploys during a test |
 //! | [`executor`], [`chance`], [`timeline`] | tasks and the clock; what a seed decides; what happened |
 
 mod chance;
 mod client;
 mod executor;
+mod findings;
 mod gateway;
 mod guests;
 mod outside;
+mod redeploy;
 mod router;
 mod runner;
 mod session;
@@ -42,6 +45,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 const HARNESS: &str = include_str!("harness.js");
+/// The harness runs as one script, so its only import is replaced by this text.
+const VALUES: &str = include_str!("values.js");
+const IMPORT: &str = r#"import { differences, show } from "./values.js";"#;
 const EXTENSIONS: [&str; 4] = ["js", "mjs", "ts", "mts"];
 
 #[derive(Args)]
@@ -64,6 +70,9 @@ pub struct Test {
     /// The real time that one seed may take
     #[arg(long, value_name = "SECONDS", default_value_t = 60, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
+    /// Fail on failed runs and dead letters, apply a node's limits, and add outages, callers that leave and redeploys
+    #[arg(long)]
+    strict: bool,
 }
 
 #[derive(Serialize)]
@@ -81,7 +90,8 @@ pub fn run(asked: &Test, format: Format) -> Result<(), Failure> {
     let project = Project::read(&folder)?;
     let files = if asked.files.is_empty() { find_tests(&folder)? } else { asked.files.clone() };
     let scripts = files.iter().map(|file| read(file).map(Arc::new)).collect::<Result<Vec<_>, _>>()?;
-    let mut runner = Runner::new(project, Duration::from_secs(asked.timeout.into()))?;
+    let is_strict = asked.strict || project.has_strict_tests();
+    let mut runner = Runner::new(project, Duration::from_secs(asked.timeout.into()), is_strict)?;
     let seeds = asked.seed.map_or(Seeds::UpTo(asked.seeds.into()), |seed| Seeds::Only(seed.into()));
     let (mut tests, mut failed) = (0, 0);
     for (file, script) in files.iter().map(|file| file.display().to_string()).zip(&scripts) {
@@ -97,7 +107,7 @@ pub fn run(asked: &Test, format: Format) -> Result<(), Failure> {
             let (snapshot, spinner) = (runner.load(&exports.secrets)?, Spinner::start("testing"));
             let mut verdict = runner.test(&snapshot, script, test, seeds)?;
             drop(spinner);
-            verdict.failure = verdict.failure.map(|why| in_file(&why, &file));
+            verdict.failure = verdict.failure.map(|why| if verdict.is_finding { why } else { in_file(&why, &file) });
             (tests, failed) = (tests + 1, failed + usize::from(verdict.failure.is_some()));
             let repeat = verdict.seed.map(|seed| repeat_command(asked, &file, test, seed));
             output::show_item(format, &Shown { file: &file, test, verdict, repeat }, report)?;
@@ -139,8 +149,9 @@ fn read(file: &Path) -> Result<Script, Failure> {
         None => (code, if extension.ends_with("ts") { Language::TypeScript } else { Language::JavaScript }),
     };
     // This variable lets a developer try a changed `harness.js` without rebuilding the binary.
-    let harness = crate::env::env("COMMONS_TEST_HARNESS").map_or(Ok(HARNESS.into()), |path| text(path.as_ref()))?;
-    Ok(Script { code, language, harness })
+    let harness: String =
+        crate::env::env("COMMONS_TEST_HARNESS").map_or(Ok(HARNESS.into()), |path| text(path.as_ref()))?;
+    Ok(Script { code, language, harness: harness.replacen(IMPORT, &VALUES.replace("\nexport ", "\n"), 1) })
 }
 
 /// Puts the test file's real name into a stack trace, and removes the frames of Commons' own JavaScript.
@@ -159,7 +170,8 @@ fn repeat_command(asked: &Test, file: &str, test: &str, seed: u64) -> String {
         false => format!("'{}'", text.replace('\'', r"'\''")),
     };
     let project = asked.project.as_ref().map(|folder| format!(" --project {}", word(&folder.to_string_lossy())));
-    format!("commons test {}{} --name {} --seed {seed}", word(file), project.unwrap_or_default(), word(test))
+    let strict = if asked.strict { " --strict" } else { "" };
+    format!("commons test {}{}{strict} --name {} --seed {seed}", word(file), project.unwrap_or_default(), word(test))
 }
 
 fn report(Shown { file, test, verdict, repeat }: &Shown) -> String {
@@ -171,6 +183,7 @@ fn report(Shown { file, test, verdict, repeat }: &Shown) -> String {
         (Some(_), None) => format!("FAIL  {file}: {test}"),
     }];
     lines.extend(verdict.timeline.iter().cloned());
+    lines.extend(verdict.warnings.iter().map(|warning| format!("  warning, seed {}: {}", warning.seed, warning.text)));
     if let Some(why) = &verdict.failure {
         lines.push(String::new());
         lines.extend(why.lines().map(|line| format!("  {line}")));

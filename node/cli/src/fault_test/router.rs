@@ -6,6 +6,7 @@ use super::shards::{Address, GROUPS, KEY, PUBLIC_URL};
 use super::world::World;
 use actors::call::{Answer, Call, Dispatch, Pending};
 use actors::call_id::{self, CallId};
+use actors::router::rules::{self, CALL_TIME_MAX, NO_DEADLINE, STREAM_BUFFER, STREAM_GRACE};
 use actors::shard::{Command, ReplyTo, RunCommand};
 use bytes::Bytes;
 use futures::FutureExt;
@@ -27,12 +28,6 @@ use wire::error::reasons;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
 use wire::{Formats, Outcome};
-
-/// These limits mirror those of a node's router. See `actors::router::handlers`.
-const CALL_TIME_MAX: Duration = Duration::from_secs(30);
-const STREAM_BUFFER: usize = 16;
-const STREAM_GRACE: Duration = Duration::from_secs(1);
-const NO_DEADLINE: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 impl Dispatch for World {
     fn call(&self, call: Call) -> Pending {
@@ -59,8 +54,18 @@ impl World {
     }
 
     async fn run(&self, call: Call) -> Result<Answer> {
-        let reply = match self.find(&call.endpoint)? {
-            Run::Command(run) => return self.command(call, run.clone()).await.map(Answer::Reply),
+        let run = self.find(&call.endpoint)?;
+        if let Some(((claim, run), key)) = rules::claim_of(&self.program.services[call.endpoint.service], &call)
+            && let Err(error) = self.command(claim, key, run).await
+            && !rules::is_claimed(&error)
+        {
+            return Err(error);
+        }
+        let reply = match run {
+            Run::Command(run) => {
+                let key = (call.endpoint.key_of)(&call.body)?;
+                return self.command(call, key, run.clone()).await.map(Answer::Reply);
+            }
             Run::Query(run) => {
                 self.hop().await;
                 self.query(&call, &**run)?
@@ -96,8 +101,12 @@ impl World {
 
     /// Returns a call's entity and its shard. A new entity gets the same id in every retry.
     fn locate(&self, call: &Call) -> Result<(Arc<str>, Address)> {
-        let entity = match ((call.endpoint.key_of)(&call.body)?, call_id::describe(&call.request_id)) {
-            (Key::Entity(key), _) => key,
+        self.locate_key(call, (call.endpoint.key_of)(&call.body)?)
+    }
+
+    fn locate_key(&self, call: &Call, key: Key) -> Result<(Arc<str>, Address)> {
+        let entity = match (key, call_id::describe(&call.request_id)) {
+            (Key::Entity(key), _) => rules::check_length(call, &key).map(|()| key)?,
             (Key::None, _) => String::new(),
             (Key::New, None) => uuid(self.chance().random.random()),
             (Key::New, Some(id)) => {
@@ -111,8 +120,8 @@ impl World {
     }
 
     /// Sends a command, which runs even if the sender's node dies meanwhile.
-    async fn command(&self, call: Call, run: RunCommand) -> Result<Bytes> {
-        let ((entity, address), world, id) = (self.locate(&call)?, self.clone(), call.endpoint.id());
+    async fn command(&self, call: Call, key: Key, run: RunCommand) -> Result<Bytes> {
+        let ((entity, address), world, id) = (self.locate_key(&call, key)?, self.clone(), call.endpoint.id());
         let Call { account, endpoint, request_id, deadline, body, .. } = call;
         let sent = self.executor.spawn(Role::Work, "", async move {
             world.hop().await;
@@ -164,11 +173,17 @@ impl World {
         let unbounded = Call { deadline: self.instant() + NO_DEADLINE, request_id: RequestId::None, ..call };
         let (errors, executor) = (sink.again(), self.executor.clone());
         let running = run(self.cx(&unbounded), unbounded.body.clone(), sink);
-        drop(self.executor.spawn(Role::Background, "", async move {
-            match select(running, pin!(errors.closed())).await {
-                Either::Left((Ok(()), _)) => {}
-                Either::Left((Err(error), _)) => drop(errors.send(Err(error.at(&id))).await),
-                Either::Right((_, running)) => drop(executor.timeout(STREAM_GRACE, running).await),
+        let is_invocation = rules::is_invocation(&unbounded.endpoint);
+        let (role, label) =
+            if is_invocation { (Role::OnNode, executor.label()) } else { (Role::Background, "".into()) };
+        drop(self.executor.spawn(role, &label, async move {
+            let result = match select(running, pin!(errors.closed())).await {
+                Either::Left((result, _)) => result,
+                Either::Right((_, running)) if is_invocation => running.await,
+                Either::Right((_, running)) => executor.timeout(STREAM_GRACE, running).await.unwrap_or(Ok(())),
+            };
+            if let Err(error) = result {
+                let _ = errors.send(Err(error.at(&id))).await;
             }
         }));
         items.begun().await.map(|()| Answer::Items(items))
@@ -217,6 +232,10 @@ impl Caller for Handler {
 
     fn links(&self) -> Links {
         Site::new(KEY, PUBLIC_URL.into()).links(self.call.account.clone())
+    }
+
+    fn time_left(&self) -> Option<Duration> {
+        Some(self.call.deadline.saturating_duration_since(self.world.instant()))
     }
 
     fn under(&self, id: &str) -> Arc<dyn Caller> {

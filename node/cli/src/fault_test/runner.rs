@@ -11,12 +11,15 @@ use node_server::ingress::Catalogue;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use service_support_guest::engine;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The wall-clock limit of one call while the project is being loaded. The call may have to compile WebAssembly.
 const LOADING_TIME: Duration = Duration::from_secs(900);
+/// For how much virtual time the work that is in flight at the end of a test goes on, so that its failures are seen.
+const AFTERMATH: Duration = Duration::from_secs(1);
+const WARNINGS_MAX: usize = 20;
 
 #[derive(Clone, Copy)]
 pub enum Seeds {
@@ -44,8 +47,20 @@ pub struct Verdict {
     /// Why the test failed, and the seed with which it did.
     pub failure: Option<String>,
     pub seed: Option<u64>,
+    /// Whether the failure comes from the findings, so that its trace is not one of the test file.
+    #[serde(skip)]
+    pub is_finding: bool,
     /// The timeline of the seed that failed, or of the only seed.
     pub timeline: Vec<String>,
+    /// The failed runs and dead letters that the test did not expect, and the values that storing changed.
+    pub warnings: Vec<Warning>,
+}
+
+#[derive(Serialize)]
+pub struct Warning {
+    /// The first seed that showed it.
+    pub seed: u64,
+    pub text: String,
 }
 
 pub struct Runner {
@@ -53,19 +68,20 @@ pub struct Runner {
     project: Project,
     /// The real time that one seed may take.
     timeout: Duration,
+    is_strict: bool,
     /// The loaded project for each set of secrets.
     loaded: BTreeMap<BTreeMap<String, String>, Snapshot>,
 }
 
 impl Runner {
-    pub fn new(project: Project, timeout: Duration) -> Result<Runner, Failure> {
+    pub fn new(project: Project, timeout: Duration, is_strict: bool) -> Result<Runner, Failure> {
         let services = crate::linked::services_with_mail(crate::Mail::Outbox);
         let catalogue = Catalogue::new(&services);
         let services = services.into_iter().chain([node_server::accounts::service()]);
         let services = services.map(|service| (service.name(), Arc::new(service))).collect();
         let (engine, runtime) = simulated::engine()?;
         let program = Arc::new(Program { services, catalogue, schemas: Default::default(), engine, runtime });
-        Ok(Runner { program, project, timeout, loaded: BTreeMap::new() })
+        Ok(Runner { program, project, timeout, is_strict, loaded: BTreeMap::new() })
     }
 
     fn start(&self, snapshot: Snapshot, chance: Chance) -> Client {
@@ -83,6 +99,11 @@ impl Runner {
         time: Duration,
     ) -> Result<Result<Value, String>, Failure> {
         let ran = client.world.executor.run(time, session::run(client.clone(), script.clone(), input, self.timeout));
+        if ran.is_ok() {
+            client.world.chance().calm_down();
+            let executor = client.world.executor.clone();
+            let _ = client.world.executor.run(time, async move { executor.timeout(AFTERMATH, executor.idle()).await });
+        }
         client.world.stop();
         check_engine(&client.world)?;
         let too_long =
@@ -144,10 +165,11 @@ impl Runner {
             streams.map(|endpoint| format!("{}.{}", endpoint.service, endpoint.public_name())).collect();
         let run = |seed, calm: &Points| {
             let client = self.start(snapshot.clone(), Chance::new(seed, calm));
-            let input = json!({ "test": name, "seed": seed, "streams": streams });
+            client.world.chance().is_strict = self.is_strict;
+            let input = json!({ "test": name, "seed": seed, "strict": self.is_strict, "streams": streams });
             self.run(&client, script, input, self.timeout).map(|result| (client.world, result))
         };
-        let (mut verdict, mut calm) = (Verdict::default(), Points::new());
+        let (mut verdict, mut calm, mut causes) = (Verdict::default(), Points::new(), BTreeSet::new());
         let (seeds, is_single) = match seeds {
             Seeds::UpTo(last) => (CALM_SEED..=last, false),
             Seeds::Only(seed) => (seed..=seed, true),
@@ -161,6 +183,14 @@ impl Runner {
             if seed == CALM_SEED {
                 calm = world.chance().points.clone();
             }
+            let (findings, is_finding) = (lock(&world.findings), result.is_ok());
+            let result = result.and_then(|result| findings.check(self.is_strict).map(|()| result));
+            for found in findings.unexpected() {
+                let is_shown = result.as_ref().is_err_and(|why| why.starts_with(&found.text));
+                if causes.len() < WARNINGS_MAX && causes.insert(found.cause) && !is_shown {
+                    verdict.warnings.push(Warning { seed, text: found.text });
+                }
+            }
             verdict.seeds += 1;
             verdict.faults += u64::from(world.chance().faults);
             if is_single || result.is_err() {
@@ -168,7 +198,7 @@ impl Runner {
             }
             match result {
                 Ok(result) => verdict.assertions += result["assertions"].as_u64().unwrap_or_default(),
-                Err(why) => return Ok(Verdict { failure: Some(why), seed: Some(seed), ..verdict }),
+                Err(why) => return Ok(Verdict { failure: Some(why), seed: Some(seed), is_finding, ..verdict }),
             }
         }
         verdict.failure = (verdict.assertions == 0).then(|| "the test asserts nothing, so it cannot fail".into());

@@ -6,7 +6,7 @@ use super::timeline::quote;
 use super::world::Outbound;
 use futures::channel::{mpsc, oneshot};
 use futures::future::{BoxFuture, ready};
-use futures::stream::{AbortHandle, abortable};
+use futures::stream::{AbortHandle, AbortRegistration, abortable};
 use futures::{FutureExt, StreamExt};
 use node_server::ingress::json::{parse, print};
 use sdk::{Fetched, Result};
@@ -18,6 +18,7 @@ use service_support_guest::engine::{
 };
 use service_support_guest::gateway::Pieces;
 use service_support_guest::http::{HttpRequest, HttpResponse};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use wire::Bytes;
@@ -41,6 +42,8 @@ struct Session {
     /// The reply channel of each outbound request, indexed by the id that the harness was given for it.
     answers: Mutex<Vec<Option<AnswerTo>>>,
     streams: Mutex<Vec<Arc<Stream>>>,
+    /// The callers that have a signal, by the number that the harness has given them.
+    callers: Mutex<BTreeMap<u64, AbortHandle>>,
 }
 
 type AnswerTo = oneshot::Sender<Result<Fetched, String>>;
@@ -75,8 +78,8 @@ pub async fn run(client: Client, script: Arc<Script>, input: Value, cpu: Duratio
         shared_memory_bytes: u64::MAX,
         time: Duration::MAX,
     };
-    let (answers, streams) = Default::default();
-    let session = Session { client, script, outbound: outbound.into(), answers, streams };
+    let (answers, streams, callers) = Default::default();
+    let session = Session { client, script, outbound: outbound.into(), answers, streams, callers };
     let response = Engine::run(&session.client.world, &program, invocation, &session).await.result?;
     serde_json::from_slice(&response.body.0).map_err(|why| Failure::Threw(why.to_string()))
 }
@@ -94,7 +97,7 @@ impl Host for Session {
             }
             HostCall::Call { service, endpoint, json, key } => parse(&json).map(|body| {
                 let id = Some(key).filter(|key| !key.is_empty());
-                self.client.call(Request { service, endpoint, body, identity: None, id }).boxed()
+                self.client.call(Request { service, endpoint, body, identity: None, id }, AbortHandle::new_pair().1)
             }),
         };
         Box::pin(async { Ok(HttpResponse::json(200, started?.await?)) })
@@ -106,14 +109,15 @@ impl Session {
     /// it happens in the order of the requests.
     fn start(&self, operation: &str, args: Value) -> Result<BoxFuture<'_, Result<String>>> {
         let world = &self.client.world;
+        let leaves = self.register_caller(&args);
         let later = match operation {
-            "call" => return Ok(self.client.call(self.request(args)?).boxed()),
+            "call" => return Ok(self.client.call(self.request(args)?, leaves)),
             "user" => self.create_user(args).boxed(),
             "open" => self.open(self.request(args)?).boxed(),
             "read" => read(self.stream_of(&args)?).boxed(),
             "fetched" => self.next_fetch().boxed(),
             "http" => {
-                let visited = self.client.visit(typed(args)?);
+                let visited = self.client.visit(typed(args)?, leaves);
                 async move {
                     let HttpResponse { status, headers, body, .. } = visited.await?;
                     let headers: Vec<_> = headers.into_iter().map(|header| (header.name, header.value)).collect();
@@ -142,10 +146,20 @@ impl Session {
         Ok(later.map(|result| result.map(|value| print(&value))).boxed())
     }
 
+    fn register_caller(&self, args: &Value) -> AbortRegistration {
+        let (leave, leaves) = AbortHandle::new_pair();
+        lock(&self.callers).extend(args["caller"].as_u64().map(|number| (number, leave)));
+        leaves
+    }
+
     fn do_at_once(&self, operation: &str, args: Value) -> Result<()> {
         match operation {
             "note" => self.client.world.note(args["text"].as_str().unwrap_or_default()),
             "faults" => self.client.world.chance().switch(typed(args)?),
+            "expect" => lock(&self.client.world.findings).expected.push(typed(args)?),
+            "leave" => {
+                lock(&self.callers).remove(&typed::<u64>(args["number"].clone())?).iter().for_each(AbortHandle::abort)
+            }
             "close" => {
                 let stream = self.stream_of(&args)?;
                 stream.abort.abort();
@@ -195,10 +209,10 @@ impl Session {
     }
 
     async fn next_fetch(&self) -> Result<Value> {
-        let (fetch, answer) = self.outbound.lock().await.next().await.expect("the channel is never closed");
+        let (fetch, method, answer) = self.outbound.lock().await.next().await.expect("the channel is never closed");
         let mut answers = lock(&self.answers);
         answers.push(Some(answer));
-        let (id, method, body) = (answers.len() - 1, fetch.method.name(), Bytes(fetch.body));
+        let (id, body) = (answers.len() - 1, Bytes(fetch.body));
         Ok(json!({ "id": id, "method": method, "url": fetch.url, "headers": fetch.headers, "body": body }))
     }
 

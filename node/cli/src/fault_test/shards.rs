@@ -82,6 +82,20 @@ pub struct Work {
     pub launches: Vec<Launch>,
     /// When to fire the shard's timers, unless a task is already waiting for that.
     pub alarm: Option<Time>,
+    /// Whether a run may have failed, or a dead letter may have been stored.
+    pub may_have_failed: bool,
+}
+
+/// Listing all failures after every commit would be slow, so that is done only if a row has one of these words.
+fn may_record_failure(service: &str, op: &Op) -> bool {
+    /// The summary of a run has its status within this many bytes.
+    const SEARCHED_BYTES: usize = 1024;
+    let has = |bytes: &[u8], word: &[u8]| bytes.windows(word.len()).take(SEARCHED_BYTES).any(|part| part == word);
+    match (service, op) {
+        ("actor", Op::Put { key, value }) => has(key, b"dead_letters") || has(value, b"failed"),
+        ("event", Op::Put { key, .. }) => has(key, b".dead"),
+        _ => false,
+    }
 }
 
 impl Shards {
@@ -116,6 +130,7 @@ impl Shards {
             match step {
                 Step::Confirm { replies, .. } => replies.finish(Settled::Applied),
                 Step::Propose { entry, replies, launches, .. } => {
+                    work.may_have_failed |= entry.ops.iter().any(|op| may_record_failure(address.0, op));
                     entry.ops.into_iter().for_each(|op| rows.apply(op));
                     open.shard.settled(replies.epoch, replies.n, Settled::Applied, None).expect(READABLE);
                     replies.finish(Settled::Applied);

@@ -3,17 +3,20 @@
 
 use super::chance::{Chance, Fault};
 use super::executor::{Executor, Role, lock};
+use super::findings::{self, Findings};
 use super::shards::{Address, Memory, Shards, Stored, Work};
 use super::timeline::Timeline;
 use actors::call::Call;
 use actors::messaging::{IncomingBatch, Launch, MessageBatch};
 use actors::shard::{Now, Shard, Step};
 use futures::channel::{mpsc, oneshot};
+use node_egress::Permits;
 use node_server::ingress::Catalogue;
 use rand::Rng;
 use sdk::runtime::{Due, Envelope, Stamps};
 use sdk::{Error, Fetch, Fetched, Resources, Service, Time};
 use service_support_guest::engine::SharedEngine;
+use service_support_guest::engine::slots::Slots;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::atomic::AtomicUsize;
@@ -66,8 +69,8 @@ impl Default for Snapshot {
     }
 }
 
-/// A request to an outside server, and where its answer goes.
-pub type Outbound = (Fetch, oneshot::Sender<Result<Fetched, String>>);
+/// A request to an outside server, the name of its method, and where its answer goes.
+pub type Outbound = (Fetch, String, oneshot::Sender<Result<Fetched, String>>);
 
 #[derive(Clone)]
 pub struct World(Arc<Parts>);
@@ -87,6 +90,14 @@ pub struct Parts {
     pub outside: OnceLock<mpsc::UnboundedSender<Outbound>>,
     /// The script engine's error, if it has failed. The result of the run is then invalid.
     pub broken: OnceLock<String>,
+    pub findings: Mutex<Findings>,
+    /// The node's limits on guests and on their connections, which only a strict test applies.
+    pub slots: OnceLock<Slots>,
+    pub permits: Permits,
+    /// The service that has an outage, and when that ends.
+    pub outage: Mutex<(String, Time)>,
+    /// The next timer of the script whose requests are being polled, which may be the timeout of its fetch.
+    pub script_timer: Mutex<Option<Time>>,
     chance: Mutex<Chance>,
     /// The real instant that corresponds to the start of the virtual clock. Deadlines are computed from it.
     began: Instant,
@@ -118,6 +129,11 @@ impl World {
             guests: AtomicUsize::new(0),
             outside: OnceLock::new(),
             broken: OnceLock::new(),
+            findings: Mutex::default(),
+            slots: OnceLock::new(),
+            permits: Permits::for_scripts(),
+            outage: Mutex::default(),
+            script_timer: Mutex::default(),
             chance: Mutex::new(chance),
             began: Instant::now(),
             recovered_at: Mutex::new(now),
@@ -165,16 +181,29 @@ impl World {
     /// Returns whether to inject `fault` here. If so, the caller must add it to the timeline.
     pub fn strikes(&self, fault: Fault) -> bool {
         let strikes = self.chance().strikes(fault);
-        if strikes && !matches!(fault, Fault::LostReply | Fault::EarlyRetry | Fault::Delay | Fault::DelayToTimer) {
-            *lock(&self.recovered_at) = self.executor.now().plus(RECOVERY);
+        use Fault::{CallerLeaves, Delay, DelayToTimer, EarlyRetry, LostReply, Redeploy};
+        if strikes && !matches!(fault, LostReply | EarlyRetry | Delay | DelayToTimer | CallerLeaves | Redeploy) {
+            self.recover_after(Duration::ZERO);
         }
         strikes
     }
 
+    /// Makes [`World::settle`] wait for the recovery from a fault that lasts for `time`.
+    pub fn recover_after(&self, time: Duration) {
+        let mut recovered_at = lock(&self.recovered_at);
+        *recovered_at = self.executor.now().plus(time + RECOVERY).max(*recovered_at);
+    }
+
+    pub fn is_strict(&self) -> bool {
+        self.chance().is_strict
+    }
+
     /// Sleeps for the duration of one network hop between nodes.
     pub async fn hop(&self) {
-        let time = self.chance().hop();
-        self.executor.sleep(time).await;
+        if !self.executor.has_role(Role::Observer) {
+            let time = self.chance().hop();
+            self.executor.sleep(time).await;
+        }
     }
 
     /// Sleeps for a random time of up to about the duration of a call.
@@ -208,7 +237,7 @@ impl World {
 
     /// May inject `fault`, which kills the node of the running task. In that case this function never returns.
     pub async fn survive(&self, fault: Fault, when: impl FnOnce() -> String) {
-        if self.executor.is_on_node() && self.strikes(fault) {
+        if self.executor.has_role(Role::OnNode) && self.strikes(fault) {
             self.note_fault(&format!("the node dies {}", when()));
             self.executor.interrupt().await;
         }
@@ -223,8 +252,13 @@ impl World {
                 self.executor.sleep(self.executor.now().until(due) + TIMER_POLL).await;
             }
         };
-        if self.executor.timeout(SETTLING_MAX, settling).await.is_none() {
-            self.note(&format!("the test continues, although the application is still busy after {SETTLING_MAX:?}"));
+        let (mut settling, mut time) = (std::pin::pin!(settling), SETTLING_MAX);
+        while self.executor.timeout(time, &mut settling).await.is_none() {
+            // A stall can last as long as a step may.
+            time = self.executor.now().until(*lock(&self.recovered_at));
+            if time.is_zero() {
+                return self.note("the test continues, although the application is still busy");
+            }
         }
     }
 
@@ -252,7 +286,10 @@ impl World {
         let (service, now) =
             (&self.program.services[address.0], Now { time: self.executor.now(), instant: self.instant() });
         let act = |shard: &mut Shard, rows: &Memory| act(shard, rows, now, &mut || self.chance().random.random());
-        let Work { batches, launches, alarm } = lock(&self.shards).run(service, address.1, now, act);
+        let Work { batches, launches, alarm, may_have_failed } = lock(&self.shards).run(service, address.1, now, act);
+        if may_have_failed && self.outside.get().is_some() {
+            findings::survey(self);
+        }
         for (batch, failures) in batches {
             drop(self.executor.spawn(Role::Work, "", self.clone().deliver(address, batch, failures)));
         }

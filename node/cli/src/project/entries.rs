@@ -28,6 +28,10 @@ impl Entries {
             }
             None => {}
         }
+        let is_valid = |test: &Object| test.iter().all(|(key, value)| key == "strict" && value.is_boolean());
+        if root.shift_remove("test").is_some_and(|test| !test.as_object().is_some_and(is_valid)) {
+            entries.mistakes.push(file.mistake(&["test".into()], "its only key is strict, which is true or false"));
+        }
         entries.walk(file, &[], &root, &ALL);
         entries.all.sort_by_key(|entry| ALL.iter().position(|kind| kind.id == entry.kind.id));
         entries

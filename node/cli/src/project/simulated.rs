@@ -39,6 +39,10 @@ impl Project {
         File::read(folder).map(Project)
     }
 
+    pub fn has_strict_tests(&self) -> bool {
+        self.0.root.get("test").is_some_and(|test| test["strict"] == true)
+    }
+
     /// Returns the scopes of the tokens that the project's pages get, or all scopes if they get none.
     pub fn publishable(&self) -> Vec<String> {
         let apps = self.0.root.get("apps").and_then(Value::as_object).into_iter().flat_map(|apps| apps.values());

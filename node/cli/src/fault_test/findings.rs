@@ -1,0 +1,156 @@
+//! What goes wrong without a caller to tell: failed runs, dead letters, and values that storing changes.
+
+use super::client::Client;
+use super::executor::{Role, lock};
+use super::timeline::quote;
+use super::world::World;
+use crate::function::text;
+use sdk::Result;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use service_support_guest::logs::Notices;
+use std::collections::BTreeSet;
+
+const PAGE: u32 = 1000;
+
+#[derive(Clone)]
+pub struct Finding {
+    pub text: String,
+    /// What is the same for all findings that have one cause, whatever their ids and seeds.
+    pub cause: String,
+    /// Whether it fails a strict test.
+    pub is_failure: bool,
+}
+
+/// A part of the text of the failures that a test expects.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expected {
+    text: String,
+    #[serde(default)]
+    optional: bool,
+}
+
+/// The findings of one run of a test.
+#[derive(Default)]
+pub struct Findings {
+    all: Vec<Finding>,
+    pub expected: Vec<Expected>,
+    /// The items of listings that have been looked at.
+    seen: BTreeSet<String>,
+    notices: Notices,
+}
+
+impl Findings {
+    pub fn unexpected(&self) -> Vec<Finding> {
+        let is_expected = |found: &Finding| self.expected.iter().any(|expected| expected.matches(found));
+        self.all.iter().filter(|found| !is_expected(found)).cloned().collect()
+    }
+
+    /// Returns an error if an expected failure has not happened or, with `is_strict`, if another one has.
+    pub fn check(&self, is_strict: bool) -> Result<(), String> {
+        let is_missing = |one: &&Expected| !one.optional && !self.all.iter().any(|found| one.matches(found));
+        if let Some(Expected { text, .. }) = self.expected.iter().find(is_missing) {
+            return Err(format!("expected a failed run or a dead letter with {text:?}, but there was none"));
+        }
+        match self.unexpected().iter().find(|found| is_strict && found.is_failure) {
+            Some(found) => Err(format!("{}\nIf that is intended, declare it with t.expectFailure.", found.text)),
+            None => Ok(()),
+        }
+    }
+
+    /// Keeps a log line of the class or workflow `name` if it is a notice about a stored value.
+    pub fn add_log(&mut self, name: &str, line: &str) {
+        let text = format!("{name}: {line}");
+        if Notices::is_notice(line) && self.notices.admit(&format!("{line} {name}")) {
+            self.all.push(Finding { cause: without_numbers(&text), text, is_failure: false });
+        }
+    }
+}
+
+impl Expected {
+    fn matches(&self, found: &Finding) -> bool {
+        found.is_failure && found.text.contains(&self.text)
+    }
+}
+
+fn without_numbers(text: &str) -> String {
+    text.split_whitespace().filter(|word| !word.contains(|c: char| c.is_ascii_digit())).collect()
+}
+
+/// Looks for new failures at once, because they may expire, or be retried, before the test ends.
+pub fn survey(world: &World) {
+    let survey = Survey(Client::owner(world));
+    drop(world.executor.spawn(Role::Observer, "", async move {
+        let results = [survey.runs().await, survey.actors().await, survey.topics().await];
+        for error in results.into_iter().filter_map(Result::err) {
+            survey.add(format!("cannot look for failed runs and dead letters: {}", error.detail), "", &error.detail);
+        }
+    }));
+}
+
+struct Survey(Client);
+
+impl Survey {
+    /// Returns the items of a listing that are new, or that differ in one of the fields of `identity`.
+    async fn news(&self, endpoint: &str, mut request: Value, list: &str, identity: &[&str]) -> Result<Vec<Value>> {
+        let (mut news, listing) = (vec![], format!("{endpoint} {request}"));
+        request["limit"] = PAGE.into();
+        loop {
+            let page = self.0.ask(endpoint, request.clone()).await?;
+            for item in page[list].as_array().into_iter().flatten() {
+                let fields: Value = identity.iter().map(|field| item[*field].clone()).collect();
+                if lock(&self.0.world.findings).seen.insert(format!("{listing} {fields}")) {
+                    news.push(item.clone());
+                }
+            }
+            if text(&page, "cursor").is_empty() {
+                return Ok(news);
+            }
+            request["cursor"] = page["cursor"].clone();
+        }
+    }
+
+    fn add(&self, text: String, name: &str, error: &str) {
+        // One line has the message and the first place in the code.
+        let text = text.lines().take(2).map(str::trim).collect::<Vec<_>>().join(" ");
+        self.0.world.note(&quote(&text));
+        let cause = format!("{name} {}", without_numbers(error));
+        lock(&self.0.world.findings).all.push(Finding { text, cause, is_failure: true });
+    }
+
+    async fn runs(&self) -> Result<()> {
+        for run in self.news("workflow.List", json!({ "status": "failed" }), "runs", &["name", "id", "error"]).await? {
+            let [name, id, error] = ["name", "id", "error"].map(|field| text(&run, field));
+            // The failure of a child run is thrown in its parent, as that of a step is.
+            if text(&self.0.ask("workflow.Status", json!({ "name": name, "id": id })).await?, "parent").is_empty() {
+                self.add(format!("the run {id} of {name} failed: {error}"), &name, &error);
+            }
+        }
+        Ok(())
+    }
+
+    async fn actors(&self) -> Result<()> {
+        let identity = ["class", "key", "dead_letters", "updated"];
+        for actor in self.news("actor.List", json!({ "dead_letters": true }), "actors", &identity).await? {
+            let (class, key) = (text(&actor, "class"), text(&actor, "key"));
+            let request = json!({ "class": class, "key": key });
+            for letter in self.news("actor.DeadLetters", request, "dead_letters", &["id", "time"]).await? {
+                let error = ["reason", "detail"].map(|field| text(&letter["error"], field)).join(": ");
+                let method = text(&letter["message"], "method");
+                self.add(format!("the message {method} to {class} {key} is a dead letter: {error}"), &class, &error);
+            }
+        }
+        Ok(())
+    }
+
+    async fn topics(&self) -> Result<()> {
+        for topic in self.news("event.Topics", json!({}), "topics", &["name", "events"]).await? {
+            let (dead, is_empty) = (text(&topic, "name"), topic["events"] == "0");
+            if let Some(name) = dead.strip_suffix(".dead").filter(|_| !is_empty) {
+                self.add(format!("an event of the topic {name} is a dead letter in {dead}"), &dead, "");
+            }
+        }
+        Ok(())
+    }
+}
