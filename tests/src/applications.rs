@@ -33,13 +33,17 @@ pub fn results(project: &Path, args: &[&str]) -> Result<Vec<Value>> {
 
 /// Checks that every test of a project passes under this many seeds.
 pub fn check_passes(project: &Path, seeds: u32) -> Result<()> {
-    for result in results(project, &["--seeds", &seeds.to_string()])? {
+    check_passes_with(project, seeds, &[])
+}
+
+fn check_passes_with(project: &Path, seeds: u32, args: &[&str]) -> Result<()> {
+    for result in results(project, &[args, &["--seeds", &seeds.to_string()]].concat())? {
         ensure!(result["failure"].is_null() && result["seeds"] == seeds, "{}: {result:#}", project.display());
     }
     Ok(())
 }
 
-/// Checks the tests of every example that is a project.
+/// Checks the tests of every example that is a project, with `--strict`.
 pub fn check_examples_pass(seeds: u32) -> Result<()> {
     let mut projects = vec![];
     for entry in std::fs::read_dir(path("examples"))? {
@@ -47,7 +51,7 @@ pub fn check_examples_pass(seeds: u32) -> Result<()> {
     }
     ensure!(!projects.is_empty(), "no example was found");
     projects.sort();
-    projects.iter().try_for_each(|project| check_passes(project, seeds))
+    projects.iter().try_for_each(|project| check_passes_with(project, seeds, &["--strict"]))
 }
 
 /// Returns a copy of a test application with its bug fixed: the files in its `corrected` folder replace the originals.

@@ -1,6 +1,6 @@
 // Checks the declarations of the generated client. It is compiled and never run.
 
-import { Commons, type DbReadRequest, type DbReadResponse, type User } from "commons-client";
+import { Commons, type DbReadRequest, type DbReadResponse, type Stored, type User } from "commons-client";
 
 interface Photo {
   id: string;
@@ -42,6 +42,14 @@ export async function actors(commons: Commons) {
   await counter.add("1");
   // @ts-expect-error the state is not a method
   await counter.call("state");
+}
+
+type Tree = { name: string; children: Tree[] };
+
+export function stored(value: Stored<{ at: Date[]; photo?: Photo; tree: Tree; pair: [Date, number]; total(): number }>) {
+  const data: { at: string[]; photo?: Photo; tree: Tree; pair: [string, number] } = value;
+  // @ts-expect-error A method is not stored.
+  return [data, value.total()];
 }
 
 export async function workflows(commons: Commons): Promise<number> {

@@ -1,6 +1,9 @@
 //! Checks that `commons test` finds the bugs that are planted in `tests/applications`, and tests the helper object `t`
 //! that it passes to each test. The `full` tests run the correct applications under many more seeds.
 
+mod contract;
+mod strict;
+
 use anyhow::{Context, Result, ensure};
 use tests::applications::{check_examples_pass, check_passes, corrected, path, results, run};
 
