@@ -307,6 +307,7 @@ async function handle(Class, scope, stored, from) {
     const defaults = merges && initial !== null ? Object.keys(isRecord(initial) ? initial : {}) : undefined;
     let state = JSON.parse(stored);
     if (from > 0 && from < version && actor.upgrade) state = (await actor.upgrade(state, from)) ?? state;
+    else if (from > 0 && from < version) notice(`a state of version ${from} is marked as version ${version} as it is, because the class has no upgrade method`);
     if (merges && isRecord(state) && isRecord(actor.state)) actor.state = { ...actor.state, ...state };
     else if (state !== null || (!merges && from > 0)) actor.state = state;
     const changedFields = watchFields(actor);

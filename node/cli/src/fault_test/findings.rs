@@ -89,6 +89,19 @@ pub fn survey(world: &World) {
     }));
 }
 
+/// Adds the warnings of the newest runs, such as failures that nothing has awaited.
+pub async fn add_warnings_of_runs(client: Client) -> Result<()> {
+    for run in client.ask("workflow.List", json!({})).await?["runs"].as_array().into_iter().flatten() {
+        let (name, id) = (text(run, "name"), text(run, "id"));
+        let status = client.ask("workflow.Status", json!({ "name": name, "id": id })).await?;
+        for warning in status["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+            let text = format!("the run {id} of {name}: {}", warning.lines().next().unwrap_or_default());
+            lock(&client.world.findings).all.push(Finding { text, cause: without_numbers(warning), is_failure: false });
+        }
+    }
+    Ok(())
+}
+
 struct Survey(Client);
 
 impl Survey {

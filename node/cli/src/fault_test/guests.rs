@@ -82,7 +82,7 @@ impl World {
                         }
                         requests.start(host, number, request);
                     }
-                    let reply = self.next_reply(&mut requests, pause.timeout, &left).await;
+                    let reply = self.next_reply(&mut requests, pause.timeout, &left, slot.as_ref()).await;
                     if left().is_zero() {
                         let limit = format!("its time limit of {:.1} s", wall.as_secs_f64());
                         break Err(Failure::Time(format!("the function did not finish within {limit}")));
@@ -125,6 +125,7 @@ impl World {
         requests: &mut Requests<'_>,
         timeout: Option<Duration>,
         left: &(impl Fn() -> Duration + Sync),
+        mut slot: Option<&Slot>,
     ) -> Option<(u32, Result<StreamReply, Error>)> {
         let due = timeout.map(|time| self.executor.now().plus(time.max(WAIT_MIN)));
         let timer = due.filter(|due| self.executor.now().until(due.plus(TIME_AFTER_TIMEOUT)) < left());
@@ -137,10 +138,12 @@ impl World {
         });
         loop {
             let time = due.map_or(Duration::MAX, |due| self.executor.now().until(due)).min(left());
-            let reply = self.executor.timeout(time, &mut next).await;
+            let idling = slot.take().filter(|_| time >= slots::IDLE_AFTER);
+            let reply = self.executor.timeout(idling.map_or(time, |_| slots::IDLE_AFTER), &mut next).await;
             if reply.is_some() || time.is_zero() {
                 return reply;
             }
+            idling.into_iter().for_each(Slot::begin_waiting);
         }
     }
 

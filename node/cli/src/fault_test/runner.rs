@@ -2,7 +2,8 @@
 
 use super::chance::{CALM_SEED, Chance, Points};
 use super::client::Client;
-use super::executor::{Stall, lock};
+use super::executor::{Role, Stall, lock};
+use super::findings::add_warnings_of_runs;
 use super::session::{self, Script};
 use super::world::{Program, Snapshot, World};
 use crate::failure::Failure;
@@ -101,8 +102,11 @@ impl Runner {
         let ran = client.world.executor.run(time, session::run(client.clone(), script.clone(), input, self.timeout));
         if ran.is_ok() {
             client.world.chance().calm_down();
-            let executor = client.world.executor.clone();
-            let _ = client.world.executor.run(time, async move { executor.timeout(AFTERMATH, executor.idle()).await });
+            let (executor, warnings) = (client.world.executor.clone(), add_warnings_of_runs(client.clone()));
+            let _ = client.world.executor.run(time, async move {
+                executor.timeout(AFTERMATH, executor.idle()).await;
+                executor.spawn(Role::Observer, "", warnings).await
+            });
         }
         client.world.stop();
         check_engine(&client.world)?;

@@ -30,7 +30,7 @@ export async function redeploy(t) {
 export async function crowd(t) {
   const began = Date.now();
   await Promise.all(Array.from({ length: 33 }, () => visit(t, "wait")));
-  t.ok(Date.now() - began < 30_000, "a visitor had to wait");
+  t.ok(Date.now() - began < 26_000, "a visitor had to wait");
 }
 
 export async function unnoticed(t) {
@@ -44,6 +44,12 @@ export async function expected(t) {
   ["the run broken of order", "topic orders", "method_not_found"].forEach((text) => t.expectFailure(text));
   t.expectFailure("something else", { optional: true });
   await unnoticed(t);
+}
+
+export async function forgotten(t) {
+  t.equal(await (await start(t, "careless")).result(), null);
+  const source = (version) => `export class Old { static version = ${version}; state = 1; read() {} }`;
+  for (const version of [1, 2]) await t.owner.actor.deploy({ source: source(version) }).then(() => t.owner.actor("Old", "a").read());
 }
 
 export async function absent(t) {

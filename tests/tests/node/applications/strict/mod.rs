@@ -50,7 +50,7 @@ fn only_a_strict_test_has_outages_departures_and_redeploys() -> Result<()> {
 
 #[test]
 fn only_a_strict_test_has_the_limits_of_a_node() -> Result<()> {
-    check_fails("crowd", "--strict --seed 1", "a visitor had to wait", "retries after")?;
+    check_fails("crowd", "--strict --seed 1", "a visitor had to wait", "the visitor gets 200")?;
     check_warns("crowd", "--seeds 1", &[])
 }
 
@@ -59,6 +59,11 @@ fn failed_runs_and_dead_letters_are_reported_and_fail_a_strict_test() -> Result<
     let failed = "the run broken of order failed: TypeError";
     check_warns("unnoticed", "--seeds 2", &[failed, "the topic orders", "the message redem to ExactCart other"])?;
     check_fails("unnoticed", "--strict", failed, "is a dead letter")
+}
+
+#[test]
+fn an_unawaited_failure_and_a_missing_upgrade_are_reported() -> Result<()> {
+    check_warns("forgotten", "--seeds 1", &["no mail", "no upgrade method"])
 }
 
 #[test]

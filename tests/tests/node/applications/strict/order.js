@@ -11,6 +11,7 @@ const kinds = {
   broken: (flow) => flow.missing.field,
   plain: async (flow) => [await flow.step("one", () => 1), await flow.step("two", () => 2)],
   parent: (flow) => flow.child("child", "order", "broken").catch(() => "caught"),
+  careless: (flow) => (flow.step("mail", () => Promise.reject(new Error("no mail")), { retries: 0 }), flow.sleep("1h")),
   undone: (flow) => flow.waitFor("never").finally(() => flow.step("undo", () => "undone")),
   slow: (flow) => flow.step("ask", async () => (await fetch("https://model.example/")).text(), { timeout: "5m" }),
   values: (flow) =>
