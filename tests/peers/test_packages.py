@@ -10,7 +10,7 @@ PACKAGES = """
     @anthropic-ai/sdk@1.25.0 @date-fns/tz@1.5.0 @supabase/supabase-js@2.109.0 aws4fetch@1.0.20 axios@1.23.0
     date-fns@4.4.0 dayjs@1.11.23 esbuild@0.28.2 graphql@16.15.0 hono@4.13.28 iron-session@8.0.4 jose@6.3.1 ky@1.14.3
     luxon@3.7.2 marked@18.4.4 nanoid@5.1.16 openai@6.49.0 papaparse@5.7.2 pdf-lib@1.17.1 react@19.3.1 react-dom@19.3.1
-    bcryptjs@3.0.3 stripe@23.4.0 uuid@14.0.3 yaml@2.9.1 zod@4.6.7
+    bcryptjs@3.0.3 jsonwebtoken@9.0.3 stripe@23.4.0 uuid@14.0.3 yaml@2.9.1 zod@4.6.7
 """.split()
 
 IN_NODE = """
@@ -73,6 +73,15 @@ class Packages(PeerTest):
     def test_jose_verifies_the_tokens_of_node_and_signs_its_own(self):
         seen = self.compare("jose.js", signed=self.in_node("signed.js", {}))
         self.assertEqual(seen["RS256"][:3], [{"sub": "ann"}, {"sub": "bo"}, "ERR_JWS_SIGNATURE_VERIFICATION_FAILED"])
+
+    def test_jsonwebtoken_and_node_verify_each_others_tokens(self):
+        file = "jsonwebtoken.js"
+        request = {"keys": self.in_node(file, {}), "signs": True}
+        own = self.node.call("function/Call", name=self.deploy(file), request=request)["response"]
+        seen = self.compare(file, keys=request["keys"], tokens=[own, self.in_node(file, request)])
+        claims = {"sub": "Åsa", "iat": 1}
+        for algorithm in ["HS256", "RS256", "PS256", "ES256"]:
+            self.assertEqual(seen[algorithm][:4], [claims, claims, "invalid signature", "jwt expired"])
 
     def test_luxon_and_others_convert_time_zones(self):
         self.assertEqual(self.compare("dates.js")["luxon"][:2], ["2026-03-08T12:00:00.000-04:00", 23])

@@ -3,10 +3,12 @@
 
 import { withBytes } from "./body.js";
 import { encode } from "./encoding.js";
-import { receive, send } from "./host.js";
+import { hasRequests, hasTimers, receive, send } from "./host.js";
 
 /** The size limit of a body that is passed whole. */
 export const WHOLE_BYTES_MAX = 1 << 20;
+/** An unread body is buffered up to this size when another fetch needs its stream. */
+const BUFFERED_BYTES_MAX = 8 << 20;
 /** Chunks are joined or split into pieces of about this size. */
 const PIECE_BYTES = 128 << 10;
 
@@ -26,6 +28,8 @@ export const isWhole = (content) => typeof content === "string" || content insta
  * @property {() => void} close
  * @property {() => void} check Throws after an abort.
  * @property {(received: ArrayBuffer) => void} [refuse] Ends the call, because the body is too long to be used as bytes.
+ * @property {() => boolean} [release] Is set by `readable`. It takes the next step towards freeing the host's stream, or
+ *   returns false if the script is reading the body.
  * @property {number} [length] The body's declared length.
  */
 
@@ -41,7 +45,9 @@ export function readable(first, source, isFetched) {
   const pieces = [];
   /** Copies of the pieces so far, while the body is short enough to be used as bytes. @type {Uint8Array[] | undefined} */
   let kept = [];
-  let [bytes, receivedBytes, hasMore] = [0, 0, true];
+  let [bytes, receivedBytes, hasMore, aheadMax] = [0, 0, true, WHOLE_BYTES_MAX];
+  /** @type {TypeError | undefined} */
+  let discarded;
   /** @param {ArrayBuffer} piece */
   const add = (piece) => {
     if (piece.byteLength) pieces.push(piece);
@@ -53,7 +59,7 @@ export function readable(first, source, isFetched) {
   add(first);
   /** @type {Promise<void> | undefined} */
   let reading;
-  const readAhead = () => void (isFetched && hasMore && bytes <= WHOLE_BYTES_MAX && read().catch(() => {}));
+  const readAhead = () => void (isFetched && hasMore && bytes <= aheadMax && read().catch(() => {}));
   /** @type {Reply["error"]} */
   let failure;
   /** @param {Reply} reply */
@@ -76,6 +82,7 @@ export function readable(first, source, isFetched) {
       reads -= Number(isFetched);
     }
     source.check();
+    if (discarded) throw discarded;
     const piece = pieces.shift();
     if (!piece) return controller.close();
     bytes -= piece.byteLength;
@@ -83,6 +90,17 @@ export function readable(first, source, isFetched) {
     readAhead();
   };
   const stream = new ReadableStream({ pull, cancel: () => source.close() }, { highWaterMark: 0 });
+  source.release = () => {
+    if (stream.locked && (hasRequests() || hasTimers())) return false;
+    if ((source.length ?? 0) <= BUFFERED_BYTES_MAX) aheadMax = BUFFERED_BYTES_MAX;
+    readAhead();
+    // Without a request in flight, every open stream waits for the script, which may be waiting for a stream.
+    if (hasRequests()) return true;
+    discarded = new TypeError("the body was discarded, because it was unread and over 8 MiB when a 17th response was opened");
+    [pieces.length, hasMore] = [0, false];
+    source.close();
+    return true;
+  };
   const whole = () => {
     while (hasMore && kept && !failure) {
       source.check();

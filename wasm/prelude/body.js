@@ -209,7 +209,8 @@ function mediaType(header) {
 
 /**
  * The members that `Request` and `Response` share.
- * @typedef {{ body: Body | null, headers: import("./headers.js").Headers }} Fields
+ * @typedef {{ body: Body | null, headers: import("./headers.js").Headers, coding?: string }} Fields `coding` is the
+ *   compression of a fetched body that the host could not undo.
  */
 export class Message {
   #fields;
@@ -240,7 +241,13 @@ export class Message {
     return typeof content === "string" ? encode(content) : content;
   }
 
+  #checkDecoded() {
+    const { coding } = this.#fields;
+    if (coding) throw new TypeError(`the response has the Content-Encoding ${coding}, which is not supported`);
+  }
+
   async #text() {
+    this.#checkDecoded();
     const content = (await this.#fields.body?.read()) ?? "";
     if (typeof content !== "string") return decode(content);
     return content.startsWith("\ufeff") ? content.slice(1) : content;
@@ -267,6 +274,7 @@ export class Message {
   }
 
   async formData() {
+    this.#checkDecoded();
     const bytes = new Uint8Array(await this.#buffer());
     const type = mediaType(this.#fields.headers.get("content-type"));
     if (/^multipart\/form-data(;|$)/i.test(type)) return parseMultipart(bytes, type);

@@ -14,7 +14,7 @@ const FRAMES_MAX = 10;
  */
 export function describe(error) {
   if (!(error instanceof Error)) return typeof error === "string" ? error : inspect(error);
-  const frames = String(error.stack ?? "").split("\n").filter((line) => /\bfunction\.[jt]s:/.test(line));
+  const frames = String(error.stack ?? "").replace(`: ${error.message}`, "").split("\n").filter((line) => /\bfunction\.[jt]s:/.test(line));
   return [String(error), ...frames.slice(0, FRAMES_MAX)].join("\n");
 }
 

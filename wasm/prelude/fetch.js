@@ -233,7 +233,8 @@ export function receivedRequest({ method, url, headers }, content) {
  */
 export function receivedResponse({ status, headers, url, redirected = false }, content) {
   const body = hasNoBody(status) ? null : receivedBody(content);
-  const fields = { status, statusText: "", headers: new Headers(headers), body, type: "basic", url, redirected };
+  const coding = body && headers.find(([name, value]) => name === "content-encoding" && /\b(br|zstd|gzip|deflate|compress)\b/i.test(value))?.[1];
+  const fields = { status, statusText: "", headers: new Headers(headers), body, type: "basic", url, redirected, coding };
   return new Response(INTERNAL, fields);
 }
 

@@ -1,4 +1,4 @@
-// `Headers`. As on other servers, no name is forbidden. A value may have any Unicode text, which is sent as UTF-8.
+// `Headers`. As on other servers, no name is forbidden, and a value may have any Unicode text.
 
 import { expose, iterable, pairsOf, usv } from "./webidl.js";
 
@@ -20,6 +20,9 @@ function headerValue(name, value) {
   }
   return text;
 }
+
+/** @param {string} name */
+const separator = (name) => (name === "cookie" ? "; " : ", ");
 
 /**
  * Returns the headers sorted by name, with the values of each name but `set-cookie` joined.
@@ -52,7 +55,7 @@ export class Headers {
     const pairs = [];
     for (const name of [...this.#values.keys()].sort()) {
       const values = this.#values.get(name) ?? [];
-      for (const value of name === "set-cookie" ? values : [values.join(", ")]) pairs.push([name, value]);
+      for (const value of name === "set-cookie" ? values : [values.join(separator(name))]) pairs.push([name, value]);
     }
     return pairs;
   }
@@ -89,7 +92,8 @@ export class Headers {
 
   /** @param {unknown} name */
   get(name) {
-    return this.#values.get(headerName(name))?.join(", ") ?? null;
+    const key = headerName(name);
+    return this.#values.get(key)?.join(separator(key)) ?? null;
   }
 
   /** @param {unknown} name */

@@ -41,6 +41,10 @@ export class Permits {
     this.#free--;
   }
 
+  get hasQueue() {
+    return this.#queued.length > 0;
+  }
+
   give() {
     const next = this.#queued.shift();
     if (next) next();

@@ -5,6 +5,7 @@
 // of the handler and of `waitUntil` have settled, and no host call is in flight. Timers that are still set are dropped
 // and logged. A visitor who leaves only aborts the request's signal and cancels the response's stream.
 
+import "./builtins.js";
 import { actorProxy } from "../../client/typescript/actor.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
 import { ACTOR_ENTRYPOINT, answerActorRequest } from "./actor.js";
@@ -16,7 +17,8 @@ import { Response, abortRequest, receivedRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTimers, host } from "./host.js";
 import { reportTimers, scriptTimers, unhandled } from "./host.js";
-import { CommonsError, call, fetch, stream } from "./network.js";
+import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
+import { require } from "./require.js";
 import { TEST_ENTRYPOINT, runTest } from "./test.js";
 import { Delivery, departure, requestBody } from "./visitor.js";
 import { WORKFLOW_ENTRYPOINT, answerWorkflowRequest, resumeReplay } from "./workflow.js";
@@ -79,12 +81,6 @@ function fail(error) {
 function waitUntil(promise) {
   extensions++;
   Promise.resolve(promise).catch(console.error).finally(() => extensions--);
-}
-
-/** @param {string} name */
-function require(name) {
-  const why = "a function is one file without Node's modules, so bundle its dependencies";
-  throw new Error(`cannot require "${name}": ${why}`);
 }
 
 /**
@@ -182,6 +178,7 @@ export function step() {
   const isAwaited = isHandling || hasReads() || (delivery?.hasLeft ? hasScriptTimeouts() : !delivery?.isDone);
   if (delivery && !isAwaited && extensions === 0 && !hasCalls()) return finish(delivery);
   delivery?.sendEarly();
+  freeStream();
   // A stream that never ends stays open until its visitor leaves.
   const isOpen = visitor && delivery?.isStreamed && !delivery.isDone && !delivery.hasLeft;
   if (hasRequests() || hasTimers() || isOpen) return advance();

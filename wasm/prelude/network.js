@@ -1,12 +1,15 @@
 // `fetch`, and `commons.call` and `commons.stream`, which reach the catalogue.
 
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
+import { dataResponse } from "./data-url.js";
 import { decode, encode, wellFormed } from "./encoding.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
 import { Permits, host, inTurn, pending, request, send } from "./host.js";
 
 /** The host allows this many fetches and streams to be open. */
 const openStreams = new Permits(16);
+/** The streams that are open, oldest first. @type {Set<HostStream>} */
+const holders = new Set();
 const REDIRECTS = [301, 302, 303, 307, 308];
 const WITHOUT_BODY = [204, 205, 304];
 /** The number 0 is the visitor's. */
@@ -25,6 +28,8 @@ class HostStream {
   writer;
   /** The length that the response declares. @type {number | undefined} */
   length;
+  /** @type {import("./bodies.js").Source["release"]} */
+  release;
   /** @type {"waiting" | "open" | "closed"} */
   #state = "waiting";
   #signal;
@@ -53,6 +58,7 @@ class HostStream {
         throw this.#signal?.reason;
       }
       this.#state = "open";
+      holders.add(this);
       return this.#note(await begin());
     };
     const turn = openStreams.take();
@@ -100,9 +106,15 @@ class HostStream {
   /** @param {unknown} [reason] */
   #end(reason) {
     this.#state = "closed";
+    holders.delete(this);
     this.#signal?.removeEventListener("abort", this.#onAbort);
     this.writer?.stop(reason);
   }
+}
+
+/** If a fetch waits for a stream, this frees that of the oldest unread response, so that the call cannot deadlock. */
+export function freeStream() {
+  if (openStreams.hasQueue) [...holders].some((holder) => holder.release?.());
 }
 
 /**
@@ -125,6 +137,8 @@ export async function fetch(input, init = undefined) {
   const sent = new Request(input, init);
   const { method, redirect } = /** @type {any} */ (sent);
   const [url, headers] = [sent.url.split("#")[0], [...headersOf(sent)]];
+  sent.signal.throwIfAborted();
+  if (url.startsWith("data:")) return dataResponse(url);
   const stream = new HostStream(sent.signal, (cause) => new TypeError(`fetch failed: ${cause.detail}`, { cause }));
   const body = bodyOf(sent, headers);
   const reply = await stream.open(() => {

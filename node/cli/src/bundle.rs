@@ -2,11 +2,16 @@
 
 use crate::failure::Failure;
 use crate::output;
-use service_support_guest::code::CODE_BYTES_MAX;
+use service_support_guest::code::{CODE_BYTES_MAX, NODE_MODULES};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
 
 const INSTALL: &str = "install esbuild in its project with `npm install --save-dev esbuild`";
+/// Gives the CommonJS packages in an ES bundle a `require` for Node's modules.
+const REQUIRE: &str = r#"--banner:js=import { createRequire as __commonsRequire } from "node:module"; const require = __commonsRequire();"#;
+const ERRORS_SHOWN: usize = 3;
+/// The token for a string that names a module of the engine, whose import needs no bundling.
+const BUILT_IN: &str = "'";
 
 /// The options for esbuild. They select each package's build for web workers, because functions run in that kind of
 /// environment. The node uses the source map to show source lines in stack traces.
@@ -21,7 +26,7 @@ const OPTIONS: [&str; 12] = [
     "--sourcemap=inline",
     "--sources-content=false",
     "--log-level=error",
-    "--log-limit=3",
+    "--log-limit=0",
     "--color=false",
 ];
 
@@ -42,7 +47,7 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
     esbuild.current_dir(project.or(path.parent()).unwrap_or(&path)).stdin(Stdio::null()).arg(&path).args(OPTIONS);
     // An ES bundle of a CommonJS script would have only a default export.
     let is_module = syntax.imports || syntax.exports;
-    let (why, is_fatal) = match esbuild.arg(if is_module { "--format=esm" } else { "--format=cjs" }).output() {
+    let (why, is_fatal) = match run(&mut esbuild, is_module) {
         Ok(ran) if ran.stdout.len() as u64 > CODE_BYTES_MAX => {
             (format!("the bundle is over the limit of {} MiB", CODE_BYTES_MAX >> 20), true)
         }
@@ -58,7 +63,18 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
     Ok(None)
 }
 
-/// Shortens esbuild's report to each error and its place.
+/// Runs esbuild, and leaves to the engine those of Node's modules that it cannot resolve. An installed package such as
+/// `buffer` therefore takes precedence.
+fn run(esbuild: &mut Command, is_module: bool) -> std::io::Result<Output> {
+    let ran = esbuild.arg(if is_module { "--format=esm" } else { "--format=cjs" }).output()?;
+    let report = String::from_utf8_lossy(&ran.stderr).into_owned();
+    let names = NODE_MODULES.iter().flat_map(|name| [format!("node:{name}"), name.to_string()]);
+    let unresolved = names.filter(|name| report.contains(&format!("Could not resolve {name:?}")));
+    let external: Vec<String> = unresolved.map(|name| format!("--external:{name}")).collect();
+    if external.is_empty() { Ok(ran) } else { esbuild.args(external).args(is_module.then_some(REQUIRE)).output() }
+}
+
+/// Shortens esbuild's report to its first errors and their places.
 fn errors(report: &str) -> String {
     let mut found: Vec<String> = vec![];
     for line in report.lines().map(str::trim) {
@@ -66,10 +82,13 @@ fn errors(report: &str) -> String {
         match (line.split_once("[ERROR] "), place, found.last_mut()) {
             (Some((_, error)), ..) => found.push(error.into()),
             (_, Some(place), Some(error)) => *error += &format!(" at {place}"),
-            (_, _, Some(error)) if line.contains("is built into node") => *error += " (functions lack Node's modules)",
+            (_, _, Some(error)) if line.contains("is built into node") => {
+                *error += " (functions lack this module of Node)"
+            }
             _ => {}
         }
     }
+    found.truncate(ERRORS_SHOWN);
     format!("esbuild failed: {}", if found.is_empty() { report.trim().into() } else { found.join("; ") })
 }
 
@@ -113,13 +132,20 @@ fn tokens(script: &str) -> Vec<&str> {
     while let Some(first) = rest.chars().next() {
         let until = |end: &str| rest[2..].find(end).map_or(rest.len(), |at| 2 + at + end.len());
         let follows_value = tokens.last().is_some_and(|last| {
-            *last != "return" && last.ends_with(|letter| is_word(letter) || ")]\"`".contains(letter))
+            *last != "return" && last.ends_with(|letter| is_word(letter) || ")]\"'`".contains(letter))
         });
         let (token, length) = match first {
             '/' if rest.starts_with("//") => ("", until("\n")),
             '/' if rest.starts_with("/*") => ("", until("*/")),
             '/' if !follows_value => ("/", literal_length(rest, &["/", "\n"])),
-            '"' | '\'' => ("\"", literal_length(rest, &[&rest[..1], "\n"])),
+            '"' | '\'' => {
+                let length = literal_length(rest, &[&rest[..1], "\n"]);
+                let text = rest[..length].trim_matches(first);
+                // The other names without the prefix may be installed packages.
+                let is_built_in =
+                    text == "crypto" || text.strip_prefix("node:").is_some_and(|name| NODE_MODULES.contains(&name));
+                (if is_built_in { BUILT_IN } else { "\"" }, length)
+            }
             '`' | '}' if first == '`' || braces.pop() == Some(true) => {
                 let length = literal_length(rest, &["`", "${"]);
                 braces.extend(rest[..length].ends_with("${").then_some(true));
@@ -169,6 +195,8 @@ mod tests {
             ("exports.a = `<script>${{ a: `x` }.a}\nimport a from 'a'</script>`", false, false, false),
             ("const quote = /[`']/; import a from 'a'", true, false, false),
             ("exports.a = { export: Array.from('a'), b: a.require('b'), c: 1 / 2 }", false, false, false),
+            ("import { hash } from 'node:crypto'\nexport default hash", false, false, true),
+            ("import fs from 'node:fs'; require('buffer')", true, true, false),
             ("`${", false, false, false),
         ] {
             assert_eq!(Syntax::of(script), Syntax { imports, requires, exports }, "{script}");
@@ -179,7 +207,7 @@ mod tests {
     fn an_esbuild_report_is_shortened_to_its_errors_and_their_locations() {
         let report = "✘ [ERROR] Could not resolve \"fs\"\n\n    a.js:1:15:\n      1 │ import fs from \"fs\"\n\n  \
             The package \"fs\" wasn't found on the file system but is built into node. Are you trying\n\n1 error\n";
-        let expected = "esbuild failed: Could not resolve \"fs\" at a.js:1:15 (functions lack Node's modules)";
+        let expected = "esbuild failed: Could not resolve \"fs\" at a.js:1:15 (functions lack this module of Node)";
         assert_eq!(errors(report), expected);
     }
 }

@@ -27,6 +27,18 @@ const SETS: &[Set] = &[
 /// The Python package that the scripts use for compression.
 const ZSTD: &str = "zstandard==0.26.0";
 
+/// The packages behind Node's modules in scripts. Each is followed by its dependencies.
+const NODE_PACKAGES: &str = "
+    events@3.3.0 node-inspect-extracted@3.3.4 readable-stream@4.8.0 abort-controller@3.0.0 safe-buffer@5.2.1
+    string_decoder@1.4.0 util@0.12.5 async-function@1.0.0 async-generator-function@1.0.0
+    available-typed-arrays@1.0.7 call-bind-apply-helpers@1.0.2 call-bind@1.0.9 call-bound@1.0.4
+    define-data-property@1.1.4 dunder-proto@1.0.1 es-define-property@1.0.1 es-errors@1.3.0 es-object-atoms@1.1.2
+    for-each@0.3.5 function-bind@1.1.2 generator-function@2.0.1 get-intrinsic@1.3.2 get-proto@1.0.1 gopd@1.2.0
+    has-property-descriptors@1.0.2 has-symbols@1.1.0 has-tostringtag@1.0.2 hasown@2.0.4 inherits@2.0.4
+    is-arguments@1.2.0 is-callable@1.2.7 is-generator-function@1.1.2 is-regex@1.2.1 is-typed-array@1.1.15
+    math-intrinsics@1.1.0 possible-typed-array-names@1.1.0 safe-regex-test@1.1.0 set-function-length@1.2.2
+    which-typed-array@1.1.24";
+
 pub fn run(wanted: &[String]) -> Result<()> {
     let names: Vec<&str> = SETS.iter().map(|(name, _)| *name).collect();
     if let Some(unknown) = wanted.iter().find(|name| !names.contains(&name.as_str())) {
@@ -141,7 +153,7 @@ fn sentiment(dir: &Path) -> Result<()> {
 fn wasm(dir: &Path) -> Result<()> {
     let data = paths::root().join("wasm/data");
     npm(dir, "quickjs-wasi@3.7.1", "quickjs")?;
-    let bundled = [
+    let mut bundled = vec![
         "sucrase@3.35.1",
         "lines-and-columns@1.2.4",
         "ts-interface-checker@0.1.13",
@@ -160,14 +172,36 @@ fn wasm(dir: &Path) -> Result<()> {
         "make-plural@8.1.0",
         "cldr-bcp47@48.2.0",
     ];
+    bundled.extend(NODE_PACKAGES.split_whitespace());
     tool(dir, "npm", &[&["install", "--silent", "--prefix", ".", "esbuild@0.28.2"], &bundled[..]].concat())?;
     for file in fs::read_dir(paths::root().join("xtask/src/data/wasm"))? {
         let file = file?;
         fs::copy(file.path(), dir.join(file.file_name()))?;
     }
-    let bundles: [&[&str]; 2] = [
+    let bundles: [&[&str]; 6] = [
         &["typescript.mjs", "--format=iife", "--global-name=sucrase", "--outfile=sucrase.bundle"],
         &["packages.mjs", "--format=esm", "--keep-names", "--outfile=packages.bundle"],
+        &["events.mjs", "--format=esm", "--keep-names", "--outfile=events.bundle"],
+        &["hashes.mjs", "--format=esm", "--outfile=hashes.bundle"],
+        &[
+            "util.mjs",
+            "--format=esm",
+            "--define:global=globalThis",
+            "--define:process.env.NODE_DEBUG=false",
+            // node-inspect-extracted copies the members of `Atomics`, which QuickJS lacks.
+            "--banner:js=const globalThis = Object.create({ Atomics: {} }, Object.getOwnPropertyDescriptors(self));",
+            "--outfile=util.bundle",
+        ],
+        &[
+            "stream.mjs",
+            "--format=esm",
+            "--keep-names",
+            "--external:buffer",
+            "--external:events",
+            "--external:process",
+            "--banner:js=import { requireInBundle as require } from './require.js';",
+            "--outfile=stream.bundle",
+        ],
     ];
     for bundle in bundles {
         let esbuild = dir.join("node_modules/.bin/esbuild");
@@ -177,12 +211,14 @@ fn wasm(dir: &Path) -> Result<()> {
     let mut licences = format!("==== quickjs-wasi@3.7.1\n\n{}", fs::read_to_string(dir.join("quickjs/LICENSE"))?);
     for package in bundled {
         let name = package.rsplit_once('@').map_or(package, |(name, _)| name);
-        let text = fs::read_to_string(dir.join("node_modules").join(name).join("LICENSE"))?;
+        let read = |file: &str| fs::read_to_string(dir.join("node_modules").join(name).join(file));
+        let text = read("LICENSE").or_else(|_| read("LICENSE.md"))?;
         licences += &format!("\n==== {package}\n\n{text}");
     }
     fs::write(data.join("LICENSE-packages"), licences)?;
     fs::copy(dir.join("quickjs/quickjs.wasm"), data.join("quickjs.wasm"))?;
-    for file in ["sucrase.bundle", "packages.bundle", "locales.bin"] {
+    let made = bundles.into_iter().flatten().filter_map(|option| option.strip_prefix("--outfile="));
+    for file in made.chain(["locales.bin"]) {
         fs::copy(dir.join(file), data.join(file))?;
     }
     tool(&data, "sha256sum", &["--check", "SHA256SUMS"])

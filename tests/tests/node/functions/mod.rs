@@ -2,10 +2,13 @@
 
 mod actor_scripts;
 mod end_users;
+mod imports;
 mod interruptions;
 mod isolation;
 mod journal;
+mod nodejs;
 mod platform;
+mod requests;
 mod retries;
 mod slow_steps;
 mod streams;

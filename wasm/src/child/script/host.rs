@@ -3,8 +3,8 @@
 use super::checkpoint::Orders;
 use super::requests::{self, Requests};
 use super::source_map::SourceMap;
-use super::vm::{Value, Vm};
-use super::{prelude, web};
+use super::vm::{MODULE, Value, Vm};
+use super::{modules, web};
 use crate::child::upload;
 use crate::child::wasi::Core;
 use serde_json::{Value as Json, from_slice, json};
@@ -86,20 +86,16 @@ pub fn define(linker: &mut Linker<State>) -> Result<()> {
     linker.func_wrap("env", "host_interrupt", || 0)?;
     linker.func_wrap("env", "host_call", host_call)?;
     linker.func_wrap("env", "host_promise_rejection", rejection)?;
-    linker.func_wrap("env", "host_module_normalize", |mut caller: Caller<'_, State>, _: u32, name: u32| {
+    linker.func_wrap("env", "host_module_normalize", |mut caller: Caller<'_, State>, importer: u32, name: u32| {
         let mut vm = Vm::new(caller.as_context_mut())?;
         let name = vm.c_string(name)?;
-        if vm.store.data().extra.entries.is_some() {
-            bail!(Failure::Invalid(format!(
-                "cannot import {name:?}: a function is one file without Node's modules, so bundle its dependencies"
-            )));
-        }
-        vm.allocate(format!("commons:{name}").as_bytes())
+        let resolved = modules::resolve(&vm.c_string(importer)?, &name);
+        vm.allocate(resolved.map_err(|why| Failure::Invalid(format!("cannot import {name:?}: {why}")))?.as_bytes())
     })?;
     linker.func_wrap("env", "host_module_load", |mut caller: Caller<'_, State>, name: u32, length: u32| {
         let mut vm = Vm::new(caller.as_context_mut())?;
         let name = vm.c_string(name)?;
-        let source = name.strip_prefix("commons:").and_then(prelude::source).ok_or_else(|| format_err!("no {name}"))?;
+        let source = modules::source(&name).ok_or_else(|| format_err!("no {name}"))?;
         vm.memory().put(length, &(source.len() as u32).to_le_bytes())?;
         vm.allocate(source.as_bytes())
     })?;
@@ -127,10 +123,24 @@ fn host_call(mut caller: Caller<'_, State>, _: u32, _: u32, _: Value, count: u32
         *argument = vm.bytes(value)?;
     }
     let [operation, json, data] = arguments;
-    match operate(vm.store.data_mut(), std::str::from_utf8(&operation)?, &json, data)? {
+    let returned = match std::str::from_utf8(&operation)? {
+        "import" => import(&mut vm, &String::from_utf8_lossy(&data))?,
+        operation => operate(vm.store.data_mut(), operation, &json, data)?,
+    };
+    match returned {
         Returned::Nothing => vm.export("qjs_get_undefined", ()),
         Returned::Text(text) => vm.value_from("qjs_new_string", text.as_bytes()),
         Returned::Buffer(bytes) => vm.value_from("qjs_new_array_buffer", &bytes),
+    }
+}
+
+/// Evaluates one of Node's modules at once, which registers it for `require`, or returns why there is no such module.
+fn import(vm: &mut Vm, name: &str) -> Result<Returned> {
+    match modules::node_module(name) {
+        Ok(specifier) => {
+            vm.eval(&format!("import {specifier:?};"), "commons:import", MODULE).map(|_| Returned::Nothing)
+        }
+        Err(why) => Ok(Returned::Text(why)),
     }
 }
 

@@ -7,6 +7,7 @@
 mod checkpoint;
 mod host;
 mod idle;
+mod modules;
 mod order;
 mod prelude;
 mod requests;
@@ -66,6 +67,7 @@ pub struct Script {
     id: u64,
     bytecode: Vec<u8>,
     source_map: Option<Arc<SourceMap>>,
+    reads_last_match: bool,
     has_run: AtomicBool,
 }
 
@@ -163,7 +165,8 @@ impl Script {
         let id = quickjs.top_levels.new_id();
         // The first call can use this instance, and so avoids most of its page faults.
         quickjs.idle.put(id, &quickjs.prelude, store);
-        Ok(Script { id, quickjs, bytecode, source_map, has_run: AtomicBool::new(false) })
+        let reads_last_match = modules::reads_last_match(&source);
+        Ok(Script { id, quickjs, bytecode, source_map, reads_last_match, has_run: AtomicBool::new(false) })
     }
 
     pub fn run(&self, mut call: Call, invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
@@ -232,6 +235,9 @@ impl Script {
     /// its result would be the same each time. The instance has not seen the request yet.
     fn run_top_level(&self, vm: &mut Vm) -> Result<()> {
         let started = Instant::now();
+        if self.reads_last_match {
+            vm.eval(modules::RECORD_MATCHES, "commons:matches", MODULE)?;
+        }
         let evaluated = vm.value_from("qjs_eval_bytecode", &self.bytecode)?;
         let evaluated = vm.checked(evaluated)?;
         vm.call(self.quickjs.entries.load, evaluated)?;
