@@ -38,7 +38,7 @@ export const variables = workflow(async (flow) => {
   seen.push(await Promise.all(Array.from({ length: 18 }, (_, n) => look(`${n}`).finally(() => count++))));
   const large = "x".repeat(1 << 20);
   seen.push(await look("later"), count, await flow.step("large", () => large.length));
-  const ids = [await flow.step("one", Math.random), await flow.step("other", Math.random)];
+  const ids = [await flow.step("one", () => Math.random()), await flow.step("other", () => Math.random())];
   return [seen, ids[0] !== ids[1]];
 });
 
