@@ -566,6 +566,8 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "db.tryrule",
     "db.deletewhere",
     "db.dropdatabase",
+    "db.convert",
+    "db.readconversion",
     "db.sql",
     "emoji.demojize",
     "emoji.strip",

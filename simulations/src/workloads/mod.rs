@@ -9,6 +9,8 @@ mod bank;
 pub(crate) mod bank_after_loss;
 #[cfg(test)]
 mod chains;
+#[cfg(test)]
+mod conversions;
 mod counters;
 #[cfg(test)]
 mod deletions;

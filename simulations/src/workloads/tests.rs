@@ -59,6 +59,20 @@ fn workflows_end_and_their_steps_take_effect_once() {
 }
 
 #[test]
+fn conversions_are_exact_under_concurrent_writes_and_lost_leaders() {
+    // The workload lowers the limits of `db` for its thread, which no other test may share.
+    let seeds = std::thread::spawn(|| {
+        let workloads = [crate::workload::Workload::new("conversions", super::conversions::run).within_ms(120_000)];
+        for seed in 0..if cfg!(feature = "long-tests") { 12 } else { 2 } {
+            if let Err(why) = run_with(Plan::of(seed), Trace::default(), &super::apps().0, &workloads) {
+                panic!("seed {seed}: {why}");
+            }
+        }
+    });
+    seeds.join().unwrap();
+}
+
+#[test]
 fn deletions_are_whole_under_concurrent_writes_and_lost_leaders() {
     run_with_low_limits(|| crate::workload::Workload::new("deletions", super::deletions::run));
 }

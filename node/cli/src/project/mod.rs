@@ -22,6 +22,7 @@ mod rehearsal;
 mod render;
 mod secrets;
 pub mod simulated;
+mod survey;
 #[cfg(test)]
 mod tests;
 mod types;

@@ -3,7 +3,7 @@
 use super::api::{Api, detail, strings};
 use super::file::{File, dotted};
 use super::kinds::{ALL, Context};
-use super::migrations::{self, Migration};
+use super::migrations::{self, Migration, Runner};
 use super::plan::{Action, Planner, Step};
 use super::secrets::Secrets;
 use super::{Result, rehearsal, watch};
@@ -149,11 +149,12 @@ impl Pusher<'_> {
         code.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
         data.iter_mut().try_for_each(|step| self.take(step))?;
         let migrates = !pending.migrations.is_empty() && !asked.watch;
+        let mut runner = Runner::new(api);
         for migration in pending.migrations {
             // With --watch, migrations do not run, because a file is saved many times before it is finished.
             match asked.watch {
                 true => self.remark(&format!("warning: {} waits for a push without --watch", migration.path)),
-                false => self.migrate(migration)?,
+                false => self.migrate(&mut runner, migration)?,
             }
         }
         let mut failures = vec![];
@@ -163,6 +164,8 @@ impl Pusher<'_> {
             failures.extend(self.review(step, migrates)?);
         }
         code.iter_mut().try_for_each(|step| self.take(step))?;
+        runner.settle()?;
+        runner.finish()?;
         removals.into_iter().rev().try_for_each(|mut step| self.take(&mut step))?;
         // A second pass applies the failed entries again, and reports them.
         if failures.is_empty() || !is_final {
@@ -249,19 +252,10 @@ impl Pusher<'_> {
         if step.stored.as_ref() == Some(&entry.note) { Ok(()) } else { entry.note.save(api) }
     }
 
-    fn migrate(&mut self, migration: Migration) -> Result<()> {
+    fn migrate(&mut self, runner: &mut Runner, migration: Migration) -> Result<()> {
         let path = migration.path.clone();
         if !self.is_dry {
-            let _spinner = Spinner::start("migrating");
-            migration.run(self.api).map_err(|why| {
-                let failure = self.stopped(&path, &why);
-                if !self.api.is_simulation() {
-                    self.remark(
-                        "the next push reuses the replies of this migration's earlier calls, unless you pass --rerun",
-                    );
-                }
-                failure
-            })?;
+            runner.run(migration).map_err(|why| self.stopped(&path, &why))?;
         }
         if self.api.is_simulation() {
             return Ok(());

@@ -14,7 +14,7 @@ const NOT_SET_UP: [(&str, &str); 12] = [
     ("actor", "Call Send Signal Delete ReplayDeadLetters DeleteDeadLetters Rollback Take Commit"),
     ("app", "Reserve Rollback"),
     ("cron", "Trigger Pause Resume RotateSecret"),
-    ("db", "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase"),
+    ("db", "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase Convert"),
     ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters"),
     ("function", "Call Reserve Rollback"),
     ("image", "Upload Resize Convert Delete Link"),

@@ -205,6 +205,8 @@ api_types! {
         /// The values of the `$name` parameters in `query`.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
+        /// Whether a migration makes this call, so that it passes the hold of an earlier one.
+        pub migration: bool,
     }
 
     /// The deletion has begun or is done.

@@ -1,5 +1,6 @@
 //! The public interface of `db`: its endpoints, limits, error reasons, and request and response types.
 
+mod conversions;
 mod databases;
 mod indexes;
 pub(super) mod inner;
@@ -12,6 +13,7 @@ mod sql;
 mod tables;
 mod transactions;
 
+pub use conversions::*;
 pub use databases::*;
 pub use indexes::*;
 pub use live::*;
@@ -149,6 +151,12 @@ endpoints! { db:
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
         internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
         internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");
+    }
+
+    since(Format::V6) {
+        body(2 << 20) Command Convert(ConvertRequest) -> ConvertResponse, key(of_table, "the table's database");
+        Query ReadConversion(ReadConversionRequest)   -> ReadConversionResponse, key(of_table, "the table's database");
+        internal Query TryRecords(TryRecordsRequest)  -> TriedRecords, key(of_table, "table");
     }
 
     since(Format::V6) {

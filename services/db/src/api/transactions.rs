@@ -33,6 +33,8 @@ api_types! {
         /// The reads that must still give the same result. Otherwise the call fails with `conflict`.
         #[schemars(transform = STEPS.on())]
         pub checks: Vec<Check>,
+        /// Whether a migration makes this call, so that it passes the hold of an earlier one. It is ignored for end users.
+        pub migration: bool,
     }
 
     /// One write of a transaction.

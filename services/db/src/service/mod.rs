@@ -202,6 +202,7 @@ pub fn service() -> Service {
             NO_TABLE,
             NO_DATABASE,
             RESTORING,
+            MIGRATING,
             INVALID_RECORD,
             PROTECTED_FIELD,
             MISSING_REFERENCE,
@@ -224,6 +225,7 @@ pub fn service() -> Service {
             NO_TABLE,
             NO_DATABASE,
             RESTORING,
+            MIGRATING,
             INVALID_RECORD,
             PROTECTED_FIELD,
             MISSING_REFERENCE,
@@ -238,12 +240,13 @@ pub fn service() -> Service {
             NO_TABLE,
             NO_DATABASE,
             RESTORING,
+            MIGRATING,
             INVALID_RECORD,
             STILL_REFERENCED,
             FULL,
             TRANSACTION_TOO_LARGE,
         ])
-        .refuses::<TruncateRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, TABLE_IN_USE])
+        .refuses::<TruncateRequest>(&[BAD_TABLE, NO_TABLE, NO_DATABASE, RESTORING, MIGRATING, TABLE_IN_USE])
         .refuses::<CountRequest>(COUNT_ERRORS)
         .refuses::<CountV2Request>(COUNT_ERRORS)
         .refuses::<CountV3Request>(COUNT_ERRORS)
@@ -264,6 +267,7 @@ pub fn service() -> Service {
             NO_TABLE,
             NO_DATABASE,
             RESTORING,
+            MIGRATING,
             INVALID_RECORD,
             PROTECTED_FIELD,
             MISSING_REFERENCE,

@@ -8,6 +8,7 @@ use crate::gateway::{Context, GuestCall, Invoker};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
 use crate::outbound;
+use crate::outdated;
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings};
@@ -42,6 +43,8 @@ pub struct GuestHost<'a, 'code> {
     pub context: &'a Context,
     pub effects: &'a Effects,
     pub visitor: Option<&'a Visitor>,
+    /// When the attempt began, and so chose its version of the code.
+    pub began: Time,
     /// When the caller stops waiting.
     pub until: Time,
     pub counts: Mutex<Counts>,
@@ -245,7 +248,11 @@ impl GuestHost<'_, '_> {
     async fn send(&self, call: GuestCall) -> Result<StreamReply> {
         let max = self.settings.limits().body_bytes;
         let (policy, is_for_job) = (self.effects.policy, self.context.invoker().0 == Invoker::Trigger);
-        match gateway(self.cx)?.call(call).await {
+        let sending = async {
+            outdated::check(self.cx, &call, self.began).await?;
+            gateway(self.cx)?.call(call).await
+        };
+        match sending.await {
             Ok(json) if json.len() > max => {
                 Err(LIMIT_EXCEEDED.because(format!("the call ran, but its reply is longer than {max} bytes")))
             }

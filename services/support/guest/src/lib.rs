@@ -28,6 +28,7 @@ pub mod http;
 mod journal;
 pub mod logs;
 mod outbound;
+mod outdated;
 pub mod reasons;
 pub mod replies;
 mod resources;

@@ -111,12 +111,13 @@ impl<'code> Guest<'code> {
         visitor: Option<&Visitor>,
         logged: &mut Logged,
     ) -> Result<HttpResponse> {
+        let began = cx.node_context().now();
         let (mut until, mut restarts, mut replayed) = (self.deadline(cx, context), 0, None);
         if let Some(visitor) = visitor.filter(|_| self.settings.is_slow() && cx.is_active(sdk::Format::V6)) {
             visitor.announce_long_limit().await;
             until = until.plus(self.settings.limits().wall - USUAL_TIME);
         }
-        let host = || GuestHost { visitor, until, ..self.host(cx, context, effects) };
+        let host = || GuestHost { visitor, began, until, ..self.host(cx, context, effects) };
         if !effects.has_journal() {
             return self.pass(&host(), request, logged).await.unwrap_or_else(|stop| Err(effects.error_of(stop)));
         }
@@ -209,7 +210,8 @@ impl<'code> Guest<'code> {
     fn host<'a>(&'a self, cx: &'a Cx, context: &'a Context, effects: &'a Effects) -> GuestHost<'a, 'code> {
         let (label, settings, code, until) = (&self.label, self.settings, self.code, self.deadline(cx, context));
         let (counts, streams, fetches) = Default::default();
-        GuestHost { label, settings, code, cx, context, effects, visitor: None, until, counts, streams, fetches }
+        let began = cx.node_context().now();
+        GuestHost { label, settings, code, cx, context, effects, visitor: None, began, until, counts, streams, fetches }
     }
 
     async fn invoke(

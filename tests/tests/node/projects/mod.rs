@@ -1,6 +1,7 @@
 //! Tests `commons push` and `commons pull` against a real node.
 
 mod apps;
+mod conversions;
 mod databases;
 mod declared;
 mod migrations;

@@ -152,7 +152,7 @@ macro_rules! addressed {
 addressed! {
     table: ClearRequest AddIndexRequest EndIndexRequest LimitRequest ChangesRequest InspectRequest FeedRequest;
     table: RetainRequest EditTableRequest AccessRequest CheckRecordsRequest ValidateRecordsRequest DeleteWhereRequest;
-    table: TryRuleRequest RuleUsesAddressRequest;
+    table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
     step.part: BoundStepRequest CheckedStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;

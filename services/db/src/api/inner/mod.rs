@@ -10,12 +10,14 @@ mod format4;
 mod losses;
 mod restore;
 mod sql;
+mod survey;
 
 pub use databases::*;
 pub use format4::*;
 pub use losses::*;
 pub use restore::*;
 pub use sql::*;
+pub use survey::*;
 
 use super::*;
 use wire::Bytes;

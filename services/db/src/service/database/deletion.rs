@@ -4,6 +4,7 @@
 //! for more records goes on when that has ended.
 
 use super::cascade::{self, STEP_RECORDS};
+use super::conversion::guard;
 pub use super::marks::STEP_PAUSE;
 use super::marks::{self, Cascade, timer};
 use super::references::{self, Plan};
@@ -132,6 +133,7 @@ pub fn delete_where(tx: &mut Tx, mut req: DeleteWhereRequest) -> Result<DeleteWh
     }
     let schema = catalog::load_for(tx, &req.table)?;
     let table = catalog::defined(tx, &schema, &req.table)?.name.clone();
+    guard::check_write(tx, &table, req.migration)?;
     let warnings = conditions::check_deletion(tx, &schema, &table, &mut req)?;
     let until = TableState::load(&tx.read_section(&table))?.head.version;
     let (status, began) = (DeletionStatus::default().id(tx.new_id()).table(table), tx.now());

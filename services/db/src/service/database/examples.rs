@@ -46,6 +46,13 @@ pub fn of_databases(mut service: Service) -> Service {
     let request = json!({"table": "shop/orders", "rule": "buyer == $user", "user": "ann", "records": records});
     service = example::<TryRuleRequest>(service, "Try a rule as a user", request, json!({"allowed": [true, false]}));
 
+    let status = json!({"state": "running", "total": 1});
+    let request = json!({"table": "shop/stock", "name": "labels", "step": "begin", "fills": ["label"]});
+    service = example::<ConvertRequest>(service, "Begin to fill a field", request, json!({"status": status}));
+    let request = json!({"table": "shop/stock", "name": "labels"});
+    let response = json!({"status": status, "records": [{"id": "jam", "left": 4}], "positions": [1], "versions": [2]});
+    service = example::<ReadConversionRequest>(service, "Read the records that are left", request, response);
+
     let request = json!({"table": "shop/orders", "query": "item == $item", "params": {"item": "jam"}});
     let response = json!({"deleted": 1, "done": true});
     service = example::<DeleteWhereRequest>(service, "Delete the orders of an item", request, response);

@@ -16,6 +16,7 @@
 //! | [`reads`], [`expand`] | Run queries under the read rule, and add related records. |
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
+//! | [`conversion`] | Applies a migration to each record exactly once. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
 
 pub mod address_use;
@@ -25,6 +26,7 @@ mod cascade;
 pub mod catalog;
 pub mod checks;
 pub mod conditions;
+pub mod conversion;
 pub mod declared;
 pub mod deletion;
 pub mod events;
@@ -74,6 +76,7 @@ const TRANSACT_ERRORS: &[Reason] = &[
     MISSING_REFERENCE,
     STILL_REFERENCED,
     RESTORING,
+    MIGRATING,
     FULL,
     TRANSACTION_TOO_LARGE,
     LOOKUP_TOO_LARGE,
@@ -144,6 +147,7 @@ pub fn register(service: Service) -> Service {
             NO_TABLE,
             STILL_REFERENCED,
             RESTORING,
+            MIGRATING,
             FULL,
             TRANSACTION_TOO_LARGE,
         ])
@@ -151,7 +155,7 @@ pub fn register(service: Service) -> Service {
         .audited(|req: SetSchemaRequest| Some(format!("database={}", req.database)))
         .audited(|req: DropDatabaseRequest| Some(format!("database={}", req.database)))
         .audited(|req: DeleteWhereRequest| Some(format!("table={}", req.table)));
-    examples::of_databases(service)
+    examples::of_databases(conversion::register(service))
 }
 
 /// A user may prove or change their address between two attempts of a write.

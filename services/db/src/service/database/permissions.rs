@@ -1,5 +1,6 @@
 //! Evaluates the rules of a database for one end user, against the rows that the current command or query sees.
 
+use super::conversion::guard;
 use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, TableSchema};
 use super::{catalog, marks, tombstones};
@@ -39,6 +40,7 @@ pub fn allows(
     document: &Document,
     budget: &mut Budget,
 ) -> Result<bool> {
+    guard::check_rule(rows, schema, table, text)?;
     let mut resolver = Resolver::new(schema, rows.now(), Author::Rule(user));
     let rule = rule::bind_user(parse(schema, text, user)?, &mut |name, value| {
         let lookup = resolver.lookup(name, user)?;
@@ -89,6 +91,7 @@ impl<'a> Visibility<'a> {
         if let Some(known) = self.rules.get(&*table.name) {
             return Ok(Some(known.clone()));
         }
+        guard::check_rule(rows, schema, &table.name, &table.rules.read)?;
         let mut resolver = Resolver::new(schema, rows.now(), Author::Rule(user));
         let bound = rule::bind(parse(schema, &table.rules.read, user)?, &mut |name| {
             if !self.values.contains_key(name) {
@@ -132,6 +135,7 @@ fn has_denying_lookup(schema: &Schema, table: &TableSchema, user: &User) -> Resu
 
 pub fn lookup(view: &View, req: LookupRequest) -> Result<LookupResponse> {
     let (schema, user) = (catalog::load(view)?, User { id: req.user, email: req.email });
+    guard::check_rule(view, &schema, "", &format!("${}", req.lookup))?;
     let lookup = Resolver::new(&schema, view.now(), Author::Rule(&user)).lookup(&req.lookup, &user)?;
     let values = if req.value.is_empty() {
         lookup.values(view)?

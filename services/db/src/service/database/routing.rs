@@ -3,6 +3,7 @@
 //! A request with a slash in its table's id arrives at the database's entity. It then runs on that table's section of
 //! the entity's rows, or edits the schema. [`by_kind`] passes every other request to the code for standalone tables.
 
+use super::conversion::guard;
 use super::events::Events;
 use super::{catalog, deletion, misfits, review};
 use crate::api::{inner::*, *};
@@ -59,7 +60,9 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
     let schema = catalog::load(tx)?;
     let name = catalog::existing(tx, &schema, &req.table)?;
     schema.check_unused(&name)?;
+    guard::check_write(tx, &name, false)?;
     let mut section = tx.section(&name);
+    guard::forget_all(&mut section)?;
     head::clear(&mut section, req)?;
     misfits::forget(&mut section)?;
     let mut events = Events::new("");
@@ -82,6 +85,7 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     source.tables.shift_remove(&name);
     source.left_out.remove(&name);
     tx.section(&name).delete_all()?;
+    guard::note_changed_fields(tx, &name, &[])?;
     deletion::cancel(tx, &old, &name)?;
     catalog::replace(tx, Some(&old), source).map(|_| DropTableResponse {})
 }

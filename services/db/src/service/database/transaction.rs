@@ -5,6 +5,7 @@
 //! Schema, unique indexes, references. Rules are evaluated before the write changes anything, so a write sees the
 //! earlier writes of its transaction but never its own effect.
 
+use super::conversion::guard::{self, Written};
 use super::events::Events;
 use super::fields::{self, Data};
 use super::references::{self, Plan};
@@ -144,7 +145,7 @@ fn run(
     ApplyRequest { transaction, user }: ApplyRequest,
     may_take_steps: bool,
 ) -> Result<TransactResponse> {
-    let TransactRequest { mut writes, checks, .. } = transaction;
+    let TransactRequest { mut writes, checks, migration, .. } = transaction;
     let (positions, is_end_user) = (Positions::in_command(tx, writes.len()), user.is_some());
     let of_write = |error, at: usize| positions.write(explained(error, is_end_user), at);
     for (at, write) in writes.iter_mut().enumerate() {
@@ -158,6 +159,7 @@ fn run(
     })?;
     let mut transaction = Transaction::new(&schema, user.as_ref().map(permissions::user_of));
     transaction.may_take_steps = may_take_steps;
+    transaction.is_of_migration = migration && !is_end_user;
     checks::run(tx, &schema, user.as_ref(), &checks, &mut transaction.budget)?;
     let mut reply = TransactResponse::default();
     for (at, mut write) in writes.into_iter().enumerate() {
@@ -209,6 +211,7 @@ pub struct Transaction<'a> {
     /// Whether a deletion that is too large begins a [cascade](super::cascade), and the id of that cascade.
     may_take_steps: bool,
     cascade: Option<String>,
+    is_of_migration: bool,
 }
 
 impl<'a> Transaction<'a> {
@@ -226,6 +229,7 @@ impl<'a> Transaction<'a> {
             events,
             may_take_steps: false,
             cascade: None,
+            is_of_migration: false,
         }
     }
 
@@ -250,6 +254,7 @@ impl<'a> Transaction<'a> {
     /// Returns the write's version.
     fn write(&mut self, tx: &mut Tx, write: &TableWrite) -> Result<i64> {
         let table = catalog::defined(tx, self.schema, &write.table)?;
+        guard::check_write(tx, &table.name, self.is_of_migration)?;
         let held = part::record(&tx.read_section(&table.name), &write.id)?;
         match (write.op, held) {
             (Op::Update | Op::Delete, None) if self.user.is_some() => Err(not_allowed()),
@@ -340,7 +345,10 @@ impl<'a> Transaction<'a> {
         if old.is_none() {
             tombstones::claim(tx, self.schema, &table.name, id, self.user.as_ref())?;
         }
+        let (created, is_of_migration) = (held.as_ref().map(|held| held.created), self.is_of_migration);
         let version = self.store(tx, table, id, held, &new)?;
+        let (position, given) = (created.unwrap_or(version), &write.record.0);
+        guard::follow(tx, table, &Written { position, version, old: old.as_ref(), new: &new, given, is_of_migration })?;
         match references::dangling(tx, table, old.as_ref(), &new)? {
             Some(problem) => Err(MISSING_REFERENCE.because(problem)),
             None => Ok(version),
@@ -404,6 +412,7 @@ impl<'a> Transaction<'a> {
             let mut state = TableState::load(&section)?;
             let version = self.log(&mut section, table, &mut state, "delete", &record.id, Some(&record))?;
             state.own.remove(&mut section, &record)?;
+            guard::forget(&mut section, record.created)?;
             state.head.count -= 1;
             state.save(&mut section)?;
             self.events.add(&section, table, "delete", version, Some(&record), None)?;

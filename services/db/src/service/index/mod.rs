@@ -195,7 +195,7 @@ impl FieldIndex {
 }
 
 /// A record is exempt from a unique index if one of its values is null or missing.
-fn must_be_unique(layout: &[Key], document: &Document, value: &SortKey) -> bool {
+pub fn must_be_unique(layout: &[Key], document: &Document, value: &SortKey) -> bool {
     match keys::is_compound(layout) {
         true => layout.iter().all(|key| !document.key(&key.field).is_nothing()),
         false => !value.is_nothing(),

@@ -3,6 +3,7 @@
 mod background;
 mod cascades;
 mod constraints;
+mod conversions;
 mod declared;
 mod declared_model;
 mod json_schema;

@@ -1,33 +1,35 @@
-//! The scripts in `migrations`, which run once each in the order of their numbers.
+//! The files in `migrations`, which run once each in the order of their numbers.
 //!
-//! A script is deployed as a temporary private function. It can run in several *steps*, and each step has a request id
-//! that is stored before the step begins. A push that continues after a crash therefore repeats no write.
+//! A migration is a [`script`] that makes calls, or a [`conversion`] with a function of one record. This module finds
+//! those that have not finished, and the [`runner`] runs them.
 
-use super::api::{Api, Backend, detail};
+mod conversion;
+mod converter;
+mod runner;
+mod script;
+
+pub use converter::{Converter, take_list};
+pub use runner::Runner;
+
+use super::api::{Api, detail};
 use super::notes::{self, digest};
 use super::plan::{Planner, is_mistake};
 use super::{Object, Result};
 use crate::failure::Failure;
-use crate::function::deploy::{Deploy, Prepared};
+use crate::function::deploy::Deploy;
+use converter::LazyEngine;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use service_support_guest::engine::Language;
 use std::collections::BTreeSet;
 use std::path::Path;
 
 const FOLDER: &str = "migrations";
 const EXTENSIONS: [&str; 4] = ["js", "mjs", "ts", "mts"];
 const FUNCTION_PREFIX: &str = "commons-migration-";
-/// For this long after a step has begun, no other push touches the migration. A step takes at most 30 seconds.
-const LEASE_SECS: i64 = 45;
-/// The size limit of a step's `resume` value. It is saved in a note, which is stored as a secret of at most 64 KiB.
-const RESUME_BYTES_MAX: usize = 48 << 10;
+const ENTRYPOINT: &str = "commonsMigration";
 /// How long a step can be repeated safely. A request id is kept for 24 hours, and one hour is left for clock skew.
 const REPEATABLE_SECS: i64 = 23 * 3600;
-/// The handler that is added to a script. `MIGRATE` stands for the script's function.
-const HANDLER: &str = r#"
-if (typeof MIGRATE !== "function") throw new Error("a migration must have `export async function migrate() { }`");
-export const commonsMigration = async ({ body }) => ({ resume: (await MIGRATE(body.resume ?? undefined))?.resume || null });
-"#;
 
 /// The *note* in which a push records the progress of one migration in the account. Later releases must be able to read
 /// it.
@@ -47,11 +49,27 @@ pub struct Progress {
     resume: Value,
     /// Until this time, a push may be running the current step.
     leased_until: i64,
+    /// The table of a conversion, which has the rest of its progress, and whether it changes values in place.
+    table: String,
+    is_in_place: bool,
 }
 
 impl Progress {
     fn key(&self) -> String {
         notes::key(FOLDER, &json!([self.project, self.name]))
+    }
+
+    /// Returns the fields that name a conversion in a request to `db`.
+    fn address(&self) -> Value {
+        json!({ "table": self.table, "name": format!("{}/{}", self.project, self.name) })
+    }
+
+    /// Returns the status of an unfinished conversion in `db`, or else null.
+    fn status(&self, api: &Api) -> Result<Value> {
+        if self.table.is_empty() || self.is_done {
+            return Ok(Value::Null);
+        }
+        Ok(api.find("db.ReadConversion", self.address())?.unwrap_or_default()["status"].take())
     }
 
     /// Stores the note of a migration that has finished.
@@ -65,7 +83,10 @@ pub struct Migration {
     progress: Progress,
     /// The version of the note, or null if there is none.
     version: Value,
+    /// The request that deploys a script.
     request: Object,
+    /// The function of a conversion.
+    pub converter: Option<Converter>,
 }
 
 #[derive(Default)]
@@ -74,6 +95,8 @@ pub struct Pending {
     /// The progress of the migrations that ran under an earlier name of the project, to be saved under its current
     /// name.
     pub inherited: Vec<Progress>,
+    /// The newest migration that the account has begun or run, if the folder has none with such a high number.
+    pub missing: Option<String>,
     pub mistakes: Vec<String>,
     pub warnings: Vec<String>,
 }
@@ -98,7 +121,7 @@ fn now() -> i64 {
 pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending> {
     let (folder, mut pending) = (planner.context.folder.join(FOLDER), Pending::default());
     let listed = match std::fs::read_dir(&folder).and_then(Iterator::collect::<std::io::Result<Vec<_>>>) {
-        Err(why) if why.kind() == std::io::ErrorKind::NotFound => return Ok(pending),
+        Err(why) if why.kind() == std::io::ErrorKind::NotFound => vec![],
         listed => listed.map_err(|why| Failure::Usage(format!("{}: {why}", folder.display())))?,
     };
     let name_of = |path: &Path| path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
@@ -127,6 +150,7 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     let mut names: BTreeSet<&str> = notes.iter().map(|(old, _)| old.project.as_str()).collect();
     names.retain(|name| notes.iter().all(|(old, _)| old.project != *name || is_here(old)));
     names.insert(project);
+    let engine = LazyEngine::new();
     for (at, file) in files.iter().enumerate() {
         let (name, path) = (name_of(file), file.display().to_string());
         let checked = match number(&name) {
@@ -144,9 +168,9 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
             let Some((progress, version)) = resumed(new, &notes, &names, rerun, &mut pending)? else {
                 return Ok(None);
             };
-            let migration = Migration { path: path.clone(), request: request(file, &progress)?, progress, version };
-            planner.need(&["function:write".into(), "secret:Set".into()])?;
-            migration.deploy(planner.rehearsal).map(|()| Some(migration))
+            let request = Deploy::of_file(file.into()).prepare()?.request;
+            let migration = Migration { path: path.clone(), request, progress, version, converter: None };
+            migration.checked(planner, &engine).map(Some)
         });
         match migration {
             Ok(migration) => pending.migrations.extend(migration),
@@ -154,7 +178,66 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
             Err(failure) => return Err(failure),
         }
     }
+    let newest = files.last().and_then(|file| number(&name_of(file)));
+    let mut own: Vec<_> = notes.iter().map(|(old, _)| old).filter(|old| names.contains(old.project.as_str())).collect();
+    own.sort_by_key(|old| number(&old.name));
+    for old in own {
+        let status = old.status(planner.context.api)?;
+        let is_continued = pending.migrations.iter().any(|it| it.progress.address() == old.address());
+        if status["state"] == "running" && !is_continued && pending.mistakes.is_empty() {
+            pending.mistakes.push(format!(
+                "the migration {} has begun to convert {}, but is no longer in the folder in that form. Put it back, or \
+                 give it up with `{}`",
+                old.name,
+                old.table,
+                cancel_command(&old.table)
+            ));
+        }
+        // A conversion that failed before it changed anything has left no trace.
+        if number(&old.name) > newest && status["state"] != "" {
+            pending.missing = Some(old.name.clone());
+        }
+    }
     Ok(pending)
+}
+
+fn cancel_command(table: &str) -> String {
+    format!("commons call db Convert --table {table} --step cancel")
+}
+
+/// Says how to go on with a table that is held.
+fn advice(table: &str) -> String {
+    format!(
+        "{table} takes no writes, because a migration has begun to change its values in place. To finish, correct the \
+         cause and push again: no record is converted twice. To open the table as it is, run `{}`",
+        cancel_command(table)
+    )
+}
+
+/// Returns the notes of a project's migrations that change values in place.
+fn notes_in_place(api: &Api, project: &str) -> Result<Vec<Progress>> {
+    let notes = notes::load::<Progress>(api, FOLDER)?.into_iter().map(|(note, _)| note);
+    Ok(notes.filter(|note| note.project == project && note.is_in_place).collect())
+}
+
+/// Returns the names of the finished migrations that have changed values in place.
+pub fn in_place(api: &Api, project: &str) -> Result<Vec<String>> {
+    Ok(notes_in_place(api, project)?.into_iter().filter(|note| note.is_done).map(|note| note.name).collect())
+}
+
+/// Returns the tables that unfinished migrations hold.
+pub fn held(api: &Api, project: &str) -> Result<Vec<String>> {
+    let mut tables = BTreeSet::new();
+    for note in notes_in_place(api, project)? {
+        tables.extend((note.status(api)?["state"] == "running").then_some(note.table));
+    }
+    Ok(tables.into_iter().collect())
+}
+
+/// Opens the held tables, and leaves their records as they are.
+pub fn release_holds(api: &Api, project: &str) -> Result<()> {
+    let cancel = |table| api.call("db.Convert", json!({ "table": table, "step": "cancel" })).map(drop);
+    held(api, project)?.into_iter().try_for_each(cancel)
 }
 
 /// Returns the progress from which a migration must start, with the version of its stored note, or `None` if the
@@ -204,7 +287,12 @@ fn resumed(
         );
         return Ok(None);
     }
-    if old.leased_until > now() {
+    // A conversion goes on from its cursor, whatever has changed since.
+    if !old.table.is_empty() {
+        return Ok(Some((Progress { digest: new.digest, ..old.clone() }, version.clone())));
+    }
+    // Under its own request id, a step can be repeated even while it runs.
+    if rerun && old.leased_until > now() {
         return refuse(format!("another push may be running it. Try again in {} s", old.leased_until - now()));
     }
     if !rerun && (is_edited || now() - old.began > REPEATABLE_SECS) {
@@ -217,80 +305,73 @@ fn resumed(
     Ok(Some((Progress { digest: new.digest, request_id, ..old.clone() }, version.clone())))
 }
 
-/// Returns the request that deploys the script.
-fn request(file: &Path, progress: &Progress) -> Result<Object> {
-    let mut request = Deploy::of_file(file.into()).prepare()?.request;
-    let source = request.get("source").and_then(Value::as_str);
-    let source = source.ok_or_else(|| Failure::Usage("a migration may be at most 2 MiB".into()))?;
-    // A bundler may rename the function, and export it as in `migrate2 as migrate`.
+/// Appends a handler to a migration. In the handler, a name such as `$migrate` stands for that export.
+fn with_handler(source: &str, handler: &str) -> String {
+    // A bundler may rename a function, and export it as in `migrate2 as migrate`.
     let is_letter = |letter: char| letter.is_alphanumeric() || "_$".contains(letter);
     let exports = source.rsplit_once("export {").and_then(|(_, rest)| rest.split('}').next()).unwrap_or_default();
-    let renamed = exports.split(',').find_map(|export| export.trim().strip_suffix(" as migrate"));
-    let function = renamed.filter(|name| name.chars().all(is_letter)).unwrap_or("migrate");
-    let source = format!("{source}\n;{}", HANDLER.replace("MIGRATE", function));
-    let name = format!("{FUNCTION_PREFIX}{}", &digest(json!([progress.project, progress.name]).to_string())[..16]);
-    let fields = [
-        ("name", json!(name)),
-        ("source", json!(source)),
-        ("entrypoint", json!("commonsMigration")),
-        ("private", json!(true)),
-    ];
-    request.extend(fields.map(|(key, value)| (key.to_string(), value)));
-    Ok(request)
+    let mut handler = handler.to_string();
+    for name in ["migrate", "convert", "table", "fills"] {
+        let renamed = exports.split(',').find_map(|export| export.trim().strip_suffix(&format!(" as {name}")));
+        handler = handler.replace(&format!("${name}"), renamed.filter(|it| it.chars().all(is_letter)).unwrap_or(name));
+    }
+    format!("{source}\n;\n{handler}")
 }
 
 impl Migration {
-    fn deploy(&self, api: &Api) -> Result<()> {
-        let prepared = Prepared { request: self.request.clone(), upload: None };
-        let deploying = prepared.deploy(async |endpoint, request| api.send("function", endpoint, request).await);
-        api.runtime.block_on(deploying).map(drop)
-    }
-
-    pub fn run(mut self, api: &Api) -> Result<()> {
-        self.begin_step(api)?;
-        let ran = self.deploy(api).and_then(|()| self.run_steps(api));
-        // After an unknown outcome, the step may still be running.
-        let has_ended = !matches!(&ran, Err(Failure::Call(error)) if error.answer().is_none());
-        if ran.is_err() && has_ended {
-            self.progress.leased_until = 0;
-            self.save(api)?;
-        }
-        // Always delete the temporary function, because it has all the scopes of the token that pushes.
-        let deleted = api.call("function.Delete", json!({ "name": self.request["name"] }));
-        ran.and(deleted.map(drop))
-    }
-
-    fn run_steps(&mut self, api: &Api) -> Result<()> {
-        loop {
-            let request = json!({ "name": self.request["name"], "request": { "resume": self.progress.resume } });
-            let mut reply = match &api.backend {
-                Backend::Cluster(client) => {
-                    let client = client.with_request_id(&self.progress.request_id);
-                    api.runtime.block_on(client.call_json("function", "Call", &request))?
-                }
-                // A simulation does not send the random request id: the ids of new records derive from it, and a test
-                // must be repeatable.
-                _ => api.call("function.Call", request)?,
+    /// Finds out which kind of migration this is, and checks its code and the scopes that it needs.
+    fn checked(mut self, planner: &Planner, engine: &LazyEngine) -> Result<Migration> {
+        let source = self.request.get("source").and_then(Value::as_str);
+        let source = source.ok_or_else(|| Failure::Usage("a migration may be at most 2 MiB".into()))?;
+        if source.contains("convert") {
+            let language = if self.request["runtime"] == "ts" { Language::TypeScript } else { Language::JavaScript };
+            self.converter = match Converter::load(source, language, engine, planner.context.api.runtime.handle()) {
+                // A script does not depend on this machine's engine, and may make calls at its top level.
+                Err(Failure::Run(_)) if source.contains("migrate") => None,
+                loaded => loaded.map_err(|why| Failure::Usage(detail(&why)))?,
             };
-            let resume = reply["response"]["resume"].take();
-            if resume.to_string().len() > RESUME_BYTES_MAX {
-                return Err(Failure::Run(format!("it returned a `resume` of more than {RESUME_BYTES_MAX} bytes")));
-            }
-            self.progress.resume = resume;
-            self.progress.request_id.clear();
-            if self.progress.resume.is_null() {
-                self.progress.is_done = true;
-                return self.save(api);
-            }
-            self.begin_step(api)?;
         }
+        self.progress.table = self.converter.as_ref().map(|it| it.table.clone()).unwrap_or_default();
+        self.progress.is_in_place = self.converter.as_ref().is_some_and(Converter::holds);
+        if self.converter.is_some() {
+            planner.need(&["db:Convert".into(), "db:ReadConversion".into(), "secret:Set".into()])?;
+            // This fails before anything is changed if the cluster is too old.
+            self.progress.status(planner.context.api)?;
+            return Ok(self);
+        }
+        let id = digest(json!([self.progress.project, self.progress.name]).to_string());
+        let fields = [
+            ("name", json!(format!("{FUNCTION_PREFIX}{}", &id[..16]))),
+            ("source", json!(with_handler(source, include_str!("migrate.js.txt")))),
+            ("entrypoint", json!(ENTRYPOINT)),
+            ("private", json!(true)),
+        ];
+        self.request.extend(fields.map(|(key, value)| (key.to_string(), value)));
+        planner.need(&["function:write".into(), "secret:Set".into()])?;
+        self.deploy(planner.rehearsal).map(|()| self)
     }
 
-    fn begin_step(&mut self, api: &Api) -> Result<()> {
-        if self.progress.request_id.is_empty() {
-            (self.progress.request_id, self.progress.began) = (sdk::hex(&rand::random::<[u8; 16]>()), now());
-        }
-        self.progress.leased_until = now() + LEASE_SECS;
+    pub fn name(&self) -> &str {
+        &self.progress.name
+    }
+
+    /// Says what a conversion means for the running application.
+    pub fn details(&self) -> Vec<String> {
+        let line = |Converter { table, fills, .. }: &Converter| match fills.is_empty() {
+            true => format!("changes {table} in place, so other writes to it get 503 until the switch"),
+            false => format!("fills {} in {table}, which stays online", fills.join(", ")),
+        };
+        self.converter.iter().map(line).collect()
+    }
+
+    /// Returns how many of the table's first records an earlier push has changed in place.
+    pub fn converted(&self, api: &Api) -> Result<usize> {
+        let status = if self.progress.is_in_place { self.progress.status(api)? } else { Value::Null };
+        Ok(if status["scanned"] == true { usize::MAX } else { status["passed"].as_u64().unwrap_or(0) as usize })
+    }
+
+    fn mark_done(&mut self, api: &Api) -> Result<()> {
+        self.progress.is_done = true;
         self.save(api)
     }
 

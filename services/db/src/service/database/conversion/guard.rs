@@ -1,0 +1,115 @@
+//! What conversions mean for other calls: their writes are held back or followed, and some of their rules are suspended.
+
+use super::state::{self, Conversion, KEPT, QUEUE};
+use crate::api::*;
+use crate::service::database::declared::mentions;
+use crate::service::database::fields::{self, Data};
+use crate::service::database::schema::{Schema, TableSchema};
+use sdk::prelude::*;
+use std::collections::BTreeSet;
+use wire::Outcome;
+
+/// The table and the name of each field in [`Conversion::fields_of_rules`]. The row belongs to the database. It is
+/// apart from the conversions because every watch reads it, and they change with each batch.
+pub static CHANGING: Row<BTreeSet<(String, String)>> = Row::new("conversion_fields").large();
+
+/// Refuses a write to a table that is held, unless a later migration makes it.
+///
+/// The error is not stored, so the new code can run under the same request id. Its source is the service, because
+/// clients repeat the errors of the cluster by themselves, which would deliver values of the old form after the switch.
+pub fn check_write(rows: &impl Read, table: &str, is_of_migration: bool) -> Result<()> {
+    if !is_of_migration && state::running(&rows.read_section(table))?.iter().any(Conversion::holds) {
+        let detail = format!("a migration is changing table {table}, which takes no writes until the release is live");
+        return Err(MIGRATING.because(detail).with_outcome(Outcome::NotRun));
+    }
+    Ok(())
+}
+
+/// A write that has been made.
+pub struct Written<'a> {
+    pub position: i64,
+    pub version: i64,
+    pub old: Option<&'a Data>,
+    pub new: &'a Data,
+    /// The fields that the caller gave.
+    pub given: &'a Data,
+    /// A later migration's write is not queued, because the earlier ones would have ended in a push of their own.
+    pub is_of_migration: bool,
+}
+
+/// Queues a written record for the first conversion that has a field left to fill in it.
+pub fn follow(tx: &mut Tx, table: &TableSchema, written: &Written) -> Result<()> {
+    let mut section = tx.section(&table.name);
+    let running = state::running(&section)?;
+    if running.is_empty() {
+        return Ok(());
+    }
+    let old = written.old.map(|old| fields::completed(table, old));
+    let is_set = |name: &str| match &old {
+        Some(old) => old.get(name) != written.new.get(name),
+        None => written.given.get(name).is_some_and(|value| !value.is_null()),
+    };
+    let mut is_queued = written.is_of_migration;
+    for conversion in &running {
+        let kept = conversion.keep(&mut section, table, written.position, is_set)?;
+        if !is_queued && conversion.follows_writes && kept != conversion.filled(table) {
+            section.put_at(&QUEUE, &(conversion.number, written.position), &written.version)?;
+            is_queued = true;
+        }
+    }
+    Ok(())
+}
+
+/// Takes a deleted record out of the queues.
+pub fn forget(section: &mut Tx, position: i64) -> Result<()> {
+    for conversion in state::running(section)? {
+        section.delete_at(&QUEUE, &(conversion.number, position))?;
+    }
+    Ok(())
+}
+
+/// Empties the queues of a table that is truncated.
+pub fn forget_all(section: &mut Tx) -> Result<()> {
+    if !state::running(section)?.is_empty() {
+        section.delete_table(&QUEUE);
+        section.delete_table(&KEPT);
+    }
+    Ok(())
+}
+
+/// Brings [`CHANGING`] up to date with the running conversions of a table.
+pub fn note_changed_fields(tx: &mut Tx, table: &str, running: &[Conversion]) -> Result<()> {
+    let old = tx.get_or_default(&CHANGING)?;
+    let own = running.iter().flat_map(|it| &it.fields_of_rules).map(|field| (table.to_string(), field.clone()));
+    let new: BTreeSet<_> = old.iter().filter(|(other, _)| other != table).cloned().chain(own).collect();
+    match new {
+        new if new == old => Ok(()),
+        new if new.is_empty() => tx.delete(&CHANGING),
+        new => tx.put(&CHANGING, &new),
+    }
+}
+
+fn reads(condition: &str, field: &str) -> bool {
+    mentions(&condition.replace("$user.email", "").replace("$user", ""), field)
+}
+
+/// Returns whether any rule or lookup of the database may read a field of this name.
+pub fn is_mentioned(schema: &Schema, field: &str) -> bool {
+    let parts = schema.source.tables.values().flat_map(|table| [&table["rules"], &table["fields"]]);
+    let rules = parts.filter_map(|part| part.as_object()).flat_map(|part| part.values());
+    rules.chain(schema.source.lookups.values()).filter_map(|text| text.as_str()).any(|text| reads(text, field))
+}
+
+/// Refuses to apply a rule of `table` that may read a field whose values are being changed in place. The rule was
+/// written for one form of them: `private != true` admits everybody once `true` has become `"yes"`.
+pub fn check_rule(rows: &impl Read, schema: &Schema, table: &str, rule: &str) -> Result<()> {
+    for (changing, field) in rows.read_section("").get_or_default(&CHANGING)? {
+        let can_reach = changing == table || rule.replace("$user.", "").contains('.');
+        let mut lookups = schema.source.lookups.iter().filter(|(name, _)| rule.contains(&format!("${name}")));
+        let is_looked_up = lookups.any(|(_, text)| reads(text.as_str().unwrap_or_default(), &field));
+        if is_looked_up || (can_reach && reads(rule, &field)) {
+            return Err(MIGRATING.refuse("a migration is changing values that the rule reads").retry_after_ms(1000));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,51 @@
+//! Predicts what a schema and a conversion make of given records.
+
+use super::batch::{has_value, resolve};
+use super::state::Conversion;
+use crate::api::{inner::*, *};
+use crate::service::database::fields::{self, Data};
+use crate::service::database::{catalog, schema::TableSchema};
+use crate::service::index::{definition, must_be_unique};
+use crate::service::record::document::Document;
+use sdk::prelude::*;
+
+pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> {
+    let schema = catalog::load_for(view, &req.table)?;
+    let table = catalog::defined(view, &schema, &req.table)?;
+    let (filled, defaults) =
+        (Conversion { fills: req.fills, ..Default::default() }.filled(table), fields::defaults(table));
+    let (mut results, mut tried) = (req.results.into_iter(), TriedRecords::default());
+    for JsonObject(mut data) in req.records {
+        table.declared.preview(&mut data);
+        if req.are_new {
+            let write = TableWrite::default().record(JsonObject(data));
+            data = fields::requested(table, None, &write)?;
+            fields::stamp(table, None, &write.record.0, &mut data, None, view.now());
+        }
+        if let Some(mut result) = results.next() {
+            resolve(table, &mut result);
+            result.set.0.retain(|name, _| filled.is_empty() || !has_value(&data, &defaults, name));
+            data.retain(|name, _| !result.unset.contains(name));
+            data.extend(result.set.0);
+        }
+        let document = Document { id: data.get("id").cloned().unwrap_or_default(), data };
+        let id = document.id.as_str().unwrap_or_default();
+        tried.problems.push(table.problem(id, &document.data)?.unwrap_or_default());
+        tried.keys.push(JsonObject(unique_keys(table, &document, id)));
+        tried.inputs.push(super::input(table, &filled, document.data.clone()));
+        tried.records.push(JsonObject(document.data));
+    }
+    Ok(tried)
+}
+
+fn unique_keys(table: &TableSchema, document: &Document, id: &str) -> Data {
+    let mut keys = Data::new();
+    for (name, _) in table.indexes.iter().filter(|(_, is_unique)| *is_unique) {
+        let layout = definition::layout(name);
+        let values = definition::values(&layout, document, id).into_iter().flatten();
+        for value in values.filter(|value| must_be_unique(&layout, document, value)) {
+            keys.insert(name.clone(), sdk::hex(&value.0).into());
+        }
+    }
+    keys
+}

@@ -1,0 +1,58 @@
+//! Keeps code that has been running since before a migration from writing to the migrated table afterwards.
+//!
+//! `commons push` tells `db` when it has switched the code, and ends its conversions somewhat more than [`GRACE`] later.
+//! Until then `db` holds or converts every write. So only an invocation that is older than that needs to ask.
+
+use crate::gateway::GuestCall;
+use crate::resources::gateway;
+use sdk::prelude::*;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use wire::{Outcome, Reason};
+
+const GRACE: Duration = Duration::from_secs(2);
+/// The reason with which `db` refuses a write to a table that it holds.
+const MIGRATING: Reason = Reason::unavailable("migrating");
+const WRITES: [&str; 5] = ["Create", "Update", "Batch", "Transact", "DeleteWhere"];
+
+/// Refuses a write if its table has been migrated since `began`.
+pub async fn check(cx: &Cx, call: &GuestCall, began: Time) -> Result<()> {
+    let age = || began.until(cx.node_context().now());
+    let writes =
+        call.service.eq_ignore_ascii_case("db") && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint));
+    if !writes || age() < GRACE || !cx.is_active(sdk::Format::V6) {
+        return Ok(());
+    }
+    for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {
+        let question = GuestCall {
+            scopes: vec!["db:ReadConversion".into()],
+            endpoint: "ReadConversion".into(),
+            json: json!({ "table": table }).to_string(),
+            request_id: String::new(),
+            ..call.clone()
+        };
+        let reply: Value = match gateway(cx)?.call(question).await {
+            Ok(reply) => serde_json::from_str(&reply).unwrap_or_default(),
+            // The write itself reports that its table is invalid or missing.
+            Err(error) if matches!(error.code, 400 | 404) => continue,
+            Err(error) => return Err(error),
+        };
+        let ago = reply["switched_ms_ago"].as_str().and_then(|ms| ms.parse().ok()).unwrap_or(0);
+        if (GRACE..age()).contains(&Duration::from_millis(ago)) {
+            let detail = format!("table {table} has been migrated since this code began to run");
+            return Err(MIGRATING.because(detail).with_outcome(Outcome::NotRun));
+        }
+    }
+    Ok(())
+}
+
+/// Returns the tables of databases that a request writes to.
+fn tables(request: &Value) -> BTreeSet<String> {
+    let parts = request["writes"].as_array().into_iter().flatten().chain([request]);
+    let full_name = |table: &str| match table.contains('/') {
+        true => Some(table.to_string()),
+        false => request["database"].as_str().map(|database| format!("{database}/{table}")),
+    };
+    parts.filter_map(|part| part["table"].as_str()).filter_map(full_name).collect()
+}

@@ -1,0 +1,198 @@
+//! Migrations that are functions of one record, and what a dry run finds in the real records.
+
+use super::*;
+use std::process::Stdio;
+use std::time::Duration;
+use tests::wait;
+
+const FILE: &str = "name = 'shop'\n[databases.shop.tables.parts]\n[databases.shop.tables.items]\n";
+const WAIT: Duration = Duration::from_secs(120);
+
+/// Returns a project whose records have the prices from 1 to `count`, and their price as their id.
+async fn shop(node: &Node, name: &str, count: u64) -> Result<Project> {
+    let project = Project::new(node, name).await?;
+    project.write("commons.toml", FILE)?;
+    project.done("push")?;
+    for writes in Vec::from_iter((1..=count).map(|n| json!({"id": n.to_string(), "record": {"price": n}}))).chunks(100)
+    {
+        project.call("db.Batch", json!({"table": "shop/items", "writes": writes})).await?;
+    }
+    Ok(project)
+}
+
+fn conversion(fills: &str, body: &str) -> String {
+    format!(
+        "export const table = 'shop/items', fills = [{fills}]; export function convert(record, {{ put }}) {{ {body} }}"
+    )
+}
+
+async fn records(project: &Project, table: &str) -> Result<Value> {
+    Ok(project.call("db.Read", json!({"table": table})).await?["records"].take())
+}
+
+async fn sum(project: &Project) -> Result<Option<f64>> {
+    Ok(project.call("db.Aggregate", json!({"table": "shop/items", "field": "price"})).await?["sum"].as_f64())
+}
+
+/// Returns the reply or the error of a write.
+async fn set_price(project: &Project, id: &str, price: u64) -> Result<Value> {
+    let request = json!({"table": "shop/items", "id": id, "record": {"price": price}, "upsert": true});
+    project.http.call("/v1/db/Update", &request).await?.json()
+}
+
+/// Starts a push, and waits until a record matches `query`.
+async fn push_until(project: &Project, query: &str) -> Result<tokio::process::Child> {
+    let mut command = tokio::process::Command::new(binary::commons()?);
+    command.args(project.arguments("push")).env("COMMONS_WASM_CACHE", binary::wasm_cache()?);
+    let push = command.stdout(Stdio::null()).stderr(Stdio::null()).kill_on_drop(true).spawn()?;
+    until_match(project, query).await.map(|()| push)
+}
+
+async fn until_match(project: &Project, query: &str) -> Result<()> {
+    let request = json!({"table": "shop/items", "query": query});
+    let matches = || async { Ok((project.call("db.Count", request.clone()).await?["count"] != 0).then_some(())) };
+    wait::until(query, WAIT, matches).await
+}
+
+async fn kill(project: &Project, mut push: tokio::process::Child) -> Result<()> {
+    push.kill().await?;
+    project.http.call("/v1/secret/Delete", &json!({"key": "commons-project/lock"})).await?;
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_change_in_place_holds_its_table_and_continues_after_a_correction() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "corrected", 1100).await?;
+    let failing_at = |id: u64| conversion("", &format!("record.price *= record.id == {id} ? NaN : 100"));
+    project.write("migrations/1-cents.js", failing_at(1))?;
+    assert_has(&project.refused("push")?, &["record 1: price: NaN cannot be stored"]);
+    assert!(set_price(&project, "1", 1).await?["version"].is_string());
+
+    project.write("migrations/1-cents.js", failing_at(1050))?;
+    assert_has(&project.refused("push")?, &["record 1050: ", "shop/items takes no writes", "--step cancel"]);
+    let error = set_price(&project, "1", 5).await?;
+    assert_eq!(json!([error["code"], error["outcome"], error["source"]]), json!([503, "not_run", "service"]));
+
+    std::fs::remove_file(project.folder.join("migrations/1-cents.js"))?;
+    project.write("migrations/2-cents.js", failing_at(0))?;
+    assert_has(&project.refused("push")?, &["1-cents has begun to convert shop/items"]);
+    std::fs::rename(project.folder.join("migrations/2-cents.js"), project.folder.join("migrations/1-cents.js"))?;
+    assert_has(
+        &project.done("push --dry-run")?,
+        &["get 503", " 100 records would change", "{price: 1001} -> {price: 100100}"],
+    );
+    project.done("push")?;
+    assert_eq!(sum(&project).await?, Some(60_555_000.0));
+    assert!(set_price(&project, "1", 5).await?["version"].is_string());
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn migrations_of_one_table_apply_in_order_and_include_the_writes_after_a_failed_push() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "chained", 2).await?;
+    let script = |body: &str| format!("export async function migrate() {{ {body} }}");
+    project.write(
+        "migrations/1-label.ts",
+        conversion("'label'", "return { ...record, label: `$${record.price as number}` }"),
+    )?;
+    project.write("migrations/2-stop.js", script("throw new Error('not yet')"))?;
+    project.refused("push")?;
+    set_price(&project, "1", 7).await?;
+    set_price(&project, "3", 9_007_199_254_740_993).await?;
+
+    project.write("migrations/2-stop.js", script(""))?;
+    project.write("migrations/3-cents.js", conversion("", "return { price: BigInt(record.price) * 100n }"))?;
+    let calls = "await commons.call('db', 'Delete', { table: 'shop/items', id: '2' });
+        await commons.call('db', 'Create', { table: 'shop/items', record: { id: '4', price: 1 } });
+        await commons.call('db', 'Update', { table: 'shop/items', id: '4', record: { label: 'free' } })";
+    project.write("migrations/4-script.js", script(calls))?;
+    project.write(
+        "migrations/5-split.js",
+        conversion("", "put('parts', { id: record.id, label: record.label }); delete record.label"),
+    )?;
+    project.write("commons.toml", format!("{FILE}renamed = {{ price = 'cents' }}"))?;
+    project.done("push --rerun")?;
+    let items = project.call("db.ExportDatabase", json!({"database": "shop"})).await?;
+    assert_eq!(
+        items["records"],
+        json!([{"cents": 700}, {"cents": 900_719_925_474_099_300_u64}, {"id": "4", "cents": 1}])
+    );
+    let parts =
+        json!([{"id": "1", "label": "$7"}, {"id": "3", "label": "$9007199254740993"}, {"id": "4", "label": "free"}]);
+    assert_eq!(records(&project, "shop/parts").await?, parts);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_dry_run_finds_misfits_duplicates_and_wrong_declarations_and_writes_nothing() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "surveyed", 5).await?;
+    let before = records(&project, "shop/items").await?;
+    let wanted = "backfill.status = 'open'\nindexes = [{ fields = ['size'], unique = true }]\n\
+        schema = { required = ['size', 'status'], properties.price.maximum = 3 }";
+    project.write("commons.toml", format!("{FILE}{wanted}"))?;
+    let found =
+        ["stays online", "1: {} -> {size: 1}", "2 records would not fit", "index size, such as 5 (the same as 1)"];
+    for (body, parts) in [
+        ("return { size: record.price % 4 }", &found[..]),
+        ("try { record.size } catch {}", &["declares fills, but reads size"][..]),
+        ("record.price += 1", &["declares fills, but changes price"][..]),
+    ] {
+        project.write("migrations/1-size.js", conversion("'size'", body))?;
+        let output = project.run("push --dry-run")?;
+        assert_has(&format!("{}{}", output.out, output.err), parts);
+    }
+    assert_eq!(records(&project, "shop/items").await?, before);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn code_that_was_running_before_the_switch_cannot_write_an_old_value_after_it() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "overtaken", 1).await?;
+    project.write("commons.toml", format!("{FILE}[functions.slow]\nfile = 'slow.js'"))?;
+    let slow = "export default async () => {
+        const write = (record) => commons.call('db', 'Update', { table: 'shop/items', id: '1', record });
+        await write({ begun: true });
+        while (!(await commons.call('db', 'Count', { table: 'shop/parts' })).count) await new Promise((go) => setTimeout(go, 200));
+        return write({ price: 2 }).catch(({ reason }) => ({ reason }));
+    }";
+    project.write("slow.js", slow)?;
+    project.done("push")?;
+    project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
+    let pushing = async {
+        until_match(&project, "begun == true").await?;
+        ensure!(push_until(&project, "price == 100").await?.wait().await?.success());
+        project.call("db.Create", json!({"table": "shop/parts", "record": {"id": "go"}})).await
+    };
+    let visitor = node.caller();
+    let (reply, pushed) = tokio::join!(visitor.get("/fn/slow"), pushing);
+    pushed?;
+    assert_eq!((reply?.json()?, sum(&project).await?), (json!({"reason": "migrating"}), Some(100.0)));
+    assert!(visitor.get("/fn/slow").await?.json()?["version"].is_string());
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_script_that_reads_and_writes_resumes_exactly_after_an_exception_and_a_kill() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "resumed", 20).await?;
+    let script = "export async function migrate(cursor) {
+        const page = await commons.call('db', 'Read', { table: 'shop/items', limit: 10, cursor });
+        for (const { id, price } of page.records) {
+            if (id == 5 && !(await commons.call('db', 'Count', { table: 'shop/parts' })).count) throw new Error('halfway');
+            if (id == 15) await new Promise((go) => setTimeout(go, 1500));
+            await commons.call('db', 'Update', { table: 'shop/items', id, record: { price: price * 100 } }, { key: id });
+        }
+        return { resume: page.cursor };
+    }";
+    project.write("migrations/1-cents.js", script)?;
+    assert_has(&project.refused("push")?, &["halfway"]);
+    project.call("db.Create", json!({"table": "shop/parts", "record": {"id": "go"}})).await?;
+    kill(&project, push_until(&project, "price == 1400").await?).await?;
+    project.done("push")?;
+    assert_eq!(sum(&project).await?, Some(21_000.0));
+    node.check_no_panic()
+}
