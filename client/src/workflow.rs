@@ -87,6 +87,11 @@ impl Run {
         self.client.call_json("workflow", "Cancel", &self.request(json!({}))?).await.map(drop)
     }
 
+    /// Throws an error into the run's code, so that `catch` and `finally` can undo its steps before it ends.
+    pub async fn cancel_and_undo(&self) -> Result<(), Error> {
+        self.client.call_json("workflow", "Cancel", &self.request(json!({ "undo": true }))?).await.map(drop)
+    }
+
     /// Returns the current state of the run.
     pub async fn status(&self) -> Result<Status, Error> {
         from_json(self.client.read_json("workflow", "Status", &self.request(json!({}))?).await?)

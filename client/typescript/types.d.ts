@@ -134,8 +134,8 @@ export interface RunRef<Input = unknown, Result = Json, Status = Json> {
   start(...rest: undefined extends Input ? [input?: Input, options?: CallOptions] : [input: Input, options?: CallOptions]): Promise<boolean>;
   /** Stores a signal for the run. It is kept until the code waits for it. */
   signal(name: string, value?: unknown, options?: CallOptions): Promise<void>;
-  /** Ends the run. No further step starts, and nothing is undone. */
-  cancel(options?: CallOptions): Promise<void>;
+  /** Ends the run. With `undo`, an error is thrown into its code, so that `catch` and `finally` can run steps. */
+  cancel(options?: CallOptions & { undo?: boolean }): Promise<void>;
   status(options?: CallOptions): Promise<Status>;
   /**
    * Polls until the run has ended, and returns its result. `signal` stops the waiting, but not the run.

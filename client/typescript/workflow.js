@@ -24,8 +24,8 @@ export function workflowRun(service, name, id) {
     start: async (input, options) => (await service.start({ ...run, input }, options)).started,
     /** @type {(signal: string, value?: unknown, options?: CallOptions) => Promise<void>} */
     signal: async (signal, value, options) => void (await service.signal({ ...run, signal, value }, options)),
-    /** @type {(options?: CallOptions) => Promise<void>} */
-    cancel: async (options) => void (await service.cancel(run, options)),
+    /** @type {(options?: CallOptions & { undo?: boolean }) => Promise<void>} */
+    cancel: async ({ undo, ...options } = {}) => void (await service.cancel(undo ? { ...run, undo } : run, options)),
     /** @type {(options?: CallOptions) => Promise<object>} */
     status: (options) => service.status(run, options),
     /** @type {(options?: { signal?: AbortSignal }) => Promise<unknown>} */

@@ -2,6 +2,7 @@
 //! versions have one extra step.
 
 use crate::run::RunState;
+use crate::trip;
 use serde_json::{Value, json};
 use service_support_guest::code::digest;
 use service_support_guest::engine::{Failure, Host, HostCall, STEP_MISSED};
@@ -16,10 +17,12 @@ pub fn carrier(order: &str) -> String {
     format!("https://carrier.example/{order}")
 }
 
-/// Answers a request in place of the script engine.
+/// Answers a request in place of the script engine, for this workflow or for [`trip`].
 pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host) -> Result<HttpResponse, Failure> {
+    let is_trip = code.starts_with(trip::NAME.as_bytes());
     if request.is_null() {
-        let workflows = json!([{"name": NAME, "methods": [], "open": [], "state_version": 1}]);
+        let name = if is_trip { trip::NAME } else { NAME };
+        let workflows = json!([{"name": name, "methods": [], "open": [], "state_version": 1, "is_pinned": is_trip}]);
         return Ok(HttpResponse::json(200, workflows.to_string()));
     }
     // This engine names checkpoints, so that nodes keep the journals of runs, but it always loses them.
@@ -41,6 +44,13 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
     }
     let history = request["history"].as_array().cloned().unwrap_or_default();
     let mut response = json!({"end": {"result": "shipped"}, "is_missed": true});
+    if is_trip {
+        steps.clear();
+        match trip::replay(&request) {
+            Ok(step) => steps.push(step),
+            Err(end) => response["end"] = end,
+        }
+    }
     for mut step in steps {
         step["checkpoint"] = json!(checkpoint);
         response = match history.iter().find(|done| done["name"] == step["name"]) {
@@ -63,11 +73,12 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
 }
 
 async fn attempt(request: &Value, host: &dyn Host) -> Value {
-    let order = request["id"].as_str().unwrap_or_default();
+    let order = request["input"]["wallet"].as_str().or(request["id"].as_str()).unwrap_or_default();
     let call = match request["step"]["name"].as_str() {
-        Some("charge") => {
+        Some(name @ ("charge" | "refund")) => {
+            let endpoint = if name == "charge" { "Debit" } else { "Credit" };
             let json = json!({"id": order, "amount": PRICE, "reference": order}).to_string();
-            HostCall::Call { service: "wallet".into(), endpoint: "Debit".into(), json, key: String::new() }
+            HostCall::Call { service: "wallet".into(), endpoint: endpoint.into(), json, key: String::new() }
         }
         Some("ship") => HostCall::Fetch(HttpRequest::post_json(carrier(order), "{}".into())),
         _ => return json!({}),

@@ -26,6 +26,7 @@ pub mod run;
 pub mod scale;
 mod simulation;
 mod traffic;
+mod trip;
 pub mod workload;
 pub mod workloads;
 pub mod worlds;

@@ -61,15 +61,16 @@ const UNITS = [
  */
 
 class Workflow {
-  /** @param {Function} body @param {{ keep?: unknown }} [options] */
+  /** @param {Function} body @param {{ keep?: unknown, pinned?: unknown }} [options] */
   constructor(body, options = {}) {
     if (typeof body !== "function") throw new TypeError("workflow takes a function: async (flow, input) => ...");
-    const { keep = 30 * DAY, concurrency } = known(options, ["keep", "concurrency"], "workflow");
+    const { keep = 30 * DAY, concurrency, pinned } = known(options, ["keep", "concurrency", "pinned"], "workflow");
     if (concurrency !== undefined && !(Number.isInteger(concurrency) && concurrency >= 1 && concurrency <= CONCURRENCY_MAX)) {
       throw new RangeError(`workflow: concurrency is a whole number from 1 to ${CONCURRENCY_MAX}`);
     }
     this.concurrency = concurrency;
     this.body = body;
+    this.isPinned = Boolean(pinned);
     this.keepSeconds = Math.ceil(secondsOf(keep, "workflow: keep"));
     if (this.keepSeconds < 1 || this.keepSeconds > 365 * DAY) throw new RangeError('workflow: keep is "1s" to "365d"');
   }
@@ -138,7 +139,7 @@ export function resumeReplay() {
 
 /** One run of a workflow's function from the top. */
 class Replay {
-  /** How the function has ended. @type {{ result: unknown } | { error: unknown } | undefined} */
+  /** How the function has ended. @type {{ result: unknown } | { restart: unknown } | { error: unknown } | undefined} */
   end;
   /** The first misuse of `flow` or of the host. It fails the run even if the function catches it. @type {unknown} */
   mistake;
@@ -165,6 +166,7 @@ class Replay {
     /** @type {(method: (...args: any[]) => Promise<unknown>) => (...args: unknown[]) => unknown} */
     const checked = (method) => (...args) => {
       if (this.isInStep) throw new StepMistake("flow cannot be used inside a step");
+      if (this.end && "restart" in this.end) return new Promise(() => {});
       try {
         return method.apply(this, args);
       } catch (error) {
@@ -173,9 +175,10 @@ class Replay {
       }
     };
     const flow = { name, id, step: checked(this.#step), sleep: checked(this.#sleep), waitFor: checked(this.#waitFor) };
+    Object.assign(flow, { child: checked(this.#child), restart: checked(this.#restart) });
     (async () => body(flow, input))().then(
-      (result) => (this.end = { result }),
-      (error) => (this.end = { error }),
+      (result) => (this.end ??= { result }),
+      (error) => (this.end ??= { error }),
     );
   }
 
@@ -221,14 +224,17 @@ class Replay {
   /** Returns what the service must know of the replay, apart from how the function has ended. */
   progress() {
     const [open, errors] = [[], [...unhandled.values()]];
-    let pending = 0;
+    let [pending, children] = [0, 0];
     for (const { kind, name, after, fields, uses, row, isAdded } of this.history.open.values()) {
       if (this.end && row?.error && uses.isWanted()) errors.push(new StepError(name, row.error));
       if (row?.order) continue;
+      if (kind === "child" && row && row.status !== "pending") continue;
+      // Only as many children as a turn starts need their inputs.
+      const omitted = kind === "child" && ++children > PARALLEL_STEPS_MAX ? { child: undefined } : {};
       const isKnownStep = row && kind === "step" && !this.end;
       if (isKnownStep && (row.status !== "pending" || ++pending > PARALLEL_STEPS_MAX)) continue;
       const checkpoint = kind === "step" ? this.#steps.get(name)?.checkpoint : undefined;
-      open.push({ kind, name, after, ...fields, is_added: Boolean(isAdded), is_lost: !uses.isWanted(), checkpoint });
+      open.push({ kind, name, after, ...fields, ...omitted, is_added: Boolean(isAdded), is_lost: !uses.isWanted(), checkpoint });
     }
     const isCancellation = (/** @type {unknown} */ error) => error instanceof StepError && error.reason === "run_cancelled";
     const unawaited = errors.filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
@@ -245,8 +251,8 @@ class Replay {
     if (this.history.asked.has(`step/${name}`)) {
       throw new Error(`duplicate step name "${name}": each step of a run needs its own name, so number those in a loop`);
     }
-    const names = ["once", "retries", "backoff", "timeout", "large"];
-    const { once = false, retries = once ? 0 : 5, backoff = 1, timeout, large } = known(options, names, what);
+    const names = ["once", "retries", "backoff", "timeout", "large", "cancellable"];
+    const { once = false, retries = once ? 0 : 5, backoff = 1, timeout, large, cancellable } = known(options, names, what);
     if (!Number.isInteger(retries) || retries < 0 || retries > (once ? 0 : RETRIES_MAX)) {
       throw new RangeError(`${what}: retries is 0 to ${RETRIES_MAX}, and a step with once has none`);
     }
@@ -254,7 +260,27 @@ class Replay {
     Object.assign(policy, { timeout_seconds: timeoutOf(timeout, what), large: Boolean(large) });
     this.#steps.set(name, { work, once: policy.once });
     this.#latest.push(name);
-    return this.#ask("step", name, { policy });
+    return this.#ask("step", name, { policy, is_protected: cancellable === false });
+  }
+
+  /** @param {unknown} given @param {unknown} workflow @param {unknown} input @param {object} options */
+  #child(given, workflow, input, options = {}) {
+    const name = nameOf(given, "flow.child");
+    const what = `the child "${name}"`;
+    if (typeof workflow !== "string") throw new TypeError(`${what} needs the name of a workflow, as in flow.child(name, "ship", input)`);
+    if (this.history.asked.has(`child/${name}`)) {
+      throw new Error(`duplicate child name "${name}": each child of a run needs its own name, so number those in a loop`);
+    }
+    const { id = "", cancellable } = known(options, ["id", "cancellable"], what);
+    if (typeof id !== "string") throw new TypeError(`${what}: the id must be a string`);
+    const child = { workflow, id, input: inputOf(input, what) };
+    return this.#ask("child", name, { child, is_protected: cancellable === false });
+  }
+
+  /** Ends the function where it stands. @param {unknown} input */
+  #restart(input) {
+    this.end ??= { restart: inputOf(input, "flow.restart") };
+    return new Promise(() => {});
   }
 
   /** @param {unknown[]} args The duration or the date, after an optional name. */
@@ -301,11 +327,19 @@ function resultOf(result, step = undefined) {
   throw new RangeError(`the result is too large: it may have 56 KiB of JSON${step ? ", or 1 MiB with the step's option large" : ""}`);
 }
 
+/** Returns a copy of an input, which later code cannot change. @param {unknown} input @param {string} what */
+function inputOf(input, what) {
+  const json = toJson(input, `the input of ${what}`);
+  if (json.length > CHARS_MAX.result) throw new RangeError(`the input of ${what} is too large: it may have 56 KiB of JSON`);
+  return JSON.parse(json);
+}
+
 /** @param {Replay} replay @returns {string} How the function has ended, as JSON text. */
 function endOf({ mistake, end, history }) {
   try {
     if (mistake) throw mistake;
     if (end && "error" in end) throw end.error;
+    if (end && "restart" in end) return JSON.stringify({ result: end.restart, is_restart: true });
     if (end) return `{"result":${resultOf(end.result)}}`;
     if (history.open.size) return "null";
     throw new Error("the workflow waits for a promise that is not a step, a sleep or a signal");
@@ -343,7 +377,8 @@ export async function answerWorkflowRequest(exports, body) {
   const workflows = new Map(/** @type {any[]} */ (entries).filter(([, value]) => value instanceof Workflow));
   if (workflows.has("default")) throw new TypeError("a workflow needs a name: write export const NAME = workflow(...)");
   if (!body) {
-    return JSON.stringify([...workflows].map(([name, { concurrency }]) => ({ name, methods: [], open: [], state_version: 1, concurrency })));
+    const shape = { methods: [], open: [], state_version: 1 };
+    return JSON.stringify([...workflows].map(([name, { concurrency, isPinned }]) => ({ name, ...shape, concurrency, is_pinned: isPinned })));
   }
   /** @type {RunRequest} */
   const request = JSON.parse(body);

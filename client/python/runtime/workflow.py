@@ -31,9 +31,9 @@ class Run:
         """Stores a signal for the run. It is kept until the code waits for it."""
         self._post("Signal", {"signal": signal, "value": value}, request_id, timeout_s)
 
-    def cancel(self, *, request_id: str | None = None, timeout_s: float | None = None) -> None:
-        """Ends the run. No further step starts, and nothing is undone."""
-        self._post("Cancel", {}, request_id, timeout_s)
+    def cancel(self, *, undo: bool = False, request_id: str | None = None, timeout_s: float | None = None) -> None:
+        """Ends the run. With `undo`, an error is thrown into its code, so that it can undo its steps."""
+        self._post("Cancel", {"undo": True} if undo else {}, request_id, timeout_s)
 
     def status(self, *, timeout_s: float | None = None) -> Any:
         """Returns the reply of `workflow.Status`."""

@@ -42,8 +42,14 @@ pub enum Verb {
     Status(Run),
     /// Wait until a run has ended, and print its result
     Result(Run),
-    /// End a run; no further step starts, and nothing is undone
-    Cancel(Run),
+    /// End a run and its child runs
+    Cancel {
+        #[command(flatten)]
+        run: Run,
+        /// Throw an error into the code, so that catch and finally can undo its steps
+        #[arg(long)]
+        undo: bool,
+    },
     /// Run the failed steps of a failed run again
     Retry {
         #[command(flatten)]
@@ -51,6 +57,28 @@ pub enum Verb {
         /// Retry even if a step may then take effect twice
         #[arg(long)]
         force: bool,
+        /// Move a pinned run to the version in use
+        #[arg(long)]
+        upgrade: bool,
+    },
+    /// Retry the failed runs of a workflow
+    RetryAll {
+        /// The workflow's name
+        name: String,
+        /// Only those that failed with this version of the workflow
+        #[arg(value_name = "VERSION")]
+        failed_with: Option<u32>,
+        /// Move pinned runs to the version in use
+        #[arg(long)]
+        upgrade: bool,
+    },
+    /// Put an earlier version of a workflow in use
+    Rollback {
+        /// The workflow's name
+        name: String,
+        /// The version [default: the one before the version in use]
+        #[arg(value_name = "VERSION")]
+        to: Option<u32>,
     },
     /// List the runs, newest first within each workflow
     List {
@@ -142,9 +170,26 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             drop(spinner);
             output::show(if format == Format::Table { Format::Json } else { format }, &result, table::show)
         }
-        Verb::Cancel(run) => output::show(format, &ask("Cancel", run.with(json!({}))).await?, |reply| run.state(reply)),
-        Verb::Retry { run, force } => {
-            output::show(format, &ask("Retry", run.with(json!({ "force": force }))).await?, |reply| run.state(reply))
+        Verb::Cancel { run, undo } => {
+            // An older node would ignore the field, and end the run without undoing anything.
+            if undo && ask("Status", run.with(json!({}))).await?["cancelling"].is_null() {
+                return Err(Failure::Run("--undo needs a newer release on the node".into()));
+            }
+            output::show(format, &ask("Cancel", run.with(json!({ "undo": undo }))).await?, |reply| {
+                run.state(reply) + if reply["status"] == "running" { " until it has undone its steps" } else { "" }
+            })
+        }
+        Verb::Retry { run, force, upgrade } => {
+            let reply = ask("Retry", run.with(json!({ "force": force, "upgrade": upgrade }))).await?;
+            output::show(format, &reply, |reply| run.state(reply))
+        }
+        Verb::RetryAll { name, failed_with, upgrade } => {
+            let request = json!({ "name": name, "version": failed_with, "upgrade": upgrade });
+            retry_all(&connect().await?, request, format).await
+        }
+        Verb::Rollback { name, to } => {
+            let reply = ask("Rollback", json!({ "name": name, "version": to })).await?;
+            output::show(format, &reply, |reply| format!("{name} now uses version {}", text(reply, "version")))
         }
         Verb::List { name, status, cursor } => {
             let page = ask("List", json!({ "name": name, "status": status, "cursor": cursor })).await?;
@@ -159,6 +204,21 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         Verb::Logs { name } => {
             output::show(format, &ask("Logs", json!({ "name": name })).await?, |reply| printable(&text(reply, "logs")))
         }
+    }
+}
+
+async fn retry_all(client: &client::Client, mut request: Value, format: Format) -> Result<(), Failure> {
+    let (mut runs, spinner) = (vec![], Spinner::start("retrying"));
+    while request["cursor"] != "" {
+        let page = client.call_json("workflow", "RetryAll", &request).await?;
+        runs.extend(items(&page["runs"]).cloned());
+        request["cursor"] = page["cursor"].as_str().unwrap_or_default().into();
+    }
+    drop(spinner);
+    output::show(format, &json!({ "runs": runs }), |all| brief_rows(&all["runs"], &["id", "status", "error"]))?;
+    match runs.iter().filter(|run| run["status"] == "failed").count() {
+        0 => Ok(()),
+        failed => Err(Failure::Run(format!("{failed} of {} runs were skipped or failed again", runs.len()))),
     }
 }
 
@@ -200,13 +260,22 @@ fn report(run: &Value) -> String {
     let json =
         |field: &str| if run[field].is_null() { String::new() } else { wire::exact::print(run[field].to_string()) };
     let signals = items(&run["signals"]).next().map(|_| words(&run["signals"])).unwrap_or_default();
+    let positive = |field: &str| if run[field] == 0 { String::new() } else { json(field) };
+    let lines = |lines: Vec<String>| lines.join("\n            ");
+    let children = items(&run["steps"]).filter(|step| step["kind"] == "child");
     let details = labelled([
+        ("parent", run["parent"].as_str().unwrap_or_default().into()),
+        ("children", lines(children.map(|step| text(step, "child")).collect())),
+        ("restarts", positive("restarts")),
+        ("version", if run["status"] == "failed" { positive("version") } else { String::new() }),
         ("input", json("input")),
         ("result", json("result")),
         ("error", text(run, "error")),
         ("signals", signals),
+        ("warnings", lines(items(&run["warnings"]).filter_map(Value::as_str).map(String::from).collect())),
     ]);
-    let head = printable(&format!("{} {} is {}{details}", text(run, "name"), text(run, "id"), text(run, "status")));
+    let status = if run["cancelling"] == true { "being cancelled".into() } else { text(run, "status") };
+    let head = printable(&format!("{} {} is {status}{details}", text(run, "name"), text(run, "id")));
     match items(&run["steps"]).next() {
         Some(_) => {
             format!("{head}\n\n{}", brief_rows(&run["steps"], &["name", "kind", "status", "attempts", "due", "error"]))

@@ -27,6 +27,12 @@ const firstLine = (error) => h("small", error.split("\n")[0]);
 /** @type {(label: string, text: string) => unknown} */
 const optionalJson = (label, text) => (text.trim() ? parseAs("json", label, text.trim()) : null);
 
+/** @param {string} run The name of a workflow, a slash and the id of a run. */
+const runLink = (run) => link(run, "workflows", run.slice(0, run.indexOf("/")), run.slice(run.indexOf("/") + 1));
+/** @param {string} hint */
+const versionField = (hint) => field("Version", input({ name: "version", type: "number", min: 1 }), hint);
+const upgradeField = () => field("Move pinned runs to the version in use", input({ name: "upgrade", type: "checkbox" }), "");
+
 /** @param {Context} context */
 export function workflows({ signal, path: [name, id] }) {
   if (id) return oneRun(signal, { name, id });
@@ -98,9 +104,23 @@ function oneWorkflow(signal, name) {
   const showSource = async () => tell(`The code of ${name}`, h("div.wide", codeBlock((await call("workflow/Describe", { name })).source)));
   const remove = () => askToDelete(`the workflow ${name}`, "Its code, log, schedule and topic are deleted. Its runs stay, and those that are unfinished fail.", () =>
     call("workflow/DeleteWorkflow", { name }).then(() => location.assign(href("workflows"))));
+  const rollBack = () => ask(`Roll back ${name}?`, "Roll back", [
+    h("p", "Runs continue with the code and settings of that version, unless they are pinned."),
+    versionField("Leave it empty for the one before the version in use."),
+  ], ({ version }) => call("workflow/Rollback", { name, version: Number(version) }));
+  const retryAll = () => ask(`Retry the failed runs of ${name}?`, "Retry", [
+    h("p", "A run stays failed if one of its steps could take effect twice."),
+    versionField("Retry only the runs that failed with this version. Leave it empty for all."),
+    upgradeField(),
+  ], async ({ version, upgrade }) => {
+    const request = { name, version: Number(version), upgrade: Boolean(upgrade), limit: 25, cursor: "" };
+    do {
+      request.cursor = (await call("workflow/RetryAll", request).finally(runs.refresh)).cursor;
+    } while (request.cursor);
+  });
   return [
-    itemHeading("workflows", "Workflows", name, button("Delete workflow", remove), button("Code", attempt(showSource))),
-    card("Runs", runs),
+    itemHeading("workflows", "Workflows", name, button("Delete workflow", remove), button("Roll back", rollBack), button("Code", attempt(showSource))),
+    card("Runs", runs, button("Retry failed runs", retryAll)),
     h("div.columns",
       card("Log", log),
       card("Start a run", actionForm("Start", start,
@@ -113,16 +133,18 @@ function oneWorkflow(signal, name) {
 
 /** @type {Column[]} */
 const RUN_COLUMNS = [
-  ["Status", (run) => statusBadge(run.status)],
-  ["Started", (run) => moment(run.created)],
+  ["Status", (run) => statusBadge(run.cancelling ? "cancelling" : run.status)],
+  ["Started", (run) => [moment(run.created), run.parent && h("div", "by ", runLink(run.parent))]],
   ["Updated", (run) => moment(run.updated)],
   ["Kept until", (run) => moment(run.expires)],
   ["Unused signals", (run) => cell(run.signals.join(", ") || undefined)],
+  ["Version", (run) => cell(run.version || undefined), "number"],
+  ["Restarts", (run) => count(run.restarts ?? 0), "number"],
 ];
 
 /** @type {Column[]} */
 const STEP_COLUMNS = [
-  ["Step", (step) => [h("div", cell(step.name)), step.kind !== "step" && h("small", step.kind)]],
+  ["Step", (step) => [h("div", cell(step.name)), step.kind !== "step" && h("small", step.child ? runLink(step.child) : step.kind)]],
   ["Status", (step) => [h("div", statusBadge(step.status)), step.error && firstLine(step.error)], "wrap"],
   ["Attempts", (step) => (step.kind === "step" ? count(step.attempts) : cell(undefined)), "number"],
   ["Result", (step) => cell(step.result ?? undefined)],
@@ -140,13 +162,19 @@ function oneRun(signal, address) {
   /** @type {(endpoint: string, more?: object) => Promise<unknown>} */
   const change = (endpoint, more) => callExact(`workflow/${endpoint}`, { ...address, ...more }).finally(view.refresh);
   const retry = () => ask(`Retry ${title}?`, "Retry", [
-    h("p", "The failed steps run again with the current code. Completed steps keep their results."),
+    h("p", "The failed steps run again. Completed steps keep their results."),
     field("Retry even if a step may then take effect twice", input({ name: "force", type: "checkbox" }), ""),
-  ], ({ force }) => change("Retry", { force: Boolean(force) }));
+    upgradeField(),
+  ], ({ force, upgrade }) => change("Retry", { force: Boolean(force), upgrade: Boolean(upgrade) }));
   const cancel = () => dialog({
     title: `Cancel ${title}?`, action: "Cancel run", danger: true,
     content: h("p", "No further step starts, and completed steps are not undone. The run cannot be resumed."),
     submit: () => change("Cancel"),
+  });
+  const undo = () => dialog({
+    title: `Cancel and undo ${title}?`, action: "Cancel and undo", danger: true,
+    content: h("p", "An error is thrown into the code, so that its catch and finally blocks can undo the completed steps."),
+    submit: () => change("Cancel", { undo: true }),
   });
   const sendSignal = () => ask(`Send a signal to ${title}`, "Send", [
     field("Signal", input({ name: "name", required: true }), ""),
@@ -159,8 +187,8 @@ function oneRun(signal, address) {
     const run = await findRun(address, signal);
     if (!run) return h("div.card", empty("This run does not exist, or it has expired."));
     /** @type {[string, () => unknown][]} */
-    const actions = run.status === "running" ? [["Send signal", sendSignal], ["Cancel run", cancel]] : [["Delete run", remove]];
-    if (run.status === "failed") actions.unshift(["Retry", retry]);
+    const actions = run.status === "running" ? [["Send signal", sendSignal], ["Cancel and undo", undo], ["Cancel run", cancel]] : [["Delete run", remove]];
+    if (run.status === "failed") actions.unshift(["Retry", retry], ["Send signal", sendSignal]);
     // The key keeps a focused button from turning into another when the status changes.
     const buttons = actions.map(([label, onclick]) => h("button", { type: "button", onclick, "data-key": label }, label));
     const summary = table({ label: "Status", rows: [run], columns: RUN_COLUMNS, key: undefined, none: "" });
@@ -168,6 +196,7 @@ function oneRun(signal, address) {
     return [
       card("Run", h("div.grid", summary), buttons),
       run.error && card("Error", codeBlock(run.error)),
+      run.warnings?.length > 0 && card("Warnings", codeBlock(run.warnings.join("\n"))),
       card("Steps", h("div.grid", steps)),
       h("div.columns.even",
         card("Input", codeBlock(json(run.input ?? null))),

@@ -62,12 +62,18 @@ fn detects_a_lost_runner_that_is_not_replaced() {
     assert_detected(Mutant::NeverWake);
 }
 
+fn checkouts() -> (Services, Vec<Workload>) {
+    let (services, mut workloads) = super::workflows();
+    workloads.truncate(1);
+    (services, workloads)
+}
+
 #[test]
 fn detects_a_step_whose_calls_get_new_ids() {
-    assert_detected_in(super::workflows(), Mutant::RenumberStep);
+    assert_detected_in(checkouts(), Mutant::RenumberStep);
 }
 
 #[test]
 fn detects_a_run_once_step_that_is_repeated() {
-    assert_detected_in(super::workflows(), Mutant::RepeatOnce);
+    assert_detected_in(checkouts(), Mutant::RepeatOnce);
 }

@@ -41,6 +41,7 @@ mod tables;
 mod tests;
 mod timers;
 mod transactions;
+mod trips;
 mod workflows;
 
 use crate::cluster::{Plan, Services};
@@ -104,7 +105,13 @@ pub(crate) fn actors() -> (Services, Vec<Workload>) {
 /// Returns the services and the workload of the world `workflows`.
 pub(crate) fn workflows() -> (Services, Vec<Workload>) {
     let services = || vec![services::actor::service(), services::wallet::service(), services::workflow::service()];
-    (Arc::new(services), vec![Workload::new("checkouts", workflows::run).within_ms(180_000)])
+    (
+        Arc::new(services),
+        vec![
+            Workload::new("checkouts", workflows::run).within_ms(180_000),
+            Workload::new("trips", trips::run).within_ms(180_000),
+        ],
+    )
 }
 
 /// Returns the services that the workloads need: some built-in ones and the probe.

@@ -30,7 +30,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     Ok(())
 }
 
-async fn deploy(client: &Client, version: u64) -> Result<(), String> {
+pub async fn deploy(client: &Client, version: impl ToString) -> Result<(), String> {
     loop {
         match client.call(DeployRequest::default().source(version.to_string())).await {
             Err(error) if error.is(&workflow::BUSY) => {}
@@ -74,7 +74,7 @@ async fn approve(client: &Client, id: &str) -> Result<(), String> {
     unless_finished("a signal", client.call(signal).await)
 }
 
-fn unless_finished<T>(what: &str, reply: sdk::Result<T>) -> Result<(), String> {
+pub fn unless_finished<T>(what: &str, reply: sdk::Result<T>) -> Result<(), String> {
     match reply {
         Err(error) if error.is(&workflow::RUN_FINISHED) => Ok(()),
         reply => must_succeed(what, reply).map(drop),
@@ -92,8 +92,6 @@ async fn finish(run: &Run, client: &Client, id: &str) -> Result<Option<StatusRes
         };
         if found.status == "failed" && !has("ship", &["failed", "unknown"]) {
             must_succeed("a retry", client.call(RetryRequest::default().name(NAME.into()).id(id.into())).await)?;
-            // The run may have failed before the first signal, which was then refused.
-            approve(client, id).await?;
         } else if found.status != "running" && !has("", &["running"]) {
             return Ok(Some(found));
         }

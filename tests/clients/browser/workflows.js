@@ -67,4 +67,18 @@ withPage(async (page, refusals) => {
   await confirm("Cancel run");
   await see("Cancelled");
   assert.equal((await (await post("Status", { name: "checkout", id: "second" })).json()).status, "cancelled");
+
+  await post("Deploy", { source: 'export const checkout = workflow(async () => { throw "a bad deploy"; })' });
+  await post("Start", { name: "checkout", id: "third", input: {} });
+  await follow("Runs and log");
+  await row(/third.*a bad deploy/);
+  await press("Roll back");
+  await confirm("Roll back");
+  await press("Retry failed runs");
+  await confirm("Retry");
+  await follow("third");
+  await row(/delivered.*Waiting/);
+  await press("Cancel and undo");
+  await confirm("Cancel and undo");
+  await row(/delivered.*the run was cancelled/);
 });

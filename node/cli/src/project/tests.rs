@@ -28,7 +28,7 @@ const NOT_SET_UP: [(&str, &str); 12] = [
          SignUp SignIn Refresh StartOidc FinishOidc SignInAsGuest SendSignInLink SignInWithLink LinkProvider \
          UnlinkProvider Outbox ExportPasswords",
     ),
-    ("workflow", "Start Signal Cancel Retry Delete"),
+    ("workflow", "Start Signal Cancel Retry RetryAll Rollback Delete"),
 ];
 /// In any other service, an endpoint whose name starts with one of these verbs counts as configuration, unless it is
 /// listed in `DATA`.

@@ -32,6 +32,8 @@ api_types! {
         /// The most steps of a workflow that run at once, or 0 for no limit. It needs format 6.
         #[schemars(transform = CONCURRENCY.on())]
         pub concurrency: u32,
+        /// Whether the runs of a workflow stay on this version. It needs format 6.
+        pub is_pinned: bool,
     }
 
     /// A message's position in a chain. A chain consists of all messages that result from one external message or
@@ -69,6 +71,8 @@ api_types! {
         pub request_id: String,
         /// The concurrency of the version in use.
         pub concurrency: u32,
+        /// Whether the runs of a workflow stay on this version. It needs format 6.
+        pub is_pinned: bool,
     }
 
     /// Reads a piece of a script.

@@ -90,6 +90,7 @@ endpoints! { actor since(Format::V5):
     internal since(Format::V6) Command ReviewSteps(ReviewStepsRequest) -> Done, key entity;
     internal since(Format::V6) Command WakeStep(WakeStepRequest) -> Done, key entity;
     internal since(Format::V6) body(2 << 20) Command StoreResult(StoreResultRequest) -> Done, key entity;
+    internal since(Format::V6) frees Command Pin(PinRequest) -> Done, key entity;
     internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
     internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
 }

@@ -1,6 +1,8 @@
 //! The runs of workflows, which are actors of a built-in class. Only the `workflow` service uses these requests.
 
-use super::{CLASS, CLASS_PATTERN, Class, DeployRequest, KEY, StoreRequest, TEXT, VALUE, VERSION, WORD};
+use super::{
+    CLASS, CLASS_PATTERN, Class, DeliverRequest, DeployRequest, KEY, StoreRequest, TEXT, VALUE, VERSION, WORD,
+};
 use super::{actor_id, class_id};
 use service_support_guest::gateway::Context;
 use wire::limits::Bound;
@@ -31,6 +33,7 @@ pub(crate) const PREFIX: &str = "workflow:";
 const ENTITY: Bound = Bound::bytes(0, 512);
 const STEP: Bound = Bound::bytes(0, 256);
 const STEPS: Bound = Bound::items(0, 1000).each(&STEP);
+const MESSAGES: Bound = Bound::items(0, 2048);
 const ATTEMPTS: Bound = Bound::items(0, PARALLEL_STEPS_MAX);
 
 /// Returns the entity of a workflow's class.
@@ -69,13 +72,19 @@ api_types! {
         pub updated: Rfc3339,
         /// When it will be deleted. It is null while it is running.
         pub expires: Option<Rfc3339>,
+        /// The version of the workflow with which it last ran, or 0 if that was not recorded.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// The run that started it as a child, as `NAME/ID`, if one did.
+        #[schemars(transform = ENTITY.on())]
+        pub parent: String,
     }
 
-    /// A step, a sleep or a wait for a signal.
+    /// A step, a sleep, a wait for a signal or a child run.
     pub struct Step {
         /// The name. A sleep without one is named after its duration, and a wait after its signal.
         pub name: String,
-        /// `step`, `sleep` or `signal`.
+        /// `step`, `sleep`, `signal` or `child`.
         pub kind: String,
         /// `pending`, `running`, `retrying`, `waiting`, `completed`, `timed_out`, `failed`, `unknown` or `cancelled`.
         pub status: String,
@@ -91,6 +100,8 @@ api_types! {
         pub finished: Option<Rfc3339>,
         /// When the next attempt begins, the sleep ends or the wait times out.
         pub due: Option<Rfc3339>,
+        /// The child run, as `NAME/ID`, once it has been started.
+        pub child: String,
     }
 
     /// A run with its steps.
@@ -119,6 +130,14 @@ api_types! {
         pub signals: Vec<String>,
         /// The failures that nothing has awaited, in the workflow or inside its steps.
         pub warnings: Vec<String>,
+        /// The version of the workflow with which it last ran, or 0 if that was not recorded.
+        pub version: i32,
+        /// The run that started it as a child, as `NAME/ID`, if one did.
+        pub parent: String,
+        /// How often it has restarted. `input` and `steps` are those since the last restart.
+        pub restarts: u32,
+        /// Whether it was cancelled with `undo`, and is still running.
+        pub cancelling: bool,
     }
 
     /// Checks the workflows that a script exports, without storing them.
@@ -178,7 +197,7 @@ api_types! {
         /// The run's id.
         #[schemars(transform = KEY.on())]
         pub id: String,
-        /// `start`, `signal`, `cancel`, `retry` or `delete`.
+        /// `start`, `signal`, `cancel`, `retry` or `delete`, and from format 6 on `undo` or `upgrade`.
         #[schemars(transform = WORD.on())]
         pub method: String,
         /// The name of the signal.
@@ -252,6 +271,9 @@ api_types! {
         pub steps: Vec<String>,
         /// Whether any step may have begun, because the run was deleted or has expired since.
         pub any_step: bool,
+        /// How often the run has restarted.
+        #[schemars(transform = VERSION.on())]
+        pub restarts: u32,
     }
 
     /// Asks whether a step may have begun in the time that a restore has undone.
@@ -262,6 +284,9 @@ api_types! {
         /// The step's name.
         #[schemars(transform = STEP.on())]
         pub step: String,
+        /// How often the run has restarted.
+        #[schemars(transform = VERSION.on())]
+        pub restarts: u32,
     }
 
     /// Whether a step may have begun before a restore.
@@ -285,6 +310,27 @@ api_types! {
         /// The attempts of steps to start.
         #[schemars(transform = ATTEMPTS.on())]
         pub attempts: Vec<RunStepRequest>,
+        /// The messages to its parent and its children.
+        #[schemars(transform = MESSAGES.on())]
+        pub messages: Vec<DeliverRequest>,
+        /// The message to its class, if it needs another version than before.
+        pub pin: Option<PinRequest>,
+    }
+
+    /// Records which version of a workflow a pinned run needs.
+    pub struct PinRequest {
+        /// The class's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+        /// The run's id.
+        #[schemars(transform = KEY.on())]
+        pub id: String,
+        /// The version that it has needed so far, or 0.
+        #[schemars(transform = VERSION.on())]
+        pub from: u32,
+        /// The version that it needs now, or 0.
+        #[schemars(transform = VERSION.on())]
+        pub to: u32,
     }
 
     /// Makes one attempt of a step.

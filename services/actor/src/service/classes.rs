@@ -1,17 +1,19 @@
 //! The rows of a class, and the commands and queries that use them.
 
 use super::rows::{fresh, keep_reply_briefly};
-use crate::api::runs::workflow_name;
+use crate::api::runs::{PinRequest, workflow_name};
 use crate::api::*;
 use sdk::blob::{self, Blob};
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::code::{Code, Piece, digest};
-use service_support_guest::deployments::{CONTENT, Deployed, Fields, LOG, open_settings, seal_settings};
+use service_support_guest::deployments::{CONTENT, Deployed, Fields, LOG, VERSIONS_KEPT, open_settings, seal_settings};
 use service_support_guest::logs::{self, LogLines};
 
 pub static CLASS: Row<ClassRecord> = Row::new("class").large();
 pub static VERSIONS: Table<u32, StoredVersion> = Table::new("versions").large();
+/// When each pinned run of a workflow began to need a version, by that version and its id. It needs format 6.
+pub static PINS: Table<(u32, String), Time> = Table::new("pins");
 
 /// The runtime of a class that workers run.
 pub const WORKER: &str = "worker";
@@ -79,6 +81,17 @@ impl Deployed for ClassRecord {
     fn delete_content(tx: &mut Tx, version: &StoredVersion, _: &[(i32, StoredVersion)]) {
         tx.delete_blob(&CONTENT, &SCRIPTS, &version.code);
     }
+
+    /// Also keeps the versions that pinned runs need. The newest version must be the one in use.
+    fn prune(&mut self, tx: &mut Tx) -> Result<()> {
+        for (number, version) in Self::versions(tx)?.into_iter().skip(VERSIONS_KEPT) {
+            if tx.scan(&PINS).only(&number.unsigned_abs()).first()?.is_none() {
+                tx.delete_at(&VERSIONS, &number.unsigned_abs())?;
+                Self::delete_content(tx, &version, &[]);
+            }
+        }
+        Ok(())
+    }
 }
 
 fn name(rows: &impl Read) -> &str {
@@ -114,6 +127,14 @@ pub fn switch(tx: &mut Tx, req: SwitchRequest) -> Result<RollbackResponse> {
     record.write_changed(tx).map(|()| RollbackResponse { version: req.version })
 }
 
+pub fn pin(tx: &mut Tx, req: PinRequest) -> Result<Done> {
+    tx.delete_at(&PINS, &(req.from, req.id.clone()))?;
+    if tx.get_at(&VERSIONS, &req.to)?.is_some() {
+        tx.put_at(&PINS, &(req.to, req.id), &tx.now())?;
+    }
+    Ok(Done {})
+}
+
 pub fn delete(tx: &mut Tx, _: DeleteClassRequest) -> Result<DeleteResponse> {
     tx.delete_all().map(|()| DeleteResponse {})
 }
@@ -142,6 +163,7 @@ pub fn read(view: &View, req: LoadRequest) -> Result<Loaded> {
     let (record, version) = ClassRecord::load(view, req.version)?;
     Ok(Loaded {
         class: record.shown,
+        is_pinned: version.shape.is_pinned,
         settings: open_settings(view, &version.settings)?,
         code: Code::of(&version.code),
         revision: record.revision,

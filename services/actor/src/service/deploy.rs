@@ -61,6 +61,9 @@ pub async fn prepare(cx: &Cx, req: &DeployRequest, kind: Kind) -> Result<Vec<Sto
     let shapes = if runtime == WORKER { declared(req)? } else { exported(cx, req, runtime, kind).await? };
     let mut changes = vec![];
     for (name, shape) in shapes {
+        if shape.is_pinned && !cx.is_active(sdk::Format::V6) {
+            return Err(wire::error::reasons::UPGRADE_PENDING.refuse("pinned needs format 6: upgrade every node first"));
+        }
         let class = kind.class(&name);
         let old = classes::find(cx, &class).await?;
         let settings = settings(cx, req, runtime, kind, old.as_ref())?;

@@ -46,6 +46,8 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
         state_version: u32,
         #[serde(default)]
         concurrency: u32,
+        #[serde(default)]
+        is_pinned: bool,
     }
     let read = || async { Ok(source.as_bytes().to_vec()) }.boxed();
     let guest = Guest { label: label(""), settings, digest: &digest(source.as_bytes()), code: &read };
@@ -55,8 +57,8 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
         Err(failure) => return Err(failure.into()),
     };
     let classes: Vec<Exported> = parse(&response).map_err(|why| BAD_CODE.because(why))?;
-    let shape = |Exported { name, methods, open, state_version, concurrency }| {
-        (name, Shape { methods, open, state_version, concurrency })
+    let shape = |Exported { name, methods, open, state_version, concurrency, is_pinned }| {
+        (name, Shape { methods, open, state_version, concurrency, is_pinned })
     };
     Ok(classes.into_iter().map(shape).collect())
 }

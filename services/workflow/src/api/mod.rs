@@ -27,6 +27,9 @@ endpoints! { workflow since(Format::V5):
     sensitive reads Handler Describe(DescribeRequest) -> DescribeResponse;
     reads Handler Logs(LogsRequest) -> LogsResponse;
     frees Handler DeleteWorkflow(DeleteWorkflowRequest) -> DeleteResponse;
+    extends(CancelRequest) since(Format::V6) frees Handler CancelV2(CancelV2Request) -> CancelResponse;
+    since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
+    since(Format::V6) Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
 
     internal Query ReadTriggers(ReadTriggersRequest) -> Triggers, key name;
     internal frees Command SetTriggers(SetTriggersRequest) -> Triggers, key name;
@@ -39,6 +42,8 @@ endpoints! { workflow since(Format::V5):
 
 /// No workflow with this name is deployed.
 pub const WORKFLOW_NOT_FOUND: Reason = Reason::not_found("workflow_not_found");
+/// The workflow has no such version, or none before the one in use.
+pub const VERSION_NOT_FOUND: Reason = Reason::not_found("version_not_found");
 /// The runtime is not `js` or `ts`.
 pub const BAD_RUNTIME: Reason = Reason::bad_request("bad_runtime");
 /// The schedule cannot be parsed.
@@ -66,6 +71,7 @@ const TEXT: Bound = Bound::bytes(0, 1024);
 const TOPIC: Bound = Bound::bytes(0, 250);
 const VALUE: Bound = Bound::bytes(0, VALUE_BYTES_MAX);
 const SOURCE: Bound = Bound::bytes(0, 2 << 20);
+const VERSION: Bound = Bound::range(0, i32::MAX as i64);
 const PAGE: Bound = Bound::range(0, 1000);
 const CURSOR: Bound = Bound::bytes(0, CURSOR_BYTES_MAX);
 
@@ -98,7 +104,8 @@ api_types! {
 
     /// Creates or updates the workflows that a script exports.
     ///
-    /// Settings that are left out stay as they are. Runs that have started continue with the new code.
+    /// Settings that are left out stay as they are. Runs that have started continue with the new code, unless they
+    /// are pinned to their version.
     pub struct DeployRequest {
         /// The script.
         #[schemars(transform = SOURCE.on())]
@@ -170,6 +177,8 @@ api_types! {
     }
 
     /// Sends a signal to a run. If no `waitFor` waits for it yet, the signal is stored until one does.
+    ///
+    /// A failed run stores it for its retry.
     pub struct SignalRequest {
         /// The name of the workflow.
         #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
@@ -242,6 +251,26 @@ api_types! {
         pub context: Context,
     }
 
+    /// Cancels a run and its child runs.
+    ///
+    /// An attempt that is in flight continues, and its result is recorded. Without `undo`, no further step starts, and
+    /// no `catch` or `finally` block runs.
+    pub struct CancelV2Request {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
+        pub name: String,
+        /// The run's id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The caller's scopes, request id and limits. The server fills this in.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+        /// Throw an error into the code, so that `catch` and `finally` can run steps. The run is `running` until they
+        /// have ended.
+        pub undo: bool,
+    }
+
     /// The result of `Cancel`.
     pub struct CancelResponse {
         /// The run's status.
@@ -263,12 +292,75 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// Move a pinned run to the version in use.
+        pub upgrade: bool,
     }
 
     /// The result of `Retry`.
     pub struct RetryResponse {
         /// The run's status. It is `failed` if the run has failed again at once.
         pub status: String,
+    }
+
+    /// Retries the failed runs of a workflow, a page at a time.
+    ///
+    /// It skips the runs whose `Retry` needs `force`, and child runs, which the retry of their parent continues.
+    /// Repeat the call with its `cursor` until that is empty.
+    pub struct RetryAllRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
+        pub name: String,
+        /// Retry only the runs that failed with this version of the workflow.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// Move pinned runs to the version in use.
+        pub upgrade: bool,
+        /// The most failed runs to look at. The default is 100.
+        #[schemars(transform = PAGE.on())]
+        pub limit: i64,
+        /// The cursor of the previous page. Leave it empty for the first page.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+    }
+
+    /// What `RetryAll` has done with a run.
+    pub struct RetriedRun {
+        /// The run's id.
+        pub id: String,
+        /// The run's status. It is `failed` if the run was skipped, or has failed again at once.
+        pub status: String,
+        /// Why the run was skipped, if it was.
+        pub error: String,
+    }
+
+    /// A page of retried runs.
+    pub struct RetryAllResponse {
+        /// The runs.
+        pub runs: Vec<RetriedRun>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
+    }
+
+    /// Puts an earlier version of a workflow in use, with its code and settings.
+    ///
+    /// The last five versions are kept. The schedule and the topic stay as they are.
+    pub struct RollbackRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
+        pub name: String,
+        /// The version, or 0 for the one before the version in use.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// The caller's scopes, request id and limits. The server fills this in.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// The result of `Rollback`.
+    pub struct RollbackResponse {
+        /// The version that is now in use.
+        pub version: i32,
     }
 
     /// Deletes a finished run before it expires.

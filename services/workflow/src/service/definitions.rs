@@ -1,12 +1,13 @@
 //! The handlers that deploy, show and delete workflows. A workflow is a class of actors together with its triggers.
 
-use super::runs::call_actor;
+use super::runs::{call_actor, fresh};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use service_actor::runs::{self, workflow_entity, workflow_name};
 use service_actor::{self as actor, Class};
 use service_support_common::inner::{self, as_own};
+use service_support_guest::deployments::is_retry;
 
 /// The scope that a caller needs to change a workflow that has a topic, because the workflow's runs receive the topic's
 /// events.
@@ -56,6 +57,27 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     Ok(DeployResponse { workflows })
 }
 
+pub async fn rollback(cx: Cx, RollbackRequest { name, version, context }: RollbackRequest) -> Result<RollbackResponse> {
+    let (cx, entity) = (&fresh(&cx), workflow_entity(&name));
+    let load = actor::LoadRequest::default().entity(entity.clone());
+    let current = call_actor(cx, &name, load.clone()).await?;
+    let in_use = current.class.version;
+    if is_retry(&current.request_id, &context) {
+        return Ok(RollbackResponse { version: in_use });
+    }
+    let described = call_actor(cx, &name, runs::DescribeWorkflowRequest::default().entity(entity.clone())).await?;
+    let kept: Vec<i32> = described.versions.iter().map(|one| one.version).collect();
+    let Some(&version) = kept.iter().find(|&&one| if version == 0 { one < in_use } else { one == version }) else {
+        let wanted = if version == 0 { format!("before {in_use}") } else { version.to_string() };
+        return Err(VERSION_NOT_FOUND.because(format!("the workflow {name} has no version {wanted}, only {kept:?}")));
+    };
+    let has_topic = !inner::call(cx, triggers_of(&entity)).await?.topic.is_empty();
+    let target = call_actor(cx, &name, load.version(version)).await?;
+    target.settings.authorize(cx, &context, has_topic.then_some(TOPIC_SCOPE).as_slice())?;
+    let switch = actor::SwitchRequest::default().entity(entity).version(version).revision(current.revision);
+    call_actor(cx, &name, switch.request_id(context.request_id)).await.map(|_| RollbackResponse { version })
+}
+
 pub async fn list(cx: Cx, req: WorkflowsRequest) -> Result<WorkflowsResponse> {
     let page = inner::call(&cx, runs::WorkflowsRequest::default().limit(req.limit).cursor(req.cursor)).await?;
     let reads: Vec<_> = page.classes.iter().map(|class| triggers_of(&class.name)).collect();
@@ -79,11 +101,6 @@ pub async fn delete(cx: Cx, DeleteWorkflowRequest { name }: DeleteWorkflowReques
     let (class, none) = (runs::DeleteWorkflowRequest::default().entity(workflow_entity(&name)), Some(String::new()));
     inner::call(&cx, SetTriggersRequest { name, schedule: none.clone(), topic: none, position: 0 }).await?;
     inner::call(&cx, class).await.map(|_| DeleteResponse {})
-}
-
-/// Returns a context with a random request id, for calls that may differ between the attempts of a handler (P12).
-fn fresh(cx: &Cx) -> Cx {
-    cx.under(&format!(" deploy {}", sdk::hex(&cx.node_context().random::<16>())))
 }
 
 fn triggers_of(class: &str) -> ReadTriggersRequest {

@@ -16,8 +16,8 @@ pub fn add(service: Service) -> Service {
     let workflow = workflow.digest(digest(REVIEW.as_bytes()));
     let start = |id| StartRequest::default().name(name()).id(id).input(input());
     let wait = Step::default().name("approval".into()).kind("signal".into()).status("waiting".into());
-    let status = StatusResponse::default().name(name()).id(first()).status(running()).input(input());
-    let failed = Run::default().name(name()).id(first()).status("failed".into()).error("rejected".into());
+    let status = StatusResponse::default().name(name()).id(first()).status(running()).input(input()).version(1);
+    let failed = Run::default().name(name()).id(first()).status("failed".into()).error("rejected".into()).version(1);
     service
         .example(
             "Deploy a workflow that may call no service",
@@ -50,11 +50,21 @@ pub fn add(service: Service) -> Service {
             RetryRequest::default().name(name()).id(first()),
             RetryResponse { status: "failed".into() },
         )
+        .example(
+            "Retry the runs that failed with version 1",
+            RetryAllRequest::default().name(name()).version(1),
+            RetryAllResponse::default().runs(vec![RetriedRun::default().id(first()).status("failed".into())]),
+        )
         .example("Delete a finished run", DeleteRequest::default().name(name()).id(first()), DeleteResponse {})
         .example("Start another run", start(second()), StartResponse { id: second(), started: true, status: running() })
         .example(
             "Cancel it",
             CancelRequest::default().name(name()).id(second()),
+            CancelResponse { status: "cancelled".into() },
+        )
+        .example(
+            "Cancel a run, and let its code undo its steps",
+            CancelV2Request::default().name(name()).id(second()).undo(true),
             CancelResponse { status: "cancelled".into() },
         )
         .example(
@@ -66,6 +76,11 @@ pub fn add(service: Service) -> Service {
             "Show a workflow",
             DescribeRequest { name: name() },
             DescribeResponse::default().workflow(workflow).source(REVIEW.into()),
+        )
+        .example(
+            "Go back to version 1",
+            RollbackRequest::default().name(name()).version(1),
+            RollbackResponse { version: 1 },
         )
         .example("Delete a workflow", DeleteWorkflowRequest { name: name() }, DeleteResponse {})
 }

@@ -1,14 +1,18 @@
 //! The handlers for runs. Each passes its request on to the run's actor.
 
 use crate::api::*;
+use sdk::Format;
 use sdk::prelude::*;
-use service_actor::runs::{CallRunRequest, RunReply, RunsRequest, ShowRunRequest, run_entity};
+use service_actor::LoadRequest;
+use service_actor::runs::{CallRunRequest, RunReply, RunsRequest, ShowRunRequest, run_entity, workflow_entity};
 use service_support_common::inner;
 use service_support_guest::code::digest;
 use service_support_guest::directory::normal;
 use service_support_guest::gateway::Context;
 
 const STATUSES: [&str; 4] = ["running", "completed", "failed", "cancelled"];
+/// How many runs `RetryAll` replays at a time.
+const RETRIES_AT_ONCE: usize = 8;
 
 fn message(name: String, id: String, method: &str, context: Context) -> CallRunRequest {
     CallRunRequest::default().name(name).id(id).method(method.into()).context(context)
@@ -38,9 +42,49 @@ pub async fn cancel(cx: Cx, req: CancelRequest) -> Result<CancelResponse> {
     Ok(CancelResponse { status: inner::call(&cx, message(req.name, req.id, "cancel", req.context)).await?.status })
 }
 
+pub async fn cancel_v2(cx: Cx, req: CancelV2Request) -> Result<CancelResponse> {
+    let message = message(req.name, req.id, if req.undo { "undo" } else { "cancel" }, req.context);
+    Ok(CancelResponse { status: inner::call(&cx, message).await?.status })
+}
+
+/// Before format 6 no run is pinned, and older nodes do not know the method `upgrade`.
+fn retry_method(cx: &Cx, upgrade: bool) -> &'static str {
+    if upgrade && cx.is_active(Format::V6) { "upgrade" } else { "retry" }
+}
+
 pub async fn retry(cx: Cx, req: RetryRequest) -> Result<RetryResponse> {
-    let message = message(req.name, req.id, "retry", req.context).force(req.force);
+    let message = message(req.name, req.id, retry_method(&cx, req.upgrade), req.context).force(req.force);
     Ok(RetryResponse { status: inner::call(&cx, message).await?.status })
+}
+
+pub async fn retry_all(cx: Cx, req: RetryAllRequest) -> Result<RetryAllResponse> {
+    // A repeated call finds other runs. It needs no stored replies, because it never forces a retry.
+    let (cx, method) = (&fresh(&cx), retry_method(&cx, req.upgrade));
+    call_actor(cx, &req.name, LoadRequest::default().entity(workflow_entity(&req.name))).await?;
+    let failed = RunsRequest::default().prefix(req.name + "/").status("failed".into());
+    let page = inner::call(cx, failed.limit(req.limit).cursor(req.cursor)).await?;
+    let chosen = page.runs.into_iter().filter(|run| req.version == 0 || run.version == req.version);
+    let (mut messages, mut runs) = (vec![], vec![]);
+    for run in chosen {
+        if run.parent.is_empty() {
+            messages.push(message(run.name, run.id, method, Context::default()));
+        } else {
+            let error = format!("its parent {} may have reacted to the failure, so retry the parent", run.parent);
+            runs.push(RetriedRun { id: run.id, status: run.status, error });
+        }
+    }
+    for batch in messages.chunks(RETRIES_AT_ONCE) {
+        for (message, reply) in batch.iter().zip(cx.call_all(batch).await) {
+            let run = RetriedRun::default().id(message.id.clone());
+            match reply {
+                Ok(reply) => runs.push(run.status(reply.status)),
+                Err(error) if error.is(&UNSAFE_RETRY) => runs.push(run.status("failed".into()).error(error.detail)),
+                Err(error) if error.is(&RUN_NOT_FAILED) || error.is(&RUN_NOT_FOUND) => {}
+                Err(error) => return Err(inner::as_own(error)),
+            }
+        }
+    }
+    Ok(RetryAllResponse { runs, cursor: page.cursor })
 }
 
 pub async fn delete(cx: Cx, req: DeleteRequest) -> Result<DeleteResponse> {
@@ -71,4 +115,9 @@ pub async fn call_actor<R: sdk::Request>(cx: &Cx, name: &str, request: R) -> Res
         true => WORKFLOW_NOT_FOUND.because(format!("the workflow {name} is not deployed")),
         false => error,
     })
+}
+
+/// Returns a context with a random request id, for calls that may differ between the attempts of a handler (P12).
+pub fn fresh(cx: &Cx) -> Cx {
+    cx.under(&format!(" attempt {}", sdk::hex(&cx.node_context().random::<16>())))
 }

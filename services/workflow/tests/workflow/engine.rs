@@ -3,7 +3,7 @@
 //! A script is a JSON list of stages, and a stage is a list of steps that run in parallel. The steps have the form in
 //! which the JavaScript side of workflows (the prelude) reports them. A step makes its `calls` to the gateway, and
 //! returns its `result` or its name. The workflow returns the results of all steps, and throws the first error of a
-//! step that is not `caught`.
+//! step that is not `caught`. A step with `restart` restarts the run, and an input with `stages` replaces the script.
 
 use futures::future::BoxFuture;
 use sdk::{Error, Result};
@@ -70,10 +70,13 @@ impl World {
                 vec!["flow"]
             };
             let concurrency = self.lock().concurrency;
-            return names
-                .iter()
-                .map(|name| json!({"name": name, "methods": [], "open": [], "state_version": 1, "concurrency": concurrency}))
-                .collect();
+            let shape = |name: &&str| {
+                json!({
+                    "name": name, "methods": [], "open": [], "state_version": 1,
+                    "concurrency": concurrency, "is_pinned": code.contains("is_pinned"),
+                })
+            };
+            return names.iter().map(shape).collect();
         }
         let history = request["history"].as_array().unwrap().iter();
         let history: BTreeMap<_, _> = history.map(|done| (done["name"].as_str(), done)).collect();
@@ -82,9 +85,13 @@ impl World {
             return if history.is_empty() { wait } else { json!({"end": {"error": "rejected"}}) };
         }
         let (mut results, mut after, mut thrown) = (vec![], 0, Value::Null);
-        for stage in serde_json::from_str::<Vec<Vec<Value>>>(code).unwrap() {
+        let code = request["input"].get("stages").map_or(code.to_string(), Value::to_string);
+        for stage in serde_json::from_str::<Vec<Vec<Value>>>(&code).unwrap() {
             let (mut open, mut seen) = (vec![], after);
             for mut step in stage {
+                if let Some(input) = step.get("restart") {
+                    return json!({"open": open, "end": {"result": input, "is_restart": true}, "is_missed": true});
+                }
                 if step["name"] == request["step"]["name"] {
                     return self.step(&step, host).await;
                 }

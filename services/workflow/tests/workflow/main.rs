@@ -1,12 +1,15 @@
 //! Tests in the sandbox, with the real `actor` and `event` services. The JavaScript side of workflows (the prelude) is
 //! tested on real nodes.
 
+mod cancel;
 mod checkpoints;
+mod children;
 mod engine;
 mod runs;
 mod slow;
 mod steps;
 mod triggers;
+mod versions;
 
 use engine::World;
 use sdk::{Error, Format, Json, Reason, Result, Sandbox};

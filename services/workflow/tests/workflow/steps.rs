@@ -18,6 +18,21 @@ fn a_step_is_retried_with_back_off_and_only_its_refused_call_gets_a_new_id() {
 }
 
 #[test]
+fn a_back_off_doubles_up_to_an_hour_or_its_first_value_while_calls_are_recognised() {
+    for (first, expected) in [(20, [20, 40, 60]), (1440, [1440; 3]), (5000, [5000, 4240, 60])] {
+        let policy = json!({"retries": 3, "backoff_seconds": first * 60});
+        let test = Test::started(json!([[with(step("pay", &["Debit"]), "policy", policy)]]));
+        test.fail("Debit", refusal(), 3);
+        for minutes in expected {
+            let run = test.run();
+            assert_eq!(run.updated.until(run.steps[0].due.unwrap()), SECOND * 60 * minutes);
+            test.advance(SECOND * 60 * minutes);
+        }
+        assert_eq!(test.shown(), "completed, pay completed 4");
+    }
+}
+
+#[test]
 fn a_call_whose_reply_is_lost_takes_effect_once() {
     let test = Test::started(json!([[step("pay", &["Debit"])]]));
     test.fail("Debit", lost_reply(), 1);

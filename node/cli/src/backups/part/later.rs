@@ -37,6 +37,7 @@ struct Run {
     steps: BTreeSet<String>,
     /// Whether an earlier restore has found that any step may have begun.
     any_step: bool,
+    restarts: u64,
 }
 
 impl Present {
@@ -58,8 +59,9 @@ impl Present {
         let marks = entities.into_iter().filter_map(|entity| {
             let (then, now) = (earlier.get(entity).unwrap_or(&absent), self.runs.get(entity).unwrap_or(&absent));
             let any_step = now.any_step || then.is_running && then.seed != now.seed;
-            let is_marked = (any_step || !now.steps.is_empty()) && (then.is_running || then != now);
-            is_marked.then(|| json!({ "entity": entity, "steps": now.steps, "any_step": any_step }))
+            let is_marked = (any_step || now.restarts > 0 || !now.steps.is_empty()) && (then.is_running || then != now);
+            let mark = json!({ "entity": entity, "steps": now.steps, "any_step": any_step, "restarts": now.restarts });
+            is_marked.then_some(mark)
         });
         concurrently(marks.map(|mark| lock.step("actor.MarkRestored", mark))).await?;
         Ok(())
@@ -112,10 +114,12 @@ async fn read_runs(client: &Client, account: &str) -> Result<BTreeMap<String, Ru
         }
         let (value, run) = (value_of(&row), runs.entry(row.entity).or_default());
         let attempts = value["attempts"].as_u64().unwrap_or_default();
+        run.restarts = run.restarts.max(value["restarts"].as_u64().unwrap_or_default());
         match row.table.as_str() {
             "state" => {
-                (run.seed, run.is_running, run.attempts) =
-                    (text(&value["seed"]).into(), value["status"] == "running", attempts)
+                // A restart changes only what follows the tilde.
+                let seed = text(&value["seed"]).split('~').next().unwrap_or_default();
+                (run.seed, run.is_running, run.attempts) = (seed.into(), value["status"] == "running", attempts)
             }
             "rows" if value["policy"]["once"] == true && attempts > 0 => {
                 _ = run.steps.insert(text(&value["name"]).into())

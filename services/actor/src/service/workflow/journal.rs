@@ -1,9 +1,12 @@
 //! The journal of a workflow run, which records what the run has done so far. It is stored as JSON in the actor's state
 //! and rows, so no serde name may change.
 
+use super::cancel::Undo;
+use super::children::{self, Child, Parent};
 use super::name_and_id;
-use crate::api::Entry;
+use super::versions::Pin;
 use crate::api::runs::*;
+use crate::api::{DeliverRequest, Entry};
 use sdk::prelude::*;
 use sdk::runtime::JOB_CALLS_KEPT;
 use serde::de::DeserializeOwned;
@@ -19,7 +22,7 @@ const RESULTS_BYTES_MAX: usize = 4 << 20;
 const ERROR_BYTES_MAX: usize = 1000;
 /// For this long after a step's first attempt, the replies to its calls are certain to be stored, so the calls are safe
 /// to repeat.
-const REPEATABLE_FOR: Duration = JOB_CALLS_KEPT.saturating_sub(Duration::from_secs(12 * 3600));
+pub const REPEATABLE_FOR: Duration = JOB_CALLS_KEPT.saturating_sub(Duration::from_secs(12 * 3600));
 /// How long a finished run is kept, unless its workflow says otherwise.
 pub const KEPT_BY_DEFAULT: Duration = Duration::from_secs(30 * 86_400);
 
@@ -40,6 +43,8 @@ pub enum Kind {
     Step,
     Sleep,
     Signal,
+    /// A child run. It is written from format 6 on.
+    Child,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -51,7 +56,7 @@ pub enum StepStatus {
     Running,
     /// The step becomes pending again when it is due.
     Retrying,
-    /// A sleep or a wait has not ended.
+    /// A sleep, a wait or a child run has not ended.
     Waiting,
     Completed,
     TimedOut,
@@ -97,6 +102,20 @@ pub struct State {
     /// The failures in the function that nothing has awaited.
     #[serde(skip_serializing_if = "is_default")]
     pub warnings: Vec<String>,
+    /// The version of the workflow in the last replay. This and the following fields are written from format 6 on.
+    #[serde(skip_serializing_if = "is_default")]
+    pub version: i32,
+    #[serde(skip_serializing_if = "is_default")]
+    pub pin: Option<Pin>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub parent: Parent,
+    #[serde(skip_serializing_if = "is_default")]
+    pub undo: Undo,
+    /// How often the run has restarted, and when it last did.
+    #[serde(skip_serializing_if = "is_default")]
+    pub restarts: u32,
+    #[serde(skip_serializing_if = "is_default")]
+    pub restarted: Option<Time>,
 }
 
 /// A step, a sleep or a wait. Each is one row.
@@ -147,6 +166,11 @@ pub struct StoredStep {
     pub details: Details,
     #[serde(skip)]
     pub memo: Memo,
+    /// Whether the code has set `cancellable: false`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub is_protected: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub child: Child,
 }
 
 /// What the last attempt of a step has reported beside its outcome. It is written from format 6 on.
@@ -211,6 +235,8 @@ pub struct Journal {
     pub state: State,
     /// The steps by the keys of their rows.
     pub steps: BTreeMap<String, StoredStep>,
+    /// The messages to other runs that the current turn will commit.
+    pub outbox: Vec<DeliverRequest>,
 }
 
 pub fn decode<T: DeserializeOwned>(json: Json) -> Result<T> {
@@ -291,7 +317,7 @@ impl Journal {
     pub fn decode(StoredRun { state, rows }: StoredRun) -> Result<Option<Journal>> {
         let Some(state) = decode(state)? else { return Ok(None) };
         let step = |row| decode(row).map(|step: StoredStep| (key(step.kind, &step.name), step));
-        Ok(Some(Journal { state, steps: rows.into_iter().map(step).collect::<Result<_>>()? }))
+        Ok(Some(Journal { state, steps: rows.into_iter().map(step).collect::<Result<_>>()?, outbox: vec![] }))
     }
 
     /// Makes `old` equal to this journal, and returns the writes that do the same to its stored rows.
@@ -355,6 +381,7 @@ impl Journal {
         let kept = state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
         (state.status, state.expires) = (status, Some(state.updated.plus(kept)));
         state.checkpoint.clear();
+        self.tell_parent();
     }
 
     /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
@@ -365,17 +392,22 @@ impl Journal {
     pub fn summary(&self, entity: &str) -> Run {
         let ((name, id), State { status, error, created, updated, expires, .. }) = (name_and_id(entity), &self.state);
         let run = Run::default().name(name.into()).id(id.into()).status(word(status)).error(error.clone());
+        let run = run.version(self.state.version).parent(children::shown(&self.state.parent.entity));
         run.created(*created).updated(*updated).expires(*expires)
     }
 
     pub fn show(self, entity: &str) -> StatusResponse {
-        let (Run { name, id, status, error, created, updated, expires }, is_running) =
+        let (Run { name, id, status, error, created, updated, expires, version, parent }, is_running) =
             (self.summary(entity), self.is_running());
         let warnings = self.warnings();
         let mut steps: Vec<StoredStep> = self.steps.into_values().collect();
         steps.sort_by_key(|step| step.position);
         let shown = |step: StoredStep| {
-            let is_abandoned = !is_running && step.order == 0 && step.status != StepStatus::Running;
+            let is_active = step.status == StepStatus::Running || step.is_running_child();
+            let is_cancelled =
+                step.is_cancelled(&self.state) || step.error.as_ref().is_some_and(StepError::is_of_cancelled_child);
+            let is_abandoned =
+                !is_running && step.order == 0 && !is_active || is_cancelled && step.status == StepStatus::Failed;
             Step {
                 name: step.name,
                 kind: word(step.kind),
@@ -386,10 +418,29 @@ impl Journal {
                 started: step.started,
                 finished: step.finished,
                 due: step.due.filter(|_| is_running),
+                child: children::shown(&step.child.entity),
             }
         };
-        let State { input, result, signals, .. } = self.state;
-        let (steps, signals) = (steps.into_iter().map(shown).collect(), signals.into_iter().map(|one| one.0).collect());
-        StatusResponse { name, id, status, input, result, error, created, updated, expires, steps, signals, warnings }
+        let steps = steps.into_iter().map(shown).collect();
+        let State { input, result, signals, undo, restarts, .. } = self.state;
+        let (signals, cancelling) = (signals.into_iter().map(|one| one.0).collect(), is_running && undo != Undo::None);
+        StatusResponse {
+            name,
+            id,
+            status,
+            input,
+            result,
+            error,
+            created,
+            updated,
+            expires,
+            steps,
+            signals,
+            warnings,
+            version,
+            parent,
+            restarts,
+            cancelling,
+        }
     }
 }

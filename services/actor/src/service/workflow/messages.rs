@@ -19,6 +19,7 @@ pub const REPORT: &str = "report";
 const SIGNALS_MAX: usize = 1000;
 const SIGNALS_BYTES_MAX: usize = 128 << 10;
 pub const RETRIES_MAX: u32 = 20;
+/// A back-off doubles up to this value or its first one, whichever is greater.
 const BACKOFF_SECONDS_MAX: f64 = 3600.0;
 /// A step fails after this many attempts whose replay did not reach it. One such miss is normal after a deploy.
 const MISSES_MAX: u32 = 10;
@@ -60,6 +61,8 @@ pub struct TurnContext<'a> {
     pub entity: &'a str,
     /// The revision of the class, which is empty if it is not deployed.
     pub code: &'a str,
+    /// The version in use.
+    pub version: i32,
     pub now: Time,
 }
 
@@ -81,13 +84,13 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     match method {
         START => return Ok(false),
         "signal" => journal.add_signal(args.signal, args.value)?,
-        "cancel" if journal.state.status == Status::Cancelled => return Ok(false),
-        "cancel" => {
+        "cancel" | "undo" if journal.state.status == Status::Cancelled => return Ok(false),
+        "cancel" | "undo" => {
             journal.check_running()?;
             journal.state.updated = now;
-            journal.end(Status::Cancelled);
+            if method == "undo" { journal.request_undo() } else { journal.cancel() }
         }
-        "retry" => journal.retry(args.force, context.code, now)?,
+        "retry" | "upgrade" => journal.retry(args.force, method == "upgrade", context)?,
         "delete" if journal.is_running() || journal.in_flight() > 0 => {
             return Err(RUN_NOT_FINISHED.because("the run or one of its steps is still running"));
         }
@@ -106,6 +109,16 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     Ok(false)
 }
 
+/// Returns how long a step that has just failed waits for its next attempt.
+fn backoff(step: &StoredStep, now: Time) -> Duration {
+    // A step is not repeated once its request ids may have expired, so a long wait leaves an hour for each retry.
+    let retries_left = f64::from(step.policy.retries.min(RETRIES_MAX) + 1 - step.failures);
+    let time_left = now.until(step.started.unwrap_or(now).plus(REPEATABLE_FOR)).as_secs_f64();
+    let first = step.policy.backoff_seconds;
+    let longest = first.min(time_left - retries_left * BACKOFF_SECONDS_MAX).max(BACKOFF_SECONDS_MAX);
+    Duration::try_from_secs_f64((first * f64::from(1 << (step.failures - 1))).min(longest)).unwrap_or_default()
+}
+
 impl Journal {
     fn check_running(&self) -> Result<()> {
         let finished = || RUN_FINISHED.because(format!("the run has the status {}", word(self.state.status)));
@@ -113,13 +126,17 @@ impl Journal {
     }
 
     pub fn add_signal(&mut self, name: String, value: Json) -> Result<()> {
-        self.check_running()?;
+        if self.state.status != Status::Failed {
+            self.check_running()?;
+        }
         // A wait returns null when it times out, so a signal without a value is delivered as `true`.
         let signal = (name, if value.0.is_null() { Json(json!(true)) } else { value });
         let signals = &self.state.signals;
         let is_full = signals.len() >= SIGNALS_MAX || bytes(&Json(json!([signals, signal]))) > SIGNALS_BYTES_MAX;
         // A signal that the run is waiting for is accepted even if unused signals have reached the limit.
         let is_awaited = self.next_wait(&signal.0).is_some() && signals.iter().all(|(name, _)| *name != signal.0);
+        // A failed run only stores it, because the code of its retry may wait elsewhere.
+        let is_awaited = is_awaited && self.is_running();
         if is_full && !is_awaited {
             let kib = SIGNALS_BYTES_MAX >> 10;
             return Err(TOO_MANY_SIGNALS.because(format!("too many unused signals (max {SIGNALS_MAX} or {kib} KiB)")));
@@ -172,7 +189,7 @@ impl Journal {
         due.sort_by_key(|step| (step.due, step.position));
         for step in due {
             match step.kind {
-                Kind::Step => (step.status, step.due) = (StepStatus::Pending, None),
+                Kind::Step | Kind::Child => (step.status, step.due) = (StepStatus::Pending, None),
                 Kind::Sleep => step.finish(&mut self.state, StepStatus::Completed),
                 Kind::Signal => step.finish(&mut self.state, StepStatus::TimedOut),
             }
@@ -212,32 +229,46 @@ impl Journal {
         let is_refusal = (400..429).contains(&error.code);
         error.is_unknown |= !is_refusal && step.error.as_ref().is_some_and(|earlier| earlier.is_unknown);
         step.failures += 1;
+        if is_running && state.holds_back(step) {
+            (step.status, step.error) = (StepStatus::Pending, Some(error));
+            return;
+        }
         if !is_running || error.is_final || step.policy.once || step.failures > step.policy.retries.min(RETRIES_MAX) {
             return step.fail(state, error);
         }
-        let seconds = (step.policy.backoff_seconds * f64::from(1 << (step.failures - 1))).min(BACKOFF_SECONDS_MAX);
-        step.due = Some(state.updated.plus(Duration::try_from_secs_f64(seconds).unwrap_or_default()));
+        step.due = Some(state.updated.plus(backoff(step, state.updated)));
         (step.status, step.error) = (StepStatus::Retrying, Some(error));
     }
 
-    /// Continues a failed run. The failed steps that ended the run are run again.
-    fn retry(&mut self, force: bool, code: &str, now: Time) -> Result<()> {
+    /// Continues a failed run. The failed steps that ended the run are run again, and such children are retried.
+    pub fn retry(&mut self, force: bool, upgrade: bool, context: &TurnContext) -> Result<()> {
         if self.state.status != Status::Failed {
             return Err(RUN_NOT_FAILED.because(format!("the run has the status {}", word(self.state.status))));
         }
+        // A run does not stay on a version that has been rolled back.
+        let pin = self.state.pin.filter(|pin| !upgrade && pin.version <= context.version);
+        let is_unchanged =
+            context.code == self.state.code && self.state.pin.is_none_or(|old| old.version == context.version);
+        let (is_same_code, now) = (pin.is_some() || is_unchanged, context.now.max(self.state.updated));
+        let can_repeat = |step: &StoredStep| {
+            matches!(step.kind, Kind::Step | Kind::Child) && step.has_failed() && !step.is_cancelled(&self.state)
+        };
         let mut repeated = vec![];
-        for (key, step) in self.steps.iter().filter(|(_, step)| step.kind == Kind::Step && step.has_failed()) {
+        for (key, step) in self.steps.iter().filter(|(_, step)| can_repeat(step)) {
             let (is_cause, is_handled) = (step.name == self.state.failed_step, self.has_reacted_to(step));
             let risks = [
                 (is_handled, "later steps have reacted to its failure"),
                 (step.policy.once, "it may run only once"),
-                (step.is_too_old(now), "its calls are too old to be recognised, and would take effect again"),
+                (
+                    step.kind == Kind::Step && step.is_too_old(now),
+                    "its calls are too old to be recognised, and would take effect again",
+                ),
             ];
             match risks.into_iter().find(|(applies, _)| *applies) {
                 None => repeated.push(key.clone()),
                 Some(_) if force && (is_cause || !is_handled) => repeated.push(key.clone()),
                 // New code may deal with the failure, but the same code would only fail again.
-                Some((_, risk)) if is_cause && code == self.state.code => {
+                Some((_, risk)) if is_cause && is_same_code => {
                     return Err(UNSAFE_RETRY.because(format!("the step {:?} is not repeated: {risk}", step.name)));
                 }
                 Some(_) => {}
@@ -246,10 +277,10 @@ impl Journal {
         for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
             step.started = step.started.filter(|_| !step.is_too_old(now));
             (step.status, step.order, step.finished) = (StepStatus::Pending, 0, None);
-            (step.failures, step.misses) = (0, 0);
+            (step.failures, step.misses, step.child.force) = (0, 0, force && step.kind == Kind::Child);
         }
         let state = &mut self.state;
-        (state.status, state.expires, state.crashes) = (Status::Running, None, 0);
+        (state.status, state.expires, state.crashes, state.pin) = (Status::Running, None, 0, pin);
         (state.error, state.failed_step) = Default::default();
         Ok(())
     }

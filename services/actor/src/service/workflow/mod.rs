@@ -11,7 +11,10 @@
 //! The class is Rust and not part of the script, so a script that crashes can fail its run but cannot lose a message.
 
 mod cache;
+mod cancel;
+mod children;
 pub(super) mod concurrency;
+mod ending;
 pub mod journal;
 pub mod messages;
 mod replay;
@@ -19,6 +22,7 @@ pub mod restored;
 pub(super) mod results;
 pub mod step;
 pub mod turn;
+mod versions;
 mod warnings;
 
 use super::rows::{Queued, ROWS, Record, STATE, split};
@@ -58,15 +62,23 @@ pub fn list() -> Listing<RunsRequest, Run> {
 
 /// Does the part of a run's commit that needs its messages and its old rows.
 pub(super) fn before_commit(tx: &mut Tx, messages: &[Queued], outcomes: &[Outcome]) -> Result<()> {
-    if tx.is_active(sdk::Format::V6) && messages.iter().any(|queued| queued.message.method == "cancel") {
+    let cancels = ["cancel", "undo", children::CANCEL, children::UNDO];
+    if tx.is_active(sdk::Format::V6) && messages.iter().any(|queued| cancels.contains(&queued.message.method.as_str()))
+    {
         concurrency::wake_all(tx)?;
     }
     results::delete_unused(tx, messages, outcomes)
 }
 
-/// Stores what only workflow runs commit: the run's summary and the jobs for new step attempts. The caller must save
-/// the record.
+/// Stores what only workflow runs commit: the run's summary, its messages and the jobs for new step attempts. The
+/// caller must save the record.
 pub fn commit(tx: &mut Tx, record: &mut Record, changes: RunChanges) -> Result<()> {
+    for message in changes.messages {
+        tx.send(message)?.or_parked();
+    }
+    if let Some(pin) = changes.pin {
+        tx.send(pin)?.or_parked();
+    }
     let Some(summary) = changes.summary else {
         // The turn has deleted the run's rows and timer. A record without a state is deleted once its inbox is empty.
         record.state_version = 0;

@@ -3,6 +3,8 @@
 //!
 //! The user's script can tamper with the prelude's reply, so every limit is checked here too.
 
+use super::children::{self, WantedChild};
+use super::ending::End;
 use super::journal::*;
 use super::name_and_id;
 use crate::api::runs::*;
@@ -52,16 +54,9 @@ pub struct Wanted {
     is_added: bool,
     is_lost: bool,
     checkpoint: String,
-}
-
-/// How the function has ended.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub struct End {
-    result: Json,
-    error: Option<String>,
-    /// The step whose error the function has thrown.
-    step: String,
+    is_protected: bool,
+    /// It is left out if there are too many children for one turn.
+    child: Option<WantedChild>,
 }
 
 impl Replayed {
@@ -69,8 +64,19 @@ impl Replayed {
     pub fn limit_to_format_5(&mut self) {
         (self.draws, self.checkpoint) = Default::default();
         for wanted in &mut self.open {
-            (wanted.is_added, wanted.is_lost, wanted.checkpoint) = Default::default();
+            (wanted.is_added, wanted.is_lost, wanted.is_protected, wanted.checkpoint) = Default::default();
         }
+        if self.wants_children() || self.restarts() {
+            *self = Replayed::failed("flow.child and flow.restart need format 6: upgrade every node, then retry");
+        }
+    }
+
+    pub fn wants_children(&self) -> bool {
+        self.open.iter().any(|wanted| wanted.kind == Kind::Child)
+    }
+
+    fn restarts(&self) -> bool {
+        self.end.as_ref().is_some_and(|end| end.is_restart)
     }
 
     pub fn failed(why: impl Into<String>) -> Replayed {
@@ -109,16 +115,18 @@ impl Journal {
         let is_needed = |row: &&StoredStep| checkpoint.is_empty() || row.memo.replayed != Some((row.status, row.order));
         let rows = self.steps.values().filter(is_needed).map(entry);
         let (unfinished, history): (Vec<Value>, Vec<Value>) = rows.partition(|row| row["order"] == 0);
+        let began = state.restarted.unwrap_or(state.created);
         let request = json!({
-            "name": name, "id": id, "input": checkpoint.is_empty().then_some(&state.input), "time": ms(state.created),
+            "name": name, "id": id, "input": checkpoint.is_empty().then_some(&state.input), "time": ms(began),
             "history": history, "unfinished": unfinished, "checkpoint": checkpoint,
             "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step,
         });
         wire::exact::print(request.to_string())
     }
 
-    /// Records a replay, and adds the attempts that it starts to `attempts`.
-    pub fn advance(&mut self, mut replayed: Replayed, entity: &str, attempts: &mut Vec<RunStepRequest>) {
+    /// Records a replay, and adds the attempts that it starts to `attempts`. Returns whether the run needs another
+    /// turn at once, because it has restarted or has more children to start.
+    pub fn advance(&mut self, mut replayed: Replayed, entity: &str, attempts: &mut Vec<RunStepRequest>) -> bool {
         if let Err(why) = self.check(&replayed) {
             replayed = Replayed::failed(why);
         }
@@ -126,19 +134,29 @@ impl Journal {
         self.state.keep_seconds = keep_seconds.or(self.state.keep_seconds);
         self.record_progress(&replayed);
         let has_thrown = replayed.end.as_ref().is_some_and(|end| end.error.is_some());
-        let mut in_flight = self.in_flight();
-        for wanted in replayed.open.into_iter().filter(|_| !has_thrown) {
+        let (mut in_flight, mut has_more, restarts) = (self.in_flight(), false, replayed.restarts());
+        for mut wanted in replayed.open.into_iter().filter(|_| !has_thrown) {
             let (position, policy, state) = (self.steps.len() as u32, wanted.policy.clone(), &mut self.state);
             let (checkpoint, is_lost) = (wanted.checkpoint.clone(), wanted.is_lost);
+            let (child, is_protected) = (wanted.child.take(), wanted.is_protected);
             let step = self.steps.entry(key(wanted.kind, &wanted.name));
             let step = step.or_insert_with(|| wanted.into_step(position, state.updated));
             // A paused replay has not got as far as the races of the older steps.
             if step.kind == Kind::Signal && (step.is_added || !replayed.is_paused) {
-                step.is_lost = is_lost;
+                step.is_lost = is_lost || restarts;
             }
+            step.is_protected = is_protected;
             // If the function has returned without awaiting a step, that step still gets one attempt.
             let is_wanted = step.status == StepStatus::Pending && (replayed.end.is_none() || step.attempts == 0);
-            if is_wanted && in_flight < PARALLEL_STEPS_MAX {
+            if !is_wanted || state.holds_back(step) {
+                continue;
+            }
+            if step.kind == Kind::Child {
+                match child.filter(|_| children::has_room(&self.outbox)) {
+                    Some(child) => self.outbox.push(step.start_child(state, entity, child)),
+                    None => has_more = true,
+                }
+            } else if in_flight < PARALLEL_STEPS_MAX {
                 (step.policy, step.checkpoint) = (policy, checkpoint);
                 let attempt = step.begin(state, entity);
                 in_flight += usize::from(attempt.is_some());
@@ -146,12 +164,9 @@ impl Journal {
             }
         }
         // The run ends only when no attempt is in flight, so that a finished run shows the outcome of each step.
-        let Some(End { result, error, step }) = replayed.end.filter(|_| in_flight == 0) else { return };
-        self.end(if error.is_none() { Status::Completed } else { Status::Failed });
-        match error {
-            None => self.state.result = result,
-            Some(error) => (self.state.error, self.state.failed_step) = (cut(error), cut(step)),
-        }
+        let Some(end) = replayed.end.filter(|_| in_flight == 0 && !has_more) else { return has_more };
+        self.conclude(end);
+        self.is_running()
     }
 
     /// Records which results the function has got.
@@ -183,6 +198,13 @@ impl Journal {
         if self.steps.len() + new.count() > STEPS_MAX {
             return Err(format!("too many steps: a run may have {STEPS_MAX} steps, sleeps and waits in total"));
         }
+        replayed.open.iter().flat_map(|wanted| &wanted.child).try_for_each(|child| child.check(&self.state))?;
+        if let Some(end) = replayed.end.as_ref().filter(|end| end.is_restart) {
+            if self.steps.is_empty() && self.state.restarts > 0 {
+                return Err("flow.restart: the run has had no step, sleep or wait since its last restart".into());
+            }
+            return children::check_input(&end.result).map_err(|why| format!("flow.restart: {why}"));
+        }
         replayed.end.as_ref().map_or(Ok(()), |end| check_result(&end.result))
     }
 }
@@ -191,7 +213,7 @@ impl Wanted {
     fn into_step(self, position: u32, now: Time) -> StoredStep {
         let Wanted { kind, name, after, signal, seconds, until, is_added, .. } = self;
         let step = StoredStep { kind, name, position, after, signal, is_added, ..StoredStep::default() };
-        if kind == Kind::Step {
+        if matches!(kind, Kind::Step | Kind::Child) {
             return step;
         }
         let delay = seconds.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default());

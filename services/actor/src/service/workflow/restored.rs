@@ -18,19 +18,23 @@ pub struct Restored {
     at: Time,
     steps: BTreeSet<String>,
     any_step: bool,
+    /// How often the replaced run had restarted. Any step before its last restart may have begun.
+    restarts: u32,
 }
 
 pub fn mark(tx: &mut Tx, req: MarkRestoredRequest) -> Result<Done> {
     let mut mark = Restored { at: tx.now(), ..tx.get_or_default(&RESTORED)? };
     mark.steps.extend(req.steps);
     mark.any_step |= req.any_step;
+    mark.restarts = mark.restarts.max(req.restarts);
     // A run that began after the restore point does not exist, but a trigger or a caller may start it again.
     let due = tx.get(&ACTOR)?.is_none().then(|| tx.now().plus(KEPT_BY_DEFAULT));
     tx.put_until(&RESTORED, &mark, due).map(|()| Done {})
 }
 
 pub fn check(view: &View, req: CheckRestoredRequest) -> Result<CheckRestoredResponse> {
-    let mark = view.get(&RESTORED)?.filter(|mark| mark.any_step || mark.steps.contains(&req.step));
+    let is_named = |mark: &Restored| req.restarts == mark.restarts && mark.steps.contains(&req.step);
+    let mark = view.get(&RESTORED)?.filter(|mark| mark.any_step || req.restarts < mark.restarts || is_named(mark));
     Ok(CheckRestoredResponse { restored: mark.map(|mark| mark.at) })
 }
 
@@ -40,11 +44,12 @@ pub fn forget(tx: &mut Tx) -> Result<()> {
 }
 
 /// Returns the error with which the step must end instead of running.
-pub async fn error_of(cx: &Cx, entity: &str, step: &StoredStep) -> Result<Option<StepError>> {
+pub async fn error_of(cx: &Cx, entity: &str, restarts: u32, step: &StoredStep) -> Result<Option<StepError>> {
     if !step.policy.once || !cx.is_active(Format::V6) {
         return Ok(None);
     }
-    let restored = cx.call(CheckRestoredRequest { entity: entity.into(), step: step.name.clone() }).await?.restored;
+    let restored =
+        cx.call(CheckRestoredRequest { entity: entity.into(), step: step.name.clone(), restarts }).await?.restored;
     let error = restored.map(|at| StepError::unknown(format!("the step may have run before the restore at {at}")));
     // A step that already has this error gets another attempt only if its retry is forced.
     Ok(error.filter(|error| step.error.as_ref() != Some(error)))

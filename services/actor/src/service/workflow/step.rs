@@ -6,7 +6,7 @@
 use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, key};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
 use super::replay::WOULD_REPEAT;
-use super::{cache, concurrency, restored, results};
+use super::{cache, concurrency, restored, results, versions};
 use crate::api::runs::*;
 use crate::api::steps::StoreResultRequest;
 use crate::api::*;
@@ -112,7 +112,9 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     let journal = Journal::decode(cx.call(read).await?)?.unwrap_or_default();
     let is_current = |step: &&StoredStep| step.status == StepStatus::Running && step.attempt == req.id;
     let Some(step) = journal.steps.get(&key(Kind::Step, &req.step)).filter(is_current) else { return Ok(()) };
-    let loaded = if journal.is_running() { classes::find(cx, class).await? } else { None };
+    // An attempt that may have begun on a lost node is finished, so that the code knows whether to undo it.
+    let may_run = journal.is_running() && (job.is_repeated() || !journal.state.holds_back(step));
+    let loaded = if may_run { versions::find(cx, class, &journal.state).await? } else { None };
     if loaded.as_ref().is_some_and(|loaded| loaded.concurrency > 0) {
         concurrency::enter(job, &req).await?;
     }
@@ -120,7 +122,7 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
         // Such a step cannot wait halfway, and it may write to any service.
         load::gateway(cx)?.check_room(cx.account()).await.inspect_err(|_| job.declare_no_effect())?;
     }
-    let uncertain = restored::error_of(cx, &req.entity, step).await?;
+    let uncertain = restored::error_of(cx, &req.entity, journal.state.restarts, step).await?;
     let mut output = Output::default();
     let effect = async {
         if let Some(error) = uncertain {

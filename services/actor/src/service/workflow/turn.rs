@@ -1,12 +1,14 @@
 //! Runs one turn (a batch of messages) of a workflow run. Like any actor's turn, it has no effect until it is committed
 //! (P33).
 
+use super::cancel::Undo;
 use super::journal::{Journal, Status, StoredStep, word};
 use super::messages::{self, ALARM, Args, TurnContext};
 use super::replay::Replayed;
-use super::{cache, name_and_id};
+use super::{cache, children, name_and_id, versions};
 use crate::api::runs::*;
 use crate::api::*;
+use crate::service::load;
 use crate::service::script::{self, Output, Ran};
 use sdk::Format;
 use sdk::prelude::*;
@@ -35,7 +37,8 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
     let entity = &actor_id(&turn.class, &turn.key);
     let (mut old, mut run) = cache::take(cx, entity, &turn.state).await?;
     let (code, now) = (loaded.map_or("", |loaded| &loaded.revision), cx.node_context().now());
-    let mut handled = vec![];
+    let context = &TurnContext { entity, code, version: loaded.map_or(0, |loaded| loaded.class.version), now };
+    let (mut handled, mut outbox, pin) = (vec![], vec![], versions::needed(&old.state));
     for message in &turn.messages {
         // An earlier message of this turn may have made a wait lose its race, which only a replay can tell.
         let is_undecided = |journal: &Journal| {
@@ -45,7 +48,7 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
             break;
         }
         let existed = run.is_some();
-        handled.push((message.id.clone(), messages::handle(&mut run, message, &TurnContext { entity, code, now })));
+        handled.push((message.id.clone(), handle(&mut run, message, context, &mut outbox)));
         // The run was deleted. A new run with the same id must wait for the next turn, so that the two runs' rows never
         // mix.
         if existed && run.is_none() {
@@ -57,6 +60,7 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
     let mut progress = Progress::default();
     if let Some(journal) = run.as_mut().filter(|journal| journal.is_running() && last.is_some()) {
         progress = advance(cx, loaded, entity, journal).await?;
+        outbox.append(&mut journal.outbox);
     }
     let status = run.as_ref().map(|journal| word(journal.state.status)).unwrap_or_default();
     let outcome = |(id, started): (String, Result<bool>)| match started {
@@ -77,12 +81,35 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
         outcomes[last].timers = vec![alarm(new.next_due().into_iter().chain(progress.again).min(), cx)];
     }
     let state = Json(json!(run.as_ref().map(|journal| &journal.state)));
-    let changes =
-        RunChanges { summary: run.as_ref().map(|journal| journal.summary(entity)), attempts: progress.attempts };
+    let changes = RunChanges {
+        summary: run.as_ref().map(|journal| journal.summary(entity)),
+        attempts: progress.attempts,
+        messages: outbox,
+        pin: versions::change(turn, pin, run.as_ref().and_then(|journal| versions::needed(&journal.state))),
+    };
     if let Some(journal) = run {
         cache::put(cx, entity, old, journal);
     }
     Ok((Ran { output: Ok(Output { state, state_version: 1, outcomes }), logs: progress.logs }, changes))
+}
+
+/// Handles a message, and returns whether a caller has started the run with it.
+fn handle(
+    run: &mut Option<Journal>,
+    message: &Message,
+    context: &TurnContext,
+    outbox: &mut Vec<DeliverRequest>,
+) -> Result<bool> {
+    let mut started = false;
+    if children::METHODS.contains(&message.method.as_str()) {
+        outbox.extend(children::handle(run, message, context)?);
+    } else {
+        started = messages::handle(run, message, context)?;
+    }
+    if let Some(journal) = run {
+        outbox.append(&mut journal.outbox);
+    }
+    Ok(started)
 }
 
 /// Sets the run's timer, or cancels it.
@@ -98,6 +125,11 @@ fn alarm(due: Option<Time>, cx: &Cx) -> Timer {
 async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut Journal) -> Result<Progress> {
     let mut progress = Progress::default();
     journal.state.code = loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default();
+    let chosen = versions::choose(cx, loaded, &mut journal.state).await?;
+    let loaded = chosen.as_ref();
+    if journal.state.undo == Undo::Requested {
+        journal.state.undo = Undo::Stopping { cleanup: find_cleanup(cx, loaded, entity, journal).await? };
+    }
     for _ in 0..REPLAYS_MAX {
         let Some(mut replayed) = replay(cx, loaded, entity, journal, &mut progress.logs).await? else {
             return Ok(Progress { again: Some(journal.state.updated.plus(AFTER_CRASH)), ..progress });
@@ -109,20 +141,54 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         if !is_format_6 {
             replayed.limit_to_format_5();
         }
+        if replayed.wants_children() && !may_start_children(cx, loaded)? {
+            replayed = Replayed::failed(format!("flow.child: the workflow needs the scope {}", children::SCOPE));
+        }
         let (finished, is_paused, unawaited) =
             (journal.state.finished, replayed.is_paused, std::mem::take(&mut replayed.unawaited));
-        journal.advance(replayed, entity, &mut progress.attempts);
+        let needs_turn = journal.advance(replayed, entity, &mut progress.attempts);
         if is_format_6 && !is_paused && journal.state.status != Status::Failed {
             progress.logs.extend(journal.record_unawaited(unawaited).into_iter().map(|text| ("error".into(), text)));
         }
         if journal.state.status == Status::Failed {
             progress.logs.push(("error".into(), format!("the run failed: {}", journal.state.error)));
         }
-        if !journal.is_running() || !journal.use_signal() && journal.state.finished == finished {
+        if needs_turn {
+            break;
+        }
+        let has_thrown = journal.is_running() && journal.state.finished == finished && journal.throw_if_stopped();
+        if !journal.is_running() || !has_thrown && !journal.use_signal() && journal.state.finished == finished {
             return Ok(progress);
         }
     }
     Ok(Progress { again: Some(journal.state.updated), ..progress })
+}
+
+fn may_start_children(cx: &Cx, loaded: Option<&Loaded>) -> Result<bool> {
+    let Some(loaded) = loaded else { return Ok(false) };
+    match load::gateway(cx)?.check_scopes(&loaded.settings.scopes, &[children::SCOPE.into()]) {
+        Err(error) if error.code >= 500 => Err(error),
+        checked => Ok(checked.is_ok()),
+    }
+}
+
+/// Returns the names of the steps at which a cancellation must not be thrown.
+async fn find_cleanup(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &Journal) -> Result<Vec<String>> {
+    for mut rehearsal in journal.rehearsals() {
+        loop {
+            let copy = &mut rehearsal.journal;
+            copy.state.checkpoint.clear();
+            let Some(replayed) = replay(cx, loaded, entity, copy, &mut vec![]).await? else { continue };
+            copy.advance(replayed, entity, &mut vec![]);
+            if !rehearsal.complete_steps() {
+                break;
+            }
+        }
+        if let Some(steps) = rehearsal.cleanup() {
+            return Ok(steps);
+        }
+    }
+    Ok(vec![])
 }
 
 /// Replays the workflow function once. Returns `None` if the replay crashed or timed out and should be retried. An

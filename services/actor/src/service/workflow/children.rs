@@ -1,0 +1,242 @@
+//! Child runs. A child is an ordinary run, and one row in the journal of its parent.
+//!
+//! The two exchange messages, which are committed with their turns and arrive once and in order. The parent sends
+//! [`START`] when its code asks for the child, and again for each retry. Every `START` is answered with [`ENDED`], so a
+//! parent never reads its child, which may have expired. All of this needs format 6.
+
+use super::journal::*;
+use super::messages::TurnContext;
+use super::name_and_id;
+use crate::api::runs::*;
+use crate::api::{DeliverRequest, Message};
+use crate::service::rows::{NESTING_MAX, is_too_deep};
+use sdk::prelude::*;
+use serde_json::json;
+use service_support_guest::code::digest;
+
+const START: &str = "start_child";
+const ENDED: &str = "child_ended";
+pub const CANCEL: &str = "cancel_child";
+pub const UNDO: &str = "undo_child";
+pub const METHODS: [&str; 4] = [START, ENDED, CANCEL, UNDO];
+
+/// A child runs with the scopes of its own workflow, so its parent needs the same scope as any caller that starts it.
+pub const SCOPE: &str = "workflow:Start";
+/// The most children that one turn starts, so that their inputs fit into its commit.
+const STARTS_MAX: usize = 16;
+const DEPTH_MAX: u32 = 16;
+
+const CHILD_FAILED: Reason = Reason::internal("child_failed");
+const CHILD_CANCELLED: Reason = Reason::conflict("child_cancelled");
+const RUN_EXISTS: Reason = Reason::conflict("run_exists");
+
+/// The child that a function asks for.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct WantedChild {
+    workflow: String,
+    /// It is generated if it is empty.
+    id: String,
+    input: Json,
+}
+
+/// What the row of a child stores about it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Child {
+    pub entity: String,
+    /// Whether the child is known to have run. To start it from the top would then repeat its effects.
+    has_run: bool,
+    /// Whether the parent's last retry was forced.
+    pub force: bool,
+}
+
+/// The row of a parent that a child belongs to.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Parent {
+    pub entity: String,
+    /// The row's [`StoredStep::attempt`], which no other row or run has.
+    row: String,
+    /// The number of the last [`START`]. The parent ignores answers to earlier ones.
+    number: u32,
+    /// How many ancestors the child has.
+    depth: u32,
+}
+
+/// The arguments of a message between a parent and its child.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Args {
+    parent: Parent,
+    child: Child,
+    /// The child's input or result.
+    value: Json,
+    error: Option<StepError>,
+}
+
+fn message(entity: &str, method: &str, args: Args) -> DeliverRequest {
+    let message = Message::default().method(method.into()).args(Json(json!(args)));
+    DeliverRequest::default().entity(entity.into()).message(message)
+}
+
+fn failure(parent: &Parent, error: StepError) -> DeliverRequest {
+    message(&parent.entity, ENDED, Args { parent: parent.clone(), error: Some(error), ..Args::default() })
+}
+
+/// Returns a run's entity as `NAME/ID`.
+pub fn shown(entity: &str) -> String {
+    workflow_name(entity).unwrap_or_default().into()
+}
+
+/// Fails unless the input of a child or of a restart can be stored.
+pub fn check_input(input: &Json) -> Result<(), String> {
+    if bytes(input) > VALUE_BYTES_MAX || is_too_deep(&input.0) {
+        return Err(format!("an input may have {} KiB of JSON, and {NESTING_MAX} levels", VALUE_BYTES_MAX >> 10));
+    }
+    Ok(())
+}
+
+impl WantedChild {
+    pub fn check(&self, state: &State) -> Result<(), String> {
+        let name = &self.workflow;
+        let is_word = name.len() <= 64 && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        if !is_word || !name.starts_with(|first: char| first.is_ascii_alphabetic()) {
+            return Err(format!("flow.child: {name:?} is not the name of a workflow"));
+        }
+        if self.id.len() > 256 {
+            return Err("flow.child: the id may have 256 bytes".into());
+        }
+        if state.parent.depth >= DEPTH_MAX {
+            return Err(format!("flow.child: child runs may be nested {DEPTH_MAX} levels deep"));
+        }
+        check_input(&self.input).map_err(|why| format!("flow.child: {why}"))
+    }
+}
+
+/// Returns whether a turn that has sent these messages can start another child.
+pub fn has_room(outbox: &[DeliverRequest]) -> bool {
+    outbox.iter().filter(|sent| sent.message.method == START).count() < STARTS_MAX
+}
+
+impl StoredStep {
+    pub fn is_running_child(&self) -> bool {
+        self.kind == Kind::Child && self.status == StepStatus::Waiting
+    }
+
+    /// Returns the message that starts the child of a pending row, or retries it.
+    pub fn start_child(&mut self, state: &State, entity: &str, wanted: WantedChild) -> DeliverRequest {
+        self.attempt = digest(format!("{} child {}", state.seed, self.name).as_bytes());
+        if !self.child.has_run {
+            let id = if wanted.id.is_empty() { &self.attempt[..32] } else { wanted.id.as_str() };
+            self.child.entity = run_entity(&wanted.workflow, id);
+        }
+        (self.status, self.attempts) = (StepStatus::Waiting, self.attempts + 1);
+        self.started.get_or_insert(state.updated);
+        let (row, depth) = (self.attempt.clone(), state.parent.depth + 1);
+        let parent = Parent { entity: entity.into(), row, number: self.attempts, depth };
+        message(&self.child.entity, START, Args { parent, child: self.child.clone(), value: wanted.input, error: None })
+    }
+}
+
+/// Handles one of [`METHODS`], and returns the answer to a `START` that is refused. Nobody waits for the outcome of
+/// these messages, so those that no longer apply are ignored.
+pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContext) -> Result<Option<DeliverRequest>> {
+    let (args, method): (Args, _) = (decode(message.args.clone())?, message.method.as_str());
+    let Some(journal) = run.as_mut() else {
+        return Ok(if method == START { create(run, args, context) } else { None });
+    };
+    if method != ENDED && journal.state.parent.row != args.parent.row {
+        let (name, id) = name_and_id(context.entity);
+        let error = StepError::of(RUN_EXISTS, format!("the workflow {name} already has a run {id:?}"));
+        return Ok((method == START).then(|| failure(&args.parent, error)));
+    }
+    journal.state.updated = context.now.max(journal.state.updated);
+    match method {
+        ENDED => journal.record_child(args),
+        START => {
+            journal.state.parent = args.parent;
+            if journal.state.status != Status::Failed {
+                journal.tell_parent();
+            } else if let Err(error) = journal.retry(args.child.force, false, context) {
+                return Ok(Some(failure(&journal.state.parent, StepError::of(CHILD_FAILED, error.detail))));
+            }
+        }
+        _ if !journal.is_running() => {}
+        UNDO => journal.request_undo(),
+        _ => journal.cancel(),
+    }
+    Ok(None)
+}
+
+fn create(run: &mut Option<Journal>, args: Args, context: &TurnContext) -> Option<DeliverRequest> {
+    let (Args { parent, child, value: input, .. }, now) = (args, context.now);
+    if child.has_run && !child.force {
+        let why = "the child run was deleted or has expired. A forced retry starts it again from the top";
+        return Some(failure(&parent, StepError::of(RUN_NOT_FOUND, why)));
+    }
+    // A restored parent that starts the child again gives its steps the same keys.
+    let seed = format!("{}-{}", parent.row, parent.number);
+    let state = State { seed, input, parent, created: now, updated: now, ..State::default() };
+    *run = Some(Journal { state, ..Journal::default() });
+    None
+}
+
+impl Journal {
+    /// Tells the parent, if there is one, how the run has ended.
+    pub fn tell_parent(&mut self) {
+        let State { parent, status, result, error, failed_step, .. } = &self.state;
+        let error = match status {
+            _ if parent.entity.is_empty() => return,
+            Status::Running => return,
+            Status::Completed => None,
+            Status::Cancelled => Some(StepError::of(CHILD_CANCELLED, "the child run was cancelled")),
+            Status::Failed => {
+                let is_unknown = |step: &StoredStep| step.name == *failed_step && step.status == StepStatus::Unknown;
+                Some(StepError {
+                    is_unknown: self.steps.values().any(is_unknown),
+                    ..StepError::of(CHILD_FAILED, error)
+                })
+            }
+        };
+        // A child whose workflow is misspelt has done nothing, so new code may ask for another in its place.
+        let child = Child { has_run: !self.steps.is_empty() || self.state.restarts > 0, ..Child::default() };
+        let value = if error.is_none() { result.clone() } else { Json::default() };
+        self.outbox.push(message(&parent.entity, ENDED, Args { parent: parent.clone(), child, value, error }));
+    }
+
+    /// Sends [`CANCEL`] or [`UNDO`] to the children that are running.
+    pub fn tell_children(&mut self, method: &str) {
+        for step in self.steps.values().filter(|step| step.is_running_child()) {
+            if method == CANCEL || self.state.holds_back(step) {
+                let parent = Parent { row: step.attempt.clone(), ..Parent::default() };
+                self.outbox.push(message(&step.child.entity, method, Args { parent, ..Args::default() }));
+            }
+        }
+    }
+
+    fn record_child(&mut self, Args { parent, child, value, error }: Args) {
+        let too_large = self.check_room(&value).err().map(StepError::unstored);
+        let is_meant = |step: &&mut StoredStep| {
+            step.is_running_child() && step.attempt == parent.row && step.attempts == parent.number
+        };
+        let Some(step) = self.steps.values_mut().find(is_meant) else { return };
+        step.child.has_run |= child.has_run;
+        match error.or(too_large) {
+            Some(error) if self.state.holds_back(step) => {
+                (step.status, step.error) = (StepStatus::Pending, Some(error))
+            }
+            Some(error) => step.fail(&mut self.state, error),
+            None => {
+                step.result = value;
+                step.finish(&mut self.state, StepStatus::Completed);
+            }
+        }
+    }
+}
+
+impl StepError {
+    pub fn is_of_cancelled_child(&self) -> bool {
+        self.reason == CHILD_CANCELLED.word
+    }
+}

@@ -1,0 +1,51 @@
+//! What becomes of a run when its function has ended: it completes, fails, is cancelled or restarts.
+
+use super::cancel::Undo;
+use super::journal::*;
+use sdk::prelude::*;
+
+/// How the function has ended.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct End {
+    /// What it has returned, or the input of its restart.
+    pub result: Json,
+    pub error: Option<String>,
+    /// The step whose error the function has thrown.
+    pub step: String,
+    pub is_restart: bool,
+}
+
+impl Journal {
+    /// Ends or restarts the run. No attempt may be in flight.
+    pub fn conclude(&mut self, End { result, error, step, is_restart }: End) {
+        let is_cancellation = self.steps.values().any(|row| row.name == step && row.is_cancelled(&self.state));
+        let status = match error {
+            Some(_) if is_cancellation => Status::Cancelled,
+            Some(error) => {
+                (self.state.error, self.state.failed_step) = (cut(error), cut(step));
+                Status::Failed
+            }
+            None if self.state.undo == Undo::Thrown => Status::Cancelled,
+            None if is_restart => return self.restart(result),
+            None => {
+                (self.state.result, self.state.undo) = (result, Undo::None);
+                Status::Completed
+            }
+        };
+        self.end(status);
+    }
+
+    /// Forgets the history. A cancellation that has not been thrown yet is thrown at the first step after the restart.
+    fn restart(&mut self, input: Json) {
+        let State { seed, created, updated, keep_seconds, signals, parent, restarts, undo, version, .. } =
+            std::mem::take(&mut self.state);
+        let (restarts, restarted) = (restarts + 1, Some(updated));
+        // The new seed gives the steps new keys and request ids. `commons restore` knows the run by its first part.
+        let seed = format!("{}~{restarts}", seed.split('~').next().unwrap_or_default());
+        let undo = if undo == Undo::None { undo } else { Undo::Requested };
+        let kept = State { created, updated, keep_seconds, signals, parent, version, ..State::default() };
+        self.state = State { seed, input, restarts, restarted, undo, ..kept };
+        self.steps.clear();
+    }
+}

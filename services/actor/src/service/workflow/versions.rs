@@ -1,0 +1,58 @@
+//! Keeps the runs of a workflow with the option `pinned` on one version.
+//!
+//! Such a run tells its class when it begins and ceases to need a version, and a deploy deletes no version that is
+//! needed.
+
+use super::journal::{State, Status};
+use crate::api::*;
+use crate::service::classes;
+use sdk::Format;
+use sdk::prelude::*;
+
+/// The version that a run stays on. It is written from format 6 on.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Pin {
+    pub version: i32,
+    /// When the workflow was created. One that is deleted and deployed again numbers its versions from 1.
+    created: Time,
+}
+
+/// Reads the version with which a run continues. Returns `None` if the workflow is not deployed.
+pub async fn find(cx: &Cx, class: &str, state: &State) -> Result<Option<Loaded>> {
+    let Some(in_use) = classes::find(cx, class).await? else { return Ok(None) };
+    Ok(Some(pinned(cx, &in_use, state).await?.unwrap_or(in_use)))
+}
+
+/// Returns the version with which a run continues, and records it in `state`.
+pub async fn choose(cx: &Cx, in_use: Option<&Loaded>, state: &mut State) -> Result<Option<Loaded>> {
+    let Some(in_use) = in_use else { return Ok(None) };
+    let (pinned, Class { version, created, .. }) = (pinned(cx, in_use, state).await?, &in_use.class);
+    if pinned.is_none() {
+        state.pin = in_use.is_pinned.then_some(Pin { version: *version, created: *created });
+        state.version = if cx.is_active(Format::V6) { *version } else { 0 };
+    }
+    Ok(pinned.or_else(|| Some(in_use.clone())))
+}
+
+/// Reads the version that a run is pinned to, unless it is the one in use or has been deleted with its workflow.
+async fn pinned(cx: &Cx, in_use: &Loaded, state: &State) -> Result<Option<Loaded>> {
+    let class = &in_use.class;
+    let Some(pin) = state.pin.filter(|pin| pin.created == class.created && pin.version != class.version) else {
+        return Ok(None);
+    };
+    match cx.call(LoadRequest { entity: class_id(&class.name), version: pin.version }).await {
+        Err(error) if error.is(&NOT_FOUND) || error.is(&CLASS_NOT_FOUND) => Ok(None),
+        loaded => loaded.map(Some),
+    }
+}
+
+/// Returns the version that must be kept for a run. A failed run needs it for a retry.
+pub fn needed(state: &State) -> Option<Pin> {
+    state.pin.filter(|_| matches!(state.status, Status::Running | Status::Failed))
+}
+
+/// Returns the message that tells the class about a change of [`needed`].
+pub fn change(turn: &Turn, old: Option<Pin>, new: Option<Pin>) -> Option<runs::PinRequest> {
+    let [from, to] = [old, new].map(|pin| pin.map_or(0, |pin| pin.version.unsigned_abs()));
+    (old != new).then(|| runs::PinRequest { entity: class_id(&turn.class), id: turn.key.clone(), from, to })
+}

@@ -1,0 +1,120 @@
+//! Cancellations that reach child runs, and those that let the code undo its steps.
+
+use super::children::child;
+use super::*;
+
+/// Charges, does `middle`, and refunds if that throws.
+fn saga(middle: Value) -> Value {
+    json!([[step("charge", &["Debit"])], [with(middle, "caught", "rethrown")], [once("refund", &["Credit"])]])
+}
+
+impl Test {
+    fn undo(&self) -> String {
+        self.workflows.call(CancelV2Request::default().name(NAME.into()).id(ID.into()).undo(true)).unwrap().status
+    }
+
+    fn undo_during_next_step(&self) {
+        let racer = self.clone();
+        self.world.lock().meanwhile = Some(Box::new(move || assert_eq!(racer.undo(), "running")));
+    }
+}
+
+#[test]
+fn the_cancellation_is_thrown_once_at_the_wait() {
+    let test = Test::started(saga(wait("go", None)));
+    test.run();
+    (0..2).for_each(|_| assert_eq!(test.undo(), "running"));
+    assert!(test.find().unwrap().cancelling);
+    assert_eq!(test.shown(), "cancelled, charge completed 1, go cancelled 0, refund completed 1");
+    assert_eq!((test.undo().as_str(), test.effects().as_str()), ("cancelled", "Debit Credit"));
+}
+
+#[test]
+fn the_code_gets_the_result_of_a_step_in_flight_and_can_undo_it() {
+    let test = Test::started(saga(step("ship", &["Ship"])));
+    test.undo_during_next_step();
+    assert_eq!(test.shown(), "cancelled, charge completed 1, ship cancelled 0, refund completed 1");
+    assert_eq!(test.effects(), "Debit Credit");
+}
+
+#[test]
+fn a_step_that_fails_in_flight_throws_the_cancellation_with_its_outcome() {
+    for (error, status) in [(refusal(), "cancelled"), (lost_reply(), "unknown")] {
+        let test = Test::started(json!([[with(step("ship", &["Ship"]), "caught", "rethrown")], [step("refund", &[])]]));
+        test.fail("Ship", error, 1);
+        test.undo_during_next_step();
+        assert_eq!(test.shown(), format!("cancelled, ship {status} 1, refund completed 1"));
+    }
+}
+
+#[test]
+fn a_step_that_has_not_begun_runs_only_if_it_is_not_cancellable() {
+    for (is_protected, effects) in [(false, ""), (true, "Debit")] {
+        let test =
+            Test::started(json!([[with(step("a", &["Debit"]), "is_protected", is_protected)], [wait("go", None)]]));
+        test.undo();
+        assert_eq!((test.run().status.as_str(), test.effects().as_str()), ("cancelled", effects));
+    }
+}
+
+#[test]
+fn a_cancellation_does_not_interrupt_the_undoing_of_an_earlier_failure() {
+    let test =
+        Test::started(json!([[with(once("ship", &["Ship"]), "caught", "rethrown")], [step("refund", &["Credit"])]]));
+    test.fail("Ship", refusal(), 1);
+    test.fail("Credit", refusal(), 1);
+    assert_eq!(test.shown(), "running, ship failed 1, refund retrying 1");
+    test.undo();
+    test.advance(SECOND);
+    assert_eq!(test.shown(), "failed, ship failed 1, refund completed 2");
+}
+
+#[test]
+fn a_run_that_cannot_undo_fails_and_its_retry_goes_on_undoing() {
+    let test = Test::started(saga(step("ship", &["Ship"])));
+    test.fail("Credit", refusal(), 1);
+    test.undo_during_next_step();
+    assert_eq!(test.run().status, "failed");
+    test.retry(true).unwrap();
+    assert_eq!((test.run().status.as_str(), test.effects().as_str()), ("cancelled", "Debit Credit"));
+}
+
+fn with_waiting_child() -> Test {
+    let booking = json!([[with(wait("go", None), "caught", "rethrown")], [step("release", &["Release"])]]);
+    let test = Test::parent(saga(child("c", booking)));
+    assert_eq!(test.shown(), "running, charge completed 1, c waiting 1");
+    test
+}
+
+#[test]
+fn a_child_undoes_its_steps_before_its_parent_does() {
+    let test = with_waiting_child();
+    test.undo();
+    assert_eq!(test.shown(), "cancelled, charge completed 1, c cancelled 1, refund completed 1");
+    assert_eq!(test.effects(), "Debit Release Credit");
+}
+
+#[test]
+fn a_plain_cancellation_ends_the_children_and_undoes_nothing() {
+    let test = with_waiting_child();
+    test.cancel().unwrap();
+    test.delete().unwrap();
+    assert_eq!((test.other("c").status.as_str(), test.effects().as_str()), ("cancelled", "Debit"));
+    assert!(test.find().unwrap_err().is(&RUN_NOT_FOUND));
+}
+
+#[test]
+fn a_cancelled_child_throws_in_its_parent() {
+    let test = with_waiting_child();
+    test.workflows.call(CancelRequest::default().name(NAME.into()).id("c".into())).unwrap();
+    assert_eq!((test.run().error.as_str(), test.effects().as_str()), ("the child run was cancelled", "Debit Credit"));
+}
+
+#[test]
+fn undo_is_refused_before_format_6() {
+    let test = Test::started(json!([[wait("go", None)]]));
+    test.workflows.set_format(Format::V5);
+    let error = test.workflows.call_json("Cancel", json!({"name": NAME, "id": ID, "undo": true})).unwrap_err();
+    assert_eq!(error.reason, "upgrade_pending");
+    assert_eq!(test.shown(), "running, go waiting 0");
+}

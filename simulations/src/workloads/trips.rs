@@ -1,0 +1,87 @@
+//! Runs that restart, have a child and are cancelled with `undo`, while their workflow is redeployed. No signal is lost,
+//! every parent learns how its child has ended, and a wallet stays charged only if its run has completed.
+
+use super::workflows::{deploy, unless_finished};
+use super::{must_succeed, violation};
+use crate::checkout::PRICE;
+use crate::run::{Client, Run};
+use crate::trip::NAME;
+use futures::future::{try_join, try_join_all};
+use sdk::Json;
+use serde_json::json;
+use service_support_guest::gateway::Context;
+use services::wallet;
+use services::workflow::{CancelV2Request, RetryAllRequest, SignalRequest, StartRequest};
+use services::workflow::{StatusRequest, StatusResponse};
+
+pub async fn run(run: Run) -> Result<(), String> {
+    let client = run.client(run.account());
+    deploy(&client, NAME).await?;
+    let redeploy = async {
+        for version in (1..u64::MAX).take_while(|_| run.goes_on()) {
+            run.pause(3000).await;
+            deploy(&client, format!("{NAME} {version}")).await?;
+        }
+        Ok(())
+    };
+    let (trips, ()) = try_join(try_join_all(["a", "b", "c"].map(|name| book(&run, &client, name))), redeploy).await?;
+    for id in trips.concat() {
+        while !run.leapt() {
+            let found = status(&client, &id).await?;
+            if found.status == "failed" {
+                must_succeed("a retry", client.call(RetryAllRequest::default().name(NAME.into())).await)?;
+            } else if found.status != "running" {
+                audit(&client, found).await?;
+                break;
+            }
+            run.pause(1000).await;
+        }
+    }
+    Ok(())
+}
+
+async fn book(run: &Run, client: &Client, customer: &str) -> Result<Vec<String>, String> {
+    let mut trips = vec![];
+    while trips.is_empty() || run.goes_on() {
+        let id = format!("{NAME}-{customer}{}", trips.len());
+        let context = || Context { request_id: id.clone(), ..Context::default() };
+        must_succeed("a wallet", client.call(wallet::CreateRequest { id: id.clone(), ..Default::default() }).await)?;
+        let credit =
+            wallet::CreditRequest { id: id.clone(), amount: 2 * PRICE, reference: id.clone(), ..Default::default() };
+        must_succeed("a credit", client.call(credit).await)?;
+        let start = StartRequest::default().name(NAME.into()).id(id.clone()).context(context());
+        must_succeed("a start", client.call(start).await)?;
+        for city in ["Oslo", "Rome"] {
+            let signal = SignalRequest::default().name(NAME.into()).id(id.clone()).signal("city".into());
+            unless_finished("a signal", client.call(signal.value(Json(json!(city))).context(context())).await)?;
+        }
+        run.pause(2000).await;
+        if run.between(0, 2) == 0 {
+            let cancel = CancelV2Request::default().name(NAME.into()).id(id.clone()).undo(true).context(context());
+            unless_finished("a cancellation", client.call(cancel).await)?;
+        }
+        trips.push(id);
+    }
+    Ok(trips)
+}
+
+async fn status(client: &Client, id: &str) -> Result<StatusResponse, String> {
+    must_succeed("a status", client.call(StatusRequest::default().name(NAME.into()).id(id.into())).await)
+}
+
+async fn audit(client: &Client, ended: StatusResponse) -> Result<(), String> {
+    let balance = must_succeed("a balance", client.call(wallet::BalanceRequest { id: ended.id.clone() }).await)?;
+    let (charges, mut child) = (2 - balance.balance / PRICE, StatusResponse::default());
+    if ended.steps.iter().any(|step| !step.child.is_empty()) {
+        child = status(client, &format!("{}-booking", ended.id)).await?;
+    }
+    let is_in_doubt = child.status == "failed" || child.steps.iter().any(|step| step.status == "unknown");
+    let is_right = match ended.status.as_str() {
+        "completed" => charges == 1 && ended.result.0 == json!(["Oslo", "Rome", "booked"]),
+        _ => charges == 0 || charges == 1 && is_in_doubt,
+    };
+    if !is_right || child.status == "running" {
+        return violation(format!("a trip was charged {charges} times: {ended:?}, with the child {child:?}"));
+    }
+    Ok(())
+}
