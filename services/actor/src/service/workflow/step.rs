@@ -141,6 +141,9 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
         true => job.run_once("step", effect).await?,
         false => Report { is_repeated: job.is_repeated(), ..effect.await? },
     };
+    if let Some(loaded) = &loaded {
+        crate::service::notices::drop_sent(cx, &loaded.revision, &mut output.lines);
+    }
     // Write the log before reporting, so that the lines can already be read when the run continues.
     classes::log(cx, class, id, output.lines).await;
     // The details are not a field of `Report`, because `run_once` stores that in a binary encoding which cannot grow.
