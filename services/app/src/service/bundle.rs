@@ -115,7 +115,11 @@ fn detect(files: &Files) -> Result<(Option<String>, Option<String>)> {
     let has_page = |folder: &&&str| files.contains_key(&format!("{folder}/index.html"));
     let is_project = files.get("package.json").is_some_and(|package| has_build_script(package));
     let built = BUILD_FOLDERS.iter().find(has_page).filter(|_| is_project);
-    if files.contains_key("index.html") {
+    // The page in `public` of a Create React App is a template for its build.
+    let is_template = |page: &Vec<u8>| String::from_utf8_lossy(page).contains("%PUBLIC_URL%");
+    let has_module = MODULES.iter().any(|path| files.contains_key(*path));
+    let has_template = is_project && !has_module && files.get("public/index.html").is_some_and(is_template);
+    if files.contains_key("index.html") || has_template {
         return match built {
             Some(folder) => site(folder),
             None if is_project => Err(BAD_ARCHIVE.because(

@@ -153,7 +153,9 @@ fn a_project_serves_its_build_and_never_its_sources() {
     for path in ["/src/main.js", "/package.json", "/../src/main.js"] {
         assert_eq!(page(&sandbox, path, &[]), "404 Not found");
     }
-    deploy(&sandbox, &[PACKAGE, ("public/index.html", "template"), ("build/index.html", "other")]);
+    let template = ("public/index.html", "<link href=\"%PUBLIC_URL%/favicon.ico\">");
+    assert!(deploy(&sandbox, &[PACKAGE, template]).error.contains("npm run build"));
+    deploy(&sandbox, &[PACKAGE, template, ("build/index.html", "other")]);
     assert_eq!(page(&sandbox, "/", &[]), "200 other");
     deploy(&sandbox, &[("package.json", "{\"scripts\": {\"start\": \"serve\"}}"), ("index.html", "plain")]);
     assert_eq!(page(&sandbox, "/", &[]), "200 plain");
