@@ -29,6 +29,7 @@ import { logs } from "./pages/logs.js";
 import { nodes } from "./pages/nodes.js";
 import { overview } from "./pages/overview.js";
 import { parked } from "./pages/parked.js";
+import { releases } from "./pages/releases.js";
 import { services, streams } from "./pages/services.js";
 import { settings } from "./pages/settings.js";
 import { signIn, signInDialog } from "./pages/sign-in.js";
@@ -40,7 +41,7 @@ import { usage } from "./pages/usage.js";
 const AREAS = {
   Application: {
     "": { home, tables, sql, users, files, pictures, search, wallets, topics, cron },
-    Develop: { services, streams, functions, actors, workflows, apps, calls, outbox, tokens, usage },
+    Develop: { services, streams, functions, actors, workflows, apps, releases, calls, outbox, tokens, usage },
   },
   Cluster: {
     "": { overview, nodes, settings },

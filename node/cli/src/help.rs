@@ -10,7 +10,10 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "For application developers",
         &["dev", "services", "describe", "call", "outcome", "function", "actor", "workflow", "app"],
     ),
-    ("For application developers, to work on a project", &["init", "test", "push", "pull", "types", "client"]),
+    (
+        "For application developers, to work on a project",
+        &["init", "test", "push", "releases", "rollback", "pull", "types", "client"],
+    ),
     ("For account administrators", &["account", "token", "db", "user", "export", "import"]),
     (
         "For operators, to run a cluster",

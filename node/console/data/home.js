@@ -30,7 +30,9 @@ const LISTS = {
   cron: ["cron", "Jobs", "jobs"],
 };
 /** @type {Record<string, [service: string, endpoint: string]>} The lists behind pages that this one does not count. */
-const OTHER_LISTS = { sql: ["db", "Sql"], actors: ["actor", "Classes"], workflows: ["workflow", "Workflows"], outbox: ["user", "Outbox"] };
+const OTHER_LISTS = {
+  sql: ["db", "Sql"], actors: ["actor", "Classes"], workflows: ["workflow", "Workflows"], outbox: ["user", "Outbox"], releases: ["secret", "Get"],
+};
 /** @type {Record<string, string>} */
 const LABELS = { search: "Search indexes", cron: "Cron jobs" };
 

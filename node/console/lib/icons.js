@@ -23,6 +23,7 @@ const PATHS = {
   streams: "M3 8c6-6 12 6 18 0M3 16c6-6 12 6 18 0",
   functions: "M8 7l-5 5 5 5M16 7l5 5-5 5M14 4l-4 16",
   apps: "M3 5h18v14H3zM3 9h18M6 7h1",
+  releases: "M3 4h8l10 10-7 7L3 11zM7 8h1",
   accounts: `${ring(12, 8, 4)}M4 21c1-8 15-8 16 0`,
   tokens: `${ring(8, 16, 4)}M11 13l9-9M16 8l3 3`,
   usage: "M5 20v-7M12 20V4M19 20V9",

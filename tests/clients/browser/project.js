@@ -69,4 +69,9 @@ withPage(async (page) => {
   await page.getByRole("button", { name: "Sign out" }).click();
   await enter("ada@example.com", "Sign in");
   await page.getByRole("checkbox", { checked: true }).waitFor();
+
+  await page.goto(`${address}/#/releases`);
+  await page.getByLabel("Token").fill(token);
+  await page.keyboard.press("Enter");
+  await page.getByRole("row").filter({ hasText: "create apps.my-tasks" }).getByText("done").waitFor();
 });

@@ -9,12 +9,14 @@ use node_server::deadline::DEADLINE_MAX;
 use sdk::Sandbox;
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime};
 use tokio::runtime::Runtime;
 
 /// How many seconds the clock of a rehearsal (a trial push in memory) is advanced after each check of a deployment's
 /// status. The total is long enough for the retries of the deployment's job.
 const DEPLOYMENT_WAITS: [u64; 6] = [0, 30, 30, 30, 30, 0];
+const LEASE_READ_EVERY: Duration = Duration::from_millis(200);
 
 pub enum Backend {
     Cluster(Client),
@@ -27,6 +29,22 @@ pub enum Backend {
 pub struct Api {
     pub runtime: Arc<Runtime>,
     pub backend: Backend,
+    pub lease: Arc<Lease>,
+}
+
+/// While a command has the account's lock, this is the time until which it can be sure of that. It is a time of the
+/// wall clock, which also runs while a laptop sleeps.
+#[derive(Default)]
+pub struct Lease(Mutex<Option<SystemTime>>);
+
+impl Lease {
+    pub fn set(&self, until: Option<SystemTime>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = until;
+    }
+
+    pub fn has_ended(&self) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_some_and(|until| until <= SystemTime::now())
+    }
 }
 
 /// Returns a runtime with a thread of its own, which keeps connections alive while the caller works.
@@ -39,7 +57,7 @@ impl Api {
     pub fn connect(target: &ConnectArgs) -> Result<Api> {
         let runtime = runtime()?;
         let client = runtime.block_on(target.connect())?.with_deadline(DEADLINE_MAX);
-        Ok(Api { runtime, backend: Backend::Cluster(client) })
+        Ok(Api { runtime, backend: Backend::Cluster(client), lease: Arc::default() })
     }
 
     pub fn is_rehearsal(&self) -> bool {
@@ -50,9 +68,23 @@ impl Api {
         matches!(self.backend, Backend::Simulation(_))
     }
 
+    /// Awaits a call to the cluster, but neither starts nor retries it once the lease has ended.
+    pub async fn guarded<T>(&self, call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let mut call = std::pin::pin!(call);
+        while !self.lease.has_ended() {
+            tokio::select! {
+                biased;
+                // tidy: sleep because the lease ends by the wall clock.
+                () = tokio::time::sleep(LEASE_READ_EVERY) => {}
+                result = &mut call => return result,
+            }
+        }
+        Err(Error::Unsendable("the account's lock could not be renewed, so another push may be running".into()))
+    }
+
     pub async fn send(&self, service: &str, endpoint: &str, request: Value) -> Result<Value, Error> {
         match &self.backend {
-            Backend::Cluster(client) => client.call_json(service, endpoint, &request).await,
+            Backend::Cluster(client) => self.guarded(client.call_json(service, endpoint, &request)).await,
             Backend::Simulation(call) => {
                 super::simulated::send(call, service, endpoint, request).await.map_err(Error::Answered)
             }

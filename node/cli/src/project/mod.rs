@@ -3,7 +3,7 @@
 //! The file holds *entries*, such as one database or one function, and each entry is of one of the [`kinds`]. A push
 //! has two phases. [`plan`] reads the account, and tries every entry on the same services in memory, which is the
 //! [`rehearsal`]. That finds the mistakes, and gives each entry the form in which the account would return it, so that
-//! the two can be compared. Only then does [`push`] change the account.
+//! the two can be compared. Only then does [`push`] change the account, in the stages of a [`release`].
 //!
 //! This module uses only public endpoints. What they cannot return, it remembers in [`notes`].
 
@@ -19,6 +19,7 @@ mod plan;
 mod pull;
 mod push;
 mod rehearsal;
+mod release;
 mod render;
 mod secrets;
 pub mod simulated;
@@ -44,6 +45,10 @@ pub enum Verb {
     Init(init::Init),
     /// Set up the account as commons.toml describes it
     Push(push::Push),
+    /// List the account's pushes and rollbacks
+    Releases,
+    /// Restore the set-up and code from before the newest release
+    Rollback(release::rollback::Rollback),
     /// Write commons.toml from the account's set-up
     Pull(pull::Pull),
     /// Print TypeScript types for tables, actors and workflows
@@ -54,6 +59,8 @@ pub fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<()> {
     match verb {
         Verb::Init(asked) => init::run(&asked),
         Verb::Push(asked) => push::run(target, &asked, format),
+        Verb::Releases => release::history::list(target, format),
+        Verb::Rollback(asked) => release::rollback::run(target, &asked, format),
         Verb::Pull(asked) => pull::run(target, &asked),
         Verb::Types(asked) => types::run(&asked),
     }

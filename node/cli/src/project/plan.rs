@@ -1,4 +1,4 @@
-//! Decides what a push must do, and finds its mistakes. It only reads the account.
+//! Decides what a push must do, and finds its mistakes. Planning only reads the account.
 
 use super::api::{Api, detail, strings};
 use super::diff::{self, without_defaults};
@@ -28,6 +28,18 @@ pub enum Action {
     Forget,
 }
 
+impl Action {
+    /// Returns the word for an action that changes the account.
+    pub fn verb(self) -> Option<&'static str> {
+        match self {
+            Action::Create => Some("create"),
+            Action::Update => Some("update"),
+            Action::Remove => Some("remove"),
+            Action::Leave | Action::Keep | Action::Forget => None,
+        }
+    }
+}
+
 pub struct Step {
     pub action: Action,
     pub entry: Entry,
@@ -40,6 +52,46 @@ pub struct Step {
     /// The values that are saved in the note once the entry is applied.
     pub inputs: String,
     pub declared: Object,
+    /// If the step restores an earlier state, this is the note that the entry had then.
+    pub restored: Option<Note>,
+}
+
+impl Step {
+    pub fn new(entry: Entry, stored: Option<Note>) -> Step {
+        let (details, is_provisional, inputs, declared, restored) = Default::default();
+        Step { action: Action::Leave, entry, details, is_provisional, stored, inputs, declared, restored }
+    }
+
+    pub fn is_change(&self) -> bool {
+        self.action.verb().is_some()
+    }
+
+    /// Makes the change, and brings the entry's note up to date.
+    pub fn apply(&mut self, api: &Api) -> Result<()> {
+        let (kind, entry) = (self.entry.kind, &mut self.entry);
+        match self.action {
+            Action::Keep => return Ok(()),
+            Action::Forget => return entry.note.delete(api),
+            Action::Remove => {
+                match kind.remove {
+                    Some(remove) => remove(api, entry)?,
+                    None => (kind.apply)(api, entry)?,
+                }
+                return entry.note.delete(api);
+            }
+            Action::Create | Action::Update => {
+                (kind.apply)(api, entry)?;
+                entry.live = kind.read_one(api, &entry.name)?;
+                (entry.note.is_applied, entry.note.is_only_found) =
+                    self.restored.as_ref().map_or((true, false), |note| (note.is_applied, note.is_only_found));
+            }
+            Action::Leave => entry.note.is_only_found |= self.stored.is_none(),
+        }
+        let seen = entry.live.as_ref().map(|live| live.digest()).unwrap_or_default();
+        entry.note.is_applied &= self.action != Action::Leave || entry.note.seen == seen;
+        (entry.note.seen, entry.note.inputs, entry.note.declared) = (seen, self.inputs.clone(), self.declared.clone());
+        if self.stored.as_ref() == Some(&entry.note) { Ok(()) } else { entry.note.save(api) }
+    }
 }
 
 #[derive(Default)]
@@ -47,6 +99,16 @@ pub struct Plan {
     pub project: String,
     pub steps: Vec<Step>,
     pub mistakes: Vec<String>,
+}
+
+impl Plan {
+    /// Tells the steps for domains which domains the other steps give up.
+    pub fn share_released_domains(&mut self) {
+        let released = released_domains(&self.steps);
+        for step in self.steps.iter_mut().filter(|step| step.entry.kind.id == "domains") {
+            step.entry.released.clone_from(&released);
+        }
+    }
 }
 
 pub struct Planner<'a> {
@@ -92,9 +154,7 @@ impl Planner<'_> {
                 let step = live.and_then(|live| {
                     entry.live = live;
                     let is_provisional = !variables::expand(self.context.api, &mut entry, &apps)?;
-                    let (details, inputs, declared) = Default::default();
-                    let mut step =
-                        Step { action: Action::Leave, entry, details, is_provisional, stored, inputs, declared };
+                    let mut step = Step { is_provisional, ..Step::new(entry, stored) };
                     let decide = if is_in_file { Self::compare } else { Self::plan_removal };
                     decide(self, &mut step, other)?;
                     self.check_token(kind, step.action).map(|()| step)
@@ -106,14 +166,11 @@ impl Planner<'_> {
                 }
             }
         }
-        let released = released_domains(&plan.steps);
-        for step in plan.steps.iter_mut().filter(|step| step.entry.kind.id == "domains") {
-            step.entry.released.clone_from(&released);
-        }
+        plan.share_released_domains();
         Ok(plan)
     }
 
-    fn check_token(&self, kind: &Kind, action: Action) -> Result<()> {
+    pub fn check_token(&self, kind: &Kind, action: Action) -> Result<()> {
         if !matches!(action, Action::Create | Action::Update | Action::Remove) {
             return Ok(());
         }
@@ -128,7 +185,7 @@ impl Planner<'_> {
         rehearsal::check_scopes(self.context.scopes, scopes).map_err(|error| Failure::Usage(error.detail))
     }
 
-    fn plan_removal(&self, step: &mut Step, other: Option<&Note>) -> Result<()> {
+    pub fn plan_removal(&self, step: &mut Step, other: Option<&Note>) -> Result<()> {
         let (Some(live), None) = (&step.entry.live, other) else {
             step.action = Action::Forget;
             return Ok(());
@@ -228,7 +285,7 @@ impl Planner<'_> {
     /// Replaces the names of secrets by their values, except in `env`, whose secrets the node reads itself. Returns the
     /// versions of the secrets that were read. It also returns an error for the caller to report if a placeholder
     /// stands for a value that is set in the account but cannot be read.
-    fn resolve_secrets(&self, entry: &mut Entry) -> Result<(Vec<String>, Option<Failure>)> {
+    pub fn resolve_secrets(&self, entry: &mut Entry) -> Result<(Vec<String>, Option<Failure>)> {
         let (mut versions, mut missing) = (vec![], None);
         let (path, live) = (entry.kind.path_of(&entry.name), entry.live.clone().unwrap_or_default());
         for (key, value) in entry.value.iter_mut().filter(|(key, _)| entry.kind.private.contains(&key.as_str())) {

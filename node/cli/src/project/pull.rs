@@ -129,7 +129,7 @@ fn is_unknown_endpoint(error: &wire::Error) -> bool {
 
 /// Adds the keys that the service does not return but a push has recorded in `note`, and replaces the values that may
 /// be secret by placeholders. Returns the keys that got a placeholder.
-fn hide(kind: &Kind, path: &[String], value: &mut Object, live: &Live, note: Option<&Note>) -> Vec<String> {
+pub fn hide(kind: &Kind, path: &[String], value: &mut Object, live: &Live, note: Option<&Note>) -> Vec<String> {
     // Values that a push has set came from a project file, so it is safe to write them to a project file again.
     let is_pushed = note.is_some_and(|note| note.seen == live.digest() && note.is_applied);
     let declared = note.map(|note| note.declared.clone()).unwrap_or_default();

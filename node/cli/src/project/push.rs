@@ -1,19 +1,24 @@
-//! `commons push` prints its [plan](super::plan), and carries it out.
+//! `commons push` makes a [plan](super::plan), and carries it out as a [release](super::release).
 
-use super::api::{Api, detail, strings};
-use super::file::{File, dotted};
-use super::kinds::{ALL, Context};
-use super::migrations::{self, Migration, Runner};
-use super::plan::{Action, Planner, Step};
-use super::secrets::Secrets;
-use super::{Result, rehearsal, watch};
+use super::api::{Api, strings};
+use super::file::File;
+use super::kinds::{ALL, Context, declared};
+use super::migrations::{self, Migration, Pending};
+use super::plan::{Action, Plan, Planner, Step};
+use super::release::checkout;
+use super::release::history::{History, Release};
+use super::release::lock::Lock;
+use super::release::report::{Report, count};
+use super::release::stages::Rollout;
+use super::{Result, rehearsal, survey, watch};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
-use crate::function::{printable, text};
+use crate::function::text;
 use crate::output::{self, Format};
 use crate::spinner::Spinner;
 use clap::Args;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 #[derive(Args, Default)]
@@ -33,6 +38,9 @@ pub struct Push {
     /// Run an unfinished migration again, even though some of its writes may then happen twice
     #[arg(long)]
     rerun: bool,
+    /// Push even though this checkout lacks the account's newest migration
+    #[arg(long)]
+    force: bool,
     /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]
     #[arg(long = "url", value_name = "URL", value_parser = url)]
     urls: Vec<String>,
@@ -58,9 +66,9 @@ pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
 }
 
 fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
-    let me = api.call("account.Whoami", json!({}))?;
-    let account = text(&me, "account");
-    let made = passes(api, file, asked, format, &account, &strings(&me["scopes"]))?;
+    let (me, report) = (api.call("account.Whoami", json!({}))?, Report::new(format, asked.dry_run));
+    push_as(api, file, asked, &me, &report)?;
+    let (account, made) = (text(&me, "account"), report.changes.get());
     let changes = count(made, "change");
     output::remark(&match (made, asked.dry_run) {
         (0, _) => format!("the account {account} is up to date"),
@@ -72,220 +80,138 @@ fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
 
 /// Pushes to the simulated cluster of `commons test`, and prints nothing except mistakes in the project.
 pub fn silently(api: &Api, file: &File) -> Result<()> {
-    passes(api, file, &Push::default(), Format::Table, "", &["admin".into()]).map(drop)
+    push_as(api, file, &Push::default(), &json!({ "account": "", "scopes": ["admin"] }), &Report::default())
 }
 
-/// Pushes the project in one or two passes, and returns the number of changes.
-fn passes(api: &Api, file: &File, asked: &Push, format: Format, account: &str, scopes: &[String]) -> Result<usize> {
-    let (secrets, is_dry) = (Secrets::default(), asked.dry_run);
-    let mut pusher = Pusher { api, account, format, secrets, is_dry, is_second_pass: false, changes: 0 };
-    if !pusher.pass(file, asked, scopes)? {
-        pusher.is_second_pass = true;
-        pusher.pass(file, asked, scopes)?;
+/// `me` is the reply of `account.Whoami`.
+fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) -> Result<()> {
+    let (account, scopes) = (&text(me, "account"), &strings(&me["scopes"]));
+    let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
+    let pusher = Pusher { context, file, asked, report };
+    let lock = if asked.dry_run { None } else { Lock::take(api)? };
+    let mut history = History::read(api)?;
+    let (mut plan, mut pending) = pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
+    pending.warnings.iter().for_each(|warning| report.warn(warning));
+    // With --watch, migrations do not run, because a file is saved many times before it is finished.
+    if asked.watch && !pending.migrations.is_empty() {
+        pending
+            .migrations
+            .drain(..)
+            .for_each(|it| report.warn(&format!("{} waits for a push without --watch", it.path)));
+        plan.steps.iter_mut().filter(|step| step.entry.kind.id == "database").for_each(postpone_drops);
     }
-    Ok(pusher.changes)
+    let has_changes = !pending.migrations.is_empty() || plan.steps.iter().any(Step::is_change);
+    if has_changes {
+        pusher.check_age(&plan, &pending, &history)?;
+    }
+    if asked.dry_run {
+        return pusher.preview(&plan.steps, &pending.migrations);
+    }
+    pending.inherited.iter().try_for_each(|note| note.save(api))?;
+    if !has_changes && (lock.is_none() || history.unfinished(&plan.project).is_empty()) {
+        return plan.steps.iter_mut().try_for_each(|step| step.apply(api).and_then(|()| report.step(step)));
+    }
+
+    let commit = if lock.is_some() { checkout::commit(&file.folder) } else { String::new() };
+    let release = Release { project: plan.project, token: text(me, "token"), commit, ..Release::default() };
+    let mut rollout = Rollout::begin(context, report, lock.as_ref(), history, release)?;
+    let is_final = plan.steps.iter().all(|step| !step.is_provisional);
+    plan.steps.retain(|step| is_final || !waits_for_address(step));
+    plan.steps.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
+    let mut switched = rollout.switch(plan.steps, pending.migrations);
+    if !is_final && switched.is_ok() {
+        switched = pusher.plan(|_, _| Ok(Pending::default())).and_then(|(plan, _)| rollout.switch(plan.steps, vec![]));
+    }
+    rollout.end(switched)
 }
 
-fn count(number: usize, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+/// Returns whether a step waits for a second plan, in which the new apps have their addresses. New apps do not wait,
+/// since creating them yields the address. Neither do databases, which migrations need before any app is created.
+fn waits_for_address(step: &Step) -> bool {
+    match step.entry.kind.id {
+        // Removals wait too, because a postponed entry may still use what they remove.
+        _ if step.action == Action::Remove => true,
+        "app" => step.is_provisional && step.entry.live.is_some(),
+        "database" => false,
+        _ => step.is_provisional,
+    }
+}
+
+/// Keeps the fields that a database's entry drops, because a migration that has not run may still read them.
+fn postpone_drops(step: &mut Step) {
+    if let (Action::Update, Some(live)) = (step.action, &step.entry.live) {
+        step.entry.value = step.entry.canonical.clone();
+        declared::before_switch(&mut step.entry.value, &live.value, &step.entry.canonical);
+    }
 }
 
 struct Pusher<'a> {
-    api: &'a Api,
-    account: &'a str,
-    format: Format,
-    secrets: Secrets,
-    is_dry: bool,
-    is_second_pass: bool,
-    changes: usize,
+    context: Context<'a>,
+    file: &'a File,
+    asked: &'a Push,
+    report: &'a Report,
 }
 
 impl Pusher<'_> {
-    /// Plans and applies the project. Returns `false` if some entries need a second pass, because they use the address
-    /// of an app that did not exist yet.
-    fn pass(&mut self, file: &File, asked: &Push, scopes: &[String]) -> Result<bool> {
-        let (api, account, spinner) = (self.api, self.account, Spinner::start("checking"));
-        let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
-        let rehearsal = rehearsal::start(&api.runtime, scopes, &self.secrets);
-        let planner = Planner { context, rehearsal: &rehearsal, secrets: &self.secrets };
-        let mut plan = planner.plan(file)?;
-        let pending = if self.is_second_pass {
-            Default::default()
-        } else {
-            migrations::pending(&planner, &plan.project, asked.rerun)?
-        };
+    /// Plans the push with the migrations that `pending` finds, and fails if the project has mistakes.
+    fn plan(&self, pending: impl FnOnce(&Planner, &str) -> Result<Pending>) -> Result<(Plan, Pending)> {
+        let (context, secrets, spinner) = (self.context, &self.report.secrets, Spinner::start("checking"));
+        let rehearsal = rehearsal::start(&context.api.runtime, context.scopes, secrets);
+        let planner = Planner { context, rehearsal: &rehearsal, secrets };
+        let mut plan = planner.plan(self.file)?;
+        let mut pending = pending(&planner, &plan.project)?;
         drop(spinner);
-        plan.mistakes.extend(pending.mistakes);
-        if !plan.mistakes.is_empty() {
-            plan.mistakes.iter().for_each(|mistake| self.remark(mistake));
-            if api.is_simulation() {
-                return Err(Failure::Usage(format!("it has {}", count(plan.mistakes.len(), "mistake"))));
+        plan.mistakes.append(&mut pending.mistakes);
+        if plan.mistakes.is_empty() {
+            return Ok((plan, pending));
+        }
+        plan.mistakes.iter().for_each(|mistake| self.report.remark(mistake));
+        let mistakes = count(plan.mistakes.len(), "mistake");
+        Err(Failure::Usage(match self.report.changes.get() {
+            _ if context.api.is_simulation() => format!("it has {mistakes}"),
+            0 => format!("{mistakes}, so nothing was changed"),
+            _ => format!("the project has {mistakes}"),
+        }))
+    }
+
+    /// Refuses a checkout that is older than the account's data.
+    fn check_age(&self, plan: &Plan, pending: &Pending, history: &History) -> Result<()> {
+        if let Some(name) = &pending.missing {
+            let why = format!("this checkout lacks the migration {name}, so it may undo a newer release");
+            if !self.asked.force {
+                return Err(Failure::Run(format!("{why}. Nothing was changed. Update the checkout, or pass --force")));
             }
-            let changed = if self.changes == 0 { "nothing" } else { "nothing more" };
-            return Err(Failure::Usage(format!("{}, so {changed} was changed", count(plan.mistakes.len(), "mistake"))));
-        }
-        pending.warnings.iter().for_each(|warning| self.remark(&format!("warning: {warning}")));
-        if !self.is_dry {
-            pending.inherited.iter().try_for_each(|note| note.save(api))?;
-        }
-        let is_final = self.is_dry || plan.steps.iter().all(|step| !step.is_provisional);
-        // Steps that need the address of a new app wait for the second pass. New apps do not wait, since creating them
-        // yields the address. Neither do databases, which migrations need before any app is created.
-        let waits = |step: &Step| match step.entry.kind.id {
-            // Removals wait too, because a postponed entry may still use what they remove.
-            _ if step.action == Action::Remove => true,
-            "app" => step.is_provisional && step.entry.live.is_some(),
-            "database" => false,
-            _ => step.is_provisional,
-        };
-        plan.steps.retain(|step| is_final || !waits(step));
-        // New code may rely on migrated data, and a migration may need what is about to be removed.
-        let (removals, steps): (Vec<_>, Vec<_>) =
-            plan.steps.into_iter().partition(|step| step.action == Action::Remove);
-        let (mut code, mut data): (Vec<_>, Vec<_>) =
-            steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
-        // Apps that use a placeholder address go last. That address may fail an app's health check, which must not keep
-        // the other apps from being created.
-        code.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
-        data.iter_mut().try_for_each(|step| self.take(step))?;
-        let migrates = !pending.migrations.is_empty() && !asked.watch;
-        let mut runner = Runner::new(api);
-        for migration in pending.migrations {
-            // With --watch, migrations do not run, because a file is saved many times before it is finished.
-            match asked.watch {
-                true => self.remark(&format!("warning: {} waits for a push without --watch", migration.path)),
-                false => self.migrate(&mut runner, migration)?,
-            }
-        }
-        let mut failures = vec![];
-        for step in
-            data.iter_mut().filter(|step| !self.is_dry && matches!(step.action, Action::Create | Action::Update))
+            self.report.warn(&why);
+        } else if let Some(Release { number, commit, .. }) = history.in_effect(&plan.project)
+            && checkout::lacks_commit(&self.file.folder, commit)
         {
-            failures.extend(self.review(step, migrates)?);
-        }
-        code.iter_mut().try_for_each(|step| self.take(step))?;
-        runner.settle()?;
-        runner.finish()?;
-        removals.into_iter().rev().try_for_each(|mut step| self.take(&mut step))?;
-        // A second pass applies the failed entries again, and reports them.
-        if failures.is_empty() || !is_final {
-            return Ok(is_final);
-        }
-        failures.iter().for_each(|failure| self.remark(failure));
-        let changes = count(self.changes, "change");
-        Err(Failure::Run(format!(
-            "made {changes}, but a unique index is not enforced. Remove the duplicates, by hand or in a migration, \
-             and push again. To give the index up, remove it from the file and push with --prune"
-        )))
-    }
-
-    /// Warns of the records that do not fit an applied entry, and returns its failures. Migrations may have repaired
-    /// those records, so after them the entry is first applied again.
-    fn review(&self, step: &mut Step, has_migrated: bool) -> Result<Vec<String>> {
-        let path = dotted(&step.entry.path);
-        let has_findings = step.entry.live.iter().any(|live| !live.failures.is_empty() || !live.warnings.is_empty());
-        if has_migrated && (has_findings || !step.entry.failures.is_empty()) {
-            let _spinner = Spinner::start("checking records");
-            self.apply(step).map_err(|why| self.stopped(&path, &why))?;
-        }
-        let Some(live) = &step.entry.live else { return Ok(vec![]) };
-        live.warnings.iter().for_each(|warning| self.remark(&format!("warning: {path}: {warning}")));
-        Ok(live.failures.iter().chain(&step.entry.failures).map(|why| format!("{path}: {why}")).collect())
-    }
-
-    fn take(&mut self, step: &mut Step) -> Result<()> {
-        let path = dotted(&step.entry.path);
-        if !self.is_dry {
-            let _spinner = Spinner::start("pushing");
-            self.apply(step).map_err(|why| self.stopped(&path, &why))?;
-        }
-        if self.api.is_simulation() {
-            return Ok(());
-        }
-        let Step { action, entry, details, .. } = step;
-        let verb = match action {
-            Action::Create => Some("create"),
-            Action::Update => Some("update"),
-            Action::Remove => Some("remove"),
-            Action::Keep => (!self.is_second_pass).then_some("keep"),
-            Action::Leave | Action::Forget => None,
-        };
-        if let Some(verb) = verb {
-            self.changes += usize::from(*action != Action::Keep);
-            self.show(verb, &path, details, &entry.url)?;
-        }
-        if !entry.kept.is_empty() && !self.is_second_pass {
-            let line = |part| format!("{part} is not in the file, but only --prune removes it");
-            self.show("keep", &path, &entry.kept.iter().map(line).collect::<Vec<_>>(), "")?;
-        }
-        // An unchanged database may have mistakes that the release which pushed it did not look for.
-        let is_reported = verb.is_some() || *action == Action::Forget || (self.is_dry && entry.kind.id == "database");
-        let mut shown = std::collections::BTreeSet::new();
-        for warning in entry.warnings.iter().filter(|warning| is_reported && shown.insert(*warning)) {
-            self.remark(&format!("warning: {path}: {warning}"));
+            self.report.warn(&format!("this checkout lacks the commit {commit:.8} of release {number}"));
         }
         Ok(())
     }
 
-    fn apply(&self, step: &mut Step) -> Result<()> {
-        let (api, kind, entry) = (self.api, step.entry.kind, &mut step.entry);
-        match step.action {
-            Action::Keep => return Ok(()),
-            Action::Forget => return entry.note.delete(api),
-            Action::Remove => {
-                match kind.remove {
-                    Some(remove) => remove(api, entry)?,
-                    None => (kind.apply)(api, entry)?,
+    /// Prints what a push would do, and what it would find in the real data.
+    fn preview(&self, steps: &[Step], migrations: &[Migration]) -> Result<()> {
+        let (api, report, mut samples) = (self.context.api, self.report, BTreeMap::new());
+        let (removals, steps): (Vec<_>, Vec<_>) = steps.iter().partition(|step| step.action == Action::Remove);
+        let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
+        for step in data {
+            report.step(step)?;
+            let entry = &step.entry;
+            let found = match (entry.kind.id, step.action) {
+                ("database", Action::Update | Action::Leave) => {
+                    survey::database(api, &entry.name[0], &entry.canonical, migrations)?
                 }
-                return entry.note.delete(api);
-            }
-            Action::Create | Action::Update => {
-                (kind.apply)(api, entry)?;
-                (entry.live, entry.note.is_applied) = (kind.read_one(api, &entry.name)?, true);
-                entry.note.is_only_found = false;
-            }
-            Action::Leave => entry.note.is_only_found |= step.stored.is_none(),
+                ("table", Action::Update) => survey::table(api, &entry.name[0], entry.get("indexes"))?,
+                _ => continue,
+            };
+            report.warn_of(step, &[found.misfits, found.duplicates, found.failures, found.remarks].concat());
+            samples.extend(found.samples);
         }
-        let seen = entry.live.as_ref().map(|live| live.digest()).unwrap_or_default();
-        entry.note.is_applied &= step.action != Action::Leave || entry.note.seen == seen;
-        (entry.note.seen, entry.note.inputs, entry.note.declared) = (seen, step.inputs.clone(), step.declared.clone());
-        if step.stored.as_ref() == Some(&entry.note) { Ok(()) } else { entry.note.save(api) }
-    }
-
-    fn migrate(&mut self, runner: &mut Runner, migration: Migration) -> Result<()> {
-        let path = migration.path.clone();
-        if !self.is_dry {
-            runner.run(migration).map_err(|why| self.stopped(&path, &why))?;
+        for migration in migrations {
+            let details = [migration.details(), samples.remove(&migration.path).unwrap_or_default()].concat();
+            report.change("run", &migration.path, &details, "")?;
         }
-        if self.api.is_simulation() {
-            return Ok(());
-        }
-        self.changes += 1;
-        self.show("run", &path, &[], "")
-    }
-
-    fn stopped(&self, path: &str, why: &Failure) -> Failure {
-        let cause = format!("{path}: {}", detail(why));
-        if self.api.is_simulation() {
-            return Failure::Usage(cause);
-        }
-        self.remark(&cause);
-        Failure::Run(format!(
-            "the push stopped at {path}, after {}. Push again to continue",
-            count(self.changes, "change")
-        ))
-    }
-
-    fn show(&self, action: &str, path: &str, details: &[String], url: &str) -> Result<()> {
-        let details: Vec<String> = details.iter().map(|line| self.secrets.hide(line)).collect();
-        let item = json!({ "action": action, "path": path, "details": details, "url": url });
-        output::show_item(self.format, &item, |_: &Value| {
-            let lines: String = details.iter().map(|line| format!("\n        {line}")).collect();
-            printable(&format!("{}{lines}", format!("{action:6}  {path}  {url}").trim_end()))
-        })
-    }
-
-    fn remark(&self, text: &str) {
-        output::remark(&printable(&self.secrets.hide(text)));
+        code.into_iter().chain(removals.into_iter().rev()).try_for_each(|step| report.step(step))
     }
 }

@@ -49,7 +49,7 @@ pub fn start(runtime: &Arc<Runtime>, scopes: &[String], secrets: &Secrets) -> Ap
     if let (Some(actor), Some(workflow)) = (sandboxes.get("actor").cloned(), sandboxes.get_mut("workflow")) {
         *workflow = workflow.clone().beside(&actor);
     }
-    Api { runtime: runtime.clone(), backend: Backend::Rehearsal(sandboxes) }
+    Api { runtime: runtime.clone(), backend: Backend::Rehearsal(sandboxes), lease: Arc::default() }
 }
 
 /// Returns the folder for the script engine's cache. The engine keeps native code there, so it must not be a folder

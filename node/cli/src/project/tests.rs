@@ -137,7 +137,11 @@ fn a_folder_of_any_name_gives_a_valid_project() {
 fn a_paused_schedule_stays_paused_if_its_replacement_fails_at_first() {
     let used = services().iter().filter(|one| ["cron", "secret"].contains(&one.name()));
     let sandboxes = used.map(|one| (one.name(), sdk::Sandbox::new(one.clone()))).collect();
-    let account = api::Api { runtime: api::runtime().unwrap(), backend: api::Backend::Rehearsal(sandboxes) };
+    let account = api::Api {
+        runtime: api::runtime().unwrap(),
+        backend: api::Backend::Rehearsal(sandboxes),
+        lease: Default::default(),
+    };
     let apply = |interval: &str| {
         let text = format!("[schedules.job]\nname = 'job'\ncallback = 'http://127.0.0.1:9/'\ninterval = '{interval}'");
         let mut entry = Entries::of(&parse(&text)).all.remove(0);

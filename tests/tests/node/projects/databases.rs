@@ -33,7 +33,7 @@ async fn a_failed_unique_index_fails_the_push_unless_a_migration_removes_the_dup
     assert_eq!(failed.code, Some(1), "{failed:?}");
     assert_has(
         &failed.err,
-        &["tables.plain: the index lower(mail)", "tables.people: the index lower(mail)", "do not fit", "--prune"],
+        &["tables.plain: the index lower(mail)", "tables.people: the index lower(mail)", "keeps serving", "--prune"],
     );
     assert_eq!(create("b").await, [true; 2], "the old indexes still hold");
 

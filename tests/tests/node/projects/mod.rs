@@ -5,6 +5,8 @@ mod conversions;
 mod databases;
 mod declared;
 mod migrations;
+mod releases;
+mod rollbacks;
 mod round_trip;
 mod safety;
 mod workflows;

@@ -94,6 +94,13 @@ async fn a_pulled_project_sets_up_an_empty_account_and_a_second_push_changes_not
     let pushed = second.done("push")?;
     assert_has(&pushed, &["update providers.github", "update schedules.yearly"]);
     assert!(!pushed.contains("functions") && !pushed.contains("other"), "{pushed}");
+
+    // A rollback brings back every kind of entry that a push has pruned.
+    let app = text.split("\n[").find(|section| section.starts_with("apps.shop]")).context("no app")?;
+    second.write("commons.toml", format!("{}\n[{app}", text.split("\n[").next().unwrap_or_default()))?;
+    assert_has(&second.done("push --prune")?, &["remove functions.greet", "remove providers.github"]);
+    second.done("rollback")?;
+    assert_eq!(again.done("push --dry-run")?, "");
     node.check_no_panic()
 }
 

@@ -174,14 +174,14 @@ async fn a_push_undoes_manual_changes_and_reports_an_index_that_cannot_be_built(
         project.call("db.Create", json!({ "table": "app/people", "record": { "id": id, "mail": "same" } })).await?;
     }
     project.write("commons.toml", format!("{text}indexes = [{{ fields = [\"mail\"], unique = true }}]"))?;
-    let pushed = project.run("push")?;
-    assert_has(&pushed.out, &["private: false -> true", "env.KEY: removed", "timeout: 2 -> 30"]);
-    assert_has(&pushed.err, &["the index mail could not be built"]);
+    assert_has(&project.refused("push")?, &["the index mail could not be built"]);
+    project.call("db.Delete", json!({ "table": "app/people", "id": "b" })).await?;
+    assert_has(
+        &project.done("push")?,
+        &["update databases.app", "private: false -> true", "env.KEY: removed", "timeout: 2 -> 30"],
+    );
     let function = project.call("function.Describe", json!({ "name": "check" })).await?["function"].take();
     assert_eq!([&function["scopes"], &function["env_vars"], &function["url"]], [&json!([]), &json!({}), &json!("")]);
-
-    project.call("db.Delete", json!({ "table": "app/people", "id": "b" })).await?;
-    assert_has(&project.done("push")?, &["update databases.app"]);
     assert_eq!(project.done("push")?, "");
     node.check_no_panic()
 }

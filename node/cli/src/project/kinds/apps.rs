@@ -1,7 +1,7 @@
 //! `[apps.NAME]`, with its domains and the publishable token of its pages.
 
-use super::functions::{deployment, live};
-use super::{BASE, Context, Entry, Files, Kind, Live, archive, each, mistake, simple, words};
+use super::functions::{deployment, live, until_deployed};
+use super::{BASE, Context, Entry, Files, Kind, Live, TRIAL_PREFIX, archive, each, mistake, simple, words};
 use crate::app::deploy::Prepared;
 use crate::app::pack;
 use crate::failure::Failure;
@@ -22,7 +22,10 @@ pub static APPS: Kind = Kind {
     unreadable: &["publishable"],
     private: &["env"],
     has_code: true,
-    list: |api| api.names("app.List", json!({}), "services").map(simple),
+    list: |api| {
+        let names = api.names("app.List", json!({}), "services")?;
+        Ok(simple(names.into_iter().filter(|name| !name.starts_with(TRIAL_PREFIX)).collect()))
+    },
     read: |api, names| each(names, |name| read(api, &name[0])),
     prepare,
     complete,
@@ -130,7 +133,21 @@ fn complete(entry: &mut Entry) {
     }
 }
 
+/// Returns whether an entry deploys anything but a static site, which has no health check.
+pub fn may_have_module(entry: &Entry) -> bool {
+    let Some(upload) = &entry.upload else { return entry.value.contains_key("repo") };
+    let files = archive::unpack(upload).unwrap_or_default();
+    let manifest = files.get(Path::new("app.toml")).map(|content| archive::manifest(content)).unwrap_or_default();
+    manifest.contains_key("module") || !(manifest.contains_key("static") || files.contains_key(Path::new("index.html")))
+}
+
 fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
+    until_deployed(api, entry)?;
+    if let Some(version) = entry.version {
+        // The copy of the files belongs to another version, so a pull must not read it.
+        entry.note.memo.entry("copy").and_modify(|copy| *copy = json!({}));
+        return api.call("app.Rollback", json!({ "name": entry.name[0], "version": version })).map(drop);
+    }
     let mut request = deployment(entry, "name");
     let mut take = |key: &str| request.as_object_mut().and_then(|request| request.shift_remove(key));
     let (scopes, mut nodes) = (take("publishable"), take("nodes"));
@@ -166,7 +183,7 @@ fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
     }
     let app = deploy(archive)?;
     entry.url = text(&app, "url");
-    if api.is_rehearsal() {
+    if api.is_rehearsal() || entry.is_temporary {
         return Ok(());
     }
     entry.note.memo.shift_remove("copy");

@@ -167,7 +167,8 @@ pub fn until_ready(api: &Api, entry: &mut Entry, endpoint: &str, field: &str) ->
         let reply = api.call(endpoint, json!({ field: entry.name[0] }))?;
         let indexes = declared(&reply).chain([&reply]).flat_map(|table| items(&table["indexes"]));
         let building: Vec<&Value> = indexes.filter(|index| is_building(index)).collect();
-        let has_ended = building.is_empty() && declared(&reply).all(|table| text(table, "unchecked") == "0");
+        let is_checked = entry.is_temporary || declared(&reply).all(|table| text(table, "unchecked") == "0");
+        let has_ended = building.is_empty() && is_checked;
         let must_wait = building.iter().any(|index| index["unique"] == true) && !api.is_simulation();
         if has_ended || api.is_rehearsal() {
             return Ok(reply);

@@ -139,7 +139,7 @@ fn set(table: &mut Value, key: &str, value: Value) {
 }
 
 /// Returns the name that a chain of renames ends in. `db` refuses a chain without an end.
-fn current<'a>(table: &'a Value, name: &'a str) -> &'a str {
+pub fn current<'a>(table: &'a Value, name: &'a str) -> &'a str {
     entries(&table["renamed"]).fold(name, |name, _| table["renamed"][name].as_str().unwrap_or(name))
 }
 

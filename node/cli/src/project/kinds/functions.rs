@@ -1,8 +1,8 @@
 //! `[functions.NAME]`, and the helpers for every kind of entry that deploys code. Such an entry has a source file,
 //! environment variables and scopes.
 
-use super::{BASE, Context, Entry, Files, Kind, Live, each, fields_of, mistake, simple};
-use crate::function::deploy::{Deploy, Prepared};
+use super::{BASE, Context, Entry, Files, Kind, Live, TRIAL_PREFIX, each, fields_of, mistake, simple};
+use crate::function::deploy::{Deploy, Prepared, STATUS_READ_EVERY};
 use crate::function::text;
 use crate::project::api::{Api, detail, strings};
 use crate::project::migrations;
@@ -26,7 +26,12 @@ pub static FUNCTIONS: Kind = Kind {
     has_code: true,
     list: |api| {
         let names = api.names("function.List", json!({}), "functions")?;
-        Ok(simple(names.into_iter().filter(|name| !migrations::is_function(name)).collect()))
+        Ok(simple(
+            names
+                .into_iter()
+                .filter(|name| !migrations::is_function(name) && !name.starts_with(TRIAL_PREFIX))
+                .collect(),
+        ))
     },
     read: |api, names| each(names, |name| read(api, &name[0])),
     prepare: read_code,
@@ -52,7 +57,24 @@ pub fn live(reply: &Value, env: &Value, keys: &[String]) -> Live {
     let mut live = Live { version: json!([reply["created"], reply["version"]]), ..Live::of(reply, keys) };
     live.value.insert("env".into(), env.clone());
     live.problem = (reply["status"] == "DeploymentError").then(|| "its last deployment failed".into());
+    if is_deploying(&live) {
+        live.problem = Some("another deployment is in progress".into());
+    }
     live
+}
+
+fn is_deploying(live: &Live) -> bool {
+    live.reply["status"] == "Deploying" || live.reply["status"] == "Updating"
+}
+
+/// Waits for the end of a deployment that is in progress, such as that of a killed push.
+pub fn until_deployed(api: &Api, entry: &mut Entry) -> Result<()> {
+    while entry.live.as_ref().is_some_and(is_deploying) {
+        // tidy: sleep because no endpoint waits for a deployment.
+        std::thread::sleep(STATUS_READ_EVERY);
+        entry.live = entry.kind.read_one(api, &entry.name)?;
+    }
+    Ok(())
 }
 
 pub fn add_code(live: &mut Live, runtime: &Value, source: &Value) {
@@ -101,7 +123,33 @@ pub fn deployment(entry: &Entry, name_field: &str) -> Value {
     request
 }
 
+/// Switches to a stored version. Triggers are not part of a version, so they are set separately.
+fn switch(api: &Api, entry: &Entry, version: u64) -> Result<()> {
+    let name = &entry.name[0];
+    // Private code must not be public for a moment.
+    if *entry.get("private") == true && *entry.old("private") != true {
+        update(api, entry, json!({ "name": name, "private": true }))?;
+    }
+    api.call("function.Rollback", json!({ "name": name, "version": version }))?;
+    let triggers = ["private", "schedule", "topic"].into_iter().filter(|key| entry.get(key) != entry.old(key));
+    let mut request: Value = triggers.map(|key| (key, entry.get(key).clone())).collect();
+    if request != json!({}) {
+        request["name"] = name.as_str().into();
+        update(api, entry, request)?;
+    }
+    Ok(())
+}
+
+fn update(api: &Api, entry: &Entry, request: Value) -> Result<()> {
+    api.call("function.Update", request)?;
+    until_deployed(api, &mut Entry { live: read(api, &entry.name[0])?, ..entry.clone() })
+}
+
 fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
+    until_deployed(api, entry)?;
+    if let Some(version) = entry.version {
+        return switch(api, entry, version);
+    }
     let request = deployment(entry, "name").as_object().cloned().unwrap_or_default();
     let deploying = Prepared { request, upload: entry.upload.clone() }
         .deploy(async |endpoint, request| api.send("function", endpoint, request).await);

@@ -2,12 +2,12 @@
 //! remove one. To add a kind, write its table in a file here and list it in [`ALL`].
 
 mod actors;
-mod apps;
+pub mod apps;
 mod archive;
 pub mod databases;
 pub mod declared;
 mod events;
-mod functions;
+pub mod functions;
 mod rules;
 mod schedules;
 mod tables;
@@ -40,6 +40,9 @@ pub static ALL: [&Kind; 16] = [
     &apps::DOMAINS,
     &schedules::SCHEDULES,
 ];
+
+/// The start of the names of the apps and functions that a push deploys only to try their code.
+pub const TRIAL_PREFIX: &str = "commons-trial-";
 
 /// What identifies an entry among those of its kind: one text for each `*` in the kind's path.
 pub type Name = Vec<String>;
@@ -193,6 +196,10 @@ pub struct Entry {
     pub failures: Vec<String>,
     /// The address at which the entry is served.
     pub url: String,
+    /// Whether this is a trial of the entry's code, or a value that it has only between two releases.
+    pub is_temporary: bool,
+    /// The stored version of an app or a function to switch to, instead of deploying code.
+    pub version: Option<u64>,
 }
 
 impl Entry {
@@ -211,6 +218,8 @@ impl Entry {
             warnings: vec![],
             failures: vec![],
             url: String::new(),
+            is_temporary: false,
+            version: None,
         }
     }
 
@@ -219,7 +228,7 @@ impl Entry {
     }
 
     /// Returns the value that `key` currently has in the account.
-    fn old(&self, key: &str) -> &Value {
+    pub fn old(&self, key: &str) -> &Value {
         self.live.as_ref().and_then(|live| live.value.get(key)).unwrap_or(&Value::Null)
     }
 
@@ -232,7 +241,7 @@ impl Entry {
     }
 
     /// Returns the entry with its name in `field`.
-    fn request(&self, field: &str) -> Value {
+    pub fn request(&self, field: &str) -> Value {
         let mut request = Value::from(self.value.clone());
         request[field] = self.name[0].as_str().into();
         request
@@ -248,6 +257,7 @@ impl Entry {
 }
 
 /// The connection and the options of a push.
+#[derive(Clone, Copy)]
 pub struct Context<'a> {
     pub api: &'a Api,
     pub account: &'a str,

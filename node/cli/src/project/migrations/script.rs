@@ -51,7 +51,7 @@ impl Migration {
             let mut reply = match &api.backend {
                 Backend::Cluster(client) => {
                     let client = client.with_request_id(&self.progress.request_id);
-                    api.runtime.block_on(client.call_json("function", "Call", &request))?
+                    api.runtime.block_on(api.guarded(client.call_json("function", "Call", &request)))?
                 }
                 // A simulation does not send the random request id: the ids of new records derive from it, and a test
                 // must be repeatable.

@@ -1,0 +1,104 @@
+//! Says how a step changes who has access, for a dry run.
+
+use crate::project::plan::{Action, Step};
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+const NOBODY: &str = "no end user";
+const ANYBODY: &str = "anybody, even without signing in";
+const USERS: &str = "every signed-in user";
+
+pub fn changes(step: &Step) -> Vec<String> {
+    let (entry, mut found) = (&step.entry, Changes(vec![]));
+    if !step.is_change() {
+        return found.0;
+    }
+    let old = Value::from(entry.live.as_ref().map(|live| live.value.clone()));
+    let new = Value::from(entry.canonical.clone());
+    match entry.kind.id {
+        "database" => found.database(&old, &new),
+        "table" => found.rules(&entry.name[0], &old, &new),
+        "search" => found.add("search it", [&old, &new].map(|it| by_rule(&it["read"]))),
+        "files" | "images" => {
+            for prefix in keys(&old, &new) {
+                for verb in ["read", "write"] {
+                    found.add(&format!("{verb} {prefix:?}"), [&old, &new].map(|it| by_word(&it[prefix][verb])));
+                }
+            }
+        }
+        "function" if step.action == Action::Update => found.add("call it", [&old, &new].map(callers)),
+        _ => {}
+    }
+    found.0
+}
+
+struct Changes(Vec<String>);
+
+impl Changes {
+    fn add(&mut self, action: &str, [old, new]: [String; 2]) {
+        self.0.extend((old != new).then(|| format!("access: who may {action}: {old} -> {new}")));
+    }
+
+    fn rules(&mut self, table: &str, old: &Value, new: &Value) {
+        for verb in ["read", "create", "update", "delete"] {
+            self.add(&format!("{verb} {table}"), [old, new].map(|it| by_rule(&it["rules"][verb])));
+        }
+    }
+
+    fn database(&mut self, old: &Value, new: &Value) {
+        for (name, lookup) in old["lookups"].as_object().into_iter().flatten() {
+            if new["lookups"][name] != *lookup {
+                self.0.push(format!("access: every rule that uses ${name} changes with that lookup"));
+            }
+        }
+        for table in keys(&old["tables"], &new["tables"]) {
+            let (old, new) = (&old["tables"][table], &new["tables"][table]);
+            self.rules(table, old, new);
+            if old.is_null() || new.is_null() {
+                continue;
+            }
+            let both = [old, new].map(|it| super::relax::with_current_keys(&it["fields"], new));
+            for field in keys(&both[0], &both[1]) {
+                self.add(&format!("set {table}.{field}"), both.each_ref().map(|it| by_protection(&it[field])));
+            }
+        }
+    }
+}
+
+fn keys<'a>(old: &'a Value, new: &'a Value) -> BTreeSet<&'a String> {
+    [old, new].into_iter().filter_map(Value::as_object).flat_map(|all| all.keys()).collect()
+}
+
+fn by_rule(rule: &Value) -> String {
+    match rule.as_str().unwrap_or_default().trim() {
+        "" | "false" => NOBODY.into(),
+        "true" => ANYBODY.into(),
+        rule => format!("callers for whom `{}`", rule.replace('\n', " ")),
+    }
+}
+
+fn by_word(word: &Value) -> String {
+    match word.as_str().unwrap_or_default() {
+        "" => NOBODY.into(),
+        "anybody" => ANYBODY.into(),
+        "users" => USERS.into(),
+        other => other.into(),
+    }
+}
+
+fn by_protection(protection: &Value) -> String {
+    match protection.as_str().map(str::trim) {
+        None | Some("true") => "whoever may write the record".into(),
+        Some("fixed") => "whoever creates the record".into(),
+        Some("server" | "creator" | "created_at" | "updated_at") => NOBODY.into(),
+        Some(_) => by_rule(protection),
+    }
+}
+
+fn callers(function: &Value) -> String {
+    match (function["private"] == true, function["end_users"] == true) {
+        (false, _) => ANYBODY.into(),
+        (true, true) => USERS.into(),
+        (true, false) => NOBODY.into(),
+    }
+}

@@ -1,0 +1,239 @@
+//! The state of entries before a release changed them, and the plan that restores it.
+//!
+//! Scripts are saved as text. The files of apps and other large code are named by their version, which the service
+//! keeps. Values that may be secret are replaced as in a pull.
+
+use crate::failure::Failure;
+use crate::function::text;
+use crate::project::api::{Api, detail, items, strings};
+use crate::project::file::dotted;
+use crate::project::kinds::{ALL, Entry, Live, Name, declared, functions};
+use crate::project::notes::Note;
+use crate::project::plan::{Action, Plan, Planner, Step, is_mistake};
+use crate::project::{Object, Result, diff, migrations, pull};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// A longer script of a function is restored from its version.
+const SOURCE_BYTES_MAX: usize = 256 << 10;
+const PREFIXES: &str = "prefixes";
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Earlier {
+    entries: Vec<Saved>,
+    /// The names of the release's migrations.
+    pub migrations: Vec<String>,
+    /// Whether the project had pushed nothing before.
+    pub is_first: bool,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Saved {
+    kind: String,
+    name: Name,
+    /// The entry as the service returned it, or `None` if it did not exist.
+    value: Option<Object>,
+    /// The private keys with their real values. They are known only to the command that read them.
+    #[serde(skip)]
+    private: Object,
+    /// The keys that have a placeholder in `value`.
+    hidden: Vec<String>,
+    version: Value,
+    /// The entry's note, without the token of an app's pages.
+    note: Option<Note>,
+    /// The prefixes of the rules for files that the release claims.
+    prefixes: Vec<String>,
+    /// The version of the state of a class of actors.
+    state_version: Option<u64>,
+    /// How many records of each table did not fit.
+    misfits: BTreeMap<String, u64>,
+}
+
+/// Returns how many records of each table of a database do not fit, or have not been checked yet.
+pub fn misfits(live: &Live) -> BTreeMap<String, u64> {
+    let count = |table: &Value, field| text(table, field).parse::<u64>().unwrap_or_default();
+    let tables = items(&live.reply["states"]).filter(|table| table["in_schema"] == true);
+    tables.map(|it| (text(it, "name"), count(it, "misfit_count") + count(it, "unchecked"))).collect()
+}
+
+fn prefixes(note: &Note) -> Vec<String> {
+    note.memo.get(PREFIXES).map(strings).unwrap_or_default()
+}
+
+impl Earlier {
+    fn find(&self, entry: &Entry) -> Option<&Saved> {
+        self.entries.iter().find(|saved| saved.kind == entry.kind.id && saved.name == entry.name)
+    }
+
+    /// Saves the entry that a step changes, unless an older state of it is known.
+    pub fn add(&mut self, step: &Step) {
+        if self.find(&step.entry).is_none() {
+            self.entries.push(Saved::of(step));
+        }
+    }
+
+    /// Adds what a later, unfinished release has saved.
+    pub fn absorb(&mut self, mut later: Earlier) {
+        later.entries.retain(|new| !self.entries.iter().any(|old| old.kind == new.kind && old.name == new.name));
+        self.entries.extend(later.entries);
+        self.migrations.extend(later.migrations);
+        self.is_first |= later.is_first;
+    }
+
+    /// Returns whether a table of a database has more records that do not fit than it had before.
+    pub fn has_more_misfits(&self, database: &Entry, counts: &BTreeMap<String, u64>) -> bool {
+        let before = |table: &String| self.find(database).and_then(|saved| saved.misfits.get(table).copied());
+        counts.iter().any(|(table, count)| *count > before(table).unwrap_or_default())
+    }
+
+    /// Returns why the earlier code of a class could not serve its actors, if that is so.
+    pub fn newer_state(&self, class: &Entry) -> Option<String> {
+        let (old, new) = (self.find(class)?.state_version?, class.live.as_ref()?.reply["state_version"].as_u64()?);
+        (new > old).then(|| format!("its actors may have state of version {new}, which version {old} cannot read"))
+    }
+
+    /// Describes the values that the release's migrations have changed in place, which the earlier code would misread.
+    pub fn changes_in_place(&self, api: &Api, project: &str) -> Result<Vec<String>> {
+        let mut found = vec![];
+        if self.migrations.is_empty() {
+            return Ok(found);
+        }
+        for table in migrations::held(api, project)? {
+            found.push(format!("an unfinished migration has changed values of {table} in place"));
+        }
+        for name in migrations::in_place(api, project)?.iter().filter(|name| self.migrations.contains(name)) {
+            found.push(format!("the migration {name} has changed values in place"));
+        }
+        Ok(found)
+    }
+
+    /// Returns the steps that restore the entries. Those that cannot be restored are the plan's mistakes.
+    pub fn plan(&self, planner: &Planner, project: &str) -> Result<Plan> {
+        let (api, mut plan) = (planner.context.api, Plan { project: project.into(), ..Plan::default() });
+        let notes = Note::all(api)?;
+        for kind in ALL {
+            for saved in self.entries.iter().filter(|saved| saved.kind == kind.id) {
+                let (name, live) = (saved.name.clone(), kind.read_one(api, &saved.name)?);
+                let about = || notes.iter().filter(|note| note.kind == kind.id && note.name == saved.name);
+                let stored = about().find(|note| note.project == project).cloned();
+                let new = Note { project: project.into(), kind: kind.id.into(), name: name.clone(), ..Note::default() };
+                let note = stored.clone().unwrap_or(new);
+                let mut step = Step::new(Entry { live, note, ..Entry::new(kind, name, Object::new()) }, stored);
+                let planned = match &saved.value {
+                    Some(value) => saved.restore(planner, &mut step, value),
+                    None => {
+                        planner.plan_removal(&mut step, about().find(|it| it.project != project && !it.is_only_found))
+                    }
+                };
+                match planned.and_then(|()| planner.check_token(kind, step.action)) {
+                    Ok(()) if step.action == Action::Leave => {}
+                    Ok(()) => plan.steps.push(step),
+                    Err(why) if is_mistake(&why) => {
+                        plan.mistakes.push(format!("{}: {}", dotted(&step.entry.path), detail(&why)));
+                    }
+                    Err(why) => return Err(why),
+                }
+            }
+        }
+        plan.share_released_domains();
+        Ok(plan)
+    }
+}
+
+impl Saved {
+    fn of(step: &Step) -> Saved {
+        let (entry, kind) = (&step.entry, step.entry.kind);
+        let absent = Saved { kind: kind.id.into(), name: entry.name.clone(), ..Saved::default() };
+        let Some(live) = &entry.live else { return absent };
+        let (mut value, mut private, mut note) = (live.value.clone(), live.value.clone(), step.stored.clone());
+        let hidden = pull::hide(kind, &kind.path_of(&entry.name), &mut value, live, note.as_ref());
+        private.retain(|key, _| kind.private.contains(&key.as_str()));
+        if kind.id == "function" && entry.old("source").as_str().is_some_and(|it| it.len() > SOURCE_BYTES_MAX) {
+            value.shift_remove("source");
+        }
+        if let Some(note) = &mut note {
+            note.memo.retain(|key, _| key == PREFIXES);
+            if note.seen != live.digest() {
+                (note.is_applied, note.inputs) = (false, String::new());
+            }
+        }
+        Saved {
+            value: Some(value),
+            private,
+            hidden,
+            version: live.version.clone(),
+            note,
+            prefixes: prefixes(&entry.note),
+            state_version: live.reply["state_version"].as_u64().filter(|_| kind.id == "actor"),
+            misfits: misfits(live),
+            ..absent
+        }
+    }
+
+    /// Makes `step` restore an entry that existed.
+    fn restore(&self, planner: &Planner, step: &mut Step, value: &Object) -> Result<()> {
+        let (kind, entry) = (step.entry.kind, &mut step.entry);
+        if kind.has_code {
+            functions::until_deployed(planner.context.api, entry)?;
+        }
+        let live = entry.live.clone().unwrap_or_default();
+        // Version 0 is code that has never been deployed successfully.
+        if kind.has_code && (live.version == self.version || self.version[1] == 0) {
+            return Ok(());
+        }
+        let note = self.note.clone().unwrap_or(Note { is_only_found: true, ..Note::default() });
+        entry.value = value.clone().into_iter().chain(self.private.clone()).collect();
+        let has_source = entry.get("source").as_str().is_some_and(|source| !source.is_empty());
+        match kind.id {
+            "database" => declared::revert(&mut entry.value, &live.value).map_err(Failure::Run)?,
+            "files" | "images" => {
+                let own = [prefixes(&note), prefixes(&entry.note), self.prefixes.clone()].concat();
+                entry.value.retain(|prefix, _| own.contains(prefix));
+                entry.value.extend(live.value.clone().into_iter().filter(|(prefix, _)| !own.contains(prefix)));
+                entry.note.memo.clone_from(&note.memo);
+            }
+            "app" | "function" if !has_source || !self.hidden.is_empty() => {
+                entry.version = self.kept_version(planner.context.api, entry)?;
+            }
+            _ => {}
+        }
+        let mut missing = None;
+        if entry.version.is_none() {
+            if kind.has_code && !has_source {
+                let why = "the cluster no longer has its earlier code. Push the earlier commit instead";
+                return Err(Failure::Run(why.into()));
+            }
+            missing = planner.resolve_secrets(entry)?.1;
+            if self.private.is_empty() && !self.hidden.is_empty() {
+                let keys = self.hidden.join(", ");
+                entry.warnings.push(format!("these values may be secret, so they were not saved: {keys}"));
+            }
+        }
+        entry.canonical = entry.value.clone();
+        entry.canonical.retain(|key, _| !kind.unreadable.contains(&key.as_str()));
+        step.details =
+            diff::lines(&live.value, &entry.canonical, &|key| key == "source" || kind.private.contains(&key));
+        step.details.extend(entry.version.map(|version| format!("version: {} -> {version}", live.version[1])));
+        if step.details.is_empty() && entry.note.declared == note.declared {
+            return Ok(());
+        }
+        step.action = if entry.live.is_some() { Action::Update } else { Action::Create };
+        step.details.retain(|_| entry.live.is_some());
+        // The next push deploys an app again, which renews the copy of its files that a pull reads.
+        step.inputs = if kind.id == "app" { String::new() } else { note.inputs.clone() };
+        (step.declared, step.restored) = (note.declared.clone(), Some(note));
+        missing.map_or(Ok(()), Err)
+    }
+
+    /// Returns the number of the saved version, if the service still has it.
+    fn kept_version(&self, api: &Api, entry: &Entry) -> Result<Option<u64>> {
+        if entry.live.as_ref().is_none_or(|live| live.version[0] != self.version[0]) {
+            return Ok(None);
+        }
+        let kept = api.call(&format!("{}.Versions", entry.kind.service()), json!({ "name": entry.name[0] }))?;
+        Ok(self.version[1].as_u64().filter(|number| items(&kept["versions"]).any(|it| it["version"] == *number)))
+    }
+}
