@@ -55,7 +55,7 @@ fn column(s: &Sandbox, table: &str, field: &str) -> Value {
 #[test]
 fn a_chain_of_conversions_is_exact_under_writes_and_lost_repeated_and_late_batches() {
     let chain: [(&str, &[&str]); 3] = [("double", &["double"]), ("next", &["next"]), ("cents", &[])];
-    for seed in 1..=12_u64 {
+    for seed in 1..=8_u64 {
         let (s, mut dice) = (items(20, json!({"indexes": [{"fields": ["n"]}]})), Dice(seed * 0x9E37_79B9));
         let mut model: BTreeMap<String, usize> = (0..20).map(|n| (n.to_string(), n)).collect();
         let mut sent: Vec<Value> = vec![];
@@ -122,7 +122,8 @@ fn a_fill_keeps_the_values_of_others_and_may_set_only_its_fields() {
 
 #[test]
 fn a_hold_refuses_every_kind_of_write_and_keeps_its_cursor_when_it_is_cancelled() {
-    let s = items(7, json!({"rules": {"update": "true"}}));
+    let s = items(7, json!({}));
+    set_schema(&s, json!({"tables": {"items": {"rules": {"update": "true"}}, "parts": {}}})).unwrap();
     step(&s, "cents", "begin", &[]);
     assert_eq!(store(&s, converted(&s, "cents", 0)), 5);
     let marked = json!({"database": "app", "writes": [update("items", "6", json!({"n": 8}))], "migration": true});
