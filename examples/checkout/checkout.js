@@ -17,7 +17,7 @@ export const checkout = workflow(async (/** @type {Flow} */ flow, /** @type {Ord
   const transfer = (from, to) =>
     commons.call("wallet", "Transfer", { from_id: from, to_id: to, amount: order.total, reference: flow.id });
 
-  await flow.step("charge", () => transfer(order.user, "shop"), { retries: 2 });
+  await flow.step("charge", () => transfer(order.user, "shop"));
   const isApproved = order.total <= APPROVAL_ABOVE || (await flow.waitFor("approval", { timeout: "3d" })) === true;
   const outcome = isApproved ? await ship(flow, order) : { status: "refunded" };
   if (outcome.status === "refunded") await flow.step("refund", () => transfer("shop", order.user));

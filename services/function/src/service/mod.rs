@@ -132,7 +132,7 @@ fn examples(service: Service) -> Service {
     let words = |words: &[&str]| words.iter().map(|word| word.to_string()).collect();
     let reservation = Reservation::default().name("shop".into()).owner("local".into());
     let reservation =
-        reservation.token("cef00d8b7e2117143aa7c498f4f7df267ea6c3b8".into()).expires(Time(365 * 86_400_000_000_000));
+        reservation.token("8f90cc6ef63815c43fe6eda0c9358de2a6d825b1".into()).expires(Time(365 * 86_400_000_000_000));
     service
         .example(
             "Deploy a script that may call no other service",
