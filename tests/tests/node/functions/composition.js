@@ -1,4 +1,5 @@
 // Workflows with child runs, restarts and cancellations. `composition.rs` runs them.
+/* global workflow, Refusal, StepError */
 
 export const double = workflow(async (flow, n) => {
   if (n < 0) throw new Refusal("negative", "no negative numbers");
