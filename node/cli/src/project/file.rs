@@ -2,17 +2,23 @@
 
 use super::{Object, Result};
 use crate::failure::Failure;
+use node_server::ingress::catalogue::did_you_mean;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use toml::de::{DeTable, DeValue};
 
 pub const NAME: &str = "commons.toml";
+const ENVIRONMENTS: &str = "environments";
 const BYTES_MAX: u64 = 8 << 20;
 
 pub struct File {
     /// The folder that the paths in the file are relative to.
     pub folder: PathBuf,
     pub root: Object,
+    /// The values that differ in each environment, by its name.
+    pub environments: Object,
+    /// The environment whose values are part of `root`, or the empty text.
+    pub environment: String,
     /// The path of each key, and its line. Positions in arrays are not part of a path.
     lines: Vec<(Vec<String>, usize)>,
 }
@@ -41,11 +47,44 @@ impl File {
         // The parser's own text quotes the line, which may hold a secret by mistake.
         let root = DeTable::parse(&text).map_err(|why| (why.span().unwrap_or_default().start, why.message().into()));
         match root.and_then(|root| reader.table(root.get_ref())) {
-            Ok(root) => Ok(File { folder: folder.into(), root, lines: reader.lines }),
+            Ok(root) => {
+                let (environments, environment) = Default::default();
+                File { folder: folder.into(), root, environments, environment, lines: reader.lines }
+                    .without_environments()
+            }
             Err((at, why)) => {
                 Err(Failure::Usage(format!("{}:{}: {why}", folder.join(NAME).display(), reader.line(at))))
             }
         }
+    }
+
+    fn without_environments(mut self) -> Result<File> {
+        let is_valid =
+            |(name, values): (&String, &Value)| !name.is_empty() && values.is_object() && values.get("name").is_none();
+        match self.root.shift_remove(ENVIRONMENTS) {
+            None => Ok(self),
+            Some(Value::Object(environments)) if environments.iter().all(is_valid) => Ok(File { environments, ..self }),
+            Some(_) => {
+                let why = "must hold tables such as [environments.production], which cannot change the project's name";
+                Err(Failure::Usage(self.mistake(&[ENVIRONMENTS.into()], why)))
+            }
+        }
+    }
+
+    /// Applies the values of an environment. Tables are merged, and every other value is replaced.
+    pub fn in_environment(mut self, name: Option<&str>) -> Result<File> {
+        let Some(name) = name else { return Ok(self) };
+        let Some(values) = self.environments.get(name).and_then(Value::as_object) else {
+            let suggestion = did_you_mean(name, self.environments.keys().map(String::as_str));
+            let path = self.folder.join(NAME);
+            return Err(Failure::Usage(format!("{} has no [{ENVIRONMENTS}.{name}]{suggestion}", path.display())));
+        };
+        merge(&mut self.root, values);
+        // Of two lines with the same key, a mistake is reported at the first in this list.
+        let prefix = [ENVIRONMENTS.to_string(), name.to_string()];
+        let own = self.lines.iter().filter_map(|(keys, line)| Some((keys.strip_prefix(&prefix)?.to_vec(), *line)));
+        let lines = own.chain(self.lines.iter().cloned()).collect();
+        Ok(File { environment: name.into(), lines, ..self })
     }
 
     /// Formats a mistake in the entry at `path`, with a line number. It uses the line of the entry's key that best
@@ -62,6 +101,15 @@ impl File {
         let scored = self.lines.iter().filter_map(|(keys, line)| Some((score(keys.strip_prefix(path)?)?, *line)));
         let line = scored.rev().max_by_key(|(score, _)| *score).map_or(1, |(_, line)| line);
         format!("{}:{line}: {}: {why}", self.folder.join(NAME).display(), dotted(path))
+    }
+}
+
+fn merge(table: &mut Object, changes: &Object) {
+    for (key, change) in changes {
+        match (table.get_mut(key), change) {
+            (Some(Value::Object(table)), Value::Object(changes)) => merge(table, changes),
+            _ => drop(table.insert(key.clone(), change.clone())),
+        }
     }
 }
 

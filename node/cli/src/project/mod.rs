@@ -10,6 +10,7 @@
 mod api;
 mod diff;
 mod entries;
+mod environments;
 mod file;
 mod init;
 mod kinds;

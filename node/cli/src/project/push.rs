@@ -10,7 +10,7 @@ use super::release::history::{History, Release};
 use super::release::lock::Lock;
 use super::release::report::{Report, count};
 use super::release::stages::Rollout;
-use super::{Result, rehearsal, survey, watch};
+use super::{Result, environments, rehearsal, survey, watch};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::text;
@@ -26,6 +26,9 @@ pub struct Push {
     /// The project's folder
     #[arg(value_name = "DIR", default_value = ".")]
     folder: PathBuf,
+    /// Use the values of [environments.NAME] in the project file
+    #[arg(long, value_name = "NAME")]
+    env: Option<String>,
     /// Check the project and show the differences, but change nothing
     #[arg(long)]
     dry_run: bool,
@@ -38,7 +41,7 @@ pub struct Push {
     /// Run an unfinished migration again, even though some of its writes may then happen twice
     #[arg(long)]
     rerun: bool,
-    /// Push even though this checkout lacks the account's newest migration
+    /// Push even though this checkout lacks the account's newest migration, or the account has another environment
     #[arg(long)]
     force: bool,
     /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]
@@ -52,14 +55,15 @@ fn url(text: &str) -> Result<String, &'static str> {
 }
 
 pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
-    let file = File::read(&asked.folder);
+    let read = || File::read(&asked.folder)?.in_environment(asked.env.as_deref());
+    let file = read();
     if !asked.watch {
         let file = file?;
         return push(&Api::connect(target)?, &file, asked, format);
     }
     let (folder, api) = (file?.folder, Api::connect(target)?);
-    watch::follow(&folder, || {
-        if let Err(failure) = File::read(&folder).and_then(|file| push(&api, &file, asked, format)) {
+    watch::follow(&folder, asked.env.as_deref(), || {
+        if let Err(failure) = read().and_then(|file| push(&api, &file, asked, format)) {
             failure.report(format, Some(target));
         }
     })
@@ -89,6 +93,9 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
     let pusher = Pusher { context, file, asked, report };
     let lock = if asked.dry_run { None } else { Lock::take(api)? };
+    if !asked.force {
+        environments::check(api, file)?;
+    }
     let mut history = History::read(api)?;
     let (mut plan, mut pending) = pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
     pending.warnings.iter().for_each(|warning| report.warn(warning));
@@ -106,6 +113,9 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     }
     if asked.dry_run {
         return pusher.preview(&plan.steps, &pending.migrations);
+    }
+    if lock.is_some() {
+        environments::remember(api, file)?;
     }
     pending.inherited.iter().try_for_each(|note| note.save(api))?;
     if !has_changes && (lock.is_none() || history.unfinished(&plan.project).is_empty()) {

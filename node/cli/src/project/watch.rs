@@ -14,10 +14,10 @@ const IGNORED: [&str; 3] = ["node_modules", "target", "commons-dev"];
 type Stamps = BTreeMap<PathBuf, (Option<SystemTime>, u64)>;
 
 /// Calls `push` now, and again whenever the project's files have changed and then stayed the same for a moment.
-pub fn follow(folder: &Path, push: impl Fn()) -> ! {
-    let (mut pushed, mut last) = (None, stamps(folder));
+pub fn follow(folder: &Path, environment: Option<&str>, push: impl Fn()) -> ! {
+    let (mut pushed, mut last) = (None, stamps(folder, environment));
     loop {
-        let now = stamps(folder);
+        let now = stamps(folder, environment);
         if now == last && pushed.as_ref() != Some(&now) {
             push();
             output::remark("watching for changes; press Ctrl-C to stop");
@@ -32,7 +32,7 @@ pub fn follow(folder: &Path, push: impl Fn()) -> ! {
 /// Returns the modification times and sizes of the project file, the files and folders that it names, and the project's
 /// other code files, which scripts may import. Watching other files, such as a log or a node's data, would cause
 /// endless pushes.
-fn stamps(folder: &Path) -> Stamps {
+fn stamps(folder: &Path, environment: Option<&str>) -> Stamps {
     let mut stamps = Stamps::new();
     add(&mut stamps, &folder.join(super::file::NAME), &|_| true);
     let is_code = |path: &Path| {
@@ -40,7 +40,8 @@ fn stamps(folder: &Path) -> Stamps {
         ["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "wasm", "wat"].contains(&&*extension)
     };
     add(&mut stamps, &Path::new(".").join(folder), &is_code);
-    let root = File::read(folder).map(|file| file.root).unwrap_or_default();
+    let root =
+        File::read(folder).and_then(|file| file.in_environment(environment)).map(|file| file.root).unwrap_or_default();
     let entries = root.values().filter_map(Value::as_object).flat_map(|all| all.values());
     for path in entries.flat_map(|entry| [&entry["file"], &entry["folder"]]).filter_map(Value::as_str) {
         add(&mut stamps, &folder.join(path), &|_| true);

@@ -4,6 +4,7 @@ mod apps;
 mod conversions;
 mod databases;
 mod declared;
+mod environments;
 mod migrations;
 mod releases;
 mod rollbacks;
