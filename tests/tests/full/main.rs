@@ -11,3 +11,4 @@ mod retention;
 mod scrub;
 mod slow_work;
 mod workflows;
+mod year;
