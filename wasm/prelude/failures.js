@@ -74,7 +74,7 @@ function flatten(chain) {
   return chain.map((error) => {
     if (!isObject(error)) return { is_error: false, value: null, ...field("value", () => error) };
     const names = new Set(["name", "message", ...Object.keys(error).filter((name) => name !== "cause" && name !== "stack")]);
-    const fields = [...names].slice(0, 100).map((name) => field(name, () => error[name]));
+    const fields = [...names].slice(0, 100).map((name) => field(name, () => Reflect.get(error, name)));
     return { is_error: error instanceof Error, value: Object.assign({}, ...fields) };
   });
 }

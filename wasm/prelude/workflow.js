@@ -223,7 +223,8 @@ class Replay {
 
   /** Returns what the service must know of the replay, apart from how the function has ended. */
   progress() {
-    const [open, errors] = [[], [...unhandled.values()]];
+    const open = [];
+    const errors = [...unhandled.values()];
     let [pending, children] = [0, 0];
     for (const { kind, name, after, fields, uses, row, isAdded } of this.history.open.values()) {
       if (this.end && row?.error && uses.isWanted()) errors.push(new StepError(name, row.error));
