@@ -1,4 +1,5 @@
 // A support agent for one order, whose id is the run's. A model chooses the tools, and a person approves a refund.
+/* global workflow, commons, Refusal */
 
 const TURNS_MAX = 10;
 

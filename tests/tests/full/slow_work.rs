@@ -121,3 +121,31 @@ async fn a_response_may_begin_late_and_stream_for_as_long_as_its_timeout_allows(
     assert!(response.starts_with("HTTP/1.1 200") && response.ends_with("the end\r\n0\r\n\r\n"), "{response}");
     node.check_no_panic()
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_slow_step_outlasts_a_pause_of_its_node_and_the_change_of_leader() -> Result<()> {
+    let configure = |_, setup: Setup| Ok(setup.arg("--outbound=private"));
+    let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 1 }, None, configure).await?;
+    cluster.settled(TIMEOUT).await?;
+    let server = SlowServer::start(Duration::ZERO, |_| json!(1)).await?;
+    let source = std::fs::read_to_string(std::env::var("CARGO_MANIFEST_DIR")? + "/tests/node/functions/slow_steps.js")?;
+    let deploy = json!({"source": source, "env_vars": {"SERVER": server.url}});
+    cluster.http(0).call_compiled("/v1/workflow/Deploy", deploy).await?.done()?;
+    let run = cluster.client(0).await?.workflow("wide", "a");
+    run.start(json!(1)).await?;
+    server.until_open(1).await?;
+    // The long lease begins with the first renewal, after three seconds.
+    wait::pass(Duration::from_secs(7)).await;
+    let mut leader = None;
+    for node in 0..3 {
+        leader = leader.or(cluster.led_by(node).await?.contains(&1).then_some(node));
+    }
+    let leader = &mut cluster.nodes[leader.context("the group has no leader")?];
+    leader.signal("STOP")?;
+    wait::pass(Duration::from_secs(13)).await;
+    leader.signal("CONT")?;
+    server.release();
+    assert_eq!(tokio::time::timeout(TIMEOUT, run.result::<Value>()).await??, 1);
+    assert_eq!(server.counts().seen.into_values().collect::<Vec<_>>(), [1]);
+    cluster.check_no_panic()
+}

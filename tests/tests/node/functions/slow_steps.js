@@ -1,4 +1,5 @@
 // The workflows of `slow_steps.rs`.
+/* global workflow */
 
 /** @param {{ key: string }} attempt */
 const ask = ({ key }) => fetch(process.env.SERVER, { method: "POST", headers: { "idempotency-key": key } }).then((r) => r.json());
