@@ -25,7 +25,7 @@ fn reply(request: Value) -> Value {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_hundred_agents_finish_while_a_node_is_killed_and_the_code_is_redeployed() -> Result<()> {
-    let configure = |_, setup: Setup| Ok(setup.arg("--outbound=private").arg("--memory=8GiB"));
+    let configure = |_, setup: Setup| Ok(setup.arg("--outbound=private").arg("--memory=16GiB"));
     let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 6 }, None, configure).await?;
     cluster.settled(TIMEOUT).await?;
     let model = SlowServer::start(Duration::from_secs(60), reply).await?;

@@ -23,8 +23,8 @@ const NODE_RUNNING_MAX: usize = 256;
 const ACCOUNT_MAX: usize = 256;
 /// How many of an account's guests may wait for the body of a request, so that slow senders cannot take all its slots.
 const UPLOADS_MAX: usize = RUNNING_MAX / 2;
-/// The memory of a small script.
-const GUEST_BYTES: u64 = 3 << 20;
+/// The memory of a small script, including its copy of the JavaScript engine.
+const GUEST_BYTES: u64 = 5 << 20;
 
 /// The slots of a node.
 pub struct Slots {
