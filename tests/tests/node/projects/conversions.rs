@@ -152,7 +152,7 @@ async fn a_dry_run_finds_misfits_duplicates_and_wrong_declarations_and_writes_no
 async fn code_that_was_running_before_the_switch_cannot_write_an_old_value_after_it() -> Result<()> {
     let node = node().await?;
     let project = shop(&node, "overtaken", 1).await?;
-    project.write("commons.toml", format!("{FILE}[functions.slow]\nfile = 'slow.js'"))?;
+    project.write("commons.toml", format!("{FILE}[functions.slow]\nfile = 'slow.js'\nscopes = ['db']"))?;
     let slow = "export default async () => {
         const write = (record) => commons.call('db', 'Update', { table: 'shop/items', id: '1', record });
         await write({ begun: true });
