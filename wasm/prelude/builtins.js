@@ -16,10 +16,11 @@ function parseDate(value) {
 }
 
 Date.parse = parseDate;
-globalThis.Date = Date.prototype.constructor = new Proxy(Date, {
+Date.prototype.constructor = new Proxy(Date, {
   construct: (target, args, subclass) =>
     Reflect.construct(target, args.length === 1 && typeof args[0] === "string" ? [parseDate(args[0])] : args, subclass),
 });
+Reflect.set(globalThis, "Date", Date.prototype.constructor);
 
 /**
  * Puts an error's name and message before the frames that QuickJS has recorded.
@@ -70,7 +71,7 @@ let last;
  */
 export function recordMatches() {
   last = { groups: [""], input: "", index: 0 };
-  RegExp.prototype.exec = function (text) {
+  RegExp.prototype.exec = function (/** @type {string} */ text) {
     const match = exec.call(this, text);
     if (match) last = { groups: match.slice(), input: match.input, index: match.index };
     return match;

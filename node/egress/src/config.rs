@@ -49,7 +49,7 @@ static SCRIPT_CONNECTIONS: Setting = Setting::number(
     "outbound.script_connections",
     "The most connections that the deployed code of one account has open to one host, on each node.",
 )
-.default("256")
+.default("384")
 .validated(|text| match text.parse::<usize>() {
     Ok(count) if (1..=SCRIPTS.account).contains(&count) => Ok(()),
     _ => Err(format!("expected a number from 1 to {}", SCRIPTS.account)),

@@ -23,8 +23,9 @@ pub(super) const CALLERS: Limits = Limits { node: 512, account: 128, host: 10 };
 /// The limits for servers that the operator has configured. Their calls are counted by host and port, since several
 /// such servers often run on one machine.
 pub(super) const OPERATOR: Limits = Limits { node: 1024, account: 512, host: 128 };
-/// The limits for deployed code. The setting `outbound.script_connections` replaces the one for a host.
-pub(super) const SCRIPTS: Limits = Limits { node: 1024, account: 512, host: 256 };
+/// The limits for deployed code. The setting `outbound.script_connections` replaces the one for a host, which
+/// leaves connections for visitors while all 256 steps of an account call the same host.
+pub(super) const SCRIPTS: Limits = Limits { node: 1024, account: 512, host: 384 };
 
 /// The queues in which one class of outbound calls waits.
 pub struct Permits {

@@ -99,6 +99,13 @@ async fn a_request_is_sent_and_its_response_is_returned() {
 }
 
 #[tokio::test]
+async fn an_empty_post_declares_its_length() {
+    let server = Server::start(|_| (ok(""), Behind::Waits)).await;
+    fetch(Fetch::post(server.url("/"), "")).await.unwrap();
+    assert!(server.received()[0].ends_with("\r\ncontent-length: 0\r\n\r\n"));
+}
+
+#[tokio::test]
 async fn any_status_is_returned_and_a_head_response_has_no_body() {
     let server = Server::start(|_| ("HTTP/1.1 503 No\r\nContent-Length: 99999999\r\n\r\n".into(), Behind::Waits)).await;
     let head = Fetch { method: Method::Head, ..Fetch::get(server.url("/")) };
