@@ -84,3 +84,23 @@ async fn declared_changes_reach_indexes_sql_files_and_types() -> Result<()> {
     assert_eq!(project.call("db.Read", json!({"table": "app/posts"})).await?["records"], exported);
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn an_older_migration_uses_an_old_name_and_a_reference_that_the_same_push_drops() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "several").await?;
+    project.write("commons.toml", format!("{BEFORE}references.legacy = \"posts unset\""))?;
+    project.done("push")?;
+    project.call("db.Create", json!({"table": "app/posts", "record": {"id": "a", "zip": "1", "legacy": "a"}})).await?;
+    let migration = r#"export async function migrate() {
+        const { records } = await commons.call("db", "Read", { table: "app/posts", expand: ["legacy"] });
+        const { _expand, ...record } = records[0];
+        await commons.call("db", "Update", { table: "app/posts", record: { ...record, zip: _expand.legacy.zip + 0 } });
+    }"#;
+    project.write("migrations/1-zip.js", migration)?;
+    project.write("commons.toml", [AFTER, CHANGES].concat())?;
+    project.done("push")?;
+    let exported = project.call("db.ExportDatabase", json!({"database": "app"})).await?;
+    assert_eq!(exported["records"], json!([{"id": "a", "code": "10", "state": "open"}]));
+    node.check_no_panic()
+}

@@ -149,7 +149,7 @@ pub fn names<'a>(table: &'a Value, name: &'a str) -> Vec<&'a str> {
     all.filter(|old| current(table, old) == own).chain([own]).collect()
 }
 
-fn is_dropped(table: &Value, name: &str) -> bool {
+pub fn is_dropped(table: &Value, name: &str) -> bool {
     strings(&table["dropped"]).iter().any(|dropped| current(table, dropped) == current(table, name))
 }
 

@@ -59,7 +59,7 @@ pub fn prepared(old: &Object, new: &Object, migrates: bool) -> Object {
 }
 
 /// Adds the new timestamps to a table, and removes the references that a migration may have to point elsewhere. A
-/// reference stays if one of the `conditions` may follow it.
+/// reference stays if one of the `conditions` may follow it, or if its field is dropped later.
 fn admit_migrations(table: &mut Value, wanted: &Value, conditions: &str) {
     let named = table.clone();
     let protected = with_current_keys(&table["fields"], &named);

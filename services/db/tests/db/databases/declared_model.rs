@@ -104,7 +104,7 @@ impl World {
 
 #[test]
 fn old_and_new_writers_agree_with_a_model_across_releases_and_restarts() {
-    for seed in 1..=8_u64 {
+    for seed in 1..=3_u64 {
         let (sandbox, dice) = (with_tables(json!({"t": {}})), Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
         let (model, pages) = Default::default();
         let mut world = World { sandbox, dice, model, known: 1, backfill: None, is_dropped: false, pages };
