@@ -47,6 +47,11 @@ impl Project {
         Ok(listed["releases"].as_array().context("no releases")?.iter().map(|it| it[field].clone()).collect())
     }
 
+    async fn visitor(&self) -> Result<Project> {
+        let made = self.call("account.CreatePublishableToken", json!({ "scopes": ["db"] })).await?;
+        Ok(Project { http: Http::new(self.http.at, made["secret"].as_str().map(String::from)), ..self.clone() })
+    }
+
     /// Starts a push, and returns once it has reached its migrations.
     async fn start_migrating(&self) -> Result<tokio::process::Child> {
         let (log, mut command) = (self.folder.join("push.log"), tokio::process::Command::new(binary::commons()?));
@@ -103,9 +108,7 @@ async fn one_push_runs_at_a_time_under_the_old_rules_and_the_next_finishes_a_kil
     project.write("commons.toml", posts("title", "rules.create = 'true'"))?;
     project.done("push")?;
     let before = project.definitions().await?;
-    let made = project.call("account.CreatePublishableToken", json!({ "scopes": ["db"] })).await?;
-    let visitor =
-        Project { http: Http::new(node.http(), made["secret"].as_str().map(String::from)), ..project.clone() };
+    let visitor = project.visitor().await?;
     let reads = async |table: &str| {
         let read = visitor.call("db.Read", json!({ "table": table })).await;
         read.is_ok_and(|page| page["records"] != json!([]))
@@ -149,6 +152,23 @@ async fn one_push_runs_at_a_time_under_the_old_rules_and_the_next_finishes_a_kil
     // A rollback returns to the last complete release.
     project.done("rollback --force")?;
     assert_eq!(project.definitions().await?, before);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_new_field_that_only_a_new_rule_guards_is_closed_until_the_switch() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "guarded").await?;
+    project.write("commons.toml", posts("title", "rules.create = 'true'"))?;
+    project.done("push")?;
+    project.write("commons.toml", posts("role", "rules.create = 'role == \"guest\"'"))?;
+    project.write("migrations/1-waits.js", WAITS)?;
+    let (visitor, mut push) = (project.visitor().await?, project.start_migrating().await?);
+    visitor.post(json!({ "title": "a" })).await?;
+    assert!(visitor.post(json!({ "role": "admin" })).await.is_err());
+    project.call("db.Create", json!({ "table": "gate", "record": { "a": 1 } })).await?;
+    assert!(push.wait().await?.success());
+    visitor.post(json!({ "role": "guest" })).await?;
     node.check_no_panic()
 }
 

@@ -182,15 +182,35 @@ fn widen(table: &mut Value, other: &Value, additions: Additions) {
     let [base, added] = [&*table, other].map(|table| normal(&table["schema"], &named));
     let protected = with_current_keys(&table["fields"], &named);
     // Where only the validation kept end users from setting a value, the other release's protection takes over.
-    for (field, setter) in pairs(&with_current_keys(&other["fields"], &named)) {
+    let mut protections = with_current_keys(&other["fields"], &named);
+    for (field, _) in pairs(&added["properties"]) {
         let own = property(&base, field);
-        let is_widened = (!own.is_null() && own != property(&added, field)) || !others(&base).is_empty();
+        let is_limited = *own == false || own.get("enum").or(own.get("const")).is_some();
+        if is_limited && protections.get(field).is_none() && has_own_rule_about(other, &named, field) {
+            protections[field] = "server".into();
+        }
+    }
+    for (field, setter) in pairs(&protections) {
+        let is_widened = !covers(property(&base, field), property(&added, field)) || !others(&base).is_empty();
         if is_widened && protected.get(field).is_none() {
             let is_kept = additions == Additions::Apply || setter == "fixed";
             table["fields"][field] = if is_kept { without_rule(setter) } else { "server".into() };
         }
     }
     table["schema"] = union(&base, &added, additions);
+}
+
+/// Returns whether `table` has a rule for writes that names a field, and that `base` does not have.
+fn has_own_rule_about(table: &Value, base: &Value, field: &str) -> bool {
+    let differing = ["create", "update"].into_iter().filter(|verb| table["rules"][verb] != base["rules"][verb]);
+    let rules = differing.filter_map(|verb| table["rules"][verb].as_str());
+    rules.flat_map(|rule| rule.split(|c: char| !c.is_alphanumeric() && c != '_')).any(|word| word == field)
+}
+
+/// Returns whether a field's schema evidently admits every value that `other` does.
+fn covers(schema: &Value, other: &Value) -> bool {
+    let covers_all = |choices: &Vec<Value>| choices.iter().all(|choice| covers(schema, choice));
+    schema.is_null() || schema == other || *other == false || other["anyOf"].as_array().is_some_and(covers_all)
 }
 
 /// Gives the keys of `fields` the names that they have after the renames of `table`.
