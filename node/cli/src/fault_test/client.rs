@@ -283,12 +283,13 @@ async fn retry<T: Send + 'static>(
     Attempts { writes, goes_on }: Attempts,
     attempt: impl Fn() -> BoxFuture<'static, Result<T>>,
 ) -> Result<T> {
-    let (until, mut pause, mut known) = (world.executor.now().plus(RETRY_TIME), FIRST_PAUSE, Outcome::NotRun);
+    let (mut until, mut pause, mut known) = (world.executor.now().plus(RETRY_TIME), FIRST_PAUSE, Outcome::NotRun);
     if writes {
         world.meet_timer().await;
     }
     world.jitter().await;
     loop {
+        let earlier_faults = world.chance().faults;
         let (node, running) = (world.clone(), attempt());
         let (connection, closed) = oneshot::channel();
         let mut answer = world.executor.spawn(Role::OnNode, &world.executor.label(), async move {
@@ -329,6 +330,10 @@ async fn retry<T: Send + 'static>(
         // If this attempt did not run, an earlier one still may have, so keep the outcome that is known so far.
         if known != Outcome::Ran && error.outcome != Outcome::NotRun {
             known = error.outcome;
+        }
+        // A fault alone never makes the client give up, even at the end of a response that took minutes.
+        if world.chance().faults > earlier_faults {
+            until = world.executor.now().plus(RETRY_TIME);
         }
         let wait = pause.max(Duration::from_millis(error.retry_after_ms.into()));
         let may_pass = error.source == Source::Cluster && [429, 503, 504].contains(&error.code);

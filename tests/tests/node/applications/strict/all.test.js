@@ -32,6 +32,10 @@ export async function crowd(t) {
   t.ok(Date.now() - began < 26_000, "a visitor had to wait");
 }
 
+export async function long(t) {
+  t.equal(await (await t.fetch("/fn/slow/long")).json(), "done");
+}
+
 export async function unnoticed(t) {
   await start(t, "broken");
   await t.owner.event.publish({ topic: "orders", message: { id: 1 } });

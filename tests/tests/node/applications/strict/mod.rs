@@ -55,6 +55,11 @@ fn only_a_strict_test_has_the_limits_of_a_node() -> Result<()> {
 }
 
 #[test]
+fn a_response_that_takes_minutes_is_repeated_if_it_is_lost() -> Result<()> {
+    check_warns("long", "--strict --seeds 10", &[])
+}
+
+#[test]
 fn failed_runs_and_dead_letters_are_reported_and_fail_a_strict_test() -> Result<()> {
     let failed = "the run broken of order failed: TypeError";
     check_warns("unnoticed", "--seeds 2", &[failed, "the topic orders", "the message redem to ExactCart other"])?;

@@ -18,6 +18,7 @@ const routes = {
     await sleep(1000);
     return signal.aborted || count("second");
   },
+  "/long": () => sleep(120_000).then(() => "done"),
   "/wait": () => sleep(25_000).then(() => "done"),
 };
 
