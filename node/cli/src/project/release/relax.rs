@@ -74,6 +74,7 @@ fn admit_migrations(table: &mut Value, wanted: &Value, conditions: &str) {
     if let Some(Value::Object(all)) = table.get_mut("references") {
         all.retain(|field, to| {
             target(to) == target(&references[current(&named, field)])
+                || declared::is_dropped(wanted, field)
                 || declared::names(&named, field).into_iter().any(is_followed)
         });
     }
