@@ -80,14 +80,14 @@ impl Shop {
             since(Split, "", "city,"),
         ];
         let code = format!(
-            "export default async (request) => {{
+            "export default {{ async fetch(request) {{
                const {{ n }} = await request.json(), id = `i${{n}}`, city = `City ${{n}}`;
                await commons.call('db', 'Transact', {{ database: 'shop', writes: [
                  {{ op: 'create', table: 'items', record: {{ {} }} }},
                  {{ op: 'update', table: 'items', id: `i${{n % 100}}`, increment: {{ edits: 1 }} }}, {}
                ] }});
-               return {{ field: '{name}' }};
-             }}",
+               return Response.json({{}});
+             }} }}",
             fields.concat(),
             since(Split, "{ op: 'create', table: 'places', record: { id, city } }", ""),
         );

@@ -19,7 +19,7 @@ use tests::wait;
 /// The number of records before the year begins, which is more than one batch of a migration.
 const SEEDED: u64 = 2_500;
 const STAGES: [&str; 5] = ["prepare", "migrate", "check", "switch", "tighten"];
-const TIMEOUT: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The writes of the shop's customers. Each is retried under its request id until it is acknowledged.
 struct Traffic {
@@ -50,7 +50,7 @@ impl Traffic {
     async fn take_failures(&self) -> Result<BTreeSet<String>> {
         let goal = self.next.load(SeqCst) + 3;
         let goes_on = || async { Ok((self.next.load(SeqCst) > goal).then_some(())) };
-        let waited = wait::until("more writes", Duration::from_secs(60), goes_on).await;
+        let waited = wait::until("more writes", TIMEOUT, goes_on).await;
         let failures = self.failures.lock().unwrap().drain(..).collect();
         ensure!(waited.is_ok(), "the writes are stuck: {failures:#?}");
         Ok(failures)
@@ -83,6 +83,8 @@ async fn open(cluster: &Cluster, account: &str) -> Result<Shop> {
 
 async fn release_all(shop: &Shop, traffic: &Traffic) -> Result<()> {
     let (mut random, mut killed) = (StdRng::seed_from_u64(1), BTreeSet::new());
+    // Each node first compiles the script engine.
+    assert!(traffic.take_failures().await?.iter().all(|why| why.contains("compiling")));
     let lock = json!({ "key": "commons-project/lock" });
     for release in [Renamed, RequiredField, Filled, Cents, WithoutDuplicates, Split] {
         if release == WithoutDuplicates {
