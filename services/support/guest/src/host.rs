@@ -320,7 +320,7 @@ impl GuestHost<'_, '_> {
             let url = fetch.check_with(&options)?.to_string();
             let max_body = if stream.is_some() { fetch.max_body } else { self.settings.limits().body_bytes };
             let open = move |options| self.cx.open(Fetch { max_body, ..fetch }, options).boxed();
-            let opening = self.fetches.connections.open(self.cx, options, move || self.time_left(), open).boxed();
+            let opening = self.fetches.connections.open(self.cx, options, open).boxed();
             match stream {
                 None => Ok(opening.and_then(Streamed::read).map_ok(|fetched| whole(response_of(fetched))).boxed()),
                 Some(stream) => self.streams.fetch(self.cx, stream, url, opening, key.is_some()),
@@ -360,7 +360,7 @@ impl GuestHost<'_, '_> {
                 options.account = Some(self.cx.account());
                 let (gateway, body) = (gateway(self.cx)?, self.streams.upload(stream)?);
                 let open = move |options| gateway.upload(fetch, options, body, length);
-                let opening = self.fetches.connections.open(self.cx, options, move || self.time_left(), open).boxed();
+                let opening = self.fetches.connections.open(self.cx, options, open).boxed();
                 self.streams.fetch(self.cx, stream, url, opening, false)?
             }
             (StreamCall::Open { service, endpoint, json }, None) => {

@@ -16,6 +16,7 @@ use wire::Outcome;
 /// The HTTP client decides these headers itself. A guest includes them when it forwards a request that it received.
 const IGNORED_HEADERS: [&str; 8] =
     ["connection", "content-length", "expect", "host", "keep-alive", "te", "transfer-encoding", DEPTH_HEADER];
+const ALL_IN_USE: &str = "all connections were in use (see outbound.script_connections)";
 /// How often a fetch that waits for a connection checks whether it should give up.
 const CHECKED_EVERY: Duration = Duration::from_millis(250);
 /// A body counts as unread when the guest has not asked for its next piece for this long.
@@ -83,13 +84,20 @@ impl Connections {
         lock(&self.waits).total(now)
     }
 
-    /// Starts a fetch with `send`. It stops waiting for a connection if the run is about to end, so that the error
-    /// names the cause, or if the run holds an unread response, because runs could then wait for each other forever.
+    /// Adds the wait for connections to the error of a run that has reached its time limit.
+    pub fn explain(&self, why: &mut String, now: Time) {
+        let waited = self.time_waited(now);
+        if waited >= CHECKED_EVERY {
+            *why += &format!("; fetch waited for {:.1} s, because {ALL_IN_USE}", waited.as_secs_f64());
+        }
+    }
+
+    /// Starts a fetch with `send`. It stops waiting for a connection if the run holds an unread response, because runs
+    /// could then wait for each other forever.
     pub async fn open<'a>(
         &self,
         cx: &Cx,
         mut options: FetchOptions,
-        time_left: impl Fn() -> Duration,
         send: impl FnOnce(FetchOptions) -> BoxFuture<'a, Result<Streamed>>,
     ) -> Result<Streamed> {
         // This counts the beginnings and ends of the fetch's waits. Each redirect can add a wait.
@@ -114,16 +122,12 @@ impl Connections {
             if let Either::Left((opened, _)) = select(&mut opening, pin!(check)).await {
                 return opened.map(|opened| self.track(cx, opened));
             }
-            let why = match is_waiting() {
-                true if self.has_unread_body(cx.node_context().now()) => {
-                    "read or cancel the bodies of earlier responses"
-                }
-                true if time_left() <= 2 * CHECKED_EVERY => "none became free in time",
-                _ => continue,
-            };
+            if !is_waiting() || !self.has_unread_body(cx.node_context().now()) {
+                continue;
+            }
             let outcome =
                 if may_be_sent || changes.load(Ordering::Relaxed) > 1 { Outcome::Unknown } else { Outcome::NotRun };
-            let detail = format!("all connections are in use (see outbound.script_connections): {why}");
+            let detail = format!("{ALL_IN_USE}: read or cancel the bodies of earlier responses");
             return Err(OUTBOUND_BUSY.refuse(detail).with_outcome(outcome));
         }
     }

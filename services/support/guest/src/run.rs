@@ -239,7 +239,11 @@ impl<'code> Guest<'code> {
         };
         let language = language(&self.settings.runtime).unwrap_or(Language::Wasm);
         let program = Program { account: cx.account().to_string(), language, digest: self.digest.into() };
-        Ok(engine.run(&program, invocation, confined.unwrap_or(host)).await)
+        let mut report = engine.run(&program, invocation, confined.unwrap_or(host)).await;
+        if let Err(Failure::Time(why)) = &mut report.result {
+            host.fetches.connections.explain(why, cx.node_context().now());
+        }
+        Ok(report)
     }
 }
 

@@ -93,6 +93,7 @@ const parts = {
     const length = (response) => response.arrayBuffer().then(({ byteLength }) => byteLength, String);
     return { first: await length(responses[0]), last: await length(responses.at(-1)) };
   },
+  queued: ({ server }) => Promise.all([1, 2, 3].map(() => fetch(`${server}/silent`))),
   relay: ({ server }) => fetch(`${server}/crowd?size=100`),
   async only({ url }) {
     return { error: await failure(fetch(url, { method: "PROPFIND" })) };

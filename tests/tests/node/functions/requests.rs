@@ -109,5 +109,7 @@ async fn unread_bodies_cannot_deadlock_a_call() -> Result<()> {
     };
     let seen = tests::wait::until("the setting to apply", super::TIMEOUT, refused).await?;
     assert_error(&seen, "function_failed", "read or cancel the bodies of earlier responses");
+    http.function("Update", json!({"name": "observe", "timeout": 3})).await?.done()?;
+    assert_error(&http.invoke("observe", server.part("queued")).await?, "time_limit", "all connections were in use");
     node.check_no_panic()
 }

@@ -20,6 +20,7 @@ const routes = {
   "/chain": (response, { left }) => response.writeHead(302, { location: left > 1 ? `chain?left=${left - 1}` : "/end" }).end(),
   "/coded": (response, { as }) => response.writeHead(200, { "content-encoding": CODINGS[as][0] }).end(CODINGS[as][1]),
   "/bytes": (response, { count }) => response.end(Buffer.alloc(Number(count))),
+  "/silent"() {},
   // No response ends before all are open. Half of them begin at once.
   "/crowd"(response, { size }) {
     if (crowd.push(response) % 2) response.write(" ");
