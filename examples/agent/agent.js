@@ -1,9 +1,15 @@
 // A support agent for one order, whose id is the run's. A model chooses the tools, and a person approves a refund.
-/* global workflow, commons, Refusal */
 
+const { workflow, commons, process, Refusal } = /** @type {any} */ (globalThis);
 const TURNS_MAX = 10;
 
-/** @typedef {{ role: string, content: string | null, tool_call_id?: string, tool_calls?: any[] }} Message */
+/**
+ * @typedef {{ role: string, content: string | null, tool_call_id?: string, tool_calls?: any[] }} Message
+ * @typedef {object} Flow What a workflow is given. In TypeScript, `commons types` declares it.
+ * @property {string} id
+ * @property {<T>(name: string, work: (attempt: { key: string }) => Promise<T>, options?: object) => Promise<T>} step
+ * @property {(signal: string, options: { timeout: string }) => Promise<unknown>} waitFor
+ */
 
 /** @param {string} name @param {string} description */
 const tool = (name, description) => ({ type: "function", function: { name, description, parameters: { type: "object", properties: {} } } });
@@ -39,15 +45,18 @@ async function refund(flow) {
 }
 
 export const agent = workflow(
+  /** @param {Flow} flow @param {{ question: string }} input */
   async (flow, { question }) => {
     /** @type {Message[]} */
     const messages = [{ role: "user", content: question }];
+    /** @type {{ refunded: number } | undefined} */
     let decision;
     for (let turn = 1; turn <= TURNS_MAX; turn++) {
       const reply = await flow.step(`model ${turn}`, ({ key }) => askModel(messages, key), { timeout: "5m", large: true });
       if (!reply.tool_calls?.length) return { answer: reply.content, refunded: decision?.refunded ?? 0 };
       messages.push(reply);
       for (const [index, call] of reply.tool_calls.entries()) {
+        /** @type {object} */
         let result = { error: "there is no such tool" };
         if (call.function.name === "read_order") result = await flow.step(`read ${turn}.${index}`, () => readOrder(flow.id));
         if (call.function.name === "refund") result = decision ??= await refund(flow);

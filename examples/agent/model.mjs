@@ -1,13 +1,14 @@
 // A stand-in for a slow model. It calls every tool once, and then answers. Its argument is the delay in seconds.
 
 import { createServer } from "node:http";
-import { json } from "node:stream/consumers";
+import { text } from "node:stream/consumers";
 import { setTimeout } from "node:timers/promises";
 
 const seconds = Number(process.argv[2] ?? 60);
 
 createServer(async (request, response) => {
-  const { messages, tools } = await json(request).catch(() => ({}));
+  /** @type {{ messages?: object[], tools?: { function: { name: string } }[] }} */
+  const { messages, tools } = await text(request).then(JSON.parse).catch(() => ({}));
   if (!messages || !tools) return response.writeHead(400).end();
   await setTimeout(seconds * 1000);
   const calls = tools.map(({ function: { name } }) => ({ id: name, type: "function", function: { name, arguments: "{}" } }));
