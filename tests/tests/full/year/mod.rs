@@ -89,7 +89,7 @@ async fn release_all(shop: &Shop, traffic: &Traffic) -> Result<()> {
     for release in [Renamed, RequiredField, Filled, Cents, WithoutDuplicates, Split] {
         if release == WithoutDuplicates {
             shop.check_out(UniqueOverDuplicates)?;
-            assert!(shop.run("push", 1).await?.contains("unique"));
+            assert!(shop.run("push", 1).await?.contains("Remove the duplicates"));
         }
         shop.check_out(release)?;
         for stage in STAGES.into_iter().filter(|stage| *stage != "migrate" || release >= Filled) {
