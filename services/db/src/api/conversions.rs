@@ -24,6 +24,8 @@ pub enum ConversionStep {
     Finish,
     /// Opens the table again, and leaves its records as they are.
     Cancel,
+    /// Makes a finished conversion that fills fields follow writes again, because the old code is coming back.
+    Reopen,
 }
 
 api_types! {
@@ -64,6 +66,9 @@ api_types! {
         /// The records to create or update in other tables.
         #[schemars(transform = CONVERTED.on())]
         pub puts: Vec<SplitRecord>,
+        /// The filled fields that keep their value, if they have one.
+        #[schemars(transform = FIELDS.on())]
+        pub keep: Vec<String>,
     }
 
     /// A record that a conversion writes to another table of the database.
@@ -117,6 +122,8 @@ api_types! {
         pub status: ConversionStatus,
         /// The records, without the fields that the conversion fills.
         pub records: Vec<JsonObject>,
+        /// After `reopen`, each record as it was before the writes that queued it. It is empty for a new record.
+        pub earlier: Vec<JsonObject>,
         /// The position of each record.
         pub positions: Vec<i64>,
         /// The version of each record.

@@ -126,6 +126,23 @@ async fn migrations_of_one_table_apply_in_order_and_include_the_writes_after_a_f
 }
 
 #[tokio::test]
+async fn a_fill_follows_the_old_code_again_after_a_rollback_and_keeps_what_the_new_code_wrote() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "reopened", 2).await?;
+    project.write("migrations/1-cents.js", conversion("'cents'", "return { cents: record.price * 100 }"))?;
+    project.done("push")?;
+    project.call("db.Update", json!({"table": "shop/items", "id": "2", "record": {"cents": 777}})).await?;
+    project.done("rollback")?;
+    for (id, price) in [("1", 5), ("2", 2), ("3", 3)] {
+        set_price(&project, id, price).await?;
+    }
+    project.done("push")?;
+    let items = records(&project, "shop/items").await?;
+    assert_eq!(json!([0, 1, 2].map(|at| &items[at]["cents"])), json!([500, 777, 300]));
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_dry_run_finds_misfits_duplicates_and_wrong_declarations_and_writes_nothing() -> Result<()> {
     let node = node().await?;
     let project = shop(&node, "surveyed", 5).await?;

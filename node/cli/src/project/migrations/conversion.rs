@@ -7,6 +7,7 @@ use crate::output;
 use crate::project::Result;
 use crate::project::api::{Api, items};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 /// A request takes results until they have this size. One result has at most 1 MiB, and a request 2 MiB.
@@ -115,10 +116,30 @@ impl Conversion {
     }
 }
 
+/// Returns the results for the earlier forms of records, by their place in the page. The function may fail on a record
+/// that the new code had written, which then has no result.
+fn earlier_results(converter: &Converter, records: &mut [Value]) -> BTreeMap<usize, Value> {
+    let existing = records.iter_mut().map(Value::take).enumerate().filter(|(_, record)| record["id"].is_string());
+    let (places, mut records): (Vec<_>, Vec<_>) = existing.unzip();
+    if let Ok(results) = converter.convert(&mut records) {
+        return places.into_iter().zip(results).collect();
+    }
+    places
+        .into_iter()
+        .zip(records)
+        .filter_map(|(at, record)| Some((at, converter.convert(&mut [record]).ok()?.pop()?)))
+        .collect()
+}
+
 fn results_of(converter: &Converter, mut page: Value) -> Result<Vec<(Value, usize)>> {
     let results = converter.convert(&mut take_list(&mut page["records"]))?;
+    let earlier = earlier_results(converter, &mut take_list(&mut page["earlier"]));
     let complete = |(at, mut result): (usize, Value)| {
         (result["position"], result["version"]) = (page["positions"][at].take(), page["versions"][at].take());
+        if let Some(earlier) = earlier.get(&at) {
+            let is_same = |name: &&String| earlier["set"][*name] == result["set"][*name];
+            result["keep"] = json!(Vec::from_iter(converter.fills.iter().filter(is_same)));
+        }
         let size = result.to_string().len();
         (result, size)
     };

@@ -72,7 +72,7 @@ impl Progress {
         Ok(api.find("db.ReadConversion", self.address())?.unwrap_or_default()["status"].take())
     }
 
-    /// Stores the note of a migration that has finished.
+    /// Stores the note of a migration that no push is running.
     pub fn save(&self, api: &Api) -> Result<()> {
         api.call("secret.Set", json!({ "key": self.key(), "value": json!(self).to_string() })).map(drop)
     }
@@ -184,7 +184,9 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     for old in own {
         let status = old.status(planner.context.api)?;
         let is_continued = pending.migrations.iter().any(|it| it.progress.address() == old.address());
-        if status["state"] == "running" && !is_continued && pending.mistakes.is_empty() {
+        // A fill can go on following writes while other changes are pushed.
+        let is_in_the_way = old.is_in_place || pending.migrations.iter().any(|it| it.progress.table == old.table);
+        if status["state"] == "running" && is_in_the_way && !is_continued && pending.mistakes.is_empty() {
             pending.mistakes.push(format!(
                 "the migration {} has begun to convert {}, but is no longer in the folder in that form. Put it back, or \
                  give it up with `{}`",
@@ -232,6 +234,22 @@ pub fn held(api: &Api, project: &str) -> Result<Vec<String>> {
         tables.extend((note.status(api)?["state"] == "running").then_some(note.table));
     }
     Ok(tables.into_iter().collect())
+}
+
+/// Makes the fills among these migrations pending again, so that the next push converts what the old code has written.
+pub fn reopen(api: &Api, project: &str, names: &[String]) -> Result<()> {
+    let notes = notes::load::<Progress>(api, FOLDER)?;
+    // Each goes in front of those that are running.
+    for name in names.iter().rev() {
+        let mut own = notes.iter().map(|(note, _)| note).filter(|note| note.project == project && note.name == *name);
+        if let Some(note) = own.find(|note| !note.table.is_empty() && !note.is_in_place) {
+            Progress { is_done: false, ..note.clone() }.save(api)?;
+            let mut request = note.address();
+            request["step"] = "reopen".into();
+            api.find("db.Convert", request)?;
+        }
+    }
+    Ok(())
 }
 
 /// Opens the held tables, and leaves their records as they are.

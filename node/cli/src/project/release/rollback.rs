@@ -65,6 +65,7 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     if asked.dry_run {
         plan.steps.iter().try_for_each(|step| report.step(step))?;
     } else {
+        migrations::reopen(api, &project, &earlier.migrations)?;
         let release = Release { project, token: text(&me, "token"), undoes: Some(number), ..Release::default() };
         let mut rollout = Rollout::begin(context, &report, lock.as_ref(), history, release)?;
         let mut switched = rollout.switch(plan.steps, vec![]);

@@ -111,7 +111,9 @@ fn a_fill_keeps_the_values_of_others_and_may_set_only_its_fields() {
     drain(&s, "double");
     write(&s, [update("items", "1", json!({"double": 71})), create("items", 4, json!({"double": 74}))]);
     write(&s, ["0", "1"].map(|id| update("items", id, json!({"n": 9}))));
-    // Old code sends the whole record back.
+    // Old code sends the whole record back, twice with the value that it has read.
+    write(&s, [update("items", "2", json!({"n": 8, "double": 4}))]);
+    drain(&s, "double");
     write(&s, [update("items", "2", json!({"n": 9, "double": 4}))]);
     assert_eq!(step(&s, "double", "finish", &[]), "running");
     drain(&s, "double");

@@ -165,7 +165,7 @@ impl<'a> Batch<'a, '_> {
         let is_set = |name: &str| is_first_visit && had_value(name);
         let kept = self.conversion.keep(&mut tx.section(&table.name), table, position, is_set)?;
         let mut new = old.clone();
-        for name in self.filled.difference(&kept) {
+        for name in self.filled.difference(&kept).filter(|name| !(result.keep.contains(name) && had_value(name))) {
             match result.set.0.shift_remove(name) {
                 Some(value) => new.insert(name.clone(), value),
                 None if had_value(name) => new.shift_remove(name),
@@ -174,6 +174,16 @@ impl<'a> Batch<'a, '_> {
         }
         let version = self.writer.write(tx, table, &record.id, Some((record, old)), &new)?;
         let mut section = tx.section(&table.name);
+        let key = (self.conversion.number, position);
+        for name in self.filled.iter().filter(|name| had_value(name) && old.get(*name) != new.get(*name)) {
+            let mut replaced = section.get_at(&state::REPLACED, &key)?.unwrap_or_default();
+            replaced.truncate(state::REPLACED_MAX - 1);
+            replaced.push(state::digest(name, &old[name]));
+            section.put_at(&state::REPLACED, &key, &replaced)?;
+        }
+        if self.conversion.is_reopened && new != *old {
+            section.delete_at(&state::EARLIER, &key)?;
+        }
         for later in self.later {
             later.keep(&mut section, table, position, |name| old.get(name) != new.get(name))?;
         }
@@ -215,6 +225,7 @@ pub fn resolve(table: &TableSchema, result: &mut ConvertedRecord) {
         .map(|(name, it)| (table.declared.current(&name).to_string(), it))
         .collect();
     result.set.0.retain(|name, _| !table.declared.dropped.contains(name));
+    result.keep = result.keep.iter().map(|name| table.declared.current(name).to_string()).collect();
     result.unset = result.unset.iter().map(|name| table.declared.current(name).to_string()).collect();
 }
 

@@ -1,6 +1,6 @@
 //! What conversions mean for other calls: their writes are held back or followed, and some of their rules are suspended.
 
-use super::state::{self, Conversion, KEPT, QUEUE};
+use super::state::{self, Conversion, EARLIER, KEPT, QUEUE};
 use crate::api::*;
 use crate::service::database::declared::mentions;
 use crate::service::database::fields::{self, Data};
@@ -51,9 +51,21 @@ pub fn follow(tx: &mut Tx, table: &TableSchema, written: &Written) -> Result<()>
     };
     let mut is_queued = written.is_of_migration;
     for conversion in &running {
-        let kept = conversion.keep(&mut section, table, written.position, is_set)?;
-        if !is_queued && conversion.follows_writes && kept != conversion.filled(table) {
-            section.put_at(&QUEUE, &(conversion.number, written.position), &written.version)?;
+        let (key, filled) = ((conversion.number, written.position), conversion.filled(table));
+        // Old code that saves whole records sends back the filled value that it once read.
+        let replaced = section.get_at(&state::REPLACED, &key)?.unwrap_or_default();
+        let has_others = written.given.keys().any(|name| name != "id" && !filled.contains(name));
+        let is_sent_back = |name: &str| {
+            has_others && written.given.get(name).is_some_and(|value| replaced.contains(&state::digest(name, value)))
+        };
+        let kept =
+            conversion.keep(&mut section, table, written.position, |name| is_set(name) && !is_sent_back(name))?;
+        if conversion.is_reopened && section.get_at(&EARLIER, &key)?.is_none() {
+            let earlier = serde_json::Value::Object(written.old.cloned().unwrap_or_default());
+            section.put_at(&EARLIER, &key, &wire::exact::print(earlier.to_string()))?;
+        }
+        if !is_queued && conversion.follows_writes && kept != filled {
+            section.put_at(&QUEUE, &key, &written.version)?;
             is_queued = true;
         }
     }
@@ -63,6 +75,7 @@ pub fn follow(tx: &mut Tx, table: &TableSchema, written: &Written) -> Result<()>
 /// Takes a deleted record out of the queues.
 pub fn forget(section: &mut Tx, position: i64) -> Result<()> {
     for conversion in state::running(section)? {
+        section.delete_at(&EARLIER, &(conversion.number, position))?;
         section.delete_at(&QUEUE, &(conversion.number, position))?;
     }
     Ok(())
@@ -73,6 +86,7 @@ pub fn forget_all(section: &mut Tx) -> Result<()> {
     if !state::running(section)?.is_empty() {
         section.delete_table(&QUEUE);
         section.delete_table(&KEPT);
+        section.delete_table(&EARLIER);
     }
     Ok(())
 }

@@ -45,6 +45,8 @@ pub fn register(service: sdk::Service) -> sdk::Service {
         .table(&ENDED)
         .table(&QUEUE)
         .table(&state::KEPT)
+        .table(&state::EARLIER)
+        .table(&state::REPLACED)
         .row(&SWITCHED)
         .row(&guard::CHANGING)
         .command(convert)
@@ -69,6 +71,18 @@ fn convert(tx: &mut Tx, req: ConvertRequest) -> Result<ConvertResponse> {
                 conversion.end(&mut tx.section(&table))?;
             }
         }
+        (ConversionStep::Reopen, Some(at)) => running[at].follows_writes = !running[at].holds(),
+        (ConversionStep::Reopen, None) => {
+            let ended = tx.read_section(&table).get_at(&ENDED, &req.name)?;
+            if let Some(ended) = ended.filter(|it| !it.holds()) {
+                let number = free_number(&running);
+                running.insert(
+                    0,
+                    Conversion { number, follows_writes: true, is_finished: false, is_reopened: true, ..ended },
+                );
+                tx.section(&table).delete_at(&ENDED, &req.name)?;
+            }
+        }
         (_, None) => {}
         (ConversionStep::Store, Some(at)) => {
             let defined = catalog::defined(tx, &schema, &table)?;
@@ -89,6 +103,10 @@ fn convert(tx: &mut Tx, req: ConvertRequest) -> Result<ConvertResponse> {
     let mut section = tx.section(&table);
     state::save(&mut section, &running)?;
     Ok(ConvertResponse { taken, status: state::status(&section, &running, &req.name)? })
+}
+
+fn free_number(running: &[Conversion]) -> i64 {
+    running.iter().map(|it| it.number + 1).max().unwrap_or(0)
 }
 
 fn begin(section: &mut Tx, table: &TableSchema, running: &mut Vec<Conversion>, req: &ConvertRequest) -> Result<()> {
@@ -112,7 +130,7 @@ fn begin(section: &mut Tx, table: &TableSchema, running: &mut Vec<Conversion>, r
     if at.is_none() && running.len() >= RUNNING_MAX {
         return Err(FULL.because(format!("a table has at most {RUNNING_MAX} unfinished conversions")));
     }
-    let (head, number) = (TableState::load(section)?.head, running.iter().map(|it| it.number + 1).max().unwrap_or(0));
+    let (head, number) = (TableState::load(section)?.head, free_number(running));
     let (until, total, follows_writes) = (head.version, head.count as i32, !new.holds());
     let conversion = Conversion { number, until, total, follows_writes, ..ended.unwrap_or(new) };
     match at {
@@ -134,8 +152,21 @@ fn read(view: &View, req: ReadConversionRequest) -> Result<ReadConversionRespons
     };
     let Some(conversion) = running.iter().find(|it| it.name == req.name) else { return Ok(page) };
     let Some(table) = schema.tables.get(section.section_name()) else { return Ok(page) };
-    let filled = conversion.filled(table);
+    let (filled, mut earlier_bytes) = (conversion.filled(table), 0);
     for record in unconverted(&section, conversion, req.after, PAGE_ROWS.get())? {
+        if earlier_bytes >= PAGE_BYTES {
+            break;
+        }
+        if conversion.is_reopened {
+            let json = section.get_at(&state::EARLIER, &(conversion.number, record.created))?;
+            earlier_bytes += json.as_ref().map_or(0, String::len);
+            let mut earlier = stored::object(json.as_deref().unwrap_or("{}"))?;
+            if !earlier.is_empty() {
+                table.declared.preview(&mut earlier);
+                earlier.insert("id".into(), record.id.as_str().into());
+            }
+            page.earlier.push(input(table, &filled, earlier));
+        }
         let mut data = stored::object(&record.json)?;
         data.insert("id".into(), record.id.into());
         page.records.push(input(table, &filled, data));

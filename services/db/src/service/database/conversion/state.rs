@@ -5,6 +5,8 @@
 use crate::api::ConversionStatus;
 use crate::service::database::schema::TableSchema;
 use sdk::prelude::*;
+use serde_json::Value;
+use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 
 /// The running conversions, in the order in which they apply. The row is absent if there are none.
@@ -15,6 +17,12 @@ pub static ENDED: Table<String, Conversion> = Table::new("conversions_ended").la
 pub static QUEUE: Table<(i64, i64), i64> = Table::new("conversion_queue");
 /// The fields that a conversion leaves alone because somebody else has set them, by the same key.
 pub static KEPT: Table<(i64, i64), BTreeSet<String>> = Table::new("conversion_kept").large();
+/// The JSON of a record before it was queued for a reopened conversion, by the same key. The new code may have set its
+/// filled fields, so they are replaced only if the function gives another result than for this.
+pub static EARLIER: Table<(i64, i64), String> = Table::new("conversion_earlier").large();
+/// The [`digest`]s of a record's filled values that the conversion has replaced since, by the same key.
+pub static REPLACED: Table<(i64, i64), Vec<[u8; 32]>> = Table::new("conversion_replaced").large();
+pub const REPLACED_MAX: usize = 256;
 /// When the code last changed together with a conversion of the table.
 pub static SWITCHED: Row<Time> = Row::new("conversion_switched");
 
@@ -35,6 +43,7 @@ pub struct Conversion {
     /// Whether other writes queue their records for it.
     pub follows_writes: bool,
     pub is_finished: bool,
+    pub is_reopened: bool,
 }
 
 impl Conversion {
@@ -72,11 +81,17 @@ impl Conversion {
     pub fn end(self, section: &mut Tx) -> Result<()> {
         if !self.holds() {
             section.delete_range(&QUEUE, &(self.number, 0), &(self.number + 1, 0));
+            section.delete_range(&EARLIER, &(self.number, 0), &(self.number + 1, 0));
+            section.delete_range(&REPLACED, &(self.number, 0), &(self.number + 1, 0));
             section.delete_range(&KEPT, &(self.number, 0), &(self.number + 1, 0));
         }
         let is_remembered = self.is_finished || (self.holds() && self.has_changed);
         if is_remembered { section.put_at(&ENDED, &self.name, &self) } else { Ok(()) }
     }
+}
+
+pub fn digest(name: &str, value: &Value) -> [u8; 32] {
+    Sha256::digest(format!("{name}:{value}")).into()
 }
 
 pub fn running(section: &impl Read) -> Result<Vec<Conversion>> {
