@@ -5,11 +5,11 @@ use super::file::File;
 use super::kinds::{ALL, Context, declared};
 use super::migrations::{self, Migration, Pending};
 use super::plan::{Action, Plan, Planner, Step};
-use super::release::checkout;
 use super::release::history::{History, Release};
 use super::release::lock::Lock;
 use super::release::report::{Report, count};
 use super::release::stages::Rollout;
+use super::release::{access, checkout};
 use super::{Result, environments, rehearsal, survey, watch};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
@@ -41,7 +41,7 @@ pub struct Push {
     /// Run an unfinished migration again, even though some of its writes may then happen twice
     #[arg(long)]
     rerun: bool,
-    /// Push even though this checkout lacks the account's newest migration, or the account has another environment
+    /// Push even though this checkout is older than the account's migrations or rules, or the account has another environment
     #[arg(long)]
     force: bool,
     /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]
@@ -184,19 +184,29 @@ impl Pusher<'_> {
         }))
     }
 
-    /// Refuses a checkout that is older than the account's data.
+    /// Refuses a checkout that is older than the account's data or rules.
     fn check_age(&self, plan: &Plan, pending: &Pending, history: &History) -> Result<()> {
-        if let Some(name) = &pending.missing {
-            let why = format!("this checkout lacks the migration {name}, so it may undo a newer release");
-            if !self.asked.force {
-                return Err(Failure::Run(format!("{why}. Nothing was changed. Update the checkout, or pass --force")));
-            }
-            self.report.warn(&why);
+        let why = if let Some(name) = &pending.missing {
+            format!("this checkout lacks the migration {name}, so it may undo a newer release")
         } else if let Some(Release { number, commit, .. }) = history.in_effect(&plan.project)
             && checkout::lacks_commit(&self.file.folder, commit)
         {
-            self.report.warn(&format!("this checkout lacks the commit {commit:.8} of release {number}"));
+            let why = format!("this checkout lacks the commit {commit:.8} of release {number}");
+            // A rebased or squashed branch lacks the commit too, so that alone is no reason to refuse.
+            let was_ended = |id: &String| history.0.iter().any(|release| release.ended_access.contains(id));
+            let mut changes = plan.steps.iter().flat_map(access::changes);
+            let Some(change) = changes.find(|change| change.grants.as_ref().is_some_and(was_ended)) else {
+                self.report.warn(&why);
+                return Ok(());
+            };
+            format!("{why}, and would bring back earlier {}", change.line)
+        } else {
+            return Ok(());
+        };
+        if !self.asked.force {
+            return Err(Failure::Run(format!("{why}. Nothing was changed. Update the checkout, or pass --force")));
         }
+        self.report.warn(&why);
         Ok(())
     }
 

@@ -1,17 +1,25 @@
-//! Says how a step changes who has access, for a dry run.
+//! Says how a step changes who has access, for a dry run and to notice a checkout that brings an old rule back.
 
+use crate::project::notes::digest;
 use crate::project::plan::{Action, Step};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
 const NOBODY: &str = "no end user";
 const ANYBODY: &str = "anybody, even without signing in";
 const USERS: &str = "every signed-in user";
 
-pub fn changes(step: &Step) -> Vec<String> {
-    let (entry, mut found) = (&step.entry, Changes(vec![]));
+pub struct Change {
+    pub line: String,
+    /// The digests of what the change ends and of what it grants. Access for nobody has none.
+    pub ends: Option<String>,
+    pub grants: Option<String>,
+}
+
+pub fn changes(step: &Step) -> Vec<Change> {
+    let (entry, mut found) = (&step.entry, Changes { step, all: vec![] });
     if !step.is_change() {
-        return found.0;
+        return found.all;
     }
     let old = Value::from(entry.live.as_ref().map(|live| live.value.clone()));
     let new = Value::from(entry.canonical.clone());
@@ -29,14 +37,24 @@ pub fn changes(step: &Step) -> Vec<String> {
         "function" if step.action == Action::Update => found.add("call it", [&old, &new].map(callers)),
         _ => {}
     }
-    found.0
+    found.all
 }
 
-struct Changes(Vec<String>);
+struct Changes<'a> {
+    step: &'a Step,
+    all: Vec<Change>,
+}
 
-impl Changes {
+impl Changes<'_> {
     fn add(&mut self, action: &str, [old, new]: [String; 2]) {
-        self.0.extend((old != new).then(|| format!("access: who may {action}: {old} -> {new}")));
+        self.push(format!("access: who may {action}: {old} -> {new}"), action, [old, new]);
+    }
+
+    fn push(&mut self, line: String, subject: &str, both: [String; 2]) {
+        let entry = &self.step.entry;
+        let id = |who: &str| digest(json!([entry.kind.id, entry.name, subject, who]).to_string())[..10].to_string();
+        let [ends, grants] = both.map(|who| (who != NOBODY).then(|| id(&who)));
+        self.all.extend((ends != grants).then_some(Change { line, ends, grants }));
     }
 
     fn rules(&mut self, table: &str, old: &Value, new: &Value) {
@@ -47,9 +65,8 @@ impl Changes {
 
     fn database(&mut self, old: &Value, new: &Value) {
         for (name, lookup) in old["lookups"].as_object().into_iter().flatten() {
-            if new["lookups"][name] != *lookup {
-                self.0.push(format!("access: every rule that uses ${name} changes with that lookup"));
-            }
+            let line = format!("access: every rule that uses ${name} changes with that lookup");
+            self.push(line, name, [lookup, &new["lookups"][name]].map(by_rule));
         }
         for table in keys(&old["tables"], &new["tables"]) {
             let (old, new) = (&old["tables"][table], &new["tables"][table]);

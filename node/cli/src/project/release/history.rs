@@ -23,6 +23,7 @@ const RELEASES_MAX: usize = 100;
 const LIST_BYTES_MAX: usize = 60 << 10;
 const CHANGES_MAX: usize = 40;
 const CHANGE_BYTES_MAX: usize = 120;
+pub const ENDED_ACCESS_MAX: usize = 200;
 const CHANGES_SHOWN: usize = 3;
 /// How many releases of a project can be rolled back. Apps and functions keep this many earlier versions.
 const ROLLBACKS_MAX: usize = service_support_guest::deployments::VERSIONS_KEPT - 1;
@@ -61,6 +62,9 @@ pub struct Release {
     /// The services in which the release may have left a [trial](super::trial) deployment.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub trials: Vec<String>,
+    /// The digests of the [access](super::access) that the release has ended.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ended_access: Vec<String>,
 }
 
 impl Release {
@@ -162,7 +166,8 @@ pub fn list(target: &ConnectArgs, format: Format) -> Result<()> {
     if !was_locked && !lock::is_taken(&api)? {
         history.mark_interrupted();
     }
-    let releases: Vec<_> = history.0.into_iter().map(|it| Release { earlier: None, trials: vec![], ..it }).collect();
+    let releases: Vec<_> =
+        history.0.into_iter().map(|it| Release { earlier: None, trials: vec![], ended_access: vec![], ..it }).collect();
     output::show(format, &json!({ "releases": releases }), |_| {
         if releases.is_empty() {
             return "The account has no releases. `commons push` makes one.".into();

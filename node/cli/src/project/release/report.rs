@@ -33,7 +33,8 @@ impl Report {
     pub fn step(&self, step: &Step) -> Result<()> {
         let (entry, path) = (&step.entry, dotted(&step.entry.path));
         if let Some(verb) = step.action.verb() {
-            let access = if self.is_dry { super::access::changes(step) } else { vec![] };
+            let access = super::access::changes(step).into_iter().filter(|_| self.is_dry);
+            let access: Vec<_> = access.map(|change| change.line).collect();
             self.change(verb, &path, &[step.details.clone(), access].concat(), &entry.url)?;
         }
         let line = |part| format!("{part} is not in the file, but only --prune removes it");

@@ -11,10 +11,10 @@
 //! No progress is stored. Every stage starts from what the account has, so the next push finishes a killed one.
 
 use super::earlier::{self, Earlier};
-use super::history::{History, Release, Status};
+use super::history::{ENDED_ACCESS_MAX, History, Release, Status};
 use super::lock::Lock;
 use super::report::Report;
-use super::{relax, trial};
+use super::{access, relax, trial};
 use crate::failure::Failure;
 use crate::project::api::{Api, detail};
 use crate::project::file::dotted;
@@ -157,6 +157,8 @@ impl<'a> Rollout<'a> {
         for step in steps {
             if let Some(verb) = step.action.verb() {
                 self.earlier.add(step);
+                release.ended_access.extend(access::changes(step).into_iter().filter_map(|change| change.ends));
+                release.ended_access.truncate(ENDED_ACCESS_MAX);
                 release.add_change(format!("{verb} {}", dotted(&step.entry.path)));
             }
         }
