@@ -18,6 +18,8 @@
  * @property {boolean} has_begun
  * @property {boolean} is_added
  * @property {number | null} draws How many random numbers the function had used when it first got the result.
+ * @property {number | null} readings See `changes.js`.
+ * @property {boolean} is_pretended Whether the service has made the result up, to see how the function would go on.
  * @property {unknown} result
  * @property {import("./failures.js").Failure | null} error
  * @property {string} thrown What the step threw, as JSON text.
@@ -41,8 +43,8 @@ export const keyOf = ({ kind, name }) => `${kind}/${name}`;
 const withoutNumber = (row) => row.name.replace(/ #\d+$/, "");
 /** @type {(row: Row) => boolean} */
 const isUnnamedSleep = (row) => row.kind === "sleep" && /^(until|(\s*-?[\d.]+\s*[a-z]+)+\s*)$/.test(withoutNumber(row));
-/** @type {(row: Row) => boolean} */
-const hasEffects = (row) => row.kind !== "sleep" && row.kind !== "signal";
+/** @type {(row: { kind: Kind }) => boolean} */
+export const hasEffects = (row) => row.kind !== "sleep" && row.kind !== "signal";
 /** @type {(entry: Entry) => number} */
 const orderOf = (entry) => entry.row?.order ?? 0;
 /**
@@ -88,6 +90,23 @@ export class History {
     this.#time = time;
     /** The time that the function sees. */
     this.now = time;
+  }
+
+  get place() {
+    return this.#place;
+  }
+
+  /** The open entries of this place that are added, or may turn out to be. */
+  get mayBeAdded() {
+    return this.#unasked.size ? this.#added : [];
+  }
+
+  /** Gives each unfinished added entry an empty object as its result. */
+  pretend() {
+    for (const entry of this.#added.filter((entry) => !orderOf(entry))) {
+      const { kind, name, row } = entry;
+      entry.row = /** @type {Row} */ ({ ...row, kind, name, order: 1, time: this.now, result: {}, error: null });
+    }
   }
 
   /** Takes note of a row that is new or has changed. @param {Row} row */

@@ -70,8 +70,8 @@ export function follow(promise) {
   return uses;
 }
 
-/** Makes `Promise.race` and `Promise.any` record their races. Returns a function that undoes this. */
-export function followRaces() {
+/** Makes `Promise.race` and `Promise.any` record their races. Returns a function that undoes this. @param {() => void} onEnd */
+export function followRaces(onEnd) {
   const real = { race: Promise.race, any: Promise.any };
   /** @param {Function} method @returns {(this: unknown, promises: any) => unknown} */
   const recording = (method) =>
@@ -80,7 +80,10 @@ export function followRaces() {
       const [all, race] = [[...promises], { isOver: false }];
       for (const promise of all) promise?.[USES]?.races.push(race);
       const result = unnoticed(() => method.call(this, all));
-      const end = () => void (race.isOver = true);
+      const end = () => {
+        race.isOver = true;
+        onEnd();
+      };
       then.call(result, end, end);
       return result;
     };

@@ -43,11 +43,12 @@ class Random {
 /**
  * Confines the script until `release` is called. The caller sets the time, and whether log lines are dropped.
  * @param {string} seed @param {(error: Error) => void} onMistake
+ * @param {(isDraw: boolean) => void} onReading It is called before the script gets a time, a number or a race's winner.
  */
-export function confine(seed, onMistake) {
+export function confine(seed, onMistake, onReading) {
   const real = { Date, setTimeout, setInterval };
   const [realHost, realNow, realRandom] = [host, Date.now, Math.random];
-  const releaseRaces = followRaces();
+  const releaseRaces = followRaces(() => onReading(false));
   const environment = {
     now: 0,
     random: new Random(seed),
@@ -71,10 +72,18 @@ export function confine(seed, onMistake) {
     return operation === "log" && environment.isSilent ? undefined : realHost(operation, ...args);
   });
   const timer = () => refuse("a workflow can use timers only inside a step: use flow.sleep");
-  [Date.now, Math.random] = [() => environment.now, () => environment.random.next()];
+  const now = () => {
+    onReading(false);
+    return environment.now;
+  };
+  const random = () => {
+    onReading(true);
+    return environment.random.next();
+  };
+  [Date.now, Math.random] = [now, random];
   const fixed = new Proxy(Date, {
-    construct: (target, args, subclass) => Reflect.construct(target, args.length ? args : [environment.now], subclass),
-    apply: (target) => new target(environment.now).toString(),
+    construct: (target, args, subclass) => Reflect.construct(target, args.length ? args : [now()], subclass),
+    apply: (target) => new target(now()).toString(),
   });
   Object.assign(globalThis, { Date: fixed, setTimeout: timer, setInterval: timer });
   return environment;

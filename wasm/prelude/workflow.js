@@ -9,10 +9,11 @@
 // sees what it would see after a replay from the top, and what it assigns reaches no other request.
 
 import { hasReads } from "./bodies.js";
+import { Changes } from "./changes.js";
 import { encode } from "./encoding.js";
 import { StepError, StepMistake, chainOf, failureOf, textOf } from "./failures.js";
 import { Response } from "./fetch.js";
-import { History, keyOf } from "./history.js";
+import { History, hasEffects, keyOf } from "./history.js";
 import { hasCalls, hasRequests, host, unhandled } from "./host.js";
 import { follow } from "./races.js";
 import { confine } from "./replay.js";
@@ -26,6 +27,10 @@ const STEPS_MAX = 1000;
 const CHECKPOINT_FROM_STEPS = 8;
 /** The service starts at most this many steps at a time. */
 const PARALLEL_STEPS_MAX = 16;
+/** The most results that a replay gives to see what follows its added steps. */
+const LOOK_AHEAD_MAX = 200;
+/** The stack of each error that is made after a pretended result, and so may be due to it. */
+const AFTER_PRETENCE = "after a pretended result";
 const WARNINGS_MAX = 5;
 const RETRIES_MAX = 20;
 const CONCURRENCY_MAX = 1000;
@@ -55,6 +60,7 @@ const UNITS = [
  * @property {string} seed
  * @property {Row[]} history The rows that have finished.
  * @property {Row[]} unfinished
+ * @property {number[]} removed The orders of the rows that are known to be gone from this code.
  * @property {string} checkpoint The checkpoint to continue from, if any.
  * @property {number | null} replayed The order of the last step that an earlier replay has seen.
  * @property {Attempt | null} step
@@ -144,7 +150,7 @@ class Replay {
   /** The first misuse of `flow` or of the host. It fails the run even if the function catches it. @type {unknown} */
   mistake;
   isInStep = false;
-  /** The steps whose results the function has not got. @type {Map<string, { work: Function, once: boolean, checkpoint?: string }>} */
+  /** The steps whose results the function has not got. @type {Map<string, { work: Function, once: boolean, large: boolean, checkpoint?: string }>} */
   #steps = new Map();
   /** The names of the steps that it has asked for since the last result. @type {string[]} */
   #latest = [];
@@ -152,11 +158,14 @@ class Replay {
   #checkpoint;
   /** The `draws` of the rows whose results it has got for the first time, by their keys. @type {[string, number][]} */
   #draws = [];
+  /** Their `readings`. @type {[string, number][]} */
+  #readings = [];
 
   /** @param {RunRequest} request */
   constructor(request) {
     this.history = new History(request.time);
-    this.environment = confine(request.seed, (error) => (this.mistake ??= error));
+    this.changes = new Changes(this.history, [...request.history, ...request.unfinished], request.removed);
+    this.environment = confine(request.seed, (error) => (this.mistake ??= error), (isDraw) => this.#read(isDraw));
     this.environment.now = request.time;
     this.environment.isSilent = request.step !== null || request.replayed !== null;
   }
@@ -184,11 +193,12 @@ class Replay {
 
   /** Gives the function its results, until there are no more or it reaches the request's step. @param {RunRequest} request */
   async advance(request) {
-    this.#draws = [];
+    [this.#draws, this.#readings] = [[], []];
     for (;;) {
       await idle();
       this.#checkpoint = undefined;
-      if (this.mistake || (request.step && this.workOf(request.step))) return;
+      this.mistake ??= this.changes.swap();
+      if (this.mistake || (request.step && this.stepOf(request.step))) return;
       const next = this.end ? undefined : this.history.next();
       const unfinished = this.#latest.splice(0).filter((name) => {
         const entry = this.history.open.get(`step/${name}`);
@@ -204,21 +214,65 @@ class Replay {
       if (!next?.row) return;
       const { row } = next;
       const isNew = row.draws === null && row.order > (request.replayed ?? 0);
-      // New code that draws more or fewer numbers does not shift those after this result.
-      if (row.draws !== null && !next.isAdded) this.environment.random.seek(row.draws);
       if (isNew) this.#draws.push([keyOf(row), this.environment.random.draws]);
-      if (row.kind === "step") this.#steps.delete(row.name);
-      this.environment.now = this.history.now;
+      if (isNew && !next.isAdded) this.#readings.push([keyOf(row), this.changes.readings]);
       this.environment.isSilent = request.step !== null || !isNew;
-      next.settle(row);
+      this.#give(next, row);
     }
   }
 
-  /** Returns the function of an attempt's step, if the replay has reached it. @param {Attempt} attempt */
-  workOf(attempt) {
+  /** @param {import("./history.js").Entry} entry @param {Row} row */
+  #give(entry, row) {
+    // New code that draws more or fewer numbers does not shift those after this result.
+    if (row.draws !== null && !entry.isAdded) this.environment.random.seek(row.draws);
+    if (row.kind === "step") this.#steps.delete(row.name);
+    if (row.is_pretended) Reflect.set(Error, "prepareStackTrace", () => AFTER_PRETENCE);
+    this.environment.now = this.history.now;
+    this.changes.noteResult(entry);
+    entry.settle(row);
+  }
+
+  /** @param {boolean} isDraw @returns {void} */
+  #read(isDraw) {
+    const removed = this.changes.noteReading(isDraw);
+    if (!removed) return;
+    this.environment.now = this.history.now = Math.max(this.history.now, removed.time);
+    if (removed.draws !== null) this.environment.random.seek(removed.draws);
+  }
+
+  /**
+   * Returns the reply to send instead of the progress, if new code has changed the run's past. To find out, it may go on
+   * with pretended results, so this instance must not be used afterwards.
+   */
+  async objection() {
+    const { changes, history } = this;
+    const fresh = [...history.open.values()].filter((entry) => !entry.row && hasEffects(entry));
+    const wasPaused = history.isPaused && !this.end;
+    this.environment.isSilent = true;
+    for (let given = 0; wasPaused && !this.end && !this.mistake && changes.isUndecided(fresh); given++) {
+      if (given === LOOK_AHEAD_MAX) return undefined;
+      let next = history.next();
+      if (history.isPaused) {
+        history.pretend();
+        next = history.next();
+      }
+      if (!next?.row) break;
+      this.#give(next, next.row);
+      await idle();
+    }
+    // Code that stumbles over a pretended result shows nothing about the rows that it has not reached.
+    const hasStumbled = this.mistake || (wasPaused && this.end && "error" in this.end && this.end.error instanceof TypeError);
+    const removed = hasStumbled ? [] : changes.newlyRemoved();
+    if (removed.length) return JSON.stringify({ removed });
+    const error = changes.swap() ?? (hasStumbled ? undefined : changes.divergence(fresh));
+    return error && JSON.stringify({ end: { error: error.message } });
+  }
+
+  /** Returns an attempt's step, if the replay has reached it. @param {Attempt} attempt */
+  stepOf(attempt) {
     const step = this.#steps.get(attempt.name);
     // If a deploy has just added `once`, this attempt has not recorded that it begins.
-    return step && (attempt.once || !step.once) ? step.work : undefined;
+    return step && (attempt.once || !step.once) ? step : undefined;
   }
 
   /** Returns what the service must know of the replay, apart from how the function has ended. */
@@ -241,7 +295,7 @@ class Replay {
     const unawaited = errors.filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
     const needed = new Set([this.#checkpoint, ...[...this.#steps.values()].map((step) => step.checkpoint)]);
     host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
-    return { open, unawaited, draws: this.#draws, is_paused: this.history.isPaused, checkpoint: this.#checkpoint };
+    return { open, unawaited, draws: this.#draws, readings: this.#readings, is_paused: this.history.isPaused, checkpoint: this.#checkpoint };
   }
 
   /** @param {unknown} given @param {unknown} work @param {object} options */
@@ -259,7 +313,7 @@ class Replay {
     }
     const policy = { once: Boolean(once), retries, backoff_seconds: secondsOf(backoff, `${what}: backoff`) };
     Object.assign(policy, { timeout_seconds: timeoutOf(timeout, what), large: Boolean(large) });
-    this.#steps.set(name, { work, once: policy.once });
+    this.#steps.set(name, { work, once: policy.once, large: Boolean(large) });
     this.#latest.push(name);
     return this.#ask("step", name, { policy, is_protected: cancellable === false });
   }
@@ -315,16 +369,18 @@ class Replay {
     const promise = new Promise((resolve, reject) => {
       settle = (row) => (row.error ? reject(new StepError(row.name, row.error, row.thrown)) : resolve(row.result));
     });
-    this.history[match]({ kind, name, fields, uses: follow(promise), settle });
+    const entry = { kind, name, fields, uses: follow(promise), settle };
+    this.changes.noteAsked(entry);
+    this.history[match](entry);
     return promise;
   }
 }
 
 /** @param {unknown} result @param {string} [step] The step that has returned it. @returns {string} JSON text. */
-function resultOf(result, step = undefined) {
+function resultOf(result, step = undefined, mayBeLarge = false) {
   const value = result instanceof Response ? { ok: result.ok, status: result.status } : result;
   const json = step ? store(value, "the result", `the result of the step "${step}"`) : toJson(value, "the result");
-  if (json.length <= CHARS_MAX.result || (step && encode(json).byteLength <= CHARS_MAX.stepResult)) return json;
+  if (json.length <= CHARS_MAX.result || (mayBeLarge && encode(json).byteLength <= CHARS_MAX.stepResult)) return json;
   throw new RangeError(`the result is too large: it may have 56 KiB of JSON${step ? ", or 1 MiB with the step's option large" : ""}`);
 }
 
@@ -346,18 +402,22 @@ function endOf({ mistake, end, history }) {
     throw new Error("the workflow waits for a promise that is not a step, a sleep or a signal");
   } catch (error) {
     const step = chainOf(error).find((cause) => cause instanceof StepError)?.step ?? "";
-    return JSON.stringify({ error: textOf(error) || "the workflow threw an empty error", step });
+    const isReal = chainOf(error).some((cause) => cause instanceof Error && cause.stack !== AFTER_PRETENCE);
+    return JSON.stringify({ error: textOf(error) || "the workflow threw an empty error", step, is_real_error: isReal });
   }
 }
 
-/** @param {Function} work @param {Attempt} attempt @returns {Promise<string>} The attempt's report, as JSON text. */
-async function runStep(work, { name, key, attempt }) {
+/**
+ * @param {{ work: Function, large: boolean }} step @param {Attempt} attempt
+ * @returns {Promise<string>} The attempt's report, as JSON text.
+ */
+async function runStep({ work, large }, { name, key, attempt }) {
   let hasReturned = false;
   let outcome, thrown;
   try {
     const result = await work({ key, attempt });
     hasReturned = true;
-    outcome = `"result":${resultOf(result, name)}`;
+    outcome = `"result":${resultOf(result, name, large)}`;
   } catch (error) {
     const described = failureOf(error, hasReturned);
     [outcome, thrown] = [`"error":${JSON.stringify(described.failure)}`, JSON.stringify(described.thrown)];
@@ -392,13 +452,15 @@ export async function answerWorkflowRequest(exports, body) {
   await replay.advance(request);
   if (!request.step) {
     const progress = JSON.stringify({ ...replay.progress(), keep_seconds: definition.keepSeconds });
+    const reply = `{"end":${endOf(replay)},${progress.slice(1)}`;
+    const objection = await replay.objection();
     unhandled.clear();
-    return `{"end":${endOf(replay)},${progress.slice(1)}`;
+    return objection ?? reply;
   }
   unhandled.clear();
-  const work = replay.workOf(request.step);
-  if (replay.mistake || !work) return host("missed");
+  const step = replay.stepOf(request.step);
+  if (replay.mistake || !step) return host("missed");
   replay.isInStep = true;
   replay.environment.release();
-  return runStep(work, request.step);
+  return runStep(step, request.step);
 }

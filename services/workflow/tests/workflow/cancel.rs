@@ -70,6 +70,36 @@ fn a_cancellation_does_not_interrupt_the_undoing_of_an_earlier_failure() {
 }
 
 #[test]
+fn a_catch_that_does_not_rethrow_finishes_unless_the_run_would_wait_again() {
+    let ship = with(once("ship", &["Ship"]), "caught", true);
+    for (last, status, effects) in
+        [(step("mail", &["Mail"]), "completed", "Credit Mail"), (wait("go", None), "cancelled", "")]
+    {
+        let test = Test::started(json!([[ship], [step("refund", &["Credit"])], [last]]));
+        test.fail("Ship", refusal(), 1);
+        test.fail("Credit", refusal(), 1);
+        assert_eq!(test.shown(), "running, ship failed 1, refund retrying 1");
+        test.undo();
+        test.advance(SECOND);
+        assert_eq!((test.run().status.as_str(), test.effects().as_str()), (status, effects));
+    }
+}
+
+#[test]
+fn a_cancellation_spares_a_child_and_a_sleep_that_undo_an_earlier_failure() {
+    let pause = json!({"kind": "sleep", "name": "pause", "seconds": 1});
+    let refund = child("c", json!([[pause], [step("refund", &["Credit"])]]));
+    let [ship, refund, pause] = [once("ship", &["Ship"]), refund, pause].map(|one| with(one, "caught", "rethrown"));
+    let test = Test::parent(json!([[ship], [refund], [pause], [step("mail", &["Mail"])]]));
+    test.fail("Ship", refusal(), 1);
+    assert_eq!(test.shown(), "running, ship failed 1, c waiting 1");
+    test.undo();
+    (0..3).for_each(|_| test.advance(SECOND));
+    assert_eq!(test.shown(), "failed, ship failed 1, c completed 1, pause completed 0, mail completed 1");
+    assert_eq!(test.effects(), "Credit Mail");
+}
+
+#[test]
 fn a_run_that_cannot_undo_fails_and_its_retry_goes_on_undoing() {
     let test = Test::started(saga(step("ship", &["Ship"])));
     test.fail("Credit", refusal(), 1);

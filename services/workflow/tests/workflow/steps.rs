@@ -26,6 +26,7 @@ fn a_back_off_doubles_up_to_an_hour_or_its_first_value_while_calls_are_recognise
         for minutes in expected {
             let run = test.run();
             assert_eq!(run.updated.until(run.steps[0].due.unwrap()), SECOND * 60 * minutes);
+            assert_eq!(run.warnings.concat().contains("\"pay\" is shortened"), first == 5000);
             test.advance(SECOND * 60 * minutes);
         }
         assert_eq!(test.shown(), "completed, pay completed 4");

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
 const read = (name) => readFileSync(new URL(`../../../../wasm/prelude/${name}.js`, import.meta.url), "utf8");
-const modules = ["failures", "history", "races", "replay", "workflow"].map(read).join("\n");
+const modules = ["changes", "failures", "history", "races", "replay", "workflow"].map(read).join("\n");
 const imports = {
   host: (operation, _, data) => (operation === "map_trace" ? data : undefined),
   replaceHost() {},
@@ -14,7 +14,7 @@ const imports = {
   describe: String,
   toJson: (value) => JSON.stringify(value ?? null),
 };
-const source = `"use strict"; ${modules.replace(/^import .*|^export /gm, "")} return { answerWorkflowRequest, resumeReplay, workflow };`;
+const source = `"use strict"; ${modules.replace(/^import .*|^export /gm, "")} return { answerWorkflowRequest, resumeReplay, workflow, History };`;
 const load = new Function(...Object.keys(imports), source);
 
 /** Returns a function that answers requests in a new instance of the prelude. */
@@ -23,7 +23,13 @@ function instance(body) {
   const replaced = [[globalThis, "Date"], [globalThis, "setTimeout"], [globalThis, "setInterval"], [Date, "now"], [Math, "random"], [Promise, "race"], [Promise, "any"]];
   const others = replaced.map(([owner, name]) => owner[name]);
   const swap = () => replaced.forEach(([owner, name], n) => ([owner[name], others[n]] = [others[n], owner[name]]));
-  return async (request) => {
+  const { pretend } = prelude.History.prototype;
+  let hasPretended = false;
+  prelude.History.prototype.pretend = function () {
+    hasPretended = true;
+    pretend.call(this);
+  };
+  const respond = async (request) => {
     swap();
     const answer = prelude.answerWorkflowRequest({ flow: prelude.workflow(body) }, JSON.stringify(request));
     do await new Promise(setImmediate);
@@ -31,6 +37,7 @@ function instance(body) {
     swap();
     return JSON.parse(await answer);
   };
+  return Object.assign(respond, { hasPretended: () => hasPretended });
 }
 
 class Run {
@@ -40,7 +47,7 @@ class Run {
   replayed = null;
 
   deploy(body) {
-    [this.body, this.kept] = [body, undefined];
+    [this.body, this.kept, this.removed] = [body, undefined, []];
     return this.replay();
   }
 
@@ -48,15 +55,24 @@ class Run {
   async replay() {
     const [history, unfinished] = [this.rows.filter((row) => row.order), this.rows.filter((row) => !row.order)];
     const request = { name: "flow", time: 1000, seed: "5eed".repeat(8), history, unfinished, replayed: this.replayed, step: null };
+    request.removed = this.removed;
     const begin = (seen = {}) => ({ seen, answer: instance((flow) => this.body(flow, seen)) });
     const [fresh, checkpoint] = [begin(), this.kept ? "kept" : ""];
     const reply = await fresh.answer(request);
     this.kept ??= begin();
     assert.deepEqual([await this.kept.answer({ ...request, checkpoint }), this.kept.seen], [reply, fresh.seen]);
-    assert.equal(reply.end?.error, undefined);
+    // A real checkpoint is taken before a replay goes on with pretended results.
+    if (reply.removed || fresh.answer.hasPretended()) this.kept = undefined;
+    if (reply.removed) {
+      this.removed.push(...reply.removed);
+      return this.replay();
+    }
+    if (reply.end?.error) throw new Error(reply.end.error);
     [this.seen, this.end, this.open] = [fresh.seen, reply.end, reply.open];
     if (!reply.is_paused) this.replayed = this.finished;
-    for (const [key, draws] of reply.draws) this.rows.find((row) => `${row.kind}/${row.name}` === key).draws = draws;
+    for (const field of ["draws", "readings"]) {
+      for (const [key, count] of reply[field]) this.rows.find((row) => `${row.kind}/${row.name}` === key)[field] = count;
+    }
     for (const wanted of reply.open.filter(({ name }) => !this.rows.some((row) => row.name === name))) {
       this.rows.push({ ...wanted, status: "running", position: this.rows.length, order: 0, has_begun: true, draws: null });
     }
@@ -128,7 +144,7 @@ async function checkInsertions(seed) {
       if (run.seen[id]) decided[id] ??= run.seen[id];
     }
     // The rows of release 0.1.2 have no `draws`.
-    if (deploys === 0 && seed % 2) for (const row of run.rows) row.draws = null;
+    if (deploys === 0 && seed % 2) for (const row of run.rows) row.draws = row.readings = null;
     for (let n = below(6); n >= 0; n--) {
       const statements = pick([program, pick(blocks), pick(blocks)]);
       statements.splice(below(statements.length + 1), 0, { kind: "added", id: ++count });
@@ -167,6 +183,9 @@ const CHANGES = [
   ["a b ?end", "a,b", "&new a b ?end", "&new,?end"],
   ["&old a b ?end", "a,b", "&new a new b ?end", "new,?end"],
   ["?go a b ?end", "?go,a,b", "# new ?go a b ?end", "new,?end"],
+  ["a ?x 1h ?y b ?end", "a,?x,1h,?y,b", "a b ?end", "?end"],
+  ["&old ?x a ?y b ?end", "?x,a,&old,?y,b", "&old a b ?end", "?end"],
+  ["?x a ?end", "?x,a", "?new a ?end", "?new,?end"],
 ];
 for (const [before, first, after, rest] of CHANGES) {
   const run = new Run();
@@ -178,6 +197,51 @@ for (const [before, first, after, rest] of CHANGES) {
   assert.ok(run.end, `${after} waits for ${run.unfinished()}`);
   for (const word of after.split(" ").filter((word) => decided[word])) assert.deepEqual(run.seen[word], decided[word], after);
 }
+
+/** Runs the old code of `body` while `first` finish, and deploys its new code. */
+async function change(first, body) {
+  const run = new Run();
+  const version = (isNew) => (flow) => body((name) => flow.step(name, () => {}), isNew);
+  await run.deploy(version(false));
+  await run.finish(...first);
+  await run.deploy(version(true));
+  return run.unfinished();
+}
+
+const deadline = async (step, isNew) => {
+  if (!isNew) await step("check");
+  await step(Date.now() > 1000 ? "refund" : "ship");
+  await step("end");
+};
+assert.deepEqual(await change(["check", "refund"], deadline), ["end"]);
+
+const race = async (step, isNew) => {
+  const paid = step("pay").then(() => isNew || step("check"));
+  await step((await Promise.race([paid, step("late")])) === "late" ? "refund" : "ship");
+  await step("end");
+};
+assert.deepEqual(await change(["pay", "check", "ship"], race), ["late", "end"]);
+for (const rest of [[], ["check", "refund"]]) {
+  await assert.rejects(change(["pay", "late", ...rest], race), /without "check", this run would begin "ship" although it chose "refund"/);
+}
+
+// Neither an added guard nor an added reading is taken for a removal.
+const guarded = async (step, isNew) => {
+  step("beside");
+  await step(`first ${Date.now()}`);
+  if (isNew && !(await step(`guard ${Date.now()}`))) return;
+  for (const name of ["a", "b", "end"]) await step(name);
+};
+assert.deepEqual(await change(["first 1000", "a", "b"], guarded), ["beside", "end", "guard 2000"]);
+
+const branches = (changed) => (step, isNew) =>
+  Promise.all(["a", "b"].map(async (name) => {
+    if (isNew && changed.includes(name)) await step(`added ${name}`);
+    await step(`${name} ${Math.random()}`);
+  }));
+await assert.rejects(change([], branches("a")), /the added step "added a" makes parallel branches swap/);
+assert.deepEqual((await change([], branches("b"))).slice(2), ["added b"]);
+assert.deepEqual((await change([], branches("ab"))).slice(2), ["added a", "added b"]);
 
 const [seeds = 60, first = 1] = process.argv.slice(2).map(Number);
 let added = 0;

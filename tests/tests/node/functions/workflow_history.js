@@ -64,3 +64,24 @@ export const errors = workflow(async (flow) => {
   flow.step("last", () => Promise.reject(new Error("last failure")));
   return [error.name, error.code, error.card, error.cause.name, error.cause.message, String(error.cause.cause)];
 });
+
+export const removal = workflow(async (flow) => {
+  const began = Date.now();
+  if (!IS_NEW) await flow.sleep("removed", "20ms");
+  const choice = Date.now() > began ? "refund" : "ship";
+  await flow.step(choice, ignore);
+  await flow.waitFor("end");
+  return choice;
+});
+
+export const rejection = workflow(async (flow) => {
+  try {
+    throw new Error("rejected");
+  } catch (error) {
+    await flow.sleep("pause", 2);
+    await flow.step("refund", ignore);
+    throw error;
+  }
+});
+
+export const oversized = workflow((flow) => flow.step("big", () => "x".repeat(1e5)).catch(({ code, reason }) => [code, reason]));

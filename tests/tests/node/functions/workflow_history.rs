@@ -98,6 +98,7 @@ async fn lost_waits_take_no_signals_and_failures_are_reported_in_full() -> Resul
     run.signal(&["plain", "mapped", "again", "end"]).await?;
     assert_eq!(run.completed().await?["result"], json!(["plain", "mapped", "again"]));
 
+    assert_eq!(Run::start(&node, "oversized", "a").await?.completed().await?["result"], json!([500, "step_failed"]));
     let ended = Run::start(&node, "errors", "a").await?.completed().await?;
     let caught = json!(["StepError", "card_declined", {"last": 4242}, "CardError", "declined", "RangeError: limit"]);
     assert_eq!(ended["result"], caught);
@@ -111,5 +112,47 @@ async fn lost_waits_take_no_signals_and_failures_are_reported_in_full() -> Resul
         Ok((logs.to_string().matches("nothing has awaited").count() == 2).then_some(()))
     })
     .await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_removed_sleep_keeps_its_time() -> Result<()> {
+    let node = node().await?;
+    deploy(&node, SOURCE).await?;
+    let run = Run::start(&node, "removal", "a").await?;
+    run.reach("end").await?;
+    deploy(&node, &SOURCE.replace("IS_NEW = false", "IS_NEW = true")).await?;
+    run.signal(&["end"]).await?;
+    let ended = run.completed().await?;
+    assert!(ended["result"] == "refund" && !ended["steps"].to_string().contains("ship"), "{ended}");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_cancellation_spares_the_catch_of_an_error_that_the_code_has_thrown() -> Result<()> {
+    let node = node().await?;
+    deploy(&node, SOURCE).await?;
+    let run = Run::start(&node, "rejection", "a").await?;
+    // On a slow machine the run may have ended, and then refuses the cancellation.
+    let cancelled = run.call("Cancel", json!({ "undo": true })).await;
+    let ended = run.reach("").await?;
+    assert_eq!(
+        json!([ended["status"], ended["steps"][1]["status"]]),
+        json!(["failed", "completed"]),
+        "{ended} {cancelled:?}"
+    );
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_script_whose_top_level_logs_gets_checkpoints() -> Result<()> {
+    let node = node().await?;
+    let source = "console.log('top level'); export const long = workflow(async (flow) => {
+        for (let n = 0; n < 30; n++) await flow.step(`${n}`, () => {});
+    });";
+    deploy(&node, source).await?;
+    Run::start(&node, "long", "a").await?.completed().await?;
+    let logs = node.caller().call("/v1/workflow/Logs", &json!({ "name": "long" })).await?.done()?;
+    assert!((1..30).contains(&logs.to_string().matches("top level").count()), "{logs}");
     node.check_no_panic()
 }

@@ -14,11 +14,11 @@ use std::sync::Arc;
 use wasmtime::{AsContextMut, Caller, Instance, Linker, Memory, Result, bail, format_err};
 
 /// The operations whose result depends only on their arguments or on the environment variables. If a script's top-level
-/// code uses any other operation, it gets no snapshot and runs again for each call.
-const REPEATABLE: [&str; 8] = ["env", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
+/// code logs or uses any other operation, it gets no snapshot and runs again for each call.
+const REPEATABLE: [&str; 9] = ["env", "log", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
 /// The further operations that a workflow's replay may use. After any other it gets no checkpoint, because a replay
 /// from the top could reach a different state.
-const REPLAYABLE: [&str; 5] = ["invocation", "body", "log", "map_trace", "checkpoint"];
+const REPLAYABLE: [&str; 4] = ["invocation", "body", "map_trace", "checkpoint"];
 /// The maximum number of random bytes in one call, as in the Web Crypto standard.
 const RANDOM_BYTES_MAX: usize = 65_536;
 
@@ -46,6 +46,7 @@ pub struct Session {
     pub delivery: Option<Delivery>,
     pub source_map: Option<Arc<SourceMap>>,
     pub has_read_env: bool,
+    pub has_logged: bool,
     /// This is `None` unless the call is a replay that may have checkpoints.
     pub checkpoints: Option<Orders>,
     pub response: Option<HttpResponse>,
@@ -182,6 +183,7 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
             return Ok(Returned::Text(reply.to_string()));
         }
         "log" => {
+            session.has_logged = true;
             let mapped = session.source_map.as_ref().map(|map| map.apply(&String::from_utf8_lossy(&data)));
             state.call.log.entry(from_slice(json)?, &mapped.map_or(data, String::into_bytes))?;
         }

@@ -244,7 +244,7 @@ impl Script {
         vm.run_jobs()?;
         let slow = if self.has_run.swap(true, Ordering::Relaxed) { SNAPSHOT_FROM } else { FIRST_SNAPSHOT_FROM };
         let is_worth_it = started.elapsed() >= slow && vm.memory().0.len() <= TopLevels::ONE_BYTES_MAX;
-        if !is_worth_it || !vm.store.data().is_repeatable {
+        if !is_worth_it || !vm.store.data().is_repeatable || vm.store.data().extra.has_logged {
             return Ok(());
         }
         prepare_for_snapshot(vm)?;

@@ -13,6 +13,7 @@ const MODULES: &[(&str, &str)] = modules![
     "body.js",
     "buffer.js",
     "builtins.js",
+    "changes.js",
     "clone.js",
     "collator.js",
     "console.js",

@@ -7,11 +7,15 @@
 
 use super::children;
 use super::journal::*;
+use super::replay::Replayed;
 use sdk::prelude::*;
+use std::time::Duration;
 
 const RUN_CANCELLED: Reason = Reason::conflict("run_cancelled");
 /// A rehearsal is abandoned when it has asked for more steps than this.
 const CLEANUP_STEPS_MAX: usize = 16;
+/// A longer sleep is never taken for a part of the cleanup.
+const CLEANUP_SLEEP_MAX: Duration = Duration::from_secs(600);
 
 /// How far a cancellation with `undo` has come. It is written from format 6 on.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -21,7 +25,7 @@ pub enum Undo {
     None,
     /// The turn that has received the request has yet to find the cleanup steps.
     Requested,
-    /// The steps named in `cleanup` may still run. See [`Rehearsal`].
+    /// The rows whose keys are in `cleanup` may still run. See [`Rehearsal`].
     Stopping {
         cleanup: Vec<String>,
     },
@@ -36,7 +40,7 @@ impl State {
         match &self.undo {
             Undo::None | Undo::Thrown => false,
             Undo::Requested => !is_exempt,
-            Undo::Stopping { cleanup } => !(is_exempt || step.kind == Kind::Step && cleanup.contains(&step.name)),
+            Undo::Stopping { cleanup } => !(is_exempt || cleanup.contains(&key(step.kind, &step.name))),
         }
     }
 }
@@ -59,8 +63,13 @@ impl Journal {
     pub fn request_undo(&mut self) {
         if self.state.undo == Undo::None {
             self.state.undo = Undo::Requested;
-            self.tell_children(children::UNDO);
         }
+    }
+
+    /// Begins to stop all rows but those whose keys are in `cleanup`.
+    pub fn stop(&mut self, cleanup: Vec<String>) {
+        self.state.undo = Undo::Stopping { cleanup };
+        self.tell_children(children::UNDO);
     }
 
     /// Throws the cancellation if the run has stopped, and returns whether it did. The function must have got all
@@ -69,6 +78,7 @@ impl Journal {
         let is_busy = |step: &StoredStep| match step.status {
             StepStatus::Running => true,
             StepStatus::Retrying => !self.state.holds_back(step),
+            StepStatus::Waiting if step.kind == Kind::Sleep => !self.state.holds_back(step),
             _ => step.is_running_child(),
         };
         let has_stopped = matches!(self.state.undo, Undo::Stopping { .. }) && !self.steps.values().any(is_busy);
@@ -92,48 +102,72 @@ impl Journal {
         }
         state.undo = Undo::Thrown;
     }
-
-    /// Returns the rehearsals that may find the cleanup steps. The first that does counts.
-    pub fn rehearsals(&self) -> Vec<Rehearsal> {
-        let rehearsal = |is_thrown: bool| {
-            let mut journal = self.clone();
-            if is_thrown {
-                journal.throw();
-            }
-            journal.state.undo = Undo::Thrown;
-            Rehearsal { journal, is_thrown, steps: vec![] }
-        };
-        let has_failures = self.steps.values().any(StoredStep::has_failed);
-        let is_busy = self.in_flight() > 0 || self.steps.values().any(StoredStep::is_running_child);
-        has_failures.then(|| rehearsal(false)).into_iter().chain(is_busy.then(|| rehearsal(true))).collect()
-    }
 }
 
-/// A copy of a journal that is replayed to its end, with null as the result of each further step, and then discarded.
+/// A copy of a journal that is replayed to its end, with null as each further result, and then discarded.
 ///
-/// It finds the steps in `catch` and `finally` blocks, at which the cancellation must not be thrown. They are those with
-/// which the function would go on to rethrow an earlier failure, or those that it would run if the attempts in flight
-/// threw the cancellation.
+/// Two of them find the rows in `catch` and `finally` blocks, at which the cancellation must not be thrown. In one the
+/// function goes on undisturbed, and in the other the cancellation is thrown at once.
 pub struct Rehearsal {
     pub journal: Journal,
     is_thrown: bool,
-    steps: Vec<String>,
+    /// The keys of the rows whose results were pretended.
+    rows: Vec<String>,
+    has_slept: bool,
+    /// Whether the function has ended with an error that it had met before the rehearsal.
+    has_rethrown: bool,
 }
 
 impl Rehearsal {
-    /// Completes the unfinished steps, and returns whether to replay again.
-    pub fn complete_steps(&mut self) -> bool {
-        let (before, Journal { state, steps, .. }) = (self.steps.len(), &mut self.journal);
-        let is_running = state.status == Status::Running;
-        for step in steps.values_mut().filter(|step| is_running && step.kind == Kind::Step && step.order == 0) {
-            step.finish(state, StepStatus::Completed);
-            self.steps.push(step.name.clone());
+    pub fn of(journal: &Journal, is_thrown: bool) -> Rehearsal {
+        let mut journal = journal.clone();
+        if is_thrown {
+            journal.throw();
         }
-        (before + 1..=CLEANUP_STEPS_MAX).contains(&self.steps.len())
+        journal.state.undo = Undo::Thrown;
+        Rehearsal { journal, is_thrown, rows: vec![], has_slept: false, has_rethrown: false }
     }
 
-    pub fn cleanup(self) -> Option<Vec<String>> {
-        let has_ended = !self.journal.is_running() && (self.is_thrown || !self.journal.state.failed_step.is_empty());
-        has_ended.then_some(self.steps)
+    /// Records a replay, completes the unfinished rows, and returns whether to replay again.
+    pub fn advance(&mut self, replayed: Replayed, entity: &str) -> bool {
+        if self.journal.record_removed(&replayed) {
+            return true;
+        }
+        self.has_rethrown = replayed.end.as_ref().is_some_and(|end| end.is_real_error || !end.step.is_empty());
+        self.journal.advance(replayed, entity, &mut vec![]);
+        let (before, Journal { state, steps, .. }) = (self.rows.len(), &mut self.journal);
+        let is_running = state.status == Status::Running;
+        // Sleeps end last, so that one which lost a race is not taken for a part of the cleanup.
+        let is_work = |row: &StoredStep| matches!(row.kind, Kind::Step | Kind::Child);
+        let may_sleep = !self.is_thrown && !steps.values().any(|row| row.order == 0 && is_work(row));
+        let latest = steps.values().map(|row| row.after).max().unwrap_or_default();
+        for (key, row) in steps.iter_mut().filter(|(_, row)| is_running && row.order == 0) {
+            let is_pause = row.kind == Kind::Sleep && row.due <= row.started.map(|at| at.plus(CLEANUP_SLEEP_MAX));
+            if is_work(row) || may_sleep && is_pause && row.after == latest {
+                row.finish(state, StepStatus::Completed);
+                row.memo.is_pretended = true;
+                self.has_slept |= row.kind == Kind::Sleep;
+                self.rows.push(key.clone());
+            }
+        }
+        (before + 1..=CLEANUP_STEPS_MAX).contains(&self.rows.len())
     }
+}
+
+/// Returns the keys of the rows at which the cancellation must not be thrown.
+pub fn cleanup(journal: &Journal, undisturbed: Rehearsal, thrown: Rehearsal) -> Vec<String> {
+    let rows = || journal.steps.values();
+    // A `catch` that does not rethrow looks like any code after a failure. That code may finish if it does not wait,
+    // and if the cancellation would only leave it half done.
+    let waits = rows().filter(|row| matches!(row.kind, Kind::Sleep | Kind::Signal));
+    let last_wait = waits.map(|row| row.after).max().unwrap_or_default();
+    let follows_failure = rows().any(|row| row.has_failed() && row.order > last_wait) && !undisturbed.has_slept;
+    let has_returned = undisturbed.journal.state.error.is_empty();
+    let undoes_nothing = thrown.rows.iter().all(|row| has_returned && undisturbed.rows.contains(row));
+    if !undisturbed.journal.is_running() && (undisturbed.has_rethrown || follows_failure && undoes_nothing) {
+        return undisturbed.rows;
+    }
+    // If the attempts in flight succeed, the function may enter a `finally` before the cancellation is thrown.
+    let is_busy = journal.in_flight() > 0 || rows().any(StoredStep::is_running_child);
+    if is_busy && !thrown.journal.is_running() { thrown.rows } else { vec![] }
 }

@@ -14,11 +14,13 @@ pub struct End {
     /// The step whose error the function has thrown.
     pub step: String,
     pub is_restart: bool,
+    /// Whether the error or one of its causes was made before the first pretended result of a rehearsal.
+    pub is_real_error: bool,
 }
 
 impl Journal {
     /// Ends or restarts the run. No attempt may be in flight.
-    pub fn conclude(&mut self, End { result, error, step, is_restart }: End) {
+    pub fn conclude(&mut self, End { result, error, step, is_restart, .. }: End) {
         let is_cancellation = self.steps.values().any(|row| row.name == step && row.is_cancelled(&self.state));
         let status = match error {
             Some(_) if is_cancellation => Status::Cancelled,

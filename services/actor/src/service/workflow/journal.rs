@@ -116,6 +116,9 @@ pub struct State {
     pub restarts: u32,
     #[serde(skip_serializing_if = "is_default")]
     pub restarted: Option<Time>,
+    /// The orders of the rows that this code no longer asks for, but whose times it needs.
+    #[serde(skip_serializing_if = "is_default")]
+    pub removed: Vec<u32>,
 }
 
 /// A step, a sleep or a wait. Each is one row.
@@ -159,6 +162,9 @@ pub struct StoredStep {
     /// How many random numbers the function had used when it first got the result.
     #[serde(skip_serializing_if = "is_default")]
     pub draws: Option<u64>,
+    /// How many readings the function made between the previous result and this one. See `wasm/prelude/changes.js`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub readings: Option<u64>,
     /// The engine's checkpoint at which the current attempt can begin, if any.
     #[serde(skip_serializing_if = "is_default")]
     pub checkpoint: String,
@@ -188,6 +194,8 @@ pub struct Details {
 pub struct Memo {
     /// The status and the order that the row has in [`State::checkpoint`].
     pub replayed: Option<(StepStatus, u32)>,
+    /// Whether a rehearsal has made the result up.
+    pub is_pretended: bool,
     result_bytes: OnceLock<usize>,
 }
 
@@ -303,7 +311,7 @@ impl StoredStep {
     pub fn finish(&mut self, state: &mut State, status: StepStatus) {
         state.finished += 1;
         (self.status, self.order, self.finished, self.due) = (status, state.finished, Some(state.updated), None);
-        (self.draws, self.checkpoint) = Default::default();
+        (self.draws, self.readings, self.checkpoint) = Default::default();
     }
 
     pub fn fail(&mut self, state: &mut State, error: StepError) {

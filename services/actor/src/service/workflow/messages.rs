@@ -119,6 +119,13 @@ fn backoff(step: &StoredStep, now: Time) -> Duration {
     Duration::try_from_secs_f64((first * f64::from(1 << (step.failures - 1))).min(longest)).unwrap_or_default()
 }
 
+impl Policy {
+    /// Returns whether [`backoff`] shortens a wait even if the attempts take no time.
+    pub fn is_shortened(&self) -> bool {
+        self.backoff_seconds * f64::from(self.retries) + BACKOFF_SECONDS_MAX > REPEATABLE_FOR.as_secs_f64()
+    }
+}
+
 impl Journal {
     fn check_running(&self) -> Result<()> {
         let finished = || RUN_FINISHED.because(format!("the run has the status {}", word(self.state.status)));
@@ -276,7 +283,7 @@ impl Journal {
         }
         for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
             step.started = step.started.filter(|_| !step.is_too_old(now));
-            (step.status, step.order, step.finished) = (StepStatus::Pending, 0, None);
+            (step.status, step.order, step.finished, step.readings) = (StepStatus::Pending, 0, None, None);
             (step.failures, step.misses, step.child.force) = (0, 0, force && step.kind == Kind::Child);
         }
         let state = &mut self.state;

@@ -34,6 +34,9 @@ pub struct Replayed {
     pub unawaited: Vec<String>,
     /// The new values of [`StoredStep::draws`], by the keys of their rows.
     draws: Vec<(String, u64)>,
+    readings: Vec<(String, u64)>,
+    /// Additions to [`State::removed`]. If there are any, the replay is void.
+    removed: Vec<u32>,
     checkpoint: String,
     /// Whether nothing was replayed, because the engine does not have the request's checkpoint.
     pub lacks_checkpoint: bool,
@@ -62,7 +65,7 @@ pub struct Wanted {
 impl Replayed {
     /// Drops what only format 6 stores.
     pub fn limit_to_format_5(&mut self) {
-        (self.draws, self.checkpoint) = Default::default();
+        (self.draws, self.readings, self.checkpoint) = Default::default();
         for wanted in &mut self.open {
             (wanted.is_added, wanted.is_lost, wanted.is_protected, wanted.checkpoint) = Default::default();
         }
@@ -107,7 +110,7 @@ impl Journal {
                 "result": step.result, "error": step.error.as_ref().filter(|_| step.has_failed()),
                 "thrown": step.details.thrown, "status": step.status, "position": step.position, "after": step.after,
                 "has_begun": step.status != StepStatus::Pending || may_have_run, "is_added": step.is_added,
-                "draws": step.draws,
+                "draws": step.draws, "readings": step.readings, "is_pretended": step.memo.is_pretended,
             })
         };
         let own = step["name"].as_str().and_then(|name| self.steps.get(&key(Kind::Step, name)));
@@ -118,7 +121,7 @@ impl Journal {
         let began = state.restarted.unwrap_or(state.created);
         let request = json!({
             "name": name, "id": id, "input": checkpoint.is_empty().then_some(&state.input), "time": ms(began),
-            "history": history, "unfinished": unfinished, "checkpoint": checkpoint,
+            "history": history, "unfinished": unfinished, "checkpoint": checkpoint, "removed": state.removed,
             "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step,
         });
         wire::exact::print(request.to_string())
@@ -183,6 +186,24 @@ impl Journal {
                 step.draws.get_or_insert(*draws);
             }
         }
+        for (key, readings) in &replayed.readings {
+            if let Some(step) = self.steps.get_mut(key) {
+                step.readings.get_or_insert(*readings);
+            }
+        }
+    }
+
+    /// Records the rows that a replay has found to be removed, and returns whether it must be repeated.
+    pub fn record_removed(&mut self, replayed: &Replayed) -> bool {
+        let orders = self.steps.values().filter(|step| step.readings.is_some()).map(|step| step.order);
+        let is_new = |order: &u32| replayed.removed.contains(order) && !self.state.removed.contains(order);
+        let new: Vec<u32> = orders.filter(is_new).collect();
+        if new.is_empty() {
+            return false;
+        }
+        self.state.removed.extend(new);
+        self.state.checkpoint.clear();
+        true
     }
 
     fn check(&self, replayed: &Replayed) -> Result<(), String> {

@@ -1,7 +1,7 @@
 //! Runs one turn (a batch of messages) of a workflow run. Like any actor's turn, it has no effect until it is committed
 //! (P33).
 
-use super::cancel::Undo;
+use super::cancel::{self, Rehearsal, Undo};
 use super::journal::{Journal, Status, StoredStep, word};
 use super::messages::{self, ALARM, Args, TurnContext};
 use super::replay::Replayed;
@@ -124,17 +124,27 @@ fn alarm(due: Option<Time>, cx: &Cx) -> Timer {
 /// Replays the function until it has seen every finished step.
 async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut Journal) -> Result<Progress> {
     let mut progress = Progress::default();
-    journal.state.code = loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default();
+    let code = loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default();
+    if journal.state.code != code && !std::mem::take(&mut journal.state.removed).is_empty() {
+        journal.state.checkpoint.clear();
+    }
+    journal.state.code = code;
     let chosen = versions::choose(cx, loaded, &mut journal.state).await?;
     let loaded = chosen.as_ref();
     if journal.state.undo == Undo::Requested {
-        journal.state.undo = Undo::Stopping { cleanup: find_cleanup(cx, loaded, entity, journal).await? };
+        let cleanup = find_cleanup(cx, loaded, entity, journal).await?;
+        journal.stop(cleanup);
     }
     for _ in 0..REPLAYS_MAX {
+        let logged = progress.logs.len();
         let Some(mut replayed) = replay(cx, loaded, entity, journal, &mut progress.logs).await? else {
             return Ok(Progress { again: Some(journal.state.updated.plus(AFTER_CRASH)), ..progress });
         };
         if replayed.lacks_checkpoint && !std::mem::take(&mut journal.state.checkpoint).is_empty() {
+            continue;
+        }
+        if journal.record_removed(&replayed) {
+            progress.logs.truncate(logged);
             continue;
         }
         let is_format_6 = cx.is_active(Format::V6);
@@ -172,23 +182,19 @@ fn may_start_children(cx: &Cx, loaded: Option<&Loaded>) -> Result<bool> {
     }
 }
 
-/// Returns the names of the steps at which a cancellation must not be thrown.
+/// Returns the keys of the rows at which a cancellation must not be thrown.
 async fn find_cleanup(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &Journal) -> Result<Vec<String>> {
-    for mut rehearsal in journal.rehearsals() {
+    let (mut undisturbed, mut thrown) = (Rehearsal::of(journal, false), Rehearsal::of(journal, true));
+    for rehearsal in [&mut undisturbed, &mut thrown] {
         loop {
-            let copy = &mut rehearsal.journal;
-            copy.state.checkpoint.clear();
-            let Some(replayed) = replay(cx, loaded, entity, copy, &mut vec![]).await? else { continue };
-            copy.advance(replayed, entity, &mut vec![]);
-            if !rehearsal.complete_steps() {
+            rehearsal.journal.state.checkpoint.clear();
+            let replayed = replay(cx, loaded, entity, &mut rehearsal.journal, &mut vec![]).await?;
+            if replayed.is_some_and(|replayed| !rehearsal.advance(replayed, entity)) {
                 break;
             }
         }
-        if let Some(steps) = rehearsal.cleanup() {
-            return Ok(steps);
-        }
     }
-    Ok(vec![])
+    Ok(cancel::cleanup(journal, undisturbed, thrown))
 }
 
 /// Replays the workflow function once. Returns `None` if the replay crashed or timed out and should be retried. An

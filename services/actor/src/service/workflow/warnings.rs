@@ -60,6 +60,9 @@ impl Journal {
         let steps = self.steps.values().filter(|step| !step.details.unawaited.is_empty());
         let inside = steps
             .map(|step| format!("the step {:?} did not await this failure: {}", step.name, step.details.unawaited));
-        self.state.warnings.iter().cloned().chain(inside).collect()
+        let why = "all its retries must fit into six and a half days. For longer waits, use flow.sleep in a loop";
+        let long = self.steps.values().filter(|step| step.policy.is_shortened()).take(WARNINGS_MAX);
+        let backoffs = long.map(|step| format!("the back-off of the step {:?} is shortened, because {why}", step.name));
+        self.state.warnings.iter().cloned().chain(inside).chain(backoffs).collect()
     }
 }
