@@ -103,7 +103,8 @@ async fn data_buffered_by_tls_is_flushed() {
     let serving = async {
         let stream = TlsAcceptor::from(ours.node_server()).accept(far).await.unwrap();
         let deadline = tokio::time::Instant::now() + Duration::from_secs(60);
-        Connection::serve(stream, Default::default(), at(), ingress, Limits::default(), deadline, stop).await
+        let origin = crate::ingress::rpc::hello::Origin::Listener(at());
+        Connection::serve(stream, Default::default(), origin, ingress, Limits::default(), deadline, stop).await
     };
     let calling = async {
         let name = ServerName::try_from(SERVER_NAME).unwrap();
