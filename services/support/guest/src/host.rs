@@ -18,7 +18,7 @@ use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use futures::{FutureExt, TryFutureExt};
 use sdk::fetch::{FetchOptions, Method, Streamed};
-use sdk::{Bytes, Cx, Fetch, Result, Time};
+use sdk::{Bytes, Cx, Error, Fetch, Result, Time};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -60,6 +60,10 @@ pub struct Counts {
     pub unfinished: Vec<String>,
     /// How many of the calls an earlier attempt had made. They do not count towards the limit.
     replayed: u32,
+    /// When the first read of `db` that the journal has answered was really made.
+    replayed_read: Option<Time>,
+    /// The error of a write that can succeed once a migration has ended.
+    pub held: Option<Error>,
     /// Is cancelled when the latest write has its reply.
     latest_write: Option<oneshot::Receiver<()>>,
     by_endpoint: BTreeMap<String, u32>,
@@ -158,14 +162,19 @@ impl GuestHost<'_, '_> {
         let (invoker, own_id) = self.context.invoker();
         let (id, cache_key) = (effects.id_or(own_id), self.note_cache_key(&call));
         let write = Write { endpoint, key, number, body, renewals: 0, cache_key };
-        let recorded = effects.lock().pass.recorded(request).and_then(|mut reply| reply.pieces.pop());
+        let recorded = effects.lock().pass.recorded(request);
+        let sent = recorded.as_ref().map_or_else(|| self.cx.node_context().now(), |reply| reply.sent);
+        let recorded = recorded.and_then(|mut reply| reply.pieces.pop());
         let observe = move |source, reply: &Result<StreamReply>| {
             if effects.has_journal() {
-                effects.lock().pass.observe(Observed { request, source, pieces: vec![reply.clone()] });
+                effects.lock().pass.observe(Observed { request, source, sent, pieces: vec![reply.clone()] });
             }
         };
         if !writes || only_checks(&call) && effects.is_in_no_older_attempt(&write) {
             self.counts().replayed += u32::from(recorded.is_some());
+            if recorded.is_some() && call.service.eq_ignore_ascii_case("db") {
+                self.counts().replayed_read.get_or_insert(sent);
+            }
             // A read keeps its id, because a handler that reads may count its calls to a provider.
             let request_id =
                 if writes { invoker.request_id("") } else { invoker.request_id(&write.request_id(&id, self.label)) };
@@ -183,6 +192,8 @@ impl GuestHost<'_, '_> {
         // something new, such as the answer of a provider.
         let repeats_reply = found.as_ref().is_none_or(|found| found.kind == Kind::Command || found.service == "db");
         self.counts().replayed += u32::from(begun.is_repeated);
+        let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
+        let replayed_read = self.counts().replayed_read.filter(|_| is_new);
         let (running, has_reply) = oneshot::channel();
         let previous = self.counts().latest_write.replace(has_reply);
         Ok(Box::pin(async move {
@@ -196,7 +207,8 @@ impl GuestHost<'_, '_> {
             let reply = match recorded {
                 Some(reply) => reply,
                 None => {
-                    let reply = self.write(call, &begun.write, found.is_some_and(|found| found.frees)).await;
+                    let frees = found.is_some_and(|found| found.frees);
+                    let reply = self.write(call, &begun.write, frees, replayed_read).await;
                     if reply.is_err() || !repeats_reply || effects.lock().pass.has_reply(request) {
                         observe(Source::Write, &reply);
                     }
@@ -231,7 +243,13 @@ impl GuestHost<'_, '_> {
     }
 
     /// Sends a write once the journal has everything that led to it.
-    async fn write(&self, call: GuestCall, write: &Write, frees: bool) -> Result<StreamReply> {
+    async fn write(
+        &self,
+        call: GuestCall,
+        write: &Write,
+        frees: bool,
+        replayed_read: Option<Time>,
+    ) -> Result<StreamReply> {
         if !self.effects.store_before_write(frees).await? {
             return self.effects.stop(Stop::Overtaken).await;
         }
@@ -242,6 +260,7 @@ impl GuestHost<'_, '_> {
         if may_have_moved && gateway(self.cx)?.ran_on_another_entity(call.clone()).await? {
             return Err(self.effects.conflict(write));
         }
+        outdated::check_replay(self.cx, &call, replayed_read).await?;
         self.send(call).await
     }
 
@@ -262,6 +281,7 @@ impl GuestHost<'_, '_> {
                 let outcome = if policy.can_wait { Outcome::NotRun } else { Outcome::Unknown };
                 self.effects.stop(Stop::Blocked(error.with_outcome(outcome))).await
             }
+            Err(error) if outdated::is_held(&error) => Err(self.counts().held.insert(error).clone()),
             reply => Ok(whole(HttpResponse::json(200, reply?))),
         }
     }
@@ -328,7 +348,8 @@ impl GuestHost<'_, '_> {
         };
         let Some(request) = key else { return send() };
         let source = if is_safe { Source::SafeFetch } else { Source::UnsafeFetch };
-        self.fetches.start(self.effects, stream.unwrap_or_default(), Observed { request, source, pieces: vec![] }, send)
+        let observed = Observed { request, source, sent: self.cx.node_context().now(), pieces: vec![] };
+        self.fetches.start(self.effects, stream.unwrap_or_default(), observed, send)
     }
 
     fn fetch_of(&self, request: HttpRequest, follows_redirects: bool) -> (Fetch, FetchOptions) {

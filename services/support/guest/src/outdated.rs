@@ -1,7 +1,8 @@
 //! Keeps code that has been running since before a migration from writing to the migrated table afterwards.
 //!
 //! `commons push` tells `db` when it has switched the code, and ends its conversions somewhat more than [`GRACE`] later.
-//! Until then `db` holds or converts every write. So only an invocation that is older than that needs to ask.
+//! Until then `db` holds or converts every write. So only an invocation that is older than that needs to ask,
+//! and a retry that has got records from its journal.
 
 use crate::gateway::GuestCall;
 use crate::resources::gateway;
@@ -16,12 +17,29 @@ const GRACE: Duration = Duration::from_secs(2);
 const MIGRATING: Reason = Reason::unavailable("migrating");
 const WRITES: [&str; 5] = ["Create", "Update", "Batch", "Transact", "DeleteWhere"];
 
+/// Returns whether `db` has left a write undone because of a migration.
+pub fn is_held(error: &Error) -> bool {
+    error.is(&MIGRATING) && error.outcome == Outcome::NotRun
+}
+
 /// Refuses a write if its table has been migrated since `began`.
 pub async fn check(cx: &Cx, call: &GuestCall, began: Time) -> Result<()> {
+    check_since(cx, call, began, GRACE).await
+}
+
+/// Refuses a write if its table has been migrated since an earlier attempt made a `read` that the code has got again.
+/// The attempt's next pass then reads the converted records.
+pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>) -> Result<()> {
+    let Some(read) = read else { return Ok(()) };
+    // `db` reports 0 for a table that has never been migrated.
+    Box::pin(check_since(cx, call, read, Duration::from_millis(1))).await
+}
+
+async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) -> Result<()> {
     let age = || began.until(cx.node_context().now());
     let writes =
         call.service.eq_ignore_ascii_case("db") && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint));
-    if !writes || age() < GRACE || !cx.is_active(sdk::Format::V6) {
+    if !writes || age() < grace || !cx.is_active(sdk::Format::V6) {
         return Ok(());
     }
     for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {
@@ -39,7 +57,7 @@ pub async fn check(cx: &Cx, call: &GuestCall, began: Time) -> Result<()> {
             Err(error) => return Err(error),
         };
         let ago = reply["switched_ms_ago"].as_str().and_then(|ms| ms.parse().ok()).unwrap_or(0);
-        if (GRACE..age()).contains(&Duration::from_millis(ago)) {
+        if (grace..age()).contains(&Duration::from_millis(ago)) {
             let detail = format!("table {table} has been migrated since this code began to run");
             return Err(MIGRATING.because(detail).with_outcome(Outcome::NotRun));
         }

@@ -141,6 +141,10 @@ impl<'code> Guest<'code> {
                     return result;
                 }
                 (Ok(result), _) => {
+                    // A trigger or a step waits for the end of a migration, and uses up no retry.
+                    if let Some(held) = host.counts().held.take().filter(|_| effects.policy.can_wait) {
+                        return Err(held);
+                    }
                     let is_explained = effects.lock().pass.has_own_failure();
                     if !can_repeat() || !effects.begin_following_pass() {
                         return result;

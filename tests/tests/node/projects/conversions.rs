@@ -213,3 +213,45 @@ async fn a_script_that_reads_and_writes_resumes_exactly_after_an_exception_and_a
     assert_eq!(sum(&project).await?, Some(21_000.0));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn retries_read_the_converted_records_and_steps_wait_for_a_held_table() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "retried", 3).await?;
+    let code = "[functions.double]\nfile = 'f.js'\nscopes = ['db']\n[workflows.order]\nfile = 'w.js'\nscopes = ['db']";
+    project.write("commons.toml", format!("{FILE}{code}"))?;
+    let double =
+        "const db = (endpoint, table, rest) => commons.call('db', endpoint, { table: `shop/${table}`, ...rest });
+    async function double(id) {
+        const { records: [{ price }] } = await db('Read', 'items', { id });
+        await db('Create', 'parts', { record: { of: id } });
+        if (id != 3 && !(await db('Count', 'parts', { query: 'of == \"3\"' })).count) throw new Error('too early');
+        return db('Update', 'items', { id, record: { price: price * 2 } });
+    }";
+    project.write("f.js", format!("{double}\nexport default ({{ body }}) => double(body.id)"))?;
+    let order = "export const order = workflow((flow) => flow.step('double', () => double('3'), { retries: 0 }))";
+    project.write("w.js", format!("{double}\n{order}"))?;
+    project.done("push")?;
+    let token = project.http.token.clone().unwrap_or_default();
+    let client = client::Client::builder().node(&project.node).token(token).connect().await?;
+    let call = async |id: &str| {
+        let request = json!({"name": "double", "request": {"id": id}});
+        client.with_request_id(format!("double-{id}")).call_json("function", "Call", &request).await
+    };
+    assert!(call("1").await.is_err_and(|error| error.to_string().contains("too early")));
+
+    // This is what a push leaves that is killed before its first batch.
+    project.call("db.Convert", json!({"table": "shop/items", "name": "shop/1-cents", "step": "begin"})).await?;
+    project.call("workflow.Start", json!({"name": "order", "id": "a"})).await?;
+    let parts = || async { anyhow::Ok(records(&project, "shop/parts").await?.as_array().map_or(0, Vec::len)) };
+    wait::until("the step", WAIT, || async { Ok((parts().await? == 2).then_some(())) }).await?;
+    assert!(call("2").await.is_err_and(|error| error.to_string().contains("a migration is changing")));
+
+    project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
+    project.done("push")?;
+    call("1").await?;
+    call("2").await?;
+    until_match(&project, "price == 600").await?;
+    assert_eq!((sum(&project).await?, parts().await?), (Some(1200.0), 3));
+    node.check_no_panic()
+}

@@ -2,7 +2,7 @@
 
 use crate::engine::StreamReply;
 use crate::http::HttpResponse;
-use sdk::{Bytes, Result, hex};
+use sdk::{Bytes, Result, Time, hex};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -129,6 +129,7 @@ pub enum Source {
 pub struct Observed {
     pub request: RequestKey,
     pub source: Source,
+    pub sent: Time,
     /// The reply, followed by the further pieces of a fetch's body.
     pub pieces: Vec<Result<StreamReply>>,
 }

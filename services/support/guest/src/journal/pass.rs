@@ -7,6 +7,7 @@
 use super::entry::{Digest, Entry, Observed, RequestKey, Source, Write};
 use super::mutants::Mutant;
 use crate::engine::Replay;
+use crate::outdated::is_held;
 use sdk::Error;
 use std::collections::BTreeMap;
 use wire::Outcome;
@@ -58,7 +59,7 @@ struct Refused {
     write: Write,
     request: RequestKey,
     short_id: String,
-    /// Whether its request id now has a stored refusal. Otherwise the request was not valid.
+    /// Whether its request id now has a stored refusal. Otherwise the request was not valid, or met a migration.
     is_stored: bool,
 }
 
@@ -252,6 +253,11 @@ impl Pass {
         self.replies.contains_key(&request)
     }
 
+    /// Returns whether a migration kept an earlier attempt from making this write.
+    pub fn was_held(&self, request: RequestKey) -> bool {
+        matches!(self.replies.get(&request).and_then(|reply| reply.pieces.last()), Some(Err(error)) if is_held(error))
+    }
+
     /// Notes that a fetch is about to be sent, and returns whether it may be.
     pub fn begin_fetch(&mut self, request: RequestKey, source: Source) -> bool {
         if self.unrepeated().next().is_none() {
@@ -355,7 +361,8 @@ impl Pass {
         // An exception of an actor is stored like a refusal, but that of a function is not.
         let is_stored = error.is_refusal() && (error.code < 500 || error.reason == "actor_failed");
         let is_invalid = error.outcome == Outcome::NotRun && [400, 404, 413].contains(&error.code);
-        if !is_stored && !is_invalid {
+        let was_never_made = is_held(error) && !begun.is_repeated;
+        if !is_stored && !is_invalid && !was_never_made {
             return;
         }
         if let Some(at) = self.refusals_seen.iter().position(|seen| *seen == begun.refusals_seen) {
