@@ -9,7 +9,7 @@ use super::release::history::{History, Release};
 use super::release::lock::Lock;
 use super::release::report::{Report, count};
 use super::release::stages::Rollout;
-use super::release::{access, checkout};
+use super::release::{access, checkout, drops};
 use super::{Result, environments, rehearsal, survey, watch};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
@@ -41,7 +41,7 @@ pub struct Push {
     /// Run an unfinished migration again, even though some of its writes may then happen twice
     #[arg(long)]
     rerun: bool,
-    /// Push even though this checkout is older than the account's migrations or rules, or the account has another environment
+    /// Push despite an old checkout, another environment, or a dropped field that may still be needed
     #[arg(long)]
     force: bool,
     /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]
@@ -113,6 +113,9 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     }
     if asked.dry_run {
         return pusher.preview(&plan.steps, &pending.migrations);
+    }
+    for step in plan.steps.iter().filter(|step| !asked.force && step.entry.kind.id == "database") {
+        drops::check(api, &step.entry, &pending.migrations)?;
     }
     if lock.is_some() {
         environments::remember(api, file)?;

@@ -255,3 +255,16 @@ async fn retries_read_the_converted_records_and_steps_wait_for_a_held_table() ->
     assert_eq!((sum(&project).await?, parts().await?), (Some(1200.0), 3));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_field_is_not_dropped_if_its_conversion_leaves_records_that_do_not_fit() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "misspelt", 1).await?;
+    project.write("commons.toml", format!("{FILE}schema.required = ['cost']\ndropped = ['price']"))?;
+    project.write("migrations/1-cost.js", conversion("'cost'", "return { cost: record.prise }"))?;
+    assert_has(&project.refused("push")?, &["delete the values of price", "1 record would not fit"]);
+    project.write("migrations/1-cost.js", conversion("'cost'", "return { cost: record.price }"))?;
+    project.done("push")?;
+    assert_eq!(records(&project, "shop/items").await?, json!([{"id": "1", "cost": 1}]));
+    node.check_no_panic()
+}

@@ -104,3 +104,27 @@ async fn an_older_migration_uses_an_old_name_and_a_reference_that_the_same_push_
     assert_eq!(exported["records"], json!([{"id": "a", "code": "10", "state": "open"}]));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn going_back_neither_repeats_a_drop_nor_switches_to_a_name_that_is_gone() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "reused").await?;
+    let file = |keys: &str| project.write("commons.toml", format!("[databases.app.tables.posts]\n{keys}"));
+    for keys in ["dropped = ['fax']", "rules.read = 'true'"] {
+        file(keys)?;
+        project.done("push")?;
+    }
+    project.post(json!({"fax": "new"})).await?;
+    project.done("rollback")?;
+    assert_eq!(project.call("db.Read", json!({"table": "app/posts"})).await?["records"][0]["fax"], "new");
+
+    file("renamed.user = 'owner'")?;
+    project.done("push")?;
+    for keys in ["rules.read = 'user == $user'", "indexes = [{ fields = ['user desc'] }]", "search = ['user']"] {
+        file(keys)?;
+        assert_has(&project.refused("push")?, &["user is the old name of owner", "nothing was changed"]);
+    }
+    file("rules.read = 'owner == $user and role == \"user\"'")?;
+    project.done("push")?;
+    node.check_no_panic()
+}

@@ -4,7 +4,7 @@
 //! definitions are compared or merged.
 
 use crate::failure::Failure;
-use crate::project::api::strings;
+use crate::project::api::{items, strings};
 use crate::project::{Object, Result};
 use serde_json::{Value, json};
 
@@ -35,6 +35,9 @@ pub fn revert(earlier: &mut Object, live: &Object) -> Result<(), String> {
         if let Some(field) = strings(&live["dropped"]).iter().find(|field| !was_dropped(field)) {
             return Err(format!("tables.{name}: the field {field} has been dropped, and its data is gone"));
         }
+        // A name that is no longer dropped may have new values.
+        let dropped = strings(&table["dropped"]).into_iter().filter(|field| is_dropped(live, field)).collect();
+        set(table, "dropped", dropped);
         let mut renamed: Object = entries(&table["renamed"]).map(|(old, new)| (old.clone(), new.clone())).collect();
         for (old, _) in entries(&live["renamed"]) {
             let all = names(live, old);
@@ -50,9 +53,9 @@ pub fn revert(earlier: &mut Object, live: &Object) -> Result<(), String> {
     Ok(())
 }
 
-/// Refuses a table that removes the declaration of a rename while it still defines the old name.
+/// Refuses a table that removes the declaration of a rename while it still uses the old name.
 pub fn check_removal(name: &str, old: &Value, new: &Value) -> Result<()> {
-    let is_left = |field: &String| names(new, field).len() == 1 && is_defined(new, field);
+    let is_left = |field: &String| names(new, field).len() == 1 && (is_defined(new, field) || is_read(new, field));
     let Some((field, _)) = entries(&old["renamed"]).find(|(field, _)| is_left(field)) else { return Ok(()) };
     let now = current(old, field);
     Err(Failure::Usage(format!(
@@ -157,6 +160,16 @@ fn is_defined(table: &Value, name: &str) -> bool {
     let parts = [&table["schema"]["properties"], &table["fields"], &table["references"], &table["backfill"]];
     parts.iter().any(|part| part.get(name).is_some())
         || strings(&table["schema"]["required"]).iter().any(|it| it == name)
+}
+
+/// Returns whether a table's rules, indexes or search name one of its own fields.
+fn is_read(table: &Value, name: &str) -> bool {
+    let rules = entries(&table["rules"]).filter_map(|(_, rule)| rule.as_str());
+    let unquoted = rules.flat_map(|rule| rule.split(['\'', '"']).step_by(2));
+    let words = unquoted.flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && !"_.$".contains(c)));
+    let mut paths = words.chain(items(&table["search"]).filter_map(Value::as_str));
+    paths.any(|path| path.split('.').next() == Some(name))
+        || items(&table["indexes"]).any(|index| current_index(&json!({ "dropped": [name] }), index).is_none())
 }
 
 fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {

@@ -6,6 +6,7 @@
 
 pub mod access;
 pub mod checkout;
+pub mod drops;
 mod earlier;
 pub mod history;
 pub mod lock;
