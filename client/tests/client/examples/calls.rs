@@ -1026,7 +1026,7 @@ example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"
         ].into())).await?;
 });
 
-example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"op":"create","table":"stock","id":"","record":{"id":"jam","left":5},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}},{"op":"update","table":"stock","id":"jam","record":{},"unset":[],"if_version":0,"increment":{"left":-1},"add":{},"remove":{}},{"op":"create","table":"orders","id":"","record":{"id":"1","item":"jam"},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}}],"checks":[]}"#, |client| {
+example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"op":"create","table":"stock","id":"","record":{"id":"jam","left":5},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}},{"op":"update","table":"stock","id":"jam","record":{},"unset":[],"if_version":0,"increment":{"left":-1},"add":{},"remove":{}},{"op":"create","table":"orders","id":"","record":{"id":"1","item":"jam"},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}}],"checks":[],"migration":false}"#, |client| {
     let reply = client.call(db::TransactRequest::default()
         .database("shop".into())
         .writes(vec![
@@ -1084,7 +1084,7 @@ example!(db_tryrule_1, "db", "TryRule", r#"{"table":"shop/orders","rule":"buyer 
         ])).await?;
 });
 
-example!(db_deletewhere_1, "db", "DeleteWhere", r#"{"table":"shop/orders","query":"item == $item","params":{"item":"jam"}}"#, |client| {
+example!(db_deletewhere_1, "db", "DeleteWhere", r#"{"table":"shop/orders","query":"item == $item","params":{"item":"jam"},"migration":false}"#, |client| {
     let reply = client.call(db::DeleteWhereRequest::default()
         .table("shop/orders".into())
         .query("item == $item".into())
@@ -1094,6 +1094,20 @@ example!(db_deletewhere_1, "db", "DeleteWhere", r#"{"table":"shop/orders","query
 example!(db_dropdatabase_1, "db", "DropDatabase", r#"{"database":"shop"}"#, |client| {
     let reply = client.call(db::DropDatabaseRequest::default()
         .database("shop".into())).await?;
+});
+
+example!(db_convert_1, "db", "Convert", r#"{"table":"shop/stock","name":"labels","step":"begin","fills":["label"],"records":[]}"#, |client| {
+    let reply = client.call(db::ConvertRequest::default()
+        .table("shop/stock".into())
+        .name("labels".into())
+        .step(db::ConversionStep::Begin)
+        .fills(vec!["label".into()])).await?;
+});
+
+example!(db_readconversion_1, "db", "ReadConversion", r#"{"table":"shop/stock","name":"labels","after":0}"#, |client| {
+    let reply = client.call(db::ReadConversionRequest::default()
+        .table("shop/stock".into())
+        .name("labels".into())).await?;
 });
 
 example!(db_sql_1, "db", "Sql", r#"{"database":"","sql":"SELECT 3 * $price AS total","params":{"price":4}}"#, |client| {
@@ -3578,7 +3592,14 @@ example!(workflow_cancel_1, "workflow", "Cancel", r#"{"name":"review","id":"post
         .id("post-2".into())).await?;
 });
 
-example!(workflow_retry_1, "workflow", "Retry", r#"{"name":"review","id":"post-1","force":false}"#, |client| {
+example!(workflow_cancel_2, "workflow", "Cancel", r#"{"name":"review","id":"post-2","undo":true}"#, |client| {
+    let reply = client.call(workflow::CancelV2Request::default()
+        .name("review".into())
+        .id("post-2".into())
+        .undo(true)).await?;
+});
+
+example!(workflow_retry_1, "workflow", "Retry", r#"{"name":"review","id":"post-1","force":false,"upgrade":false}"#, |client| {
     let reply = client.call(workflow::RetryRequest::default()
         .name("review".into())
         .id("post-1".into())).await?;
@@ -3607,6 +3628,18 @@ example!(workflow_logs_1, "workflow", "Logs", r#"{"name":"review"}"#, |client| {
 example!(workflow_deleteworkflow_1, "workflow", "DeleteWorkflow", r#"{"name":"review"}"#, |client| {
     let reply = client.call(workflow::DeleteWorkflowRequest::default()
         .name("review".into())).await?;
+});
+
+example!(workflow_rollback_1, "workflow", "Rollback", r#"{"name":"review","version":1}"#, |client| {
+    let reply = client.call(workflow::RollbackRequest::default()
+        .name("review".into())
+        .version(1)).await?;
+});
+
+example!(workflow_retryall_1, "workflow", "RetryAll", r#"{"name":"review","version":1,"upgrade":false,"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(workflow::RetryAllRequest::default()
+        .name("review".into())
+        .version(1)).await?;
 });
 
 example!(youtube_search_1, "youtube", "Search", r#"{"query":"donuts"}"#, |client| {
