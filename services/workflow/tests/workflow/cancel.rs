@@ -125,6 +125,18 @@ fn a_child_undoes_its_steps_before_its_parent_does() {
 }
 
 #[test]
+fn a_parent_reports_a_child_that_could_not_undo_its_steps() {
+    let booking = json!([[with(wait("go", None), "caught", "rethrown")], [once("release", &["Release"])]]);
+    let test = Test::parent(saga(child("c", booking)));
+    test.run();
+    test.fail("Release", refusal(), 1);
+    test.undo();
+    let run = test.run();
+    assert_eq!((run.status.as_str(), test.effects().as_str()), ("cancelled", "Debit Credit"));
+    assert!(run.warnings.concat().contains("the child \"c\" failed during the cancellation"), "{:?}", run.warnings);
+}
+
+#[test]
 fn a_plain_cancellation_ends_the_children_and_undoes_nothing() {
     let test = with_waiting_child();
     test.cancel().unwrap();

@@ -94,6 +94,9 @@ impl Journal {
         open.sort_by_key(|step| step.position);
         for step in open {
             let last = step.error.take().filter(|error| !error.is_of_cancelled_child());
+            if let Some(error) = last.as_ref().filter(|_| step.kind == Kind::Child) {
+                step.details = Details::unawaited(error.message.clone());
+            }
             let was_cut_off = step.kind == Kind::Step && step.attempts > step.failures;
             let is_unknown = was_cut_off || last.as_ref().is_some_and(|error| error.is_unknown);
             let after = last.map(|error| format!(" after this error: {}", error.message)).unwrap_or_default();

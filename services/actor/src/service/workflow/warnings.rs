@@ -1,6 +1,6 @@
 //! Failures that do not fail a run, because nothing awaits them. They are logged, and shown in the run's status.
 
-use super::journal::{Details, Journal, StepStatus};
+use super::journal::{Details, Journal, Kind, StepStatus};
 use sdk::prelude::*;
 use service_support_guest::http::HttpResponse;
 
@@ -16,6 +16,10 @@ fn shortened(mut text: String) -> String {
 }
 
 impl Details {
+    pub fn unawaited(failure: String) -> Details {
+        Details { unawaited: shortened(failure), ..Details::default() }
+    }
+
     /// Reads the details in the response of an attempt.
     pub fn of(response: &HttpResponse) -> Details {
         #[derive(Deserialize)]
@@ -58,8 +62,12 @@ impl Journal {
 
     pub fn warnings(&self) -> Vec<String> {
         let steps = self.steps.values().filter(|step| !step.details.unawaited.is_empty());
-        let inside = steps
-            .map(|step| format!("the step {:?} did not await this failure: {}", step.name, step.details.unawaited));
+        let inside = steps.map(|step| match (&step.name, &step.details.unawaited) {
+            (name, why) if step.kind == Kind::Child => {
+                format!("the child {name:?} failed during the cancellation, and needs a retry of its own: {why}")
+            }
+            (name, why) => format!("the step {name:?} did not await this failure: {why}"),
+        });
         let why = "all its retries must fit into six and a half days. For longer waits, use flow.sleep in a loop";
         let long = self.steps.values().filter(|step| step.policy.is_shortened()).take(WARNINGS_MAX);
         let backoffs = long.map(|step| format!("the back-off of the step {:?} is shortened, because {why}", step.name));
