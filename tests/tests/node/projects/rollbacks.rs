@@ -108,13 +108,18 @@ async fn releases_name_their_token_and_commit_and_take_bounded_room() -> Result<
     assert_eq!(reader.releases("changes")?[0], json!(["update tables.logs"]));
 
     // A checkout that lacks the newest commit may write a new rule, but not bring back one that was replaced.
-    project.write("commons.toml", "[tables.logs]\nrules.read = 'level == 9'")?;
+    let drops = "[databases.a.tables.t]\ndropped = ['fax']";
+    project.write("commons.toml", drops)?;
+    project.done("push")?;
+    project.write("commons.toml", "[databases.a.tables.t]\n[tables.logs]\nrules.read = 'level == 9'")?;
     git("-c user.name=a -c user.email=a@example.com commit --no-gpg-sign -am second")?;
     project.done("push")?;
     git("checkout HEAD~1")?;
     project.write("commons.toml", "[tables.logs]\nrules.read = 'level == 0'")?;
     assert_has(&project.refused("push")?, &["would bring back earlier access: who may read logs", "--force"]);
     project.done("push --force --dry-run")?;
+    project.write("commons.toml", drops)?;
+    assert_has(&project.refused("push")?, &["t.fax loses its values", "--force"]);
     project.write("commons.toml", "[tables.logs]\nrules.read = 'level == 10'")?;
     project.done("push")?;
     node.check_no_panic()

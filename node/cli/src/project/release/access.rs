@@ -1,5 +1,7 @@
-//! Says how a step changes who has access, for a dry run and to notice a checkout that brings an old rule back.
+//! Says how a step changes who has access and which fields are dropped, for a dry run and to notice a checkout that
+//! brings an earlier state back.
 
+use crate::project::api::strings;
 use crate::project::notes::digest;
 use crate::project::plan::{Action, Step};
 use serde_json::{Value, json};
@@ -63,6 +65,16 @@ impl Changes<'_> {
         }
     }
 
+    /// An old checkout that repeats a drop would delete the values of a field whose name has been used again.
+    fn drops(&mut self, table: &str, old: &Value, new: &Value) {
+        let both = [old, new].map(|it| BTreeSet::from_iter(strings(&it["dropped"])));
+        for field in both[0].symmetric_difference(&both[1]) {
+            let effect = if both[1].contains(field) { "loses its values" } else { "can be written again" };
+            let states = both.each_ref().map(|all| if all.contains(field) { "dropped" } else { NOBODY }.into());
+            self.push(format!("drops: {table}.{field} {effect}"), &format!("{table}.{field}"), states);
+        }
+    }
+
     fn database(&mut self, old: &Value, new: &Value) {
         for (name, lookup) in old["lookups"].as_object().into_iter().flatten() {
             let line = format!("access: every rule that uses ${name} changes with that lookup");
@@ -74,6 +86,7 @@ impl Changes<'_> {
             if old.is_null() || new.is_null() {
                 continue;
             }
+            self.drops(table, old, new);
             let both = [old, new].map(|it| super::relax::with_current_keys(&it["fields"], new));
             for field in keys(&both[0], &both[1]) {
                 self.add(&format!("set {table}.{field}"), both.each_ref().map(|it| by_protection(&it[field])));
