@@ -26,12 +26,15 @@ export const attempt = () => Promise.all([
 async fn the_modules_of_node_give_its_results_or_throw() -> Result<()> {
     let node = node().await?;
     let (http, script) = (node.caller(), include_str!("imports.js"));
-    http.deploy("observe", script, json!({})).await?;
+    http.deploy("observe", script, json!({ "timeout": 60 })).await?;
     let keys = nodejs::observe(script, &json!({})).await?;
     let expected = nodejs::observe(script, &keys).await?;
-    // The second call starts from a snapshot.
+    let request = json!({ "name": "observe", "request": keys }).to_string();
+    // The second call starts from a snapshot. Unoptimised RSA can outlast the default deadline on a busy machine.
     for _ in 0..2 {
-        nodejs::assert_same(&http.invoke("observe", keys.clone()).await?, &expected);
+        let reply =
+            http.send("POST", "/v1/function/Call", &[("Commons-Timeout-Ms", "60000")], request.as_bytes()).await?;
+        nodejs::assert_same(&reply.done()?["response"], &expected);
     }
 
     http.deploy("attempt", UNSUPPORTED, json!({})).await?;
