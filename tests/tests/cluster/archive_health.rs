@@ -59,20 +59,20 @@ async fn every_node_reports_a_hole_in_the_archive_at_once_and_a_new_backup_ends_
     let (store, first) = (TempDir::new()?, setup()?.start().await?);
     let (store, secret) = (store.path(), first.path("secret"));
     let second = setup()?.arg("--join").arg(first.listen().to_string()).arg("--secret-file").arg(&secret);
-    // A node reads the settings as it starts, but notices later changes only after a delay.
-    start_archive(&first, store).await?;
     let second = second.start().await?;
+    start_archive(&first, store).await?;
+    // A file in the place of this folder makes backups fail, so the hole stays until both nodes have been asked. It comes
+    // before the credits, because a new leader may take another backup, which would not need the deleted file.
+    let running = store.join("running");
+    let block = || async { Ok(fs::remove_dir(&running).and_then(|()| fs::write(&running, "")).ok()) };
+    wait::until("the end of the backup", TIMEOUT, block).await?;
     let middle = credit(&first, store).await?;
     credit(&first, store).await?;
-    // A file in the place of this folder makes backups fail, so the hole stays until both nodes have been asked.
-    let running = store.join("running");
-    wait::until("the end of the backup", TIMEOUT, || async { Ok(fs::remove_dir(&running).ok()) }).await?;
-    fs::write(&running, "")?;
     fs::remove_file(middle)?;
-    for (name, node) in [("second", &second), ("first", &first)] {
+    for node in [&second, &first] {
         let report = node.caller().call("/v1/_/Doctor", &json!({})).await?.done()?;
         let mut errors = report["findings"].as_array().into_iter().flatten().filter(|it| it["severity"] == "error");
-        ensure!(errors.any(|error| error["what"].to_string().contains("is missing")), "the {name} node: {report}");
+        ensure!(errors.any(|error| error["what"].to_string().contains("is missing")), "{report}");
     }
     fs::remove_file(running)?;
     doctor(&second, 0, "a gap from").await?;
