@@ -38,6 +38,8 @@ mod send;
 mod service;
 pub mod settings;
 mod stream;
+#[doc(hidden)]
+pub mod survey;
 mod table;
 mod timer;
 mod tx;

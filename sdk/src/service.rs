@@ -46,6 +46,7 @@ pub struct Service {
     pub(crate) user_entries: Vec<crate::end_user::UserEntry>,
     pub(crate) audited: Vec<crate::audit::Audited>,
     pub(crate) reconciliation: Vec<crate::reconcile::Step>,
+    pub(crate) probes: Vec<crate::survey::Probe>,
 }
 
 /// A request and its reply, which serve as a test and are shown in the docs.
@@ -82,6 +83,7 @@ impl Service {
             user_entries: vec![],
             audited: vec![],
             reconciliation: vec![],
+            probes: vec![],
         }
     }
 
