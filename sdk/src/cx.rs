@@ -11,6 +11,10 @@ use wire::Endpoint;
 use wire::endpoint::kind;
 use wire::failed_at::FailedAt;
 
+/// The work that [`Cx::spawn`] passes to the runtime.
+#[doc(hidden)]
+pub type Task = Box<dyn FnOnce(Cx) -> BoxFuture<'static, ()> + Send>;
+
 /// The runtime's side of [`Cx`].
 pub trait Caller: Send + Sync {
     /// Calls an endpoint with the account and deadline of the current call.
@@ -31,6 +35,16 @@ pub trait Caller: Send + Sync {
     #[doc(hidden)]
     fn time_left(&self) -> Option<Duration> {
         None
+    }
+    /// See [`Cx::spawn`]. A runtime without tasks of its own returns `task`.
+    #[doc(hidden)]
+    fn spawn(&self, _extra: Duration, task: Task) -> Option<Task> {
+        Some(task)
+    }
+    /// See [`Cx::reuse_last_id`].
+    #[doc(hidden)]
+    fn reuse_last_id(&self) -> bool {
+        false
     }
     /// Returns a caller whose calls are deduplicated under the request id `id`. Each call is identified by its position
     /// in the sequence of calls.
@@ -154,6 +168,38 @@ impl Cx {
     /// contains.
     pub fn under(&self, id: &str) -> Cx {
         Cx { caller: self.caller.under(id), node: self.node.clone(), is_background: self.is_background }
+    }
+
+    /// Starts `work` in a task that outlives the current call, until at most `extra` after its deadline. Give the task's
+    /// context a request id with [`Cx::under`]. In a runtime without tasks, the returned future runs the work.
+    #[doc(hidden)]
+    pub fn spawn<T, F, W>(&self, extra: Duration, work: W) -> BoxFuture<'static, Result<T>>
+    where
+        T: Send + 'static,
+        F: Future<Output = Result<T>> + Send + 'static,
+        W: FnOnce(Cx) -> F + Send + 'static,
+    {
+        let ((sender, result), is_background) = (tokio::sync::oneshot::channel::<Result<T>>(), self.is_background);
+        let task: Task = Box::new(move |cx: Cx| -> BoxFuture<'static, ()> {
+            Box::pin(async move {
+                let _ = sender.send(work(Cx { is_background, ..cx }).await);
+            })
+        });
+        let inline = self.caller.spawn(extra, task).map(|task| task(self.clone()));
+        Box::pin(async move {
+            if let Some(work) = inline {
+                work.await;
+            }
+            let ended = || wire::error::reasons::STOPPING.refuse("the call's task has ended early");
+            result.await.unwrap_or_else(|_| Err(ended().with_outcome(wire::Outcome::Unknown)))
+        })
+    }
+
+    /// Gives the next call the request id of the last one, so that it is a retry of that call. Returns false if the
+    /// runtime cannot do that.
+    #[doc(hidden)]
+    pub fn reuse_last_id(&self) -> bool {
+        self.caller.reuse_last_id()
     }
 
     /// Makes all calls concurrently, and returns their results in the order of the requests.

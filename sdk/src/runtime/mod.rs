@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 pub use crate::bus::{BusChannels, BusReceiver, BusSender, Subscription};
 pub use crate::compute::Work;
-pub use crate::cx::Caller;
+pub use crate::cx::{Caller, Task};
 pub use crate::fetch::{Offline, Outbound};
 pub use crate::job::{JOB_CALLS_KEPT, JOBS, JobSummary, OnceEffects, waits_for_account};
 pub use crate::listing::{GatherScope, Gathered, PageRequest, Part, merge, trim_to_page};

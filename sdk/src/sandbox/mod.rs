@@ -239,6 +239,10 @@ impl Caller for Sandbox {
         Box::pin(async { while !self.waiting().is_empty() && self.wait().await.is_ok() {} })
     }
 
+    fn reuse_last_id(&self) -> bool {
+        true
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
         Arc::new(retries::Under::new(self.clone(), id))
     }

@@ -87,6 +87,11 @@ impl Caller for Under {
         self.sandbox.wait_for_messages()
     }
 
+    fn reuse_last_id(&self) -> bool {
+        self.calls.fetch_sub(1, Ordering::Relaxed);
+        true
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
         self.sandbox.under(id)
     }

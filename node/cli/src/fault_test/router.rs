@@ -238,6 +238,11 @@ impl Caller for Handler {
         Some(self.call.deadline.saturating_duration_since(self.world.instant()))
     }
 
+    fn reuse_last_id(&self) -> bool {
+        self.calls.fetch_sub(1, Ordering::Relaxed);
+        true
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
         let call = Call { request_id: RequestId::Caller(id.into()), ..self.call.clone() };
         Arc::new(Handler { world: self.world.clone(), call, calls: AtomicU32::new(0) })
