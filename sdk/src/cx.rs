@@ -5,6 +5,9 @@ use crate::runtime::{Subscription, Work};
 use crate::{NodeContext, Request, Result};
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use std::any::TypeId;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Endpoint;
@@ -116,7 +119,7 @@ impl Cx {
 
     /// Calls an endpoint, which may be internal, as the same account.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response> {
-        self.call_as(Endpoint::of::<R>(), request).await
+        self.call_as(endpoint::<R>(), request).await
     }
 
     pub(crate) async fn call_as<R: Request>(&self, endpoint: Endpoint, request: R) -> Result<R::Response> {
@@ -155,7 +158,7 @@ impl Cx {
         time: Duration,
     ) -> Result<Option<R::Response>> {
         let (body, seen) = (wire::endpoint::encode(&request)?, Bytes::from(wire::endpoint::encode(seen)?));
-        let reply = self.caller.follow(Endpoint::of::<R>(), body.into(), seen.clone(), time).await?;
+        let reply = self.caller.follow(endpoint::<R>(), body.into(), seen.clone(), time).await?;
         if reply == seen { Ok(None) } else { wire::endpoint::decode(&reply).map(Some) }
     }
 
@@ -205,12 +208,23 @@ impl Cx {
     /// Makes all calls concurrently, and returns their results in the order of the requests.
     pub async fn call_all<R: Request>(&self, requests: &[R]) -> Vec<Result<R::Response>> {
         // The calls are started here in order, so that the nth inner call of a retried handler is the same call (P12).
-        let begin = |request: &R| Ok(self.caller.call(Endpoint::of::<R>(), wire::endpoint::encode(request)?.into()));
+        let begin = |request: &R| Ok(self.caller.call(endpoint::<R>(), wire::endpoint::encode(request)?.into()));
         let begun: Vec<Result<_>> = requests.iter().map(begin).collect();
         let answers =
             begun.into_iter().map(|begun| async { wire::endpoint::decode(&begun?.await.map_err(for_caller::<R>)?) });
         futures::future::join_all(answers).await
     }
+}
+
+/// Returns [`Endpoint::of`], which is too slow to build for every call.
+fn endpoint<R: Request>() -> Endpoint {
+    fn cached(request: TypeId, build: fn() -> Endpoint) -> Endpoint {
+        thread_local! {
+            static ENDPOINTS: RefCell<BTreeMap<TypeId, Endpoint>> = const { RefCell::new(BTreeMap::new()) };
+        }
+        ENDPOINTS.with_borrow_mut(|endpoints| endpoints.entry(request).or_insert_with(build).clone())
+    }
+    cached(TypeId::of::<R>(), Endpoint::of::<R>)
 }
 
 /// Only the error of an internal endpoint keeps its [`FailedAt`], so that the service's handler can pass it on.

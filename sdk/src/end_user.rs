@@ -166,9 +166,16 @@ impl UserEntry {
         if public.kind == crate::Kind::Stream {
             internal.kind = crate::Kind::Stream;
         }
-        let wrap = |user, body: &[u8]| encode(&UserCall { user, request: decode::<R>(body)? });
         UserEntry { public, internal, audience, wrap }
     }
+}
+
+/// Encodes a [`UserCall`], whose bytes are those of its two fields, without decoding the request.
+fn wrap(user: EndUser, body: &[u8]) -> Result<Vec<u8>> {
+    let other_version = || wire::error::reasons::BAD_BODY.refuse("the request is not in the binary encoding");
+    let mut call = encode(&user)?;
+    call.extend_from_slice(body.strip_prefix(&[wire::codec::VERSION]).ok_or_else(other_version)?);
+    Ok(call)
 }
 
 impl Service {

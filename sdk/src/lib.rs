@@ -37,6 +37,8 @@ mod section;
 mod send;
 mod service;
 pub mod settings;
+#[doc(hidden)]
+pub mod shortcut;
 mod stream;
 #[doc(hidden)]
 pub mod survey;

@@ -31,6 +31,13 @@ pub trait Read {
     #[doc(hidden)]
     fn record_read(&self, _prefix: &RowKey, _in_section: bool) {}
 
+    /// Announces that about `count` more rows will be read, so that a long query moves to another thread before it does
+    /// that work. The caller must return the error.
+    #[doc(hidden)]
+    fn expect_rows(&self, _count: usize) -> Result<()> {
+        Ok(())
+    }
+
     /// Returns the name of the current [section](crate::Tx::section), which is empty outside all sections.
     fn section_name(&self) -> &str {
         ""
@@ -259,6 +266,12 @@ impl Read for View<'_> {
             }
         } else if let Source::Reader(reader) = self.rows {
             reader.record_read(prefix, in_section);
+        }
+    }
+    fn expect_rows(&self, count: usize) -> Result<()> {
+        match self.rows {
+            Source::Snapshot(rows) => rows.expect_rows(count),
+            Source::Reader(reader) => reader.expect_rows(count),
         }
     }
     fn raw_get(&self, key: &RowKey) -> Result<Option<Bytes>> {

@@ -7,7 +7,7 @@ use crate::runtime::{Order, broken_row, cursor, value::Value};
 use crate::section;
 use crate::table::{Stored, key_bytes, whole_key};
 use crate::{Index, Limit, Read, Result, Table, TableKey};
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use std::marker::PhantomData;
 
 /// How many rows a scan reads in one batch after it has encountered expired rows.
@@ -34,7 +34,7 @@ pub struct Scan<'a, K, V: 'static, S = K> {
 struct Found<K, V> {
     /// Each row comes with the bytes of its scanned key that follow the scan's prefix. A cursor is made from these
     /// bytes.
-    rows: Vec<(Vec<u8>, K, V)>,
+    rows: Vec<(Bytes, K, V)>,
     more: bool,
 }
 
@@ -148,19 +148,21 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         while found.rows.len() < limit && self.from < self.to {
             let page = self.reader.raw_scan(&self.from, &self.to, self.order, wanted)?;
             let is_last = page.len() < wanted;
-            for (key, stored) in page {
-                match self.order {
-                    Order::Ascending => self.from = [&key[..], &[0][..]].concat(),
-                    Order::Descending => self.to = key.to_vec(),
-                }
-                let place = &key[self.prefix.as_bytes().len()..];
-                let Some((key, value, size)) = self.open(place, stored)? else { continue };
+            match (page.last(), self.order) {
+                (Some((last, _)), Order::Ascending) => self.from = [&last[..], &[0][..]].concat(),
+                (Some((last, _)), Order::Descending) => self.to = last.to_vec(),
+                (None, _) => {}
+            }
+            found.rows.reserve(page.len());
+            for (mut place, stored) in page {
+                place.advance(self.prefix.as_bytes().len());
+                let Some((key, value, size)) = self.open(&place, stored)? else { continue };
                 if bytes + size > self.bytes && !found.rows.is_empty() {
                     found.more = true;
                     return Ok(found);
                 }
                 bytes += size;
-                found.rows.push((place.to_vec(), key, value));
+                found.rows.push((place, key, value));
                 if found.rows.len() == limit {
                     return Ok(found);
                 }

@@ -251,7 +251,7 @@ pub(crate) fn whole_key<K: TableKey>(bytes: &[u8]) -> Option<K> {
 }
 
 pub(crate) fn key_bytes<K: TableKey>(key: &K) -> Vec<u8> {
-    let mut out = Vec::new();
+    let mut out = Vec::with_capacity(64);
     key.write(&mut out);
     out
 }

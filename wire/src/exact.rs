@@ -48,11 +48,15 @@ pub fn parse(text: &str) -> serde_json::Result<Value> {
 
 /// Works like [`parse`], for text that must be an object.
 pub fn parse_object(text: &str) -> serde_json::Result<Map<String, Value>> {
+    if text == "{}" {
+        return Ok(Map::new());
+    }
     // A bare big integer is represented as an object internally, but must not be accepted as one here.
     if text.trim_start().starts_with('{') { parse_as(text) } else { serde_json::from_str(text) }
 }
 
 fn parse_as<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+    crate::parses::count();
     // A big integer has at least 19 digits, so it fills at least one of these chunks with digits. Most texts therefore
     // need no full scan.
     if !text.as_bytes().chunks(10).any(|chunk| chunk.len() == 10 && chunk.iter().all(u8::is_ascii_digit)) {
@@ -67,6 +71,9 @@ fn parse_as<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
 
 /// Rewrites serialised JSON, compact or indented, so that its big integers are bare digits.
 pub fn print(json: String) -> String {
+    if !json.contains('$') {
+        return json;
+    }
     let bare = |(at, _): (usize, &str)| {
         // Within a JSON string these quotes would be escaped, so only a real key matches.
         let before = json[..at].strip_suffix('"')?.trim_end().strip_suffix('{')?;

@@ -19,6 +19,8 @@ mod growable;
 pub mod ids;
 pub mod limits;
 mod names;
+#[doc(hidden)]
+pub mod parses;
 pub mod rpc;
 pub mod slot;
 #[doc(hidden)]

@@ -58,6 +58,9 @@ impl Serialize for JsonObject {
         if s.is_human_readable() {
             return self.0.serialize(s);
         }
+        if self.0.is_empty() {
+            return s.serialize_str("{}");
+        }
         s.serialize_str(&exact::print(serde_json::to_string(&self.0).map_err(serde::ser::Error::custom)?))
     }
 }

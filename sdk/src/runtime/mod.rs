@@ -57,6 +57,11 @@ pub trait Rows {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>>;
     /// Returns up to `limit` rows with `from ≤ key < to`.
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>>;
+    /// See [`Read::expect_rows`](crate::Read::expect_rows).
+    #[doc(hidden)]
+    fn expect_rows(&self, _count: usize) -> Result<()> {
+        Ok(())
+    }
 }
 
 /// The function of [`Run::Command`].

@@ -1,7 +1,7 @@
 //! The layout of a stored row: `format(1) row-version(1) due(8, big endian, ns; 0 = never) payload`.
 
 use crate::Result;
-use bytes::{BufMut, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 
 const FORMAT: u8 = 1;
 const HEADER_BYTES: usize = 10;
@@ -37,7 +37,7 @@ impl Value {
     }
 
     /// Parses a row of `table`. A header that is incomplete or has another format is a 500 error.
-    pub fn decode(table: &str, bytes: Bytes) -> Result<Value> {
+    pub fn decode(table: &str, mut bytes: Bytes) -> Result<Value> {
         let Some((head, _)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
             return Err(super::broken_row(table, "it is shorter than a row's header"));
         };
@@ -45,7 +45,9 @@ impl Value {
             return Err(super::broken_row(table, format!("it has format {}; this program reads {FORMAT}", head[0])));
         }
         let due_ns = i64::from_be_bytes(head[2..].try_into().expect("eight bytes"));
-        Ok(Value { version: head[1], due_ns, payload: bytes.slice(HEADER_BYTES..) })
+        let version = head[1];
+        bytes.advance(HEADER_BYTES);
+        Ok(Value { version, due_ns, payload: bytes })
     }
 
     /// Returns whether the row has expired at `now_ns`.

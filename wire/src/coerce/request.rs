@@ -55,6 +55,9 @@ fn one(coercer: &Coercer, shape: &Shape, value: Value, how: How) -> Coerced {
                 .map(|(n, value)| one(coercer, item, value, how).map_err(|error| error.inside(&format!("[{n}]"))))
                 .collect()
         }
+        (Shape::Map(item), value @ Value::Object(_)) if matches!(**item, Shape::Any) && how.origin == Origin::Json => {
+            Ok(value)
+        }
         (Shape::Map(item), Value::Object(items)) => {
             let taken = items.into_iter().map(|(name, value)| match one(coercer, item, value, how) {
                 Ok(value) => Ok((name, value)),
@@ -144,19 +147,19 @@ fn boolean(value: Value) -> Coerced {
 const EXACT_DOUBLE: f64 = 9_007_199_254_740_992.0;
 
 fn integer(int: Int, value: Value) -> Coerced {
-    let what = with_article(&int.word());
+    let what = || with_article(&int.word());
     let number = match &value {
         Value::Number(n) => match (n.as_i64(), n.as_u64(), n.as_f64()) {
             (Some(n), _, _) => i128::from(n),
             (_, Some(n), _) => i128::from(n),
             (_, _, Some(n)) if n.fract() == 0.0 && n.abs() <= EXACT_DOUBLE => n as i128,
             (_, _, Some(n)) if n.fract() == 0.0 => return out_of_range(int, &value),
-            _ => return wrong_type(&value, &what),
+            _ => return wrong_type(&value, &what()),
         },
         Value::String(text) => {
             let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
             if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-                return wrong_type(&value, &what);
+                return wrong_type(&value, &what());
             }
             // A number that overflows 128 bits is also out of range for 64 bits.
             match text.parse::<i128>() {
@@ -164,7 +167,7 @@ fn integer(int: Int, value: Value) -> Coerced {
                 Err(_) => return out_of_range(int, &value),
             }
         }
-        _ => return wrong_type(&value, &what),
+        _ => return wrong_type(&value, &what()),
     };
     if number < int.min || number > int.max {
         return out_of_range(int, &value);

@@ -123,11 +123,27 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const REPLACES: bool = false;
     /// The format that must be active before this endpoint can be called.
     const SINCE: Format = if Self::EXTENDS.is_some() { Format::V4 } else { Format(0) };
+    #[doc(hidden)]
+    const TEXT: TextCodec = TextCodec::NONE;
 
     /// Returns the entity that this request is about.
     fn key(&self) -> Key {
         Key::None
     }
+}
+
+/// Converts between callers' JSON text and the binary encoding without building a tree of the whole value. Each
+/// function returns exactly what the general conversion would, or `None` to leave the work to that.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct TextCodec {
+    /// Encodes a request that has no unknown fields. It keeps big integers, and does not check limits.
+    pub request: fn(&str) -> Option<Vec<u8>>,
+    pub reply: fn(&[u8]) -> Option<String>,
+}
+
+impl TextCodec {
+    pub const NONE: TextCodec = TextCodec { request: |_| None, reply: |_| None };
 }
 
 /// A [`Kind::Gather`] endpoint whose results come in pages. The runtime handles the limit, the cursor and the merge.
@@ -222,6 +238,8 @@ pub struct Erased {
     pub request_to_json: fn(&[u8]) -> Result<Value, Error>,
     pub response_from_json: fn(Value) -> Result<Vec<u8>, Error>,
     pub response_to_json: fn(&[u8]) -> Result<Value, Error>,
+    #[doc(hidden)]
+    pub text: TextCodec,
     check: fn(&[u8], &Limits) -> Result<Key, Error>,
     /// The limits are compiled on first use and shared between clones.
     limits: Arc<OnceLock<Limits>>,
@@ -259,6 +277,7 @@ impl Erased {
             request_to_json: to_json::<R>,
             response_from_json: from_json::<R::Response>,
             response_to_json: to_json::<R::Response>,
+            text: R::TEXT,
             check: check::<R>,
             limits: Arc::default(),
         }

@@ -24,6 +24,8 @@ pub const OPERATOR_TOKEN: &str = "cmn_0123456789abcdef";
 
 /// The lookups and scans, whether or not they found a row.
 pub static READS: AtomicUsize = AtomicUsize::new(0);
+/// The snapshots that were opened. Each query opens one, and so does each batch of commands.
+pub static QUERIES: AtomicUsize = AtomicUsize::new(0);
 /// The rows that were put or deleted.
 pub static WRITES: AtomicUsize = AtomicUsize::new(0);
 /// The batches that were applied. While only one call runs, each commit is a batch.
@@ -39,6 +41,7 @@ impl Engine for Counting<Rocks> {
     }
 
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
+        QUERIES.fetch_add(1, Relaxed);
         self.0.view(&mut |view| read(&Counting(view)));
     }
 

@@ -117,7 +117,11 @@ impl SortKey {
     /// Encodes a text without a terminator. UTF-8 has no byte above `f4`, so adding 1 to each byte leaves `00` and `fe`
     /// free as terminators.
     fn open(tag: u8, text: &str) -> SortKey {
-        SortKey([tag].into_iter().chain(text.bytes().take(TEXT_BYTES_MAX).map(|byte| byte + 1)).collect())
+        let start = &text.as_bytes()[..text.len().min(TEXT_BYTES_MAX)];
+        let mut key = Vec::with_capacity(start.len() + 2);
+        key.push(tag);
+        key.extend(start.iter().map(|byte| byte.wrapping_add(1)));
+        SortKey(key)
     }
 
     fn closed(tag: u8, text: &str) -> SortKey {

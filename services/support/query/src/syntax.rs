@@ -98,6 +98,7 @@ pub fn parse_with_any<T>(
     comparison: ParseComparison<T>,
     array: Option<ParsePath>,
 ) -> sdk::Result<Expr<T>> {
+    wire::parses::count();
     let mut grammar = Grammar { params, mixing, comparison, array, comparisons: 0 };
     let mut whole = |input: &mut &str| {
         let expr = grammar.expr(input, 0)?;
