@@ -2,6 +2,7 @@
 
 use crate::public::Links;
 use crate::runtime::{Subscription, Work};
+use crate::trace::{Ended, Trace};
 use crate::{NodeContext, Request, Result};
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -9,7 +10,7 @@ use std::any::TypeId;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use wire::Endpoint;
 use wire::endpoint::kind;
 use wire::failed_at::FailedAt;
@@ -49,6 +50,14 @@ pub trait Caller: Send + Sync {
     fn reuse_last_id(&self) -> bool {
         false
     }
+    /// Returns the context and the start of a new span, or `None` if the runtime does not record it.
+    #[doc(hidden)]
+    fn begin_span(&self, _parent: Trace) -> Option<(Trace, Instant)> {
+        None
+    }
+    /// Records a span for the calling account.
+    #[doc(hidden)]
+    fn end_span(&self, _span: Ended<'_>) {}
     /// Returns a caller whose calls are deduplicated under the request id `id`. Each call is identified by its position
     /// in the sequence of calls.
     fn under(&self, id: &str) -> Arc<dyn Caller>;

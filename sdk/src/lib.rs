@@ -44,6 +44,8 @@ mod stream;
 pub mod survey;
 mod table;
 mod timer;
+#[doc(hidden)]
+pub mod trace;
 mod tx;
 
 #[cfg(test)]

@@ -37,12 +37,13 @@ impl Envelope {
             Key::None => String::new(),
         };
         let body = serde_json::to_vec(request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-        Ok(Envelope { endpoint, entity, body })
+        Ok(Envelope { endpoint, entity, body: crate::trace::stamp(&*tx, body) })
     }
 
     /// Converts a stored JSON request to the binary encoding that `endpoint` has in this binary.
     pub fn request(endpoint: &Endpoint, body: &[u8]) -> Result<Vec<u8>, Error> {
-        let json: Value = serde_json::from_slice(body).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
+        let mut json: Value = serde_json::from_slice(body).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
+        crate::trace::unstamp(body, &mut json);
         (endpoint.request_from_json)(json)
     }
 }

@@ -5,7 +5,7 @@ use super::events::{self, JobEvent, JobRequest, JobResponse, OVER, WorkRequest};
 use super::failure::Declarations;
 use super::once::OnceEffects;
 use crate::runtime::{Envelope, JobFn};
-use crate::{Cx, Result, Time};
+use crate::{Cx, Result, Time, trace};
 use futures::FutureExt;
 use futures::future::{Either, select};
 use serde::Serialize;
@@ -231,8 +231,8 @@ pub(super) async fn work(
             let detail = format!("this node's binary has no job {endpoint}");
             return Err(reasons::NOT_RUN.refuse(detail));
         };
-        let body = Envelope::request(endpoint, &body.0)?;
-        match AssertUnwindSafe(run(job, body.into())).catch_unwind().await {
+        let (context, body) = (trace::of_body(&body.0), Envelope::request(endpoint, &body.0)?);
+        match AssertUnwindSafe(trace::within(context, run(job, body.into()))).catch_unwind().await {
             Ok(ended) => ended,
             Err(_) => Err(reasons::PANICKED.refuse("the job's code failed")),
         }
