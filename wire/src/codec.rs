@@ -67,14 +67,6 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     }
 }
 
-/// Works like [`decode`] for a type that borrows its strings from `bytes`.
-#[doc(hidden)]
-pub fn decode_borrowed<'a, T: serde::Deserialize<'a>>(bytes: &'a [u8]) -> Option<T> {
-    let body = bytes.strip_prefix(&[VERSION])?;
-    let (value, used) = bincode::serde::borrow_decode_from_slice(body, config()).ok()?;
-    (used == body.len()).then_some(value)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,7 @@
 use super::keys::{self, ROWS_PREFIX};
 use super::{Error, ReplicaState, layout, snapshot};
 use crate::state::{self, Order, View};
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use std::ops::{ControlFlow, Range};
 use wire::ids::ReplicaId;
 
@@ -54,7 +54,10 @@ impl<'a> Rows<'a> {
         order: Order,
         row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
     ) -> Result<(), state::Error> {
-        self.view.visit(range, order, &mut |key, value| row(key.slice(ROWS_PREFIX..), value))
+        self.view.visit(range, order, &mut |mut key, value| {
+            key.advance(ROWS_PREFIX);
+            row(key, value)
+        })
     }
 }
 
