@@ -35,6 +35,7 @@ pub mod peers;
 mod protocol;
 mod pubsub;
 mod registry;
+pub mod requests;
 pub mod ring;
 pub mod router;
 mod rows;

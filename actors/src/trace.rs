@@ -1,12 +1,18 @@
-//! Spans of traced calls. Each node keeps its most recent spans in memory.
+//! Creates and records spans.
 //!
-//! A call is traced if ingress gave it a [`Trace`] that is not all zeros. Any other call costs one comparison at each
-//! step. Spans name endpoints, accounts, groups and nodes, but never an entity, a body or an error's detail.
+//! Every request has a trace, whose calls, fetches, messages and steps go to the [request log](crate::requests). A
+//! *sampled* trace also has spans for the runtime's own steps, such as a commit. All its spans go to a ring that
+//! operators and the exporter read. They never hold a body, a log line or an error's detail.
+//!
+//! A span id is one byte of [`Flags`], four bytes that identify a record of the request log, and three that identify a
+//! step of the runtime below that record.
 
 use crate::call::Call;
 use crate::clock::monotonic_now;
+use crate::requests::{BUDGET_BYTES, Field, Rank, Record, RequestLog};
 use crate::ring::Ring;
 use cluster::entry::ProposalId;
+use sdk::trace::{Ended, Flags, Kind};
 use std::borrow::Cow;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -20,6 +26,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The most spans that a node keeps. They take about 6 MiB.
 const SPANS_MAX: usize = 16_384;
 const COMMITS_MAX: usize = 1024;
+/// Where the part of a span id begins that identifies a step of the runtime.
+const STEP_AT: usize = 5;
 /// The error of a span whose caller stopped waiting.
 pub const ABANDONED: &str = "abandoned";
 
@@ -62,42 +70,114 @@ pub(crate) struct Stages {
 
 /// A node's spans.
 pub struct Tracer {
+    pub requests: RequestLog,
     pub spans: Ring<Span>,
     pub commits: Ring<Commit>,
     /// Notified when `commits` has grown.
     pub committed: Notify,
     /// Span ids are hashed from this seed and a counter, so that tracing does not consume a simulation's random
     /// numbers.
-    seed: u64,
+    seed: AtomicU64,
     next: AtomicU64,
 }
 
-/// A span in progress, which is recorded when it is dropped. For a call that is not traced it does nothing.
+/// A span in progress, which is recorded when it is dropped. For a call that is not sampled it does nothing.
 pub(crate) struct OpenSpan<'a> {
     tracer: &'a Tracer,
+    parent: Trace,
     span: Option<Box<Span>>,
 }
 
-/// Whether the call is traced.
-pub fn is_on(trace: &Trace) -> bool {
-    trace.trace != [0; 16]
+/// Returns the id of the record above this one, passing over the runtime's steps between them.
+pub fn logged_parent(record: &Record) -> Option<[u8; 8]> {
+    let mut parent = record.parent;
+    parent[STEP_AT..].fill(0);
+    (!record.is_root && parent != [0; 8]).then_some(parent)
+}
+
+/// Returns the endpoint of a request or a call, and the kind of any other record.
+pub fn name_of(record: &Record) -> Cow<'static, str> {
+    match record.endpoint {
+        "" => record.kind_name().into(),
+        endpoint => format!("{}.{}", record.service, endpoint.trim_start_matches('~')).into(),
+    }
+}
+
+impl Span {
+    /// Returns what operators and collectors see of a record.
+    pub fn of(account: &Arc<str>, record: &Record) -> Span {
+        Span {
+            context: record.context,
+            parent: record.parent,
+            name: name_of(record),
+            at_ingress: record.kind == Kind::Request,
+            account: account.clone(),
+            began: record.began,
+            took: record.took,
+            error: record.get(Field::Reason).to_string().into(),
+            attributes: record.attributes(),
+        }
+    }
 }
 
 impl Tracer {
     pub fn new(node: NodeId, incarnation: Incarnation) -> Tracer {
         Tracer {
+            requests: RequestLog::new(BUDGET_BYTES),
             spans: Ring::new(SPANS_MAX),
             commits: Ring::new(COMMITS_MAX),
             committed: Notify::new(),
-            seed: xxh3_64_with_seed(&node.0.to_be_bytes(), incarnation.0),
+            seed: xxh3_64_with_seed(&node.0.to_be_bytes(), incarnation.0).into(),
             next: AtomicU64::new(0),
         }
     }
 
-    /// Creates a child span of `parent`, without recording it yet.
-    pub fn span(&self, parent: Trace, account: Arc<str>, name: Cow<'static, str>, began: Instant) -> Span {
+    /// Makes the ids differ from those of every other cluster. Simulations do not call this.
+    pub fn reseed(&self, random: u64) {
+        self.seed.store(random, Ordering::Relaxed);
+    }
+
+    fn random(&self) -> [u8; 8] {
         let n = self.next.fetch_add(1, Ordering::Relaxed);
-        let span = xxh3_64_with_seed(&n.to_be_bytes(), self.seed).max(1).to_be_bytes();
+        xxh3_64_with_seed(&n.to_be_bytes(), self.seed.load(Ordering::Relaxed)).to_be_bytes()
+    }
+
+    /// Returns the id of a new trace. It is unique, but no secret.
+    pub fn new_id(&self) -> [u8; 16] {
+        let mut id = [0; 16];
+        id[..8].copy_from_slice(&self.random());
+        id[8..].copy_from_slice(&self.random());
+        id
+    }
+
+    /// Returns the context of a new record in the trace of `parent`, or in a new trace if it has none.
+    pub fn child(&self, parent: Trace, flags: Flags) -> Trace {
+        let mut span = self.random();
+        span[0] = flags.byte();
+        span[STEP_AT..].fill(0);
+        Trace { trace: if sdk::trace::is_on(&parent) { parent.trace } else { self.new_id() }, span }
+    }
+
+    /// Records a span that a service has ended.
+    pub(crate) fn record(&self, account: &Arc<str>, span: &Ended<'_>) {
+        let record = Record::of(span, monotonic_now());
+        let rank = match (record.kind, record.code) {
+            (Kind::Fetch, 500..) | (Kind::Message, 400..500) => Some(Rank::Refused),
+            (_, 500..) => Some(Rank::Failed),
+            (Kind::Workflow, _) => Some(Rank::Ongoing),
+            _ => None,
+        };
+        if Flags::of(&record.context).is_sampled {
+            self.spans.push(Span::of(account, &record));
+        }
+        self.requests.push(account, record, rank, None);
+    }
+
+    /// Creates a span for a step of the runtime below `parent`, without recording it yet.
+    pub fn span(&self, parent: Trace, account: Arc<str>, name: Cow<'static, str>, began: Instant) -> Span {
+        let mut span = self.random();
+        span[..STEP_AT].copy_from_slice(&parent.span[..STEP_AT]);
+        span[STEP_AT] |= 1;
         Span {
             context: Trace { span, ..parent },
             parent: parent.span,
@@ -113,12 +193,12 @@ impl Tracer {
 
     /// Begins a step of `call`.
     pub(crate) fn open(&self, call: &Call, name: &'static str) -> OpenSpan<'_> {
-        let span = is_on(&call.trace).then(|| {
+        let span = Flags::of(&call.trace).is_sampled.then(|| {
             let span = self.span(call.trace, call.account.clone(), name.into(), monotonic_now());
             let attributes = vec![("endpoint", format!("{}.{}", call.endpoint.service, call.endpoint.public_name()))];
             Box::new(Span { error: ABANDONED.into(), attributes, ..span })
         });
-        OpenSpan { tracer: self, span }
+        OpenSpan { tracer: self, parent: call.trace, span }
     }
 }
 
@@ -133,7 +213,7 @@ impl OpenSpan<'_> {
 
     /// The context to pass to child spans.
     pub(crate) fn context(&self) -> Trace {
-        self.span.as_ref().map(|span| span.context).unwrap_or_default()
+        self.span.as_ref().map_or(self.parent, |span| span.context)
     }
 
     /// Ends the span, with the error of its step if there was one.

@@ -17,7 +17,7 @@ use crate::mutants::Mutant;
 use crate::registry::ServiceEntry;
 use crate::rows::{Committed, engine_error, group_time};
 use crate::shard::{Command, ReplyTo, RunCommand};
-use crate::trace::{self, Tracer};
+use crate::trace::Tracer;
 use bytes::Bytes;
 use sdk::runtime::{Rows, Scope};
 use sdk::{Error, Time, View};
@@ -81,7 +81,7 @@ impl LocalGroups {
         let (sender, receiver) = oneshot::channel();
         let in_flight = self.in_flight.begin(&call.account, &call.request_id);
         let span = self.tracer.open(&call, "command").with("group", group.0);
-        let reply = ReplyTo::counted(sender, in_flight, trace::is_on(&call.trace).then(Box::default));
+        let reply = ReplyTo::counted(sender, in_flight, call.trace);
         let progress = reply.progress();
         let Call { account, endpoint, request_id, deadline, body, .. } = call;
         let disk_full = if endpoint.frees { None } else { self.cluster.peers.disk_full(group) };

@@ -16,6 +16,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use sdk::public::{Links, Site};
 use sdk::runtime::{Caller, RawItems, RawSink, Run, Subscription, Work, pipe};
+use sdk::trace::{self, Ended, Flags, Trace};
 use sdk::{Cx, Endpoint, Error, NodeContext};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -23,7 +24,6 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 use wire::Outcome;
 use wire::error::reasons;
-use wire::frame::Trace;
 use wire::rpc::RequestId;
 
 /// How many items a stream may produce ahead of its reader.
@@ -88,8 +88,8 @@ impl Handlers {
         turns: Option<Arc<Turns>>,
     ) -> Result<Bytes, Error> {
         let span = router.parts.local.tracer.open(&call, "handler");
-        let call = Call { trace: span.context(), ..call };
-        let running = AssertUnwindSafe(run(self.cx(router, &call, turns), call.body.clone())).catch_unwind();
+        let running = trace::within(span.context(), run(self.cx(router, &call, turns), call.body.clone()));
+        let running = AssertUnwindSafe(running).catch_unwind();
         let reply = match tokio::time::timeout_at(call.deadline.into(), running).await {
             Ok(Ok(reply)) => reply.map(Bytes::from),
             Ok(Err(panic)) => {
@@ -110,16 +110,17 @@ impl Handlers {
         let (sink, mut items) = pipe(STREAM_BUFFER);
         let (id, deadline, error_sink) = (call.endpoint.id(), call.deadline, sink.again());
         // A stream lasts as long as its reader, so each call in it gets its own deadline. Its calls have no request id,
-        // because a stream that is reopened under the same id makes different calls. They are not traced, because the
-        // trace would never end.
+        // because a stream that is reopened under the same id makes different calls. Only those of an invocation are
+        // traced, because another trace would never end.
         let unbounded = Call {
             deadline: monotonic_now() + NO_DEADLINE,
             request_id: RequestId::None,
-            trace: Trace::default(),
+            trace: if is_invocation(&call.endpoint) { call.trace } else { trace::NONE },
             ..call.clone()
         };
         let invocation = is_invocation(&call.endpoint).then(|| self.begin_invocation(&call));
-        let running = AssertUnwindSafe(run(self.cx(router, &unbounded, None), call.body, sink)).catch_unwind();
+        let running = trace::within(unbounded.trace, run(self.cx(router, &unbounded, None), call.body, sink));
+        let running = AssertUnwindSafe(running).catch_unwind();
         tokio::spawn(async move {
             let mut running = std::pin::pin!(running);
             let result = tokio::select! {
@@ -155,7 +156,6 @@ impl Handlers {
             service: call.endpoint.service,
             account: call.account.clone(),
             deadline: call.deadline,
-            trace: call.trace,
             request_id: call.request_id.clone(),
             calls: AtomicU32::new(0),
             trusted: TrustedReplicas::default(),
@@ -171,7 +171,6 @@ struct HandlerCaller {
     service: &'static str,
     account: Arc<str>,
     deadline: Instant,
-    trace: Trace,
     request_id: RequestId,
     /// The number of calls that the handler has made so far.
     calls: AtomicU32,
@@ -190,7 +189,7 @@ impl HandlerCaller {
     /// Stale reads are never allowed, because the handler's own reply could not be marked as stale.
     fn new_call(&self, endpoint: Endpoint, body: Bytes, request_id: RequestId, timeout: Duration) -> Call {
         let (account, deadline) = (self.account.clone(), self.deadline.min(monotonic_now() + timeout));
-        Call { account, endpoint, request_id, deadline, trace: self.trace, body, stale_ok: false }
+        Call { account, endpoint, request_id, deadline, trace: trace::current(), body, stale_ok: false }
     }
 
     fn topic(&self, bus: &str, topic: String) -> Topic {
@@ -215,14 +214,23 @@ impl Caller for HandlerCaller {
         Some(self.deadline.saturating_duration_since(monotonic_now()))
     }
 
+    fn begin_span(&self, parent: Trace) -> Option<(Trace, Instant)> {
+        // An older node would treat every new trace as sampled.
+        let is_recorded = trace::is_on(&parent) || self.router.parts.handlers.context.is_active(wire::Format::V6);
+        is_recorded.then(|| (self.router.parts.local.tracer.child(parent, Flags::of(&parent)), monotonic_now()))
+    }
+
+    fn end_span(&self, span: Ended<'_>) {
+        self.router.parts.local.tracer.record(&self.account, &span);
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
-        let HandlerCaller { router, service, account, deadline, trace, .. } = self;
+        let HandlerCaller { router, service, account, deadline, .. } = self;
         Arc::new(HandlerCaller {
             router: router.clone(),
             service,
             account: account.clone(),
             deadline: *deadline,
-            trace: *trace,
             request_id: RequestId::Caller(id.into()),
             calls: AtomicU32::new(0),
             trusted: TrustedReplicas::default(),

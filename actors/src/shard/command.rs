@@ -12,6 +12,7 @@ use crate::invariants::{never_early, own_rows};
 use crate::mutants::Mutant;
 use bytes::Bytes;
 use sdk::runtime::{Due, Effects, Layered, Op, Outgoing, Rows, Scope};
+use sdk::trace::{self, Trace};
 use sdk::{Endpoint, Error, Time, Tx};
 use sha2::{Digest, Sha256};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -172,7 +173,7 @@ impl Shard {
             tx.fire(due);
         }
         // The command can touch only its own overlay, so a panic loses that and nothing else (P2).
-        match catch_unwind(AssertUnwindSafe(|| (command.run)(&mut tx, command.body))) {
+        match catch_unwind(AssertUnwindSafe(|| trace::with(command.trace, || (command.run)(&mut tx, command.body)))) {
             Ok(Ok(reply)) => {
                 let Effects { delta, outgoing, launches, reply_until: until } = tx.into_effects();
                 let ops = delta.into_ops();
@@ -299,6 +300,7 @@ pub(super) struct Execution<'a> {
     pub(super) endpoint: &'a Endpoint,
     pub(super) run: &'a RunCommand,
     pub(super) body: &'a [u8],
+    pub(super) trace: Trace,
     /// The timer that triggered the command, if any.
     pub(super) fired: Option<&'a Due>,
     /// Whether the command comes from a message. Such a command may send messages even if the outbox is at its limit,
@@ -309,7 +311,16 @@ pub(super) struct Execution<'a> {
 impl Execution<'_> {
     fn of(command: &Command) -> Execution<'_> {
         let Command { account, entity, endpoint, run, body, .. } = command;
-        Execution { account, entity, endpoint, run, body, fired: None, from_message: false }
+        Execution {
+            account,
+            entity,
+            endpoint,
+            run,
+            body,
+            trace: command.reply.trace(),
+            fired: None,
+            from_message: false,
+        }
     }
 
     /// Logs a violated invariant, and returns the error for the caller.

@@ -181,6 +181,7 @@ impl Shard {
             endpoint,
             run,
             body: &body,
+            trace: sdk::trace::of_body(&letter.body.0),
             fired: None,
             from_message: true,
         };

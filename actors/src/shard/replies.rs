@@ -7,6 +7,7 @@ use crate::trace::Stages;
 use bytes::Bytes;
 use cluster::entry::ProposalId;
 use cluster::group::Settled;
+use sdk::trace::{Flags, Trace};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
@@ -31,13 +32,18 @@ impl ReplyTo {
     pub(crate) fn counted(
         to: oneshot::Sender<Result<Bytes, Error>>,
         in_flight: Option<InFlightGuard>,
-        stages: Option<Box<Stages>>,
+        trace: Trace,
     ) -> ReplyTo {
-        ReplyTo { to, in_flight, progress: Arc::new(Progress { ran: AtomicBool::new(false), stages }) }
+        let stages = Flags::of(&trace).is_sampled.then(Box::default);
+        ReplyTo { to, in_flight, progress: Arc::new(Progress { ran: AtomicBool::new(false), trace, stages }) }
     }
 
     pub(crate) fn progress(&self) -> Arc<Progress> {
         self.progress.clone()
+    }
+
+    pub(super) fn trace(&self) -> Trace {
+        self.progress.trace
     }
 
     /// Records that the command has left the mailbox.
@@ -73,7 +79,8 @@ pub struct Replies {
 pub(crate) struct Progress {
     /// Set when the call has run and its reply is held for a saga (P9).
     pub ran: AtomicBool,
-    /// Present if the call is traced.
+    trace: Trace,
+    /// Present if the call is sampled.
     pub stages: Option<Box<Stages>>,
 }
 

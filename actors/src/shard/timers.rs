@@ -237,6 +237,7 @@ impl Shard {
                     endpoint,
                     run,
                     body: &body,
+                    trace: sdk::trace::of_body(&due.timer.body.0),
                     fired: Some(&due),
                     from_message: false,
                 };

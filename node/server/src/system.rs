@@ -3,7 +3,7 @@
 //! One table lists its endpoints, the part of the node that answers each, and what the audit log keeps of a call. The RPC
 //! listener also answers `Status`, `Topology` and `Services`, which are JSON only and in no catalogue.
 
-use crate::accounts::api::RecentCallsRequest;
+use crate::accounts::api::{ReadTraceRequest, RecentCallsRequest};
 use crate::accounts::restores::api::{
     CheckNewAccountRequest, LockRestoreRequest, RecordDrillRequest, RecordRestoreRequest, RestoreStepRequest,
     RestoresRequest,
@@ -227,7 +227,7 @@ pub struct SystemParts {
     pub restore_steps: Vec<Endpoint>,
 }
 
-/// Answers the calls of `_` and `account.RecentCalls`, and passes every other call to the router.
+/// Answers the calls of `_` and those that read the request log, and passes every other call to the router.
 pub struct SystemDispatch(pub Arc<SystemParts>);
 
 impl Dispatch for SystemDispatch {
@@ -262,6 +262,10 @@ impl SystemDispatch {
         if (call.endpoint.service, call.endpoint.name) == (RecentCallsRequest::SERVICE, RecentCallsRequest::ENDPOINT) {
             let observer = self.0.observer.clone();
             return Box::pin(async move { reply(observer.calls_of_account(decode(&call.body)?).await) });
+        }
+        if (call.endpoint.service, call.endpoint.name) == (ReadTraceRequest::SERVICE, ReadTraceRequest::ENDPOINT) {
+            let observer = self.0.observer.clone();
+            return Box::pin(async move { reply(observer.trace_of_account(decode(&call.body)?).await?) });
         }
         let reads_settings = matches!(call.endpoint.kind, Kind::Handler | Kind::Stream);
         let send = move |router: &dyn Dispatch| match turns {

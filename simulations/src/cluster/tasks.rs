@@ -196,7 +196,8 @@ impl Tasks {
             if let Some(agent) = agent {
                 return send(ClientEvent::Reply(agent.answer(&endpoint, &body, deadline).await));
             }
-            let trace = Default::default();
+            // Like the ingress, give each call a trace, so that its messages and jobs store one.
+            let trace = router.tracer().child(sdk::trace::NONE, sdk::trace::Flags::default());
             let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false };
             let mut items = match router.call(call).await {
                 Ok(Answer::Items(items)) => items,

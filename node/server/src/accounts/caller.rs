@@ -9,7 +9,6 @@ use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, un
 use super::{interceptor, pause, scope};
 use actors::call::Call;
 use sdk::EndUser;
-use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
@@ -137,15 +136,20 @@ impl Caller {
     }
 
     /// Returns the caller's token as [`Caller::actor`] names it, and the id of the user who is signed in, if any.
-    pub(crate) fn names(&self) -> (Cow<'static, str>, String) {
+    pub(crate) fn names(&self) -> (&str, String) {
         let token = match &self.0 {
-            Proof::Root { .. } => ROOT.into(),
-            Proof::Token { token, .. } => token.id.clone().into(),
-            Proof::Anonymous { .. } => "public".into(),
-            Proof::Guest { guest, .. } => guest.name.clone().into(),
-            Proof::EndUser { user, .. } => user.token.id.clone().into(),
+            Proof::Root { .. } => ROOT,
+            Proof::Token { token, .. } => &token.id,
+            Proof::Anonymous { .. } => "public",
+            Proof::Guest { guest, .. } => &guest.name,
+            Proof::EndUser { user, .. } => &user.token.id,
         };
         (token, self.session().map(Session::user_id).unwrap_or_default())
+    }
+
+    /// Returns whether the caller is deployed code.
+    pub(crate) fn is_guest(&self) -> bool {
+        matches!(self.0, Proof::Guest { .. })
     }
 
     /// Fails with 403 unless the caller's scopes allow the endpoint.

@@ -14,8 +14,8 @@ pub const METRICS: &str = "metrics";
 pub const ANY: &str = "*";
 pub const OPERATORS: &str = actors::system::SERVICE;
 /// The endpoints of `account` that do not need `admin`.
-const SELF_SERVICE: [&str; 7] =
-    ["Read", "CreateToken", "CreatePublishableToken", "ListTokens", "RevokeToken", "Usage", "RecentCalls"];
+const SELF_SERVICE: [&str; 8] =
+    ["Read", "CreateToken", "CreatePublishableToken", "ListTokens", "RevokeToken", "Usage", "RecentCalls", "ReadTrace"];
 
 /// Splits a scope into its service and its verb.
 pub fn parts(scope: &str) -> (&str, &str) {

@@ -28,11 +28,14 @@ use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
 use crate::status::Status;
 use crate::system;
+use crate::telemetry::Observed;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::FutureExt;
+use futures::future::Either;
 use sdk::end_user::{self, Audience, UserEntry};
 use sdk::runtime::{RawItems, Taker};
+use std::future::poll_fn;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
@@ -153,12 +156,24 @@ impl IngressState {
         resolved: &Arc<ResolvedEndpoint>,
         mut call: IngressRequest,
     ) -> impl Future<Output = (Result<IngressResponse, Error>, FailedAt)> + Send + use<> {
-        let observed = self.calls.begin(&resolved.endpoint, &mut call);
+        let mut observed = self.calls.begin(&resolved.endpoint, &mut call);
         let (service, active) = (resolved.endpoint.service, self.status.active_format());
-        self.admit_and_dispatch(resolved, call, active).map(move |answer| {
+        call.trace = observed.context(active);
+        let end = move |observed: Observed, answer: Result<IngressResponse, Error>| {
             let (answer, failed_at) = failed_at::detach(answer, service, active);
             observed.end(answer.as_ref().err(), &failed_at);
             (answer, failed_at)
+        };
+        // Only `db` reports tables and rows.
+        if service != "db" {
+            return Either::Left(
+                self.admit_and_dispatch(resolved, call, active).map(move |answer| end(observed, answer)),
+            );
+        }
+        let mut pending = observed.reads.collect(|| Box::pin(self.admit_and_dispatch(resolved, call, active)));
+        Either::Right(async move {
+            let answer = poll_fn(|waker| observed.reads.collect(|| pending.as_mut().poll(waker))).await;
+            end(observed, answer)
         })
     }
 

@@ -1,4 +1,4 @@
-//! Observes calls at the ingress. It counts all of them, traces some, and logs those that are slow or fail.
+//! Observes calls at the ingress. It counts and records all of them, samples some, and logs those that are slow or fail.
 //!
 //! Metric labels (endpoints, codes and reasons) come from the program and never from callers, so the number of series
 //! is bounded.
@@ -6,17 +6,19 @@
 use super::Settings;
 use super::api::EndpointLoad;
 use super::metrics::{Labels, seconds};
-use super::recent::{Finished, Recent};
-use super::refusal::{self, Refusal};
+use super::recent::current_minute;
+use super::{refusal, subject};
 use crate::accounts::{self, Caller};
 use crate::request::IngressRequest;
+use actors::requests::{Field, Rank, Record, redact};
 use actors::ring::Ring;
-use actors::trace::{ABANDONED, Span, Tracer, is_on};
+use actors::trace::{ABANDONED, Span, Tracer};
 use bytes::Bytes;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
+use sdk::trace::{self, Flags, Kind, Reads, is_on};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -26,7 +28,7 @@ use wire::error::reasons;
 use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error};
+use wire::{Endpoint, Error, Format};
 
 /// The most calls per second that are traced at their caller's request. Any account may request tracing, so the limit
 /// keeps it from slowing the node down.
@@ -38,6 +40,10 @@ const SLOW_CALLS_KEPT: usize = 1000;
 const LONG_POLL: Name = ("actor", "Take");
 /// The status that is counted for a caller that disconnected. nginx uses the same one.
 const ABANDONED_CODE: u16 = 499;
+/// The reason of a visit that the code has answered with a status of 400 or more.
+const ERROR_STATUS: &str = "error_status";
+/// The query that reads an app's files for a visit, which has its own record.
+const READ_CONTENT: Name = ("app", "ReadContent");
 
 /// A service name and an endpoint name.
 type Name = (&'static str, &'static str);
@@ -48,7 +54,6 @@ pub struct Calls {
     pub(super) tracer: Arc<Tracer>,
     /// Calls that were slow or failed. They are stored separately from other spans, so that they are retained longer.
     pub(super) slow: Ring<Span>,
-    pub(super) recent: Recent,
     slow_from: Duration,
     sampled: PerSecond,
     asked: PerSecond,
@@ -77,15 +82,12 @@ pub struct Observed {
     name: Name,
     account: Arc<str>,
     client: Option<std::net::IpAddr>,
-    token: Cow<'static, str>,
-    user: String,
+    record: Record,
+    pub(crate) reads: Reads,
     /// An end user's request. If an access rule refuses the call, the request is decoded to find out which rule.
     request: Option<(ToJson, Bytes)>,
-    refusal: Option<Box<Refusal>>,
     request_id: Option<String>,
-    began: Instant,
     deadline: Instant,
-    span: Option<Box<Span>>,
     /// The status code and the reason with which the call ended.
     ended: Option<(u16, Cow<'static, str>)>,
     /// Whether the error only represents a 4xx response from a user's function, which does not deserve a warning.
@@ -103,7 +105,6 @@ impl Calls {
         Calls {
             tracer,
             slow: Ring::new(SLOW_CALLS_KEPT),
-            recent: Recent::default(),
             slow_from: Duration::from_millis(settings.slow_call_ms),
             sampled: PerSecond::new(settings.traces_per_second),
             asked: PerSecond::new(ASKED_PER_SECOND),
@@ -117,53 +118,91 @@ impl Calls {
         }
     }
 
-    /// Decides whether the call is traced, and sets its trace context accordingly.
+    /// Returns the context in which a listener handles a request. Its calls get this trace id, which is new unless the
+    /// caller has sent one.
+    pub(crate) fn context_for(&self, sent: Trace) -> Trace {
+        let flags = Flags { is_sampled: false, is_propagated: is_on(&sent) };
+        let trace = if flags.is_propagated { sent.trace } else { self.tracer.new_id() };
+        Trace { trace, span: [flags.byte(), 0, 0, 0, 0, 0, 0, 0] }
+    }
+
+    /// Begins the call's span, and sets its trace context. A call that already has one asks to be sampled.
     pub fn begin(self: &Arc<Calls>, endpoint: &Endpoint, call: &mut IngressRequest) -> Observed {
-        let (name, began) = ((endpoint.service, endpoint.public_name()), Instant::now());
-        let parent = match is_on(&call.trace) {
-            true => self.asked.take(began).then_some(call.trace),
-            false => (!is_own(name) && self.sampled.take(began)).then(new_trace),
-        };
-        let request_id = match &call.request_id {
-            RequestId::Caller(id) if !endpoint.sensitive => Some(actors::call_id::CallId::parse(id).key().into()),
-            _ => None,
-        };
-        let span = parent.map(|parent| Box::new(self.span(parent, name, call.caller.account(), began)));
-        call.trace = span.as_ref().map(|span| span.context).unwrap_or_default();
-        let (account, deadline) = (call.caller.account().clone(), call.deadline);
-        let (token, user) = call.caller.names();
-        let keeps_request = call.caller.is_end_user() && refusal::needs_request(endpoint);
+        let mut observed = self.observe(endpoint, &call.caller, call.trace, call.deadline);
+        call.trace = observed.record.context;
+        if let (RequestId::Caller(id), false) = (&call.request_id, endpoint.sensitive) {
+            observed.request_id = Some(actors::call_id::CallId::parse(id).key().into());
+        }
+        if call.caller.is_end_user() && refusal::needs_request(endpoint) {
+            observed.request = Some((endpoint.request_to_json, call.body.clone()));
+        }
+        if let Some((field, name)) = subject::of(endpoint, &call.body) {
+            observed.record.set(field, name);
+        }
+        observed
+    }
+
+    /// Begins the span of a call or a visit. `asked` is the parent with which the caller asks for sampling.
+    #[inline]
+    pub(crate) fn observe(
+        self: &Arc<Calls>,
+        endpoint: &Endpoint,
+        caller: &Caller,
+        asked: Trace,
+        deadline: Instant,
+    ) -> Observed {
+        let name = (endpoint.service, endpoint.public_name());
         Observed {
             calls: self.clone(),
             name,
-            account,
-            client: call.caller.address(),
-            token,
-            user,
-            request: keeps_request.then(|| (endpoint.request_to_json, call.body.clone())),
-            refusal: None,
-            request_id,
-            began,
+            account: caller.account().clone(),
+            client: caller.address(),
+            record: self.new_record(name, caller, asked),
+            reads: Reads::NONE,
+            request: None,
+            request_id: None,
             deadline,
-            span,
             ended: None,
             is_refused_by_guest: false,
         }
     }
 
-    /// Adds a request to the account's recent calls although it was never dispatched, because its scopes or its body
-    /// were refused.
-    pub(crate) fn refused(&self, caller: &Caller, endpoint: &Endpoint, error: &Error) {
-        let (name, (token, user)) = ((endpoint.service, endpoint.public_name()), caller.names());
-        let (began, took, code, reason) = (Instant::now(), Duration::ZERO, error.code, error.reason.clone());
-        self.remember(caller.account(), Finished { name, token, user, began, took, code, reason, refusal: None });
+    fn new_record(&self, name: Name, caller: &Caller, asked: Trace) -> Record {
+        let (current, began) = (trace::current(), Instant::now());
+        let kind = if caller.is_guest() { Kind::Call } else { Kind::Request };
+        let (parent, flags) = if is_on(&asked) {
+            (asked, Flags { is_sampled: self.asked.take(began), is_propagated: true })
+        } else if kind == Kind::Call && is_on(&current) {
+            (current, Flags::of(&current))
+        } else {
+            let is_propagated = Flags::of(&current).is_propagated;
+            let is_sampled = !is_propagated && !is_own(name) && self.sampled.take(began);
+            (Trace { span: [0; 8], ..current }, Flags { is_sampled, is_propagated })
+        };
+        let mut record = Record::new(kind, name.0, self.tracer.child(parent, flags), parent, began);
+        let (token, user) = caller.names();
+        record.endpoint = name.1;
+        record.set(Field::Token, token);
+        record.set(Field::User, &user);
+        record
     }
 
-    /// Adds a call to the account's recent calls. Like the usage counts, it skips calls that manage accounts or the
-    /// cluster.
-    fn remember(&self, account: &Arc<str>, call: Finished) {
-        if !is_own(call.name) && call.name.0 != accounts::SERVICE {
-            self.recent.push(account, call);
+    /// Records a request although it was never dispatched, because its scopes or its body were refused.
+    pub(crate) fn refused(&self, caller: &Caller, endpoint: &Endpoint, error: &Error) {
+        let mut record = self.new_record((endpoint.service, endpoint.public_name()), caller, trace::NONE);
+        record.code = error.code;
+        record.set_reason(&error.reason);
+        self.remember(caller.account(), record, Some(Rank::Refused));
+    }
+
+    /// Adds a call to the request log. Like the usage counts, it skips calls that manage accounts or the cluster.
+    #[inline]
+    fn remember(&self, account: &str, record: Record, rank: Option<Rank>) {
+        let name = (record.service, record.endpoint);
+        let is_part_of_visit = account == sdk::public::ANYBODY || name == READ_CONTENT && rank.is_none();
+        if !is_own(name) && name.0 != accounts::SERVICE && !is_part_of_visit {
+            let minute = (record.is_root && name != LONG_POLL).then(current_minute);
+            self.tracer.requests.push(account, record, rank, minute);
         }
     }
 
@@ -205,13 +244,6 @@ impl Calls {
         load.collect()
     }
 
-    fn span(&self, parent: Trace, (service, endpoint): Name, account: &Arc<str>, began: Instant) -> Span {
-        Span {
-            at_ingress: true,
-            ..self.tracer.span(parent, account.clone(), format!("{service}.{endpoint}").into(), began)
-        }
-    }
-
     fn count(&self, name: Name, code: u16, reason: &str, took: Duration) {
         let labels = || vec![("service", name.0.to_string()), ("endpoint", name.1.to_string())];
         if code >= 400 {
@@ -245,10 +277,36 @@ impl Tally {
 }
 
 impl Observed {
+    /// Returns the context for the work of this call. An older node would treat every trace as sampled.
+    pub(crate) fn context(&self, active: Format) -> Trace {
+        let context = self.record.context;
+        if active >= Format::V6 || Flags::of(&context).is_sampled { context } else { trace::NONE }
+    }
+
+    /// Says what a visitor has asked an app or a function for.
+    pub(crate) fn describe_visit(&mut self, name: &str, method: &str, path_and_query: &str) {
+        self.record.set(Field::Target, name);
+        self.record.set(Field::Method, method);
+        self.record.set(Field::Path, &redact(path_and_query.split('?').next().unwrap_or_default()));
+    }
+
+    pub(crate) fn set_user(&mut self, id: &str) {
+        self.record.set(Field::User, id);
+    }
+
+    /// Records the status with which an app or a function has answered a visit.
+    pub(crate) fn responded(mut self, status: u16) {
+        self.ended = Some((status, if status < 400 { "" } else { ERROR_STATUS }.into()));
+    }
+
     /// Records the result of the call.
+    #[inline]
     pub fn end(mut self, error: Option<&Error>, failed_at: &FailedAt) {
         let request = || self.request.as_ref().and_then(|(to_json, body)| to_json(body).ok());
-        self.refusal = error.and_then(|error| refusal::of(self.name, error, failed_at, request)).map(Box::new);
+        if let Some(refusal) = error.and_then(|error| refusal::of(self.name, error, failed_at, request)) {
+            self.record.set(Field::Table, &refusal.table);
+            self.record.set(Field::Rule, &refusal.rule);
+        }
         self.ended = Some(error.map_or((200, "".into()), |error| (error.code, error.reason.clone())));
         self.is_refused_by_guest = matches!(failed_at.status, Some(400..500));
     }
@@ -277,38 +335,38 @@ impl Observed {
 impl Drop for Observed {
     fn drop(&mut self) {
         let (calls, now) = (&self.calls, Instant::now());
-        let took = now - self.began;
+        let took = now - self.record.began;
         let (code, reason) = self.ended.take().unwrap_or_else(|| match now < self.deadline {
             true => (ABANDONED_CODE, ABANDONED.into()),
             false => (reasons::DEADLINE.code, reasons::DEADLINE.word.into()),
         });
         calls.count(self.name, code, &reason, took);
-        let finished = Finished {
-            name: self.name,
-            token: std::mem::take(&mut self.token),
-            user: std::mem::take(&mut self.user),
-            began: self.began,
-            took,
-            code,
-            reason: reason.clone(),
-            refusal: self.refusal.take(),
-        };
-        calls.remember(&self.account, finished);
-        let is_slow = took >= calls.slow_from && self.name != LONG_POLL;
-        let is_logged = (is_slow || self.has_failed(code)) && !is_own(self.name) && calls.logged.take(now);
-        let mut span = match self.span.take() {
-            Some(span) => *span,
-            None if is_logged => calls.span(new_trace(), self.name, &self.account, self.began),
-            None => return,
-        };
-        (span.took, span.error) = (took, reason);
-        span.attributes.push(("code", code.to_string()));
-        span.attributes.extend(self.request_id.clone().map(|id| ("request_id", id)));
-        if is_logged {
-            self.log(&span, code);
-            calls.slow.push(span.clone());
+        (self.record.took, self.record.code) = (took, code);
+        if code >= 400 {
+            self.record.set_reason(&reason);
         }
-        calls.tracer.spans.push(span);
+        if self.name.0 == "db" && self.record.get(Field::Table).is_empty() {
+            self.record.set(Field::Table, self.reads.table());
+            self.record.rows = self.reads.rows;
+        }
+        let (is_slow, has_failed) = (took >= calls.slow_from && self.name != LONG_POLL, self.has_failed(code));
+        let is_logged = (is_slow || has_failed) && !is_own(self.name) && calls.logged.take(now);
+        if is_logged || Flags::of(&self.record.context).is_sampled {
+            let mut span = Span::of(&self.account, &self.record);
+            span.attributes.extend(self.request_id.clone().map(|id| ("request_id", id)));
+            if is_logged {
+                self.log(&span, code);
+                calls.slow.push(Span { at_ingress: true, ..span.clone() });
+            }
+            calls.tracer.spans.push(span);
+        }
+        let rank = match code {
+            _ if has_failed && self.record.is_root => Some(Rank::Failed),
+            _ if is_slow => Some(Rank::Slow),
+            400.. => Some(Rank::Refused),
+            _ => None,
+        };
+        calls.remember(&self.account, self.record.take(), rank);
     }
 }
 
@@ -316,10 +374,6 @@ impl Drop for Observed {
 /// mostly their own calls.
 fn is_own((service, _): Name) -> bool {
     service == actors::system::SERVICE
-}
-
-fn new_trace() -> Trace {
-    Trace { trace: rand::random(), span: [0; 8] }
 }
 
 /// A rate limiter that admits the first `most` requests in each second. A rejection writes nothing, so busy threads do

@@ -16,8 +16,10 @@ mod providers;
 mod recent;
 mod refusal;
 mod spans;
+mod subject;
 
 pub use calls::Calls;
+pub(crate) use calls::Observed;
 pub(crate) use certificates::CertificateCheck;
 pub use logs::{LEVELS, Logs};
 pub(crate) use metrics::NodeGauge;
@@ -115,6 +117,12 @@ enum Question {
     RecentCalls(RecentCallsRequest),
     /// Asks for the node's health report. Format 6 introduced it.
     Health,
+    /// Asks for an account's part of a trace. An older node refuses this query and the next two.
+    AccountTrace(String, [u8; 16]),
+    /// Asks for the counts of an account's requests.
+    Minutes(String),
+    /// These traces have failed, were slow or go on: keep their spans.
+    Keep(actors::requests::Marks),
 }
 
 /// Returns the telemetry endpoints, for the catalogue.
@@ -145,7 +153,9 @@ impl Observer {
         gauges.push(NodeGauge::new("restore_point_age_seconds", help, move || backups.point_age_s()));
         let (tracer, status) = (node.router.tracer(), node.status.clone());
         let (fsyncs, exported) = (Arc::new(Fsyncs::new(tracer.clone())), otlp::Counters::default());
+        tracer.reseed(rand::random());
         let mut tasks = JoinSet::new();
+        tasks.spawn(recent::maintain(node.router.clone(), status.clone()));
         tasks.spawn(fsyncs.clone().run(status.node, node.network.clone(), node.member.meta()));
         if let Some(collector) = settings.otlp_endpoint.clone() {
             tasks.spawn(collector.export(tracer.clone(), status.cluster, status.node, exported.clone()));
@@ -203,7 +213,13 @@ impl Observer {
             Question::Trace(id) => json(&self.spans_of(id)),
             Question::Traces(asked) => json(&self.recent_calls(&asked)),
             Question::Logs(asked) => json(&self.logs.select(self.status.node, &asked)?),
-            Question::RecentCalls(asked) => json(&self.calls.recent.select(self.status.node, &asked)),
+            Question::RecentCalls(asked) => json(&self.own_calls(&asked)),
+            Question::AccountTrace(account, id) => json(&[self.own_trace(&account, id)]),
+            Question::Minutes(account) => json(&self.calls.tracer.requests.minutes(&account)),
+            Question::Keep(marks) => {
+                self.calls.tracer.requests.mark(marks, Instant::now());
+                Bytes::new()
+            }
             Question::Health => json(&self.health.report()),
             Question::Load => json(&[self.load()]),
             Question::Certificate => json(&self.own_certificate().as_slice()),

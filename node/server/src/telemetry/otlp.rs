@@ -46,6 +46,7 @@ const FAILURES: [Reason; 12] = [
 ];
 const KIND_INTERNAL: u8 = 1;
 const KIND_SERVER: u8 = 2;
+const KIND_CLIENT: u8 = 3;
 const STATUS_ERROR: u8 = 2;
 
 /// The OpenTelemetry collector to which spans are sent.
@@ -160,7 +161,7 @@ fn is_failure(span: &SpanInfo) -> bool {
     let code = span.attributes.iter().find(|(name, _)| name.as_str() == "code");
     match code.and_then(|(_, code)| code.parse::<u16>().ok()) {
         Some(code) => code >= 500,
-        // Only the ingress span has a status code. Its child spans have only the error reason.
+        // The runtime's own steps have only the error reason.
         None => FAILURES.iter().any(|reason| reason.word == span.error),
     }
 }
@@ -173,7 +174,11 @@ fn document(spans: &[Span], cluster: ClusterId, node: NodeId) -> Value {
         attribute("service.instance.id", &node.to_string()),
         attribute("commons.cluster", &cluster.to_string()),
     ];
-    let kinds = spans.iter().map(|span| if span.at_ingress { KIND_SERVER } else { KIND_INTERNAL });
+    let kinds = spans.iter().map(|span| match &*span.name {
+        _ if span.at_ingress => KIND_SERVER,
+        "fetch" => KIND_CLIENT,
+        _ => KIND_INTERNAL,
+    });
     let spans: Vec<Value> = shown(spans, node).iter().zip(kinds).map(|(shown, kind)| span(shown, kind)).collect();
     let scope = json!({"scope": {"name": "commons", "version": VERSION}, "spans": spans});
     json!({"resourceSpans": [{"resource": {"attributes": resource}, "scopeSpans": [scope]}]})

@@ -1,131 +1,189 @@
-//! The latest calls of each account, for `account.RecentCalls`.
+//! `account.RecentCalls` and `account.ReadTrace`, which collect an account's part of the request log from all nodes.
 //!
-//! A call's request, reply and error detail are never kept, because they may contain users' data or secrets.
+//! `accounts::interceptor` has already checked that the caller may see the account of a request.
 
-use super::refusal::Refusal;
-use super::{Observer, Question, page};
-use crate::accounts::api::{RecentCall, RecentCallsRequest, RecentCallsResponse};
+use super::spans::{no_such_trace, parse_id, wall_time};
+use super::{ANSWER_WITHIN, Observer, Question, json, page};
+use crate::accounts::api::{
+    CallMinute, ReadTraceRequest, ReadTraceResponse, RecentCall, RecentCallsRequest, RecentCallsResponse, TraceLine,
+    TraceSpan,
+};
+use crate::accounts::scope;
+use crate::status::NodeStatus;
 use actors::env::{Env, SystemEnv};
-use std::borrow::Cow;
+use actors::requests::{Field, Minute, Record};
+use actors::router::Router;
+use cluster::member::kind;
+use sdk::hex;
+use sdk::trace::Kind;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
-use wire::Rfc3339;
-use wire::ids::NodeId;
+use tokio::time::{MissedTickBehavior, interval};
+use wire::{Error, Format, Rfc3339};
 
-/// How many successful calls a node keeps for one account, and also how many failed ones.
-const CALLS_KEPT: usize = 100;
-/// The most accounts whose calls a node keeps. A new one replaces the account that has been idle for longest.
-const ACCOUNTS_KEPT: usize = 256;
+const MINUTE_NS: i64 = 60_000_000_000;
+const ANNOUNCED_EVERY: Duration = Duration::from_millis(200);
+const EXPIRED_EVERY: Duration = Duration::from_secs(60);
 
-/// A finished call.
-#[derive(Clone)]
-pub(super) struct Finished {
-    /// The names of the service and the endpoint.
-    pub name: (&'static str, &'static str),
-    pub token: Cow<'static, str>,
-    pub user: String,
-    pub began: Instant,
-    pub took: Duration,
-    pub code: u16,
-    pub reason: Cow<'static, str>,
-    pub refusal: Option<Box<Refusal>>,
+pub(super) fn current_minute() -> i64 {
+    SystemEnv.wall_ns() / MINUTE_NS
 }
 
-/// Failed calls have their own list, so that a busy account's successful calls do not push them out.
-struct OfAccount {
-    succeeded: VecDeque<Finished>,
-    failed: VecDeque<Finished>,
-    active: Instant,
-}
-
-#[derive(Default)]
-pub(super) struct Recent(Mutex<BTreeMap<Arc<str>, OfAccount>>);
-
-impl Recent {
-    pub fn push(&self, account: &Arc<str>, call: Finished) {
-        let mut accounts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if accounts.len() >= ACCOUNTS_KEPT
-            && !accounts.contains_key(account)
-            && let Some(idle) = accounts.iter().min_by_key(|(_, kept)| kept.active).map(|(name, _)| name.clone())
-        {
-            accounts.remove(&idle);
+/// Tells the other nodes which traces to keep, and drops old ones, in an endless loop.
+pub(super) async fn maintain(router: Router, status: Arc<NodeStatus>) {
+    let (tracer, mut pace, mut expiry) = (router.tracer(), interval(ANNOUNCED_EVERY), interval(EXPIRED_EVERY));
+    pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    expiry.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            biased;
+            _ = expiry.tick() => tracer.requests.expire(Instant::now(), current_minute()),
+            () = tracer.requests.marked.notified() => {}
         }
-        let active = call.began + call.took;
-        let new = || OfAccount { succeeded: VecDeque::new(), failed: VecDeque::new(), active };
-        let kept = accounts.entry(account.clone()).or_insert_with(new);
-        kept.active = active;
-        let calls = if call.code < 400 { &mut kept.succeeded } else { &mut kept.failed };
-        if calls.len() == CALLS_KEPT {
-            calls.pop_front();
+        pace.tick().await;
+        let (marks, meta) = (tracer.requests.take_marks(), router.meta());
+        if marks.is_empty() || meta.nodes.len() < 2 || meta.active < Format::V6 {
+            continue;
         }
-        calls.push_back(call);
-    }
-
-    /// Returns this node's calls that match a request, in no particular order.
-    pub fn select(&self, node: NodeId, asked: &RecentCallsRequest) -> Vec<RecentCall> {
-        let wanted = |call: &&Finished| {
-            (!asked.failed || call.code >= 400)
-                && (asked.service.is_empty() || asked.service == call.name.0)
-                && (asked.user.is_empty() || asked.user == call.user)
-        };
-        let calls: Vec<Finished> = match self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&*asked.account) {
-            Some(kept) => kept.succeeded.iter().chain(&kept.failed).filter(wanted).cloned().collect(),
-            None => vec![],
-        };
-        let (now, now_ns) = (Instant::now(), SystemEnv.wall_ns());
-        let shown = calls.into_iter().map(|call| {
-            let Refusal { table, rule } = call.refusal.map(|refusal| *refusal).unwrap_or_default();
-            RecentCall {
-                at: Rfc3339(now_ns - (now - call.began).as_nanos() as i64),
-                endpoint: format!("{}.{}", call.name.0, call.name.1),
-                code: call.code.into(),
-                reason: call.reason.into(),
-                duration_us: call.took.as_micros() as u64,
-                token: call.token.into(),
-                user: call.user,
-                node: node.0,
-                rule,
-                table,
-            }
-        });
-        shown.collect()
+        let question = json(&Question::Keep(marks));
+        for node in meta.nodes.iter().map(|row| row.node).filter(|node| *node != status.node) {
+            let (network, question) = (status.network.clone(), question.clone());
+            tokio::spawn(
+                async move { network.call(node, kind::OBSERVE, question, Instant::now() + ANSWER_WITHIN).await },
+            );
+        }
     }
 }
 
 impl Observer {
-    /// Answers `account.RecentCalls`. `accounts::interceptor` has already checked that the caller may see the request's
-    /// account.
     pub(crate) async fn calls_of_account(&self, asked: RecentCallsRequest) -> RecentCallsResponse {
-        let limit = page(asked.limit);
-        let (mut calls, unreachable) = self.ask::<RecentCall>(self.nodes(), &Question::RecentCalls(asked)).await;
+        let question = Question::RecentCalls(asked.clone());
+        let minutes = async { if asked.minutes { self.minutes(&asked.account).await } else { vec![] } };
+        let ((mut calls, unreachable), minutes) =
+            futures::future::join(self.ask::<RecentCall>(self.nodes(), &question), minutes).await;
+        calls.retain(|call| !call.id.is_empty() || passes_newer_filters(call, &asked));
         calls.sort_by_key(|call| Reverse(call.at));
-        calls.truncate(limit);
-        RecentCallsResponse { calls, unreachable }
+        calls.truncate(page(asked.limit));
+        RecentCallsResponse { calls, unreachable, minutes }
+    }
+
+    async fn minutes(&self, account: &str) -> Vec<CallMinute> {
+        let (parts, _) = self.ask::<Minute>(self.nodes(), &Question::Minutes(account.into())).await;
+        let mut sums = BTreeMap::new();
+        for part in parts.iter().filter(|part| part.number + Minute::KEPT > current_minute()) {
+            sums.entry(part.number).or_insert_with(|| Minute::new(part.number)).add(part);
+        }
+        let shown = |sum: Minute| {
+            let [p50_us, p95_us, p99_us] = [50, 95, 99].map(|percent| sum.percentile_us(percent));
+            let Minute { number, calls, refused, failed, .. } = sum;
+            CallMinute { at: Rfc3339(number * MINUTE_NS), calls, refused, failed, p50_us, p95_us, p99_us }
+        };
+        sums.into_values().map(shown).collect()
+    }
+
+    pub(crate) async fn trace_of_account(&self, asked: ReadTraceRequest) -> Result<ReadTraceResponse, Error> {
+        let question = Question::AccountTrace(asked.account, parse_id(&asked.id)?);
+        let (parts, unreachable) = self.ask::<ReadTraceResponse>(self.nodes(), &question).await;
+        let truncated = parts.iter().any(|part| part.truncated);
+        let mut spans: Vec<TraceSpan> = parts.into_iter().flat_map(|part| part.spans).collect();
+        if spans.is_empty() {
+            return Err(no_such_trace(&asked.id, &unreachable));
+        }
+        spans.sort_by_key(|span| span.at);
+        let (held, mut missing) = (asked.by.unwrap_or_default().scopes, BTreeSet::new());
+        for span in spans.iter_mut().filter(|span| !span.logs.is_empty() || !span.key.is_empty()) {
+            let service = span.target.split(':').next().unwrap_or_default();
+            if ["read", "Logs"].iter().all(|verb| scope::need(&held, &format!("{service}:{verb}")).is_err()) {
+                missing.insert(format!("{service}:Logs"));
+                (span.logs, span.key) = Default::default();
+            }
+        }
+        Ok(ReadTraceResponse { spans, unreachable, truncated, missing_scopes: missing.into_iter().collect() })
+    }
+
+    /// Returns this node's calls that match a request, in no particular order.
+    pub(super) fn own_calls(&self, asked: &RecentCallsRequest) -> Vec<RecentCall> {
+        let (time, shortest) = (wall_time(), Duration::from_millis(asked.min_duration_ms.unsigned_abs()));
+        let target = asked.target.split_once(':');
+        let wanted = |record: &Record, has_failed: &dyn Fn() -> bool| {
+            (record.is_root || record.kind == Kind::Call && !asked.requests)
+                && record.took >= shortest
+                && (asked.code == 0 || asked.code == i32::from(record.code))
+                && (asked.service.is_empty() || asked.service == record.service)
+                && asked.since.is_none_or(|since| time(record.began + record.took) >= since)
+                && (asked.user.is_empty() || asked.user == record.get(Field::User))
+                && (asked.target.is_empty() || target == Some((record.service, record.get(Field::Target))))
+                && (asked.path.is_empty() || record.get(Field::Path).starts_with(&asked.path))
+                && (!asked.failed || record.code >= 400 || asked.requests && has_failed())
+        };
+        let shown = |(record, has_failed): (Record, bool)| RecentCall {
+            at: time(record.began),
+            endpoint: endpoint(&record),
+            code: record.code.into(),
+            reason: record.get(Field::Reason).into(),
+            duration_us: record.took.as_micros() as u64,
+            token: record.get(Field::Token).into(),
+            user: record.get(Field::User).into(),
+            node: self.status.node.0,
+            rule: record.get(Field::Rule).into(),
+            table: record.get(Field::Table).into(),
+            id: hex(&record.context.trace),
+            span: hex(&record.context.span),
+            target: record.target(),
+            method: record.get(Field::Method).into(),
+            path: record.get(Field::Path).into(),
+            rows: record.rows.into(),
+            nested: !record.is_root,
+            caused_failure: has_failed && record.is_root && record.code < 500,
+        };
+        self.calls.tracer.requests.newest(&asked.account, page(asked.limit), wanted).into_iter().map(shown).collect()
+    }
+
+    /// Returns this node's part of an account's trace.
+    pub(super) fn own_trace(&self, account: &str, id: [u8; 16]) -> ReadTraceResponse {
+        let ((records, truncated), time) = (self.calls.tracer.requests.trace(account, id), wall_time());
+        let shown = |record: Record| TraceSpan {
+            span: hex(&record.context.span),
+            parent: actors::trace::logged_parent(&record).map(|parent| hex(&parent)).unwrap_or_default(),
+            node: self.status.node.0,
+            kind: record.kind_name().into(),
+            name: match record.kind {
+                Kind::Request | Kind::Call => endpoint(&record),
+                Kind::Code => record.target(),
+                Kind::Workflow => record.get(Field::Target).into(),
+                _ => record.get(Field::Name).into(),
+            },
+            at: time(record.began),
+            duration_us: record.took.as_micros() as u64,
+            code: record.code.into(),
+            reason: record.get(Field::Reason).into(),
+            target: record.target(),
+            key: record.get(Field::Key).into(),
+            method: record.get(Field::Method).into(),
+            path: record.get(Field::Path).into(),
+            token: record.get(Field::Token).into(),
+            user: record.get(Field::User).into(),
+            table: record.get(Field::Table).into(),
+            rule: record.get(Field::Rule).into(),
+            rows: record.rows.into(),
+            logs: record.logs.into_iter().map(|(level, text)| TraceLine { level, text }).collect(),
+        };
+        ReadTraceResponse::default().spans(records.into_iter().map(shown).collect()).truncated(truncated)
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+fn endpoint(record: &Record) -> String {
+    if record.endpoint.is_empty() { String::new() } else { actors::trace::name_of(record).into_owned() }
+}
 
-    #[test]
-    fn the_lists_are_bounded_and_successful_calls_do_not_push_out_failed_ones() {
-        let (recent, began) = (Recent::default(), Instant::now());
-        let push = |account: &str, code, ms| {
-            let (token, user, reason, took) = ("root".into(), String::new(), "".into(), Duration::from_millis(ms));
-            let call = Finished { name: ("db", "Read"), token, user, began, took, code, reason, refusal: None };
-            recent.push(&account.into(), call);
-        };
-        let count = |account: &str, failed| {
-            recent.select(NodeId(1), &RecentCallsRequest::default().account(account.into()).failed(failed)).len()
-        };
-        push("idle", 200, 0);
-        push("shop", 403, 1);
-        (0..3 * CALLS_KEPT).for_each(|_| push("shop", 200, 1));
-        assert_eq!([count("shop", false), count("shop", true), count("idle", false)], [CALLS_KEPT + 1, 1, 1]);
-        (1..ACCOUNTS_KEPT).for_each(|n| push(&n.to_string(), 200, 2));
-        assert_eq!([count("shop", true), count("idle", false)], [1, 0]);
-    }
+/// Applies the filters that a node of release 0.1.2 has ignored.
+fn passes_newer_filters(call: &RecentCall, asked: &RecentCallsRequest) -> bool {
+    asked.target.is_empty()
+        && asked.path.is_empty()
+        && !(asked.requests && call.token.contains(':'))
+        && [0, call.code].contains(&asked.code)
+        && call.duration_us / 1000 >= asked.min_duration_ms.unsigned_abs()
+        && asked.since.is_none_or(|since| call.at.plus(Duration::from_micros(call.duration_us)) >= since)
 }

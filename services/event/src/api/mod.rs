@@ -1,12 +1,15 @@
 //! The endpoints, errors and API types of the `event` service.
 
 mod background;
+mod causes;
 mod extensions;
 mod internal;
 mod queue;
 mod watch;
 
 pub use background::*;
+#[doc(hidden)]
+pub use causes::*;
 pub use extensions::*;
 pub use internal::*;
 pub use queue::*;
@@ -69,6 +72,7 @@ endpoints! { event:
         internal Command Posted(PostedRequest)           -> LeaveResponse,  key topic;
     }
     since(Format::V5) internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
+    since(Format::V6) internal Query Causes(CausesRequest)   -> Causes,          key topic;
 }
 
 /// The largest message, in bytes of JSON.

@@ -1,5 +1,6 @@
 //! The definition of the `event` service: its rows, endpoints and errors.
 
+mod causes;
 pub mod consume;
 mod dead;
 mod delayed;
@@ -69,6 +70,7 @@ pub fn service() -> Service {
             .query(webhook::sign)
             .command(webhook::posted)
             .query(share::holding)
+            .query(causes::read)
             .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<ReadRequest>(&[TOPIC_BLANK])
@@ -121,4 +123,5 @@ pub fn without_endpoints() -> Service {
         .row(&offers::RECIPIENTS)
         .row(&positions::JUMPS)
         .row(&positions::FLOOR)
+        .table(&causes::CAUSES)
 }

@@ -48,7 +48,9 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
     if let Some(newest) = newest {
         super::offers::offer(tx, &newest)?;
     }
-    super::watch::wake_all(tx)?;
-    super::webhook::wake_all(tx)?;
+    let has_triggers = super::watch::wake_all(tx)?;
+    if super::webhook::wake_all(tx)? || has_triggers {
+        super::causes::remember(tx, &ids)?;
+    }
     Ok(ids)
 }

@@ -5,9 +5,11 @@ use super::positions::JUMPS;
 use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
+use std::time::Duration;
 
 /// The functions that wait for the topic's next event. Each is woken once, and registers again when it has caught up.
-pub static WATCHERS: Row<Vec<String>> = Row::new("watchers").large();
+pub static WATCHERS: Row<Vec<String>> = Row::new("watchers").large().expiring();
+const TRIGGERS_REMEMBERED: Duration = Duration::from_secs(3600);
 
 /// A copy of the `function` service's `Wake` request, which cannot be imported because that service depends on this
 /// one. Messages are JSON, so the copy is compatible.
@@ -46,6 +48,9 @@ pub fn watch(tx: &mut Tx, req: WatchRequest) -> Result<LeaveResponse> {
     let log = tx.get_or_default(&TOPIC)?;
     let mut watchers = tx.get_or_default(&WATCHERS)?;
     if log.first < log.next && tx.get_or_default(&JUMPS)?.seq(req.after) + 1 < log.next {
+        if watchers.is_empty() && tx.is_active(Format::V6) {
+            remember_triggers(tx)?;
+        }
         wake(tx, req.function)?;
     } else if !watchers.contains(&req.function) {
         watchers.push(req.function);
@@ -54,12 +59,22 @@ pub fn watch(tx: &mut Tx, req: WatchRequest) -> Result<LeaveResponse> {
     Ok(LeaveResponse {})
 }
 
-/// Wakes the functions that watch this topic, and clears the list of watchers.
-pub fn wake_all(tx: &mut Tx) -> Result<()> {
+/// Wakes the functions that watch this topic, and clears the list of watchers. Returns whether the topic has had any
+/// lately, because a trigger that is busy is not on the list.
+pub fn wake_all(tx: &mut Tx) -> Result<bool> {
     let watchers = if tx.is_active(Format::V4) { tx.get(&WATCHERS)? } else { None };
-    let Some(watchers) = watchers else { return Ok(()) };
-    tx.delete(&WATCHERS)?;
-    watchers.into_iter().try_for_each(|name| wake(tx, name))
+    let Some(watchers) = watchers else { return Ok(false) };
+    if !tx.is_active(Format::V6) {
+        tx.delete(&WATCHERS)?;
+    } else if !watchers.is_empty() {
+        remember_triggers(tx)?;
+    }
+    watchers.into_iter().try_for_each(|name| wake(tx, name)).map(|()| true)
+}
+
+/// Stores an empty list of watchers for a while.
+fn remember_triggers(tx: &mut Tx) -> Result<()> {
+    tx.put_until(&WATCHERS, &vec![], tx.now().plus(TRIGGERS_REMEMBERED))
 }
 
 fn wake(tx: &mut Tx, name: String) -> Result<()> {

@@ -9,9 +9,10 @@ use super::invoke;
 use super::rows::{FUNCTION, Record};
 use crate::api::*;
 use sdk::prelude::*;
+use sdk::trace::Subject;
 use sdk::{Format, Retry, is_account_blocked};
 use serde_json::json;
-use service_event::{AfterRequest, PublishRequest, TRIES_MAX, WatchRequest};
+use service_event::{AfterRequest, CausesRequest, PublishRequest, TRIES_MAX, WatchRequest};
 use service_support_guest::deployments::{Deployed, LOG};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{Header, HttpRequest};
@@ -84,7 +85,7 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
 }
 
 pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeRequest) -> Result<()> {
-    let batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
+    let mut batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
     // The events of a batch have consecutive positions, so count back from the last one. The batch may not start right
     // at `after`, because older events may have expired.
     let start = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
@@ -96,13 +97,22 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
         job.under(&format!(" gap {} {}", job.id(), job.attempt())).call(append).await?;
     }
     let until = job.node_context().now().plus(BATCH_TIME);
-    for event in batch.events.into_iter().take(BATCH_MAX) {
+    batch.events.truncate(BATCH_MAX);
+    let mut causes = read_causes(&job, CausesRequest::of(&progress.topic, &batch.events)).await.contexts.into_iter();
+    for event in batch.events {
         let loaded = job.call(LoadRequest::default().name(progress.name.clone())).await?;
         if loaded.function.topic != progress.topic || job.node_context().now() >= until {
             break;
         }
         let request = with(invoke::post(&job, event.message.clone()), [("trigger", "event"), ("event-id", &event.id)]);
-        match trigger(&job, &loaded, format!("event {}", event.id), request).await {
+        let subject = Subject {
+            service: "function",
+            target: &loaded.function.name,
+            name: &loaded.function.topic,
+            ..Subject::default()
+        };
+        let handling = Box::pin(trigger(&job, &loaded, format!("event {}", event.id), request));
+        match in_span(&job, causes.next(), subject, handling).await {
             Ok(()) => progress.to += 1,
             // The job waits for the account. If it has made progress, it stores that, and the next job waits.
             Err(error) if is_account_blocked(&error) && progress.to == after => return Err(error),

@@ -12,6 +12,7 @@ use crate::outdated;
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings};
+use crate::spans;
 use crate::streams::{Reply, Streams, response_of};
 use crate::visit::Visitor;
 use futures::channel::oneshot;
@@ -337,10 +338,13 @@ impl GuestHost<'_, '_> {
         let key = self.effects.has_journal().then(|| self.key_of(&(&request, follows_redirects)));
         let (fetch, options) = self.fetch_of(request, follows_redirects);
         let send = move || {
-            let url = fetch.check_with(&options)?.to_string();
+            let url = fetch.check_with(&options)?;
+            let (host, url) = (url.authority(), url.to_string());
             let max_body = if stream.is_some() { fetch.max_body } else { self.settings.limits().body_bytes };
-            let open = move |options| self.cx.open(Fetch { max_body, ..fetch }, options).boxed();
-            let opening = self.fetches.connections.open(self.cx, options, open).boxed();
+            let opening = spans::fetch(self.cx, host, Fetch { max_body, ..fetch }, move |fetch| {
+                let open = move |options| self.cx.open(fetch, options).boxed();
+                self.fetches.connections.open(self.cx, options, open).boxed()
+            });
             match stream {
                 None => Ok(opening.and_then(Streamed::read).map_ok(|fetched| whole(response_of(fetched))).boxed()),
                 Some(stream) => self.streams.fetch(self.cx, stream, url, opening, key.is_some()),
@@ -377,11 +381,14 @@ impl GuestHost<'_, '_> {
                 let length = request.headers.iter().find(|header| header.name == "content-length");
                 let length = length.and_then(|header| header.value.parse().ok());
                 let (fetch, mut options) = self.fetch_of(request, follows_redirects);
-                let url = fetch.check_with(&options)?.to_string();
+                let url = fetch.check_with(&options)?;
+                let (host, url) = (url.authority(), url.to_string());
                 options.account = Some(self.cx.account());
                 let (gateway, body) = (gateway(self.cx)?, self.streams.upload(stream)?);
-                let open = move |options| gateway.upload(fetch, options, body, length);
-                let opening = self.fetches.connections.open(self.cx, options, open).boxed();
+                let opening = spans::fetch(self.cx, host, fetch, move |fetch| {
+                    let open = move |options| gateway.upload(fetch, options, body, length);
+                    self.fetches.connections.open(self.cx, options, open).boxed()
+                });
                 self.streams.fetch(self.cx, stream, url, opening, false)?
             }
             (StreamCall::Open { service, endpoint, json }, None) => {

@@ -13,7 +13,7 @@ use crate::resources::engine;
 use crate::settings::{Settings, USUAL_TIME, language};
 use crate::visit::Visitor;
 use futures::future::{Either, select, try_join_all};
-use sdk::{Cx, Error, Result, Time};
+use sdk::{Cx, Error, Result, Time, trace};
 use service_support_memory::WorkMemory;
 use std::pin::pin;
 use std::time::Duration;
@@ -82,10 +82,18 @@ impl<'code> Guest<'code> {
         visitor: Option<&Visitor>,
     ) -> Ran {
         let mut logged = vec![];
-        let result = self.attempt(cx, context, request, effects, visitor, &mut logged).await;
+        let span = crate::spans::of_code(cx, &self.label);
+        let inside = span.as_ref().map_or_else(trace::current, trace::Span::context);
+        let result =
+            trace::within(inside, pin!(self.attempt(cx, context, request, effects, visitor, &mut logged))).await;
         // Overload errors are not logged, because each log line is a write that would add to the load.
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));
+        }
+        match (span, &result) {
+            (Some(span), Err(error)) if error.outcome == Outcome::NotRun => span.discard(),
+            (Some(span), _) => span.end(result.as_ref().map(|response| response.status), &logged),
+            (None, _) => {}
         }
         Ran { result, logs: logs::lines(logged) }
     }

@@ -2,7 +2,9 @@
 //!
 //! Each service passes its own requests for the timers, and decides for itself what happens after a failure.
 
+use futures::future::BoxFuture;
 use sdk::schedule::Schedule;
+use sdk::trace::{self, Kind, Subject};
 use sdk::{JobState, Read, Request, Result, Time, Tx};
 use std::time::Duration;
 use wire::endpoint::kind::Command;
@@ -68,4 +70,31 @@ pub fn describe_long_pause(tx: &Tx, topic: &str) -> Result<Option<String>> {
     Ok(since.map(|since| {
         format!("the trigger has waited since {since}: any events of the topic {topic} older than a week have expired")
     }))
+}
+
+/// Asks for the trace contexts of a batch of events. A trigger runs even if they cannot be read.
+#[doc(hidden)]
+pub async fn read_causes<R: sdk::Request<Response: Default>>(cx: &sdk::Cx, request: R) -> R::Response {
+    if !cx.is_active(sdk::Format::V6) {
+        return R::Response::default();
+    }
+    // The query is numbered separately, so that the job's other calls keep their request ids.
+    cx.under(" causes").call(request).await.unwrap_or_default()
+}
+
+/// Handles an event or a scheduled time in a span. Without a saved `cause`, that span begins a new trace.
+#[doc(hidden)]
+pub async fn in_span(
+    cx: &sdk::Cx,
+    cause: Option<String>,
+    subject: Subject<'_>,
+    work: BoxFuture<'_, Result<()>>,
+) -> Result<()> {
+    let span = cx.span(trace::parse(&cause.unwrap_or_default()), Subject { kind: Kind::Event, ..subject });
+    let result = trace::within(span.context(), work).await;
+    match &result {
+        Err(error) if error.outcome == wire::Outcome::NotRun => span.discard(),
+        _ => span.end(result.as_ref().map(|()| 200), &[]),
+    }
+    result
 }

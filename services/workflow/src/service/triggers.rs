@@ -8,10 +8,11 @@ use super::runs;
 use crate::api::*;
 use sdk::Retry;
 use sdk::prelude::*;
+use sdk::trace::Subject;
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
-use service_event::{AfterRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
+use service_event::{AfterRequest, CausesRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::logs;
 use service_support_guest::triggers::*;
@@ -57,7 +58,9 @@ pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
 }
 
 pub async fn fire(job: Job, FireRequest { name, time }: FireRequest) -> Result<()> {
-    start(&job, &name, format!("schedule-{time}"), Json(json!({ "time": time }))).await
+    let subject = Subject { service: "workflow", target: &name, name: "schedule", ..Subject::default() };
+    let starting = Box::pin(start(&job, &name, format!("schedule-{time}"), Json(json!({ "time": time }))));
+    in_span(&job, None, subject, starting).await
 }
 
 pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
@@ -78,17 +81,21 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
 }
 
 pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeRequest) -> Result<()> {
-    let batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
+    let mut batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
     // The events of a batch have consecutive positions, but older ones may have expired.
     let mut to = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
     let gap = batch.events.first().filter(|first| first.gap);
     if let Some(line) = gap.and_then(|first| describe_gap(&topic, after, to, first.timestamp)) {
         job.under(&format!(" gap {} {}", job.id(), job.attempt())).call(log(&name, "warn", line)).await?;
     }
-    for event in batch.events.into_iter().take(BATCH_MAX) {
+    batch.events.truncate(BATCH_MAX);
+    let mut causes = read_causes(&job, CausesRequest::of(&topic, &batch.events)).await.contexts.into_iter();
+    for event in batch.events {
         let (id, input) = (format!("event-{}", event.id), Json(event.message.0.clone().into()));
+        let subject = Subject { service: "workflow", target: &name, name: &topic, ..Subject::default() };
+        let cause = causes.next();
         let started = match wire::exact::print(input.0.to_string()).len() {
-            ..=VALUE_BYTES_MAX => start(&job, &name, id.clone(), input).await,
+            ..=VALUE_BYTES_MAX => in_span(&job, cause, subject, Box::pin(start(&job, &name, id.clone(), input))).await,
             _ => Err(wire::error::reasons::TOO_LARGE.refuse(format!("an input may have {VALUE_BYTES_MAX} bytes"))),
         };
         match started {

@@ -25,6 +25,7 @@ endpoints! { account:
     frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
     Query   Usage(UsageRequest)   -> UsageResponse, key account;
     Local   RecentCalls(RecentCallsRequest) -> RecentCallsResponse;
+    Local   ReadTrace(ReadTraceRequest) -> ReadTraceResponse;
     Query   Audit(AuditRequest)   -> AuditResponse, key(audit_log, "the audit log");
     extends(AuditRequest) Query AuditV2(AuditV2Request) -> AuditV2Response, key(audit_log, "the audit log");
 }

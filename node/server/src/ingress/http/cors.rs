@@ -20,7 +20,8 @@ const HEADERS: HeaderValue = HeaderValue::from_static(
 /// The response headers that pages may read.
 const EXPOSED: HeaderValue = HeaderValue::from_static(
     "Commons-Outcome, Commons-Source, Commons-Stale, Commons-Idempotency-Kept-Seconds, Commons-Ignored-Fields, \
-     Commons-Warning, Retry-After, ETag, Content-Range, Upload-Offset, Upload-Complete, Accept-Ranges, traceparent",
+     Commons-Warning, Retry-After, ETag, Content-Range, Upload-Offset, Upload-Complete, Accept-Ranges, traceparent, \
+     Commons-Trace-Id",
 );
 /// How long a browser may cache a preflight. Chromium allows two hours at most.
 const MAX_AGE: HeaderValue = HeaderValue::from_static("7200");

@@ -25,6 +25,7 @@ pub const IGNORED_FIELDS: HeaderName = HeaderName::from_static("commons-ignored-
 /// exceed 4 KiB in total.
 const IGNORED_FIELDS_BYTES_MAX: usize = 1024;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
+const TRACE_ID: HeaderName = HeaderName::from_static("commons-trace-id");
 
 /// Returns the token from `Authorization: Bearer TOKEN` or `Authorization: Basic base64(anything:TOKEN)`.
 pub fn key(headers: &HeaderMap) -> Option<Cow<'_, str>> {
@@ -113,14 +114,26 @@ fn parse_digits(text: &str) -> Option<u64> {
 
 /// Parses the W3C Trace Context header. It is ignored if it is malformed or not marked as sampled.
 pub fn trace(headers: &HeaderMap) -> Trace {
-    let parse = || {
-        let text = headers.get(TRACEPARENT)?.to_str().ok()?;
-        let mut parts = text.split('-').skip(1);
-        let trace = Trace { trace: hex(parts.next()?)?, span: hex(parts.next()?)? };
-        let [flags] = hex(parts.next()?)?;
-        (flags & 1 == 1).then_some(trace)
-    };
-    parse().unwrap_or_default()
+    traceparent(headers).filter(|(_, is_sampled)| *is_sampled).unwrap_or_default().0
+}
+
+/// Returns the context in a valid `traceparent`, and whether it is marked as sampled.
+pub fn traceparent(headers: &HeaderMap) -> Option<(Trace, bool)> {
+    let mut parts = headers.get(TRACEPARENT)?.to_str().ok()?.split('-').skip(1);
+    let trace = Trace { trace: hex(parts.next()?)?, span: hex(parts.next()?)? };
+    let [flags] = hex(parts.next()?)?;
+    Some((trace, flags & 1 == 1))
+}
+
+/// Gives a response the id under which its request can be found.
+pub fn set_trace_id(headers: &mut HeaderMap, id: [u8; 16]) {
+    let mut digits = [0; 32];
+    for (pair, byte) in digits.as_chunks_mut::<2>().0.iter_mut().zip(id) {
+        *pair = [byte >> 4, byte & 15].map(|digit| b"0123456789abcdef"[usize::from(digit)]);
+    }
+    if let Ok(value) = HeaderValue::from_bytes(&digits) {
+        headers.insert(TRACE_ID, value);
+    }
 }
 
 /// Returns the caller's `traceparent` header if the call is traced, so that the response can repeat it.

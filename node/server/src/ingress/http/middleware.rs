@@ -8,13 +8,15 @@ use super::connection_guard::ConnectionGuard;
 use super::public::OverTls;
 use super::public_routes::{PublicRouter, Routes, is_apps_host};
 use super::routes::Peer;
-use super::{call, cors, origin, reply, routes};
+use super::{call, cors, headers, origin, reply, routes};
 use crate::hint::Credential;
 use crate::ingress::IngressState;
 use axum::Router;
 use axum::extract::Request;
 use axum::http::{HeaderValue, header, request::Parts};
 use axum::response::{IntoResponse, Response};
+use sdk::trace::within;
+use std::pin::pin;
 use std::sync::Arc;
 use tower::ServiceExt;
 
@@ -78,23 +80,28 @@ impl Middleware {
         let public_match = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
         // An app has cookies, so it must decide by itself which origins may read its responses.
         let has_cors = !is_apps_host(&parts);
+        let context = self.ingress.calls.context_for(headers::traceparent(&parts.headers).unwrap_or_default().0);
         let mut response =
             if let Some(operation) = routes::plain_call(&self.ingress, &parts).filter(|_| public_match.is_none()) {
                 let (peer, guard) = (Some(client.peer), client.guard.as_ref());
-                let answered = call::plain(&self.ingress, Ok(operation), &parts, body, peer, guard).await;
+                let answered =
+                    within(context, pin!(call::plain(&self.ingress, Ok(operation), &parts, body, peer, guard))).await;
                 self.finish(answered.unwrap_or_else(|error| reply::error(&error)), || origin::credential(&parts))
             } else {
                 client.extend(&mut parts);
                 let credential = origin::credential(&parts);
                 let response = match public_match.unwrap_or(&self.node_router) {
                     _ if info.is_preflight && has_cors => ().into_response(),
-                    router => Box::pin(router.clone().oneshot(Request::from_parts(parts, body))).await.into_response(),
+                    router => within(context, Box::pin(router.clone().oneshot(Request::from_parts(parts, body))))
+                        .await
+                        .into_response(),
                 };
                 if public_match.is_none() { self.finish(response, || credential) } else { response }
             };
         if has_cors {
             info.add_headers(response.headers_mut());
         }
+        headers::set_trace_id(response.headers_mut(), context.trace);
         self.compressor.compress(accepted, response).await
     }
 

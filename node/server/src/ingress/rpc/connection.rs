@@ -214,12 +214,15 @@ impl Connection {
         match self.prepare(&frame, call) {
             Ok((resolved, codec, ingress_request)) => {
                 let (bytes, times_out_at) = (ingress_request.body.len(), ingress_request.deadline + DEADLINE_GRACE);
-                let answer = self.ingress.enter(&resolved, ingress_request);
+                let trace = self.ingress.calls.context_for(frame.trace);
+                let answer = sdk::trace::with(trace, || self.ingress.enter(&resolved, ingress_request));
                 let stream = frame.stream;
                 let abort = self.start(answer.map(move |answer| (stream, Done::Answered(answer))).boxed());
                 let flow = Flow::default();
-                self.table
-                    .insert(stream, Live { resolved, codec, times_out_at: Some(times_out_at), flow, abort, bytes });
+                self.table.insert(
+                    stream,
+                    Live { resolved, codec, times_out_at: Some(times_out_at), flow, abort, bytes, trace },
+                );
             }
             Err(error) => self.fail(frame.stream, error),
         }
@@ -302,7 +305,7 @@ impl Connection {
             Done::Answered(Ok(IngressResponse::Items(items))) => {
                 live.times_out_at = None;
                 live.flow.begin(items);
-                Frame::new(Kind::Live, stream, Bytes::new()).encode(&mut self.out);
+                Frame { trace: live.trace, ..Frame::new(Kind::Live, stream, Bytes::new()) }.encode(&mut self.out);
                 return self.pump(stream);
             }
             Done::Answered(Ok(IngressResponse::Reply(bytes))) => return self.reply(stream, bytes, false),
@@ -322,8 +325,9 @@ impl Connection {
                 self.pump(stream);
             }
             Some(Err(error)) => {
-                let id = self.table.remove(stream).map(|live| live.resolved.id.clone());
-                self.fail(stream, error.at(&id.unwrap_or_default()));
+                let (id, trace) =
+                    self.table.remove(stream).map(|live| (live.resolved.id.clone(), live.trace)).unwrap_or_default();
+                self.send_traced(Kind::Error, stream, trace, &error.at(&id));
             }
             None => {
                 self.table.remove(stream);
@@ -336,7 +340,7 @@ impl Connection {
     fn reply(&mut self, stream: u64, bytes: Bytes, stale: bool) {
         let Some(live) = self.table.remove(stream) else { return };
         match reply(&live, bytes, stale) {
-            Ok(reply) => self.send(Kind::Reply, stream, &reply),
+            Ok(reply) => self.send_traced(Kind::Reply, stream, live.trace, &reply),
             Err(error) => self.fail(stream, error.at(&live.resolved.id)),
         }
     }
@@ -357,7 +361,7 @@ impl Connection {
     fn check_timeouts(&mut self, now: Instant) -> Result<(), String> {
         for stream in self.table.timed_out(now) {
             if let Some(live) = self.table.remove(stream) {
-                self.fail(stream, too_late(&live.resolved));
+                self.send_traced(Kind::Error, stream, live.trace, &too_late(&live.resolved));
             }
         }
         let overdue = |since: Option<Instant>| since.is_some_and(|at| now.duration_since(at) > self.limits.patience);
@@ -395,6 +399,10 @@ impl Connection {
     }
 
     fn send(&mut self, kind: Kind, stream: u64, payload: &impl Serialize) {
+        self.send_traced(kind, stream, sdk::trace::NONE, payload);
+    }
+
+    fn send_traced(&mut self, kind: Kind, stream: u64, trace: wire::frame::Trace, payload: &impl Serialize) {
         match codec::encode(payload) {
             Ok(bytes) if bytes.len() + HEADER_BYTES > FRAME_BYTES_MAX => {
                 // The client would treat an oversized frame as a protocol error and disconnect, which would fail all of
@@ -403,7 +411,7 @@ impl Connection {
                 let detail = format!("a reply of {} bytes exceeds {FRAME_BYTES_MAX}: request less data", bytes.len());
                 self.fail(stream, reasons::TOO_LARGE.refuse(detail).with_outcome(Outcome::Ran));
             }
-            Ok(bytes) => Frame::new(kind, stream, bytes).encode(&mut self.out),
+            Ok(bytes) => Frame { trace, ..Frame::new(kind, stream, bytes) }.encode(&mut self.out),
             // This should not happen, because the reply was just decoded with the same codec.
             Err(why) => tracing::error!(%why, "cannot encode a reply, so its call will time out"),
         }

@@ -25,6 +25,8 @@ pub struct Live {
     pub abort: AbortHandle,
     /// The size of the call's request in bytes.
     pub bytes: usize,
+    /// The trace id, which the reply or the error carries.
+    pub trace: wire::frame::Trace,
 }
 
 /// The calls in flight, by the stream number that the client gave them.

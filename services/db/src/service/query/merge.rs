@@ -50,6 +50,7 @@ pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
     let (mut merged, budget) = (Merged { plan, warnings, ..Default::default() }, head.scan_rows);
+    sdk::trace::note_rows(head.plan.examined.unsigned_abs());
     waiting.extend(merged.take(first, head, limit)?);
     while merged.charged <= budget {
         if waiting.is_empty() {
@@ -61,6 +62,7 @@ pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -
             cx.sleep(Duration::from_micros(1)).await;
         }
         for (answer, request) in steps(cx, &asked, bindings).await?.into_iter().zip(asked) {
+            sdk::trace::note_rows(answer.plan.examined.unsigned_abs());
             waiting.extend(merged.take(request, answer, limit)?);
         }
     }

@@ -40,6 +40,7 @@ pub struct Target {
 impl Target {
     /// Until format 5 is active every table counts as standalone, and the directory refuses a name with a slash.
     pub fn resolve(cx: &Cx, name: String) -> Result<Target> {
+        sdk::trace::note_table(if name.is_empty() { "default" } else { &name });
         match name.split_once('/').filter(|_| cx.is_active(Format::V5)) {
             Some((database, table)) if is_name(database) && is_name(table) => {
                 Ok(Target { kind: Kind::Database, name: normalized(&name) })

@@ -89,8 +89,10 @@ pub fn delete(tx: &mut Tx, req: DeleteWebhookRequest) -> Result<DeleteResponse> 
 }
 
 /// Makes the topic's webhooks look for new events. Timers do the work, so that publishing stays cheap.
-pub fn wake_all(tx: &mut Tx) -> Result<()> {
-    tx.get_or_default(&HOOKED)?.into_iter().try_for_each(|group| wake(tx, group))
+/// Returns whether it has any.
+pub fn wake_all(tx: &mut Tx) -> Result<bool> {
+    let Some(hooked) = tx.get(&HOOKED)? else { return Ok(false) };
+    hooked.into_iter().try_for_each(|group| wake(tx, group)).map(|()| true)
 }
 
 fn wake(tx: &mut Tx, group: String) -> Result<()> {
@@ -147,7 +149,8 @@ impl GroupTx<'_, '_> {
             let post =
                 PostRequest { topic: topic.clone(), group, member, seq: *seq, attempt: *attempt, gap: event.gap };
             let failed = PostedRequest { topic, post: post.clone(), ..Default::default() };
-            self.tx.start(&job_name(&post), post, Retry::after(&JOB_WAITS))?.if_failed(failed)?;
+            let (cause, name) = (super::causes::of(&*self.tx, &event.id)?, job_name(&post));
+            sdk::trace::with(cause, || self.tx.start(&name, post, Retry::after(&JOB_WAITS))?.if_failed(failed))?;
         }
         Ok(())
     }

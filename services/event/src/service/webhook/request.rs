@@ -7,8 +7,9 @@ use crate::service::retry::read_event;
 use crate::service::settings::QUEUES;
 use data_encoding::BASE64;
 use hmac::{Hmac, Mac};
-use sdk::fetch::{Fetch, FetchOptions, Fetched, OUTBOUND_BUSY, Redirects};
+use sdk::fetch::{Fetch, FetchOptions, Fetched, OUTBOUND_BUSY, Redirects, Url};
 use sdk::prelude::*;
+use sdk::trace::{self, Kind, Subject};
 use service_support_common::numbered::show_id;
 use sha2::Sha256;
 use std::time::Duration;
@@ -84,8 +85,13 @@ pub async fn post(job: Job, post: PostRequest) -> Result<()> {
 async fn send(cx: &Cx, signed: SignResponse) -> Result<Fetched> {
     let SignResponse { url, headers, body } = signed;
     let headers = headers.into_iter().collect();
-    let fetch = Fetch { headers, timeout: TIMEOUT, max_body: DRAINED_BYTES_MAX, ..Fetch::post(url, body) };
-    let mut reply = cx.open(fetch, FetchOptions::default().redirects(Redirects::Return)).await?;
+    let mut fetch = Fetch { headers, timeout: TIMEOUT, max_body: DRAINED_BYTES_MAX, ..Fetch::post(url, body) };
+    let host = Url::parse(&fetch.url).map(|url| url.authority()).unwrap_or_default();
+    let span = cx.span(trace::current(), Subject { kind: Kind::Fetch, name: &host, ..Subject::default() });
+    span.propagate(&mut fetch.headers);
+    let reply = cx.open(fetch, FetchOptions::default().redirects(Redirects::Return)).await;
+    span.end(reply.as_ref().map(|reply| reply.head.status), &[]);
+    let mut reply = reply?;
     while let Ok(Some(_)) = reply.next_piece().await {}
     Ok(reply.head)
 }

@@ -15,6 +15,7 @@ use crate::accounts::secret;
 use crate::ingress::http::{call, files, headers, origin::client, public, reply};
 use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
 use crate::request::IngressRequest;
+use crate::telemetry::Observed;
 use axum::body::Body;
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderValue, header, request::Parts};
@@ -31,6 +32,7 @@ use service_support_guest::visit::{SIGNAL, VISIT};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, Format, error::reasons};
@@ -113,7 +115,13 @@ pub(super) async fn answer(
     request: Request,
 ) -> Response {
     let (parts, body) = request.into_parts();
-    let served = serve(&ingress, &target, &parts, body).await;
+    let mut observed = None;
+    let served = serve(&ingress, &target, &parts, body, &mut observed).await;
+    match (observed, &served) {
+        (Some(observed), Ok(response)) => observed.responded(response.status().as_u16()),
+        (Some(observed), Err(error)) => observed.end(Some(error), &FailedAt::default()),
+        (None, _) => {}
+    }
     let service = target.route.serve.endpoint.service;
     let mut response = served.unwrap_or_else(|error| reply::error(&Error { id: service.into(), ..error }));
     match target.origin {
@@ -127,7 +135,14 @@ pub(super) async fn answer(
     response
 }
 
-async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, raw_body: Body) -> Result<Response, Error> {
+/// Sets `observed` as soon as the account is known.
+async fn serve(
+    ingress: &Arc<IngressState>,
+    target: &Target,
+    parts: &Parts,
+    raw_body: Body,
+    observed: &mut Option<Observed>,
+) -> Result<Response, Error> {
     let Target { route, id, rest, origin, owned } = target;
     let resolving = async {
         if let Some(owned) = owned {
@@ -145,6 +160,17 @@ async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, raw_
             return Err(error);
         }
     };
+    let caller = match ingress.access.visitor(&owned.account).await {
+        Ok(caller) => caller,
+        Err(error) => {
+            files::put::drain(raw_body);
+            return Err(redact_for_visitors(error));
+        }
+    };
+    let (asked, deadline) = (headers::trace(&parts.headers), Instant::now() + TIME);
+    let observed = observed.insert(ingress.calls.observe(&route.visit.endpoint, &caller, asked, deadline));
+    observed.describe_visit(&owned.name, parts.method.as_str(), rest);
+    let trace = observed.context(ingress.status.active_format());
     let can_stream = ingress.status.active_format() >= Format::V5;
     let (body, unread) = upload::start(ingress, &parts.headers, raw_body, can_stream).await?;
     let mut headers = passed_headers(parts, *origin);
@@ -161,7 +187,7 @@ async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, raw_
     let context = Context { scopes: vec![], request_id, depth, time_ms };
     let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
     let (mut served, streamed): (HttpResponse, _) = match can_stream {
-        true => relay::visit(ingress, route, &owned.account, serve, unread, parts).await?,
+        true => relay::visit(ingress, route, caller, trace, serve, unread, parts).await?,
         false => (call_as_visitor(ingress, &owned.account, &route.serve, &serve).await?, None),
     };
     let stored = served.stored.take().zip(route.content.clone());

@@ -5,9 +5,12 @@
 //! by then, at most about a mebibyte, is kept a little longer for a slow visitor.
 
 use super::upload::Unread;
-use super::{GuestRoute, TIME, enter, redact_for_visitors};
+use super::{GuestRoute, TIME, redact_for_visitors};
+use crate::accounts::Caller;
+use crate::deadline::DEADLINE_GRACE;
 use crate::ingress::http::connection_guard::{ConnectionGuard, STALL_TIMEOUT};
 use crate::ingress::{IngressResponse, IngressState, Items, too_late};
+use crate::request::IngressRequest;
 use actors::call::{Call, Dispatch};
 use axum::body::Body;
 use axum::http::request::Parts;
@@ -31,18 +34,26 @@ const LONG_TIME: Duration = TIME_MAX.saturating_add(Duration::from_secs(1));
 pub(super) async fn visit(
     ingress: &IngressState,
     route: &GuestRoute,
-    account: &str,
+    caller: Caller,
+    trace: Trace,
     serve: Serve,
     unread: Option<Unread>,
     parts: &Parts,
 ) -> Result<(HttpResponse, Option<Body>), Error> {
     let (id, deadline) = (sdk::hex(&rand::random::<[u8; 16]>()), Instant::now() + TIME);
     let visit = Visit::default().serve(serve).id(id.clone()).has_more(unread.is_some());
-    let IngressResponse::Items(items) = enter(ingress, account, &route.visit, &visit).await? else {
+    let (account, encoded) = (caller.account().clone(), wire::endpoint::encode(&visit)?.into());
+    let request =
+        IngressRequest { caller, request_id: RequestId::None, deadline, trace, body: encoded, stale_ok: false };
+    // The visit is observed as a whole, so its stream is not counted as another call.
+    let entering = ingress.admit_and_dispatch(&route.visit, request, ingress.status.active_format());
+    let entered = timeout_at((deadline + DEADLINE_GRACE).into(), entering).await;
+    let entered = entered.unwrap_or_else(|_| Err(too_late(&route.visit))).map_err(wire::failed_at::FailedAt::strip);
+    let IngressResponse::Items(items) = entered.map_err(redact_for_visitors)? else {
         return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
     };
     let (dispatcher, endpoint) = (ingress.dispatch.clone(), route.signal.endpoint.clone());
-    let signals = Signals { dispatcher, endpoint, account: account.into(), id };
+    let signals = Signals { dispatcher, endpoint, account, id };
     let (request_piece, piece_requests) = mpsc::channel(1);
     // The body is dropped with the relay, even while its sender is stalling.
     let mut feeding = JoinSet::new();

@@ -1,0 +1,30 @@
+//! The spans of a guest's runs and fetches.
+
+use crate::gateway::SERVICES;
+use futures::future::BoxFuture;
+use sdk::fetch::Streamed;
+use sdk::trace::{self, Kind, Span, Subject};
+use sdk::{Cx, Fetch, Result};
+
+/// Begins the span of a function or an app. A workflow's step has its own.
+pub fn of_code<'a>(cx: &'a Cx, label: &'a str) -> Option<Span<'a>> {
+    let (service, target) = label.split_once(':')?;
+    let (service, _) = SERVICES.into_iter().find(|(name, _)| *name == service)?;
+    Some(cx.span(trace::current(), Subject { kind: Kind::Code, service, target, ..Subject::default() }))
+}
+
+/// Starts a fetch with `send`, in a span that names only its host and ends with the head of the response.
+pub fn fetch<'a>(
+    cx: &'a Cx,
+    host: String,
+    mut fetch: Fetch,
+    send: impl FnOnce(Fetch) -> BoxFuture<'a, Result<Streamed>> + Send + 'a,
+) -> BoxFuture<'a, Result<Streamed>> {
+    Box::pin(async move {
+        let span = cx.span(trace::current(), Subject { kind: Kind::Fetch, name: &host, ..Subject::default() });
+        span.propagate(&mut fetch.headers);
+        let opened = send(fetch).await;
+        span.end(opened.as_ref().map(|opened| opened.head.status), &[]);
+        opened
+    })
+}
