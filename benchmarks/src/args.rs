@@ -6,7 +6,7 @@ use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream and Restate on this machine
+/// Compares Commons with Redis, etcd, PostgreSQL, NATS JetStream, Restate and workerd on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
@@ -47,11 +47,10 @@ pub struct Args {
     /// Compare with another build of Commons instead of the other stores, to measure a change
     #[arg(long, value_name = "BINARY")]
     pub before: Option<PathBuf>,
-    /// Declare that the `--before` build is release 0.1.1, so that the `db` record cases are checked against their
-    /// targets for that release
+    /// Declare that the `--before` build is release 0.1.2, so that the cases are checked against their targets for it
     #[arg(long, requires = "before")]
     pub released: bool,
-    /// In the `db` record cases, use a table in a database instead of a standalone table, if the build supports that
+    /// In the `db` record cases, use a table in a database instead of a standalone table
     #[arg(long)]
     pub database: bool,
     /// Start the comparisons of writes on empty stores, which saves the time to write every key once

@@ -54,8 +54,18 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
         let target =
             if args.released { case.target_over_release } else { case.target.filter(|_| args.before.is_none()) };
         let target = target.filter(|_| args.rate.is_none());
+        let cpu_target = case.cpu_over_release.filter(|_| args.released && args.rate.is_none());
         let ranked = theirs.0 != stores::Kind::JetStream;
-        compared.push(Comparison { id: case.id, what: case.what, workers, peer: peer.clone(), ranked, target, rounds });
+        compared.push(Comparison {
+            id: case.id,
+            what: case.what,
+            workers,
+            peer: peer.clone(),
+            ranked,
+            target,
+            cpu_target,
+            rounds,
+        });
     }
     Ok(compared)
 }

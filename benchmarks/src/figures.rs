@@ -7,6 +7,7 @@ use crate::load::{self, Load, VALUE_BYTES, Work, Writer};
 use crate::machine::CpuTime;
 use crate::processes::{anonymous_mib, until};
 use crate::report::{Figure, figure, median};
+use crate::stores::watchers::{USERS, Watchers};
 use crate::stores::{Commons, Store};
 use crate::{Bench, compare, curves, database, flood, functions, restore, sizes, stall, timers};
 use anyhow::{Result, ensure};
@@ -25,6 +26,7 @@ pub const NAMES: &[&str] = &[
     "timers",
     "gather",
     "streams",
+    "watchidle",
     "size",
     "sql",
     "functions",
@@ -38,6 +40,7 @@ pub const NAMES: &[&str] = &[
 pub async fn run(bench: &Bench, binary: &Path, name: &str) -> Result<Vec<Figure>> {
     match name {
         "idle" => idle(bench, binary).await,
+        "watchidle" => idle_watchers(bench, binary).await,
         "fail" => fail(bench, binary).await,
         "flat" => flat(bench, binary).await,
         "tenfold" => curves::tenfold(bench, binary).await,
@@ -63,15 +66,34 @@ async fn idle(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let started = began.elapsed();
     ours.grow(bench, 2).await?;
     let joined = began.elapsed() - started;
-    load::wait(bench.args.round).await;
-    let (before, length) = (CpuTime::together(&ours.pids()), 5 * bench.args.round);
-    load::wait(length).await;
-    let percent = 100.0 * CpuTime::together(&ours.pids()).since(before).all().div_duration_f64(length) / 3.0;
+    let percent = percent_of_a_core(bench, &ours, 5 * bench.args.round).await / 3.0;
     Ok(vec![
         figure("start", "s from an empty data directory until every group answers", started.as_secs_f64()),
         figure("join", "s until two more nodes hold their share of an empty cluster", joined.as_secs_f64()),
         Figure { target: Some((2.0, 1.0)), ..figure("idle", "% of a core for each of three idle nodes", percent) },
     ])
+}
+
+async fn idle_watchers(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    /// This is long enough for every stream to send a heartbeat and to check its session.
+    const LENGTH: Duration = Duration::from_secs(30);
+    let watchers = Watchers::start(bench, binary).await?;
+    let ours = &watchers.records.commons;
+    until(async || ours.ensure_compacted().await).await?;
+    let _streams = watchers.writers(8).await?;
+    let what = format!("% of a core for a node with {USERS} idle watchers");
+    Ok(vec![Figure {
+        target: Some((2.0, 2.0)),
+        ..figure("watchidle", what, percent_of_a_core(bench, ours, LENGTH).await)
+    }])
+}
+
+/// Lets the nodes settle for a round, and then measures their CPU use for `length`.
+async fn percent_of_a_core(bench: &Bench, ours: &Commons, length: Duration) -> f64 {
+    load::wait(bench.args.round).await;
+    let before = CpuTime::together(&ours.pids());
+    load::wait(length).await;
+    100.0 * CpuTime::together(&ours.pids()).since(before).all().div_duration_f64(length)
 }
 
 async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {

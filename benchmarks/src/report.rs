@@ -13,6 +13,8 @@ pub struct Comparison {
     pub ranked: bool,
     /// The floor (the lowest acceptable value) and the goal for the ratio.
     pub target: Option<(f64, f64)>,
+    /// The highest acceptable ratio of CPU time per call, and the goal. It takes the place of `target`.
+    pub cpu_target: Option<(f64, f64)>,
     /// The rounds of Commons, followed by those of the peer.
     pub rounds: [Vec<Round>; 2],
 }
@@ -50,15 +52,21 @@ impl Comparison {
         self.ranked.then_some((ours / theirs, (most - least) * theirs / ours))
     }
 
+    fn verdict(&self, ratio: f64) -> String {
+        if self.cpu_target.is_none() {
+            return verdict(self.target, |aim| ratio >= aim);
+        }
+        let [ours, theirs] = self.medians(|round| round.store.as_secs_f64());
+        format!("CPU {:.3} ×: {}", ours / theirs, verdict(self.cpu_target, |aim| ours / theirs <= aim))
+    }
+
     pub fn line(&self) -> String {
         let Comparison { id, what, workers, peer, .. } = self;
         let [ours, theirs] = self.medians(|round| round.commands_per_second);
         let p99 = self.medians(|round| round.p99.as_secs_f64()).map(|s| format!("{:.1}", s * 1e3)).join(" : ");
         let cpu = self.medians(|round| round.store.as_secs_f64()).map(|s| format!("{:.0}", s * 1e6)).join(" : ");
         let (ratio, verdict) = match self.ratio() {
-            Some((ratio, spread)) => {
-                (format!("{ratio:.2} ± {:.0} %", spread * 50.0), verdict(self.target, |aim| ratio >= aim))
-            }
+            Some((ratio, spread)) => (format!("{ratio:.2} ± {:.0} %", spread * 50.0), self.verdict(ratio)),
             None => (String::new(), "not ranked: the peer does not fsync".into()),
         };
         format!(
@@ -153,6 +161,7 @@ mod tests {
             peer: "redis".into(),
             ranked: true,
             target: Some((0.8, 1.0)),
+            cpu_target: None,
             rounds,
         };
         assert_eq!((&of.json()["ratio"], &of.json()["spread"]), (&json!(0.7), &json!(0.571)));

@@ -112,6 +112,7 @@ pub async fn run(bench: &Bench) -> Result<(Vec<Comparison>, Vec<Figure>)> {
                 peer: format!("{nodes} nodes against {}, {rate}", series.base),
                 ranked: true,
                 target,
+                cpu_target: None,
                 rounds: [rounds, base.clone()],
             });
         }

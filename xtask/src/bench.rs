@@ -31,6 +31,8 @@ fn install_peers() -> Result<Vec<PathBuf>> {
     let cpu = if cfg!(target_arch = "aarch64") { "arm64" } else { "x64" };
     directories
         .push(tools::npm("restate", "benchmarks/restate")?.join(format!("@restatedev/restate-server-linux-{cpu}/bin")));
+    let cpu = if cfg!(target_arch = "aarch64") { "arm64" } else { "64" };
+    directories.push(tools::npm("workerd", "benchmarks/workerd")?.join(format!("@cloudflare/workerd-linux-{cpu}/bin")));
     Ok(directories)
 }
 

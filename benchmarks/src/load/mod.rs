@@ -5,7 +5,7 @@ mod work;
 mod writer;
 
 pub use expected::fill;
-pub use work::{RecordCall, WALLETS, Work, Worker};
+pub use work::{Function, RecordCall, WALLETS, Work, Worker};
 pub use writer::Writer;
 
 use crate::disk::Device;

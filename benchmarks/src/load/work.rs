@@ -39,10 +39,32 @@ pub enum Work {
     Records(RecordCall),
     /// Add one to a random counter actor. The counts are verified like the balances of wallets.
     Count,
+    /// Like `Count`, with one actor for all workers.
+    CountHot,
     /// Make a random actor compute.
     Compute,
-    /// Call a trivial function.
+    /// Call a trivial function with `function.Call` and a request id.
     Invoke,
+    /// Call a function at its public URL.
+    Visit(Function),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Function {
+    Trivial,
+    FiveReads,
+    /// Waits for 200 ms.
+    Waiting,
+}
+
+impl Function {
+    pub fn name(self) -> &'static str {
+        match self {
+            Function::Trivial => "trivial",
+            Function::FiveReads => "reads",
+            Function::Waiting => "waiting",
+        }
+    }
 }
 
 /// A call to a table of records.
@@ -83,12 +105,19 @@ impl<W: Writer> Worker<W> {
             Work::Transfer | Work::Order { .. } => wallets.extend((n..WALLETS).step_by(all)),
             Work::Relay => writer.subscribe(&topic).await?,
             Work::Count => wallets.extend((n..ACTORS).step_by(all)),
-            Work::Set { .. } | Work::Hot | Work::Resize | Work::Records(_) | Work::Compute | Work::Invoke => {}
+            Work::CountHot => wallets.extend(n..1),
+            Work::Set { .. }
+            | Work::Hot
+            | Work::Resize
+            | Work::Records(_)
+            | Work::Compute
+            | Work::Invoke
+            | Work::Visit(_) => {}
         }
         for &number in &wallets {
             match work {
                 Work::Order { databases } => writer.stock(number % databases, &wallet(tag, number), FUNDS).await?,
-                Work::Count => _ = writer.count(&wallet(tag, number), FUNDS).await?,
+                Work::Count | Work::CountHot => _ = writer.count(&wallet(tag, number), FUNDS).await?,
                 _ => writer.open(&wallet(tag, number), FUNDS).await?,
             }
         }
@@ -131,13 +160,14 @@ impl<W: Writer> Worker<W> {
                 self.writer.order(item % databases, &wallet(self.tag, item)).await
             }
             Work::Records(call) => self.writer.call_records(call, chance).await,
-            Work::Count => {
-                let actor = chance as usize % ACTORS;
+            Work::Count | Work::CountHot => {
+                let actor = if matches!(self.work, Work::CountHot) { 0 } else { chance as usize % ACTORS };
                 self.owed[actor] += 1;
                 self.writer.count(&wallet(self.tag, actor), 1).await.map(drop)
             }
             Work::Compute => self.writer.compute(chance % ACTORS as u64).await,
             Work::Invoke => self.writer.invoke().await,
+            Work::Visit(function) => self.writer.visit(function).await,
             Work::Resize => self.writer.resize().await,
         }
     }
@@ -155,7 +185,7 @@ impl<W: Writer> Worker<W> {
             let name = wallet(self.tag, number);
             let found = match self.work {
                 Work::Order { databases } => self.writer.left(number % databases, &name).await?,
-                Work::Count => self.writer.count(&name, 0).await?,
+                Work::Count | Work::CountHot => self.writer.count(&name, 0).await?,
                 _ => self.writer.balance(&name).await?,
             };
             self.owed[number] -= found - FUNDS;

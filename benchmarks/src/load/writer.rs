@@ -1,6 +1,6 @@
 //! The [`Writer`] trait, through which a worker sends commands to a store.
 
-use super::RecordCall;
+use super::{Function, RecordCall};
 use anyhow::{Result, bail};
 
 /// One worker's connection to a store, with one command in flight. A write returns once the store reports that it is on
@@ -58,6 +58,11 @@ pub trait Writer {
 
     /// Calls a function that does nothing.
     async fn invoke(&mut self) -> Result<()> {
+        bail!("this store has no functions")
+    }
+
+    /// Calls a function at its public URL.
+    async fn visit(&mut self, _function: Function) -> Result<()> {
         bail!("this store has no functions")
     }
 

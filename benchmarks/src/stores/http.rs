@@ -2,7 +2,7 @@
 //! caller supplies one.
 
 use super::exchange::{Exchange, find};
-use crate::load::Writer;
+use crate::load::{Function, Writer};
 use anyhow::{Context, Result, bail, ensure};
 use std::io::Write;
 use std::net::SocketAddr;
@@ -16,12 +16,18 @@ pub struct Http<S = TcpStream> {
     head: String,
 }
 
+fn head(token: &str) -> String {
+    let authorization = if token.is_empty() { String::new() } else { format!("Authorization: Bearer {token}\r\n") };
+    format!(" HTTP/1.1\r\nHost: localhost\r\n{authorization}Content-Type: application/json\r\nContent-Length: ")
+}
+
 impl Http {
     pub async fn connect(at: SocketAddr, token: &str) -> Result<Http> {
-        let head = format!(
-            " HTTP/1.1\r\nHost: {at}\r\nAuthorization: Bearer {token}\r\nContent-Type: application/json\r\nContent-Length: "
-        );
-        Ok(Http { exchange: Exchange::connect(at).await?, head })
+        Ok(Http { exchange: Exchange::connect(at).await?, head: head(token) })
+    }
+
+    pub fn use_token(&mut self, token: &str) {
+        self.head = head(token);
     }
 
     async fn call(&mut self, endpoint: &str, body: std::fmt::Arguments<'_>) -> Result<&[u8]> {
@@ -33,8 +39,7 @@ impl Http<UnixStream> {
     pub async fn connect_unix(path: &Path) -> Result<Http<UnixStream>> {
         let stream =
             UnixStream::connect(path).await.with_context(|| format!("cannot connect to {}", path.display()))?;
-        let head = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ".into();
-        Ok(Http { exchange: Exchange::over(stream), head })
+        Ok(Http { exchange: Exchange::over(stream), head: head("") })
     }
 }
 
@@ -68,6 +73,12 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Http<S> {
 }
 
 impl Writer for Http {
+    async fn visit(&mut self, function: Function) -> Result<()> {
+        let reply = self.fetch(&format!("/fn/{}", function.name())).await?;
+        ensure!(reply == br#"{"done":true}"#, "the function answered {}", String::from_utf8_lossy(reply));
+        Ok(())
+    }
+
     async fn set(&mut self, key: &str, value: &str) -> Result<()> {
         // The benchmark's keys and values need no JSON escaping.
         let reply = self.call("Set", format_args!(r#"{{"key":"{key}","value":"{value}"}}"#)).await?;

@@ -7,6 +7,7 @@ pub mod actors;
 mod commons;
 mod etcd;
 mod exchange;
+mod functions;
 mod http;
 mod jetstream;
 mod pipeline;
@@ -15,6 +16,8 @@ pub mod records;
 mod redis;
 mod restate;
 mod rpc;
+pub mod watchers;
+mod workerd;
 
 pub use commons::{Commons, Node, binary};
 pub use http::Http;
@@ -43,6 +46,10 @@ pub enum Kind {
     },
     /// Like `Records` for a signed-in user, with up to a million records that refer to another table.
     ReferringRecords,
+    /// Like `Records`, with a thousand users who watch their own records.
+    Watchers,
+    /// Functions at their public URLs.
+    Functions,
     /// Actors in JavaScript and a trivial function, over HTTP.
     Scripts,
     /// Actors on one Rust worker, over HTTP.
@@ -50,6 +57,7 @@ pub enum Kind {
     /// Actors on this many Rust workers, each capped to a share of a core.
     CappedWorkers(usize),
     Restate,
+    Workerd,
     /// Redis with a connection for each worker.
     Redis,
     /// Redis with one connection for all workers.
@@ -69,7 +77,9 @@ impl fmt::Display for Kind {
             Kind::Http => "our HTTP",
             Kind::Records { is_end_user: true } | Kind::ReferringRecords => "our end user",
             Kind::Records { is_end_user: false } => "our token, no rule",
-            Kind::Scripts => "our function",
+            Kind::Watchers => "our watchers",
+            Kind::Scripts | Kind::Functions => "our function",
+            Kind::Workerd => "workerd",
             Kind::Worker | Kind::CappedWorkers(1) => "one worker",
             Kind::CappedWorkers(_) => "workers",
             Kind::Restate => "restate",
@@ -88,7 +98,10 @@ pub enum Store {
     Rpc(Commons),
     Http(Commons),
     Records(records::Records),
+    Watchers(watchers::Watchers),
+    Functions(Commons),
     Actors(actors::Actors),
+    Workerd(workerd::Workerd),
     Restate(restate::Restate),
     Redis(redis::Redis),
     RedisPipelined(redis::Redis),
@@ -110,6 +123,9 @@ impl Store {
             Kind::Http => Store::Http(Commons::start(bench, binary, 1).await?),
             Kind::ReferringRecords => Store::Records(records::Records::start_referring(bench, binary).await?),
             Kind::Records { is_end_user } => Store::Records(records::Records::start(bench, binary, is_end_user).await?),
+            Kind::Watchers => Store::Watchers(watchers::Watchers::start(bench, binary).await?),
+            Kind::Functions => Store::Functions(functions::start(bench, binary).await?),
+            Kind::Workerd => Store::Workerd(workerd::Workerd::start(&bench.scratch).await?),
             Kind::Scripts => Store::Actors(actors::Actors::in_scripts(bench, binary).await?),
             Kind::Worker => Store::Actors(actors::Actors::on_workers(bench, binary, 1, false).await?),
             Kind::CappedWorkers(count) => Store::Actors(actors::Actors::on_workers(bench, binary, count, true).await?),
@@ -136,9 +152,7 @@ impl Store {
             Store::Postgres(peer) => {
                 load::fill(try_join_all((0..16).map(|_| peer.writer())).await?, 0..keys, bytes).await
             }
-            Store::Records(_) | Store::Actors(_) | Store::Restate(_) | Store::JetStream(_) => {
-                bail!("this store has no keys")
-            }
+            _ => bail!("this store has no keys"),
         }
     }
 
@@ -157,6 +171,16 @@ impl Store {
             }
             Store::Records(ours) => {
                 load::round(ours.writers(load.workers).await?, load, &ours.commons.pids(), device).await
+            }
+            Store::Watchers(ours) => {
+                load::round(ours.writers(load.workers).await?, load, &ours.records.commons.pids(), device).await
+            }
+            Store::Functions(ours) => {
+                let visitors = try_join_all(each.map(|_| Http::connect(ours.nodes[0].http, ""))).await?;
+                load::round(visitors, load, &ours.nodes[0].process.family(), device).await
+            }
+            Store::Workerd(peer) => {
+                load::round(try_join_all(each.map(|_| peer.caller())).await?, load, &[peer.process.pid()], device).await
             }
             Store::Actors(ours) => {
                 load::round(try_join_all(each.map(|_| ours.caller())).await?, load, &ours.pids(), device).await
@@ -193,6 +217,7 @@ pub fn versions() -> Value {
         "postgres": of("postgres"),
         "etcd": of("etcd"),
         "restate": restate::server().ok().and_then(|server| of(server.to_str()?)),
+        "workerd": of("workerd"),
         "nats": of("/usr/sbin/nats-server"),
     })
 }

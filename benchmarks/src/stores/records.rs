@@ -17,7 +17,7 @@ const PAGE: usize = 25;
 
 pub struct Records {
     pub commons: Commons,
-    table: &'static str,
+    pub table: &'static str,
     token: String,
     owner: String,
     /// The number of records that the user owns.
@@ -45,12 +45,8 @@ impl Records {
         let call = async |endpoint: &str, request: Value| client.call_json("db", endpoint, &request).await;
         let (database, mut table) = (json!({"database": "app", "tables": {"tasks": {}}}), "tasks");
         if bench.args.database {
-            match call("SetSchema", database).await {
-                Ok(_) => table = "app/tasks",
-                // Release 0.1.1 has only standalone tables.
-                Err(_) if bench.args.released && bench.args.before.as_deref() == Some(binary) => {}
-                Err(error) => return Err(error.into()),
-            }
+            call("SetSchema", database).await?;
+            table = "app/tasks";
         }
         call("SetRules", json!({"table": table, "read": "owner == $user", "create": "owner == $user"})).await?;
         call("CreateIndex", json!({"table": table, "field": "owner"})).await?;
