@@ -151,6 +151,8 @@ endpoints! { db:
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
         internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
         internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");
+        internal Query Interests(InterestsRequest)             -> Interests, key(of_table, "table");
+        internal Query Fingerprints(FingerprintsRequest)       -> Fingerprints, key(of_table, "table");
     }
 
     since(Format::V6) {

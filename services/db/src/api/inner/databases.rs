@@ -153,6 +153,7 @@ addressed! {
     table: ClearRequest AddIndexRequest EndIndexRequest LimitRequest ChangesRequest InspectRequest FeedRequest;
     table: RetainRequest EditTableRequest AccessRequest CheckRecordsRequest ValidateRecordsRequest DeleteWhereRequest;
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
+    table: InterestsRequest FingerprintsRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
     step.part: BoundStepRequest CheckedStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;

@@ -211,6 +211,9 @@ api_types! {
         pub after: i64,
         /// What the watcher wants to see.
         pub filter: Filter,
+        /// If there are any, only the changes in these ascending ranges are read. They are set since format 6.
+        #[schemars(transform = CHANGES.on())]
+        pub within: Vec<VersionRange>,
     }
 
     /// A batch of a table's changes, with the filter results that the table's first part could compute.

@@ -11,6 +11,7 @@ mod losses;
 mod restore;
 mod sql;
 mod survey;
+mod watchers;
 
 pub use databases::*;
 pub use format4::*;
@@ -18,6 +19,7 @@ pub use losses::*;
 pub use restore::*;
 pub use sql::*;
 pub use survey::*;
+pub use watchers::*;
 
 use super::*;
 use wire::Bytes;

@@ -14,6 +14,7 @@
 //! | [`transaction`] | Decides and makes writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
 //! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
 //! | [`reads`], [`expand`] | Run queries under the read rule, and add related records. |
+//! | [`watchers`] | Tells which changes concern a watcher. |
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
@@ -49,8 +50,10 @@ mod tombstones;
 pub mod transaction;
 mod trial;
 pub mod validator;
+pub mod watchers;
 
 use crate::api::*;
+use crate::service::live::interests;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::{Audience, Reason, Service};
 
@@ -124,6 +127,8 @@ pub fn register(service: Service) -> Service {
         .query(address_use::of_rule)
         .query(cascade::outcome)
         .command(tombstones::note_files)
+        .query(|view, req| routing::by_kind(view, req, interests::interests, watchers::interests))
+        .query(|view, req| routing::by_kind(view, req, interests::fingerprints, watchers::fingerprints))
         .user_handler(Audience::Anybody, transaction::user_transact)
         .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)

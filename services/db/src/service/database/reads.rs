@@ -18,7 +18,7 @@ use sha2::{Digest, Sha256};
 use std::rc::Rc;
 
 /// Returns the schema and the name of a table. An end user cannot tell a missing table from one without a read rule.
-fn open(view: &View, id: &str, reader: Option<&Reader>) -> Result<(Rc<Schema>, String)> {
+pub fn open(view: &View, id: &str, reader: Option<&Reader>) -> Result<(Rc<Schema>, String)> {
     let found = catalog::load(view).and_then(|schema| Ok((schema.clone(), catalog::existing(view, &schema, id)?)));
     if reader.is_some() { found.map_err(hide_table) } else { found }
 }
@@ -81,7 +81,13 @@ fn access_changed() -> Error {
 }
 
 /// Resolves a read. Fails if the caller is a watcher whose access has changed.
-fn resolve(view: &View, table: &str, req: &StepRequest, bindings: &Bindings, seen: &mut Visibility) -> Result<Asked> {
+pub fn resolve(
+    view: &View,
+    table: &str,
+    req: &StepRequest,
+    bindings: &Bindings,
+    seen: &mut Visibility,
+) -> Result<Asked> {
     let Bindings { access, reader, .. } = bindings;
     if !access.is_empty() && *access != access_digest(view, table, &req.query, reader.as_ref(), seen)? {
         return Err(access_changed());
@@ -112,7 +118,7 @@ pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
         return Err(if view.is_active(Format::V6) { access_changed() } else { pending });
     }
     let rule = (*seen.need_rule(view, &table)?).clone();
-    let mut feed = feed::feed_of(&view.read_section(&table), req.after, &req.filter, query, rule)?;
+    let mut feed = feed::feed_of(&view.read_section(&table), &req, query, rule)?;
     for (change, effect) in feed.changes.iter().zip(&mut feed.effects) {
         schema.declared(&table).show(&change.id, &mut effect.json, &[])?;
     }

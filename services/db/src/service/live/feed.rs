@@ -14,18 +14,18 @@ use std::cell::Cell;
 /// One query stops after about this much work, measured as in [`query::cost`].
 const WORK_BYTES: usize = 1 << 20;
 
-pub fn feed(view: &View, FeedRequest { after, filter, .. }: FeedRequest) -> Result<Feed> {
-    if after < rules::check_current(view, filter.bindings.reader.as_ref())? {
+pub fn feed(view: &View, req: FeedRequest) -> Result<Feed> {
+    if req.after < rules::check_current(view, req.filter.bindings.reader.as_ref())? {
         return Err(CHANGES_GONE.because("after: the table's read rule has changed since this version"));
     }
-    let (query, rule) = conditions(&filter)?;
-    feed_of(view, after, &filter, query, rule)
+    let (query, rule) = conditions(&req.filter)?;
+    feed_of(view, &req, query, rule)
 }
 
 /// Reads the changes for a watcher whose `rule` is known. `query` is the watcher's query together with that rule.
-pub fn feed_of(view: &View, after: i64, filter: &Filter, query: Query, rule: Query) -> Result<Feed> {
-    let state = TableState::load(view)?;
-    let mut changes = head::logged(view, state.head.version, after)?;
+pub fn feed_of(view: &View, req: &FeedRequest, query: Query, rule: Query) -> Result<Feed> {
+    let (state, filter) = (TableState::load(view)?, &req.filter);
+    let mut changes = head::logged_within(view, state.head.version, req.after, &req.within)?;
     if changes.is_empty() || (!filter.records && query == ALWAYS) {
         return Ok(Feed { changes, ..Default::default() });
     }
@@ -48,7 +48,7 @@ pub fn needs_records(filter: &Filter) -> bool {
 }
 
 /// Returns the query together with the rule, and the rule alone, for a standalone table.
-fn conditions(filter: &Filter) -> Result<(Query, Query)> {
+pub fn conditions(filter: &Filter) -> Result<(Query, Query)> {
     Ok((rules::condition("", &filter.query, &filter.bindings)?, rules::condition("", "", &filter.bindings)?))
 }
 

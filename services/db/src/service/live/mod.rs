@@ -2,4 +2,8 @@
 
 pub mod feed;
 mod held;
+mod index;
+pub mod interests;
+mod log;
+pub mod subscription;
 pub mod watch;

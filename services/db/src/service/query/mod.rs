@@ -7,7 +7,9 @@
 //! `any(path, condition)` tests the items of an array one at a time, and the fields of the condition are those of the
 //! item. It is false for an empty array. A value that is not an array, and an item that is not an object, are unknown.
 
+pub mod dependencies;
 pub mod find;
+pub mod fingerprint;
 pub mod groups;
 pub mod lookup;
 pub mod merge;

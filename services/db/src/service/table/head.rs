@@ -264,6 +264,11 @@ pub fn changes(view: &View, req: ChangesRequest) -> Result<Changes> {
 
 /// Returns the first entries of the change log after a version. `last` is the table's version.
 pub fn logged(view: &View, last: i64, after: i64) -> Result<Vec<Logged>> {
+    logged_within(view, last, after, &[])
+}
+
+/// Like [`logged`], but leaves out the entries outside some ascending ranges, if any are given.
+pub fn logged_within(view: &View, last: i64, after: i64, ranges: &[VersionRange]) -> Result<Vec<Logged>> {
     let gone = || {
         CHANGES_GONE.because(format!("after: the table is at version {last} and keeps {} changes", CHANGES_KEPT.get()))
     };
@@ -272,5 +277,8 @@ pub fn logged(view: &View, last: i64, after: i64) -> Result<Vec<Logged>> {
         let (op, id) = view.get_at(&CHANGES, &(version % CHANGES_KEPT.get()))?.ok_or_else(gone)?;
         Ok(Logged { version, op, id })
     };
+    let range_of = |version: i64| ranges.get(ranges.partition_point(|range| range.until < version));
+    let versions = versions.take_while(|version| ranges.last().is_none_or(|range| *version <= range.until));
+    let versions = versions.filter(|version| range_of(*version).is_none_or(|range| range.after < *version));
     versions.take(CHANGES_AT_ONCE).map(change).collect()
 }

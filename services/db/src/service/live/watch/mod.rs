@@ -13,11 +13,13 @@
 //! In a database, what a watcher may read also depends on lookups. Its `table_id` is therefore the digest of its
 //! [`Access`]. When that changes, the stream starts again with `truncate` and the records that are visible now.
 //!
-//! The change log says nothing about related records or the time. If the query or the rule depends on them, the watcher
-//! instead remembers what its client [holds](Held), runs the query again after each change, and sends the difference.
+//! A watcher sleeps in a [`Subscription`], and reads only the changes that may concern it. Before format 6 it reads all.
+
+mod rerun;
 
 use super::feed;
-use super::held::{self, Held};
+use super::log::SYNC_AFTER;
+use super::subscription::{Subscription, WAIT};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, hide_table};
 use crate::service::query::merge;
@@ -27,32 +29,13 @@ use crate::service::table::kind::{Kind, Target};
 use crate::service::table::rules::RULE_CHANGE;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
-use sdk::{Closed, EndUser};
+use sdk::{Closed, EndUser, Format};
 use service_support_common::inner::{as_own, call};
 use service_support_common::test_limits::Limit;
-use std::collections::BTreeSet;
-use std::time::Duration;
 
 /// The existing records are read in pages of this size. Tests use a small size, so that a few records fill several
 /// pages.
 const PAGE_ROWS: Limit<i32> = Limit { normal: 1000, in_tests: 3 };
-/// A watcher gets a `sync` once this many changes have passed without an item, so that its position stays recent.
-pub const SYNC_AFTER: i64 = 100;
-/// How long one wait for changes lasts.
-const WAIT: Duration = Duration::from_secs(10);
-/// How often a query that uses `$now` runs again.
-const TICK: Duration = Duration::from_secs(1);
-/// A query that runs again first pauses this long for each row that it examined, but no longer than [`WAIT`].
-const PAUSE_PER_ROW: Duration = Duration::from_micros(100);
-
-/// What a run of the query sends.
-#[derive(Clone, Copy, PartialEq)]
-enum Sends {
-    Nothing,
-    Existing,
-    /// The differences, as changes with this version.
-    Changes(i64),
-}
 
 /// The reason why a watcher stops following a table.
 enum Stop {
@@ -260,9 +243,13 @@ impl Watcher {
             self.start(&filter).await?;
         }
         let after = *self.position.get_or_insert(filter.opened);
-        let mut request = FeedRequest { table: self.table.clone(), after, filter };
+        let mut request = FeedRequest { table: self.table.clone(), after, filter, within: vec![] };
+        let mut subscription = self.subscribe();
         // Read the first changes before the stream goes live, so that an expired version fails the call itself.
-        let mut feed = call(&self.cx, request.clone()).await?;
+        let mut feed = match &mut subscription {
+            Some(subscription) => self.next_changes(subscription, &mut request).await?,
+            None => call(&self.cx, request.clone()).await?,
+        };
         self.out.live();
         let nothing = Feed::default();
         loop {
@@ -275,6 +262,10 @@ impl Watcher {
                 }
                 self.position = Some(request.after);
             }
+            if let Some(subscription) = &mut subscription {
+                feed = self.next_changes(subscription, &mut request).await?;
+                continue;
+            }
             if request.after - self.sent >= SYNC_AFTER && !self.is_plain() {
                 self.mark(request.after, "sync").await?;
             }
@@ -284,85 +275,22 @@ impl Watcher {
         }
     }
 
-    /// Runs the query after each change of what it depends on, for as long as the caller's access stays the same.
-    async fn rerun(&mut self, mut access: Access) -> Result<(), Stop> {
-        let earlier = self.rerun_under.replace(access.digest.clone());
-        if self.user.is_none() && earlier.is_some_and(|earlier| is_replaced(&earlier, &access.digest)) {
-            return Err(NO_TABLE.because("the table was dropped").into());
-        }
-        let request = self.access_request();
-        let bindings = Bindings::default().params(request.params.clone()).reader(request.reader.clone());
-        let bindings = bindings.access(access.digest.clone());
-        let mut held = self.first_result(&access, &bindings).await?;
-        self.out.live();
-        loop {
-            let next = self.cx.follow_for(request.clone(), &access, if access.uses_time { TICK } else { WAIT });
-            let Some(next) = self.out.unless_closed(next).await?? else { continue };
-            access = next;
-            let examined = self.run_query(&mut held, &bindings, Sends::Changes(access.version)).await?;
-            // tidy: sleep because a large query on a busy table would otherwise run without a break
-            self.out.unless_closed(self.cx.sleep((PAUSE_PER_ROW * examined).min(WAIT))).await?;
-        }
+    fn subscribe(&self) -> Option<Subscription> {
+        self.cx.is_active(Format::V6).then(|| Subscription::new(&self.cx, &self.table))
     }
 
-    /// Returns the query's result, and sends it unless the client holds it or does not want it.
-    async fn first_result(&mut self, access: &Access, bindings: &Bindings) -> Result<Held, Stop> {
-        let is_opening = std::mem::replace(&mut self.table_id, access.digest.clone()).is_empty();
-        let (mut held, resumes) = (Held::new(&access.digest), is_opening && self.req.after > 0);
-        if resumes {
-            self.run_query(&mut held, bindings, Sends::Nothing).await?;
-            if held.table_id() == self.req.table_id {
-                return Ok(held);
-            }
-            if !self.req.existing {
-                return Err(CHANGES_GONE.because("after: the result has changed since this version").into());
-            }
-            held = Held::new(&access.digest);
-        }
-        let sends = if is_opening && !self.req.existing { Sends::Nothing } else { Sends::Existing };
-        self.run_query(&mut held, bindings, sends).await?;
-        self.table_id = held.table_id();
-        self.mark(access.version, "sync").await.map(|()| held)
-    }
-
-    /// Brings `held` up to date, and returns the number of rows that it examined.
-    async fn run_query(&mut self, held: &mut Held, bindings: &Bindings, sends: Sends) -> Result<u32, Stop> {
-        let (position, keys_only) = match sends {
-            Sends::Changes(version) => (version, !self.req.records && !self.req.existing),
-            _ => (0, sends == Sends::Nothing),
-        };
-        let (part, query) = (self.table.clone(), self.req.query.clone());
-        let mut step = StepRequest { part, query, keys_only, ..Default::default() };
-        let (mut found, mut examined) = (BTreeSet::new(), 0_u32);
+    /// Returns the next changes that may concern this watcher, and meanwhile keeps its client's position recent. It
+    /// does not wait if the subscription is new.
+    async fn next_changes(&mut self, subscription: &mut Subscription, request: &mut FeedRequest) -> Result<Feed, Stop> {
         loop {
-            let page = merge::run(&self.cx, step.clone(), bindings, PAGE_ROWS.get()).await?;
-            examined = examined.saturating_add(page.plan.examined as u32);
-            held::check_size(found.len() + page.hits.len())?;
-            if sends == Sends::Existing && found.is_empty() {
-                self.mark(0, "truncate").await?;
-            }
-            for (key, Hit { id, version, json, .. }) in page.hits {
-                if let Some(op) = held.put(&id, version).filter(|_| sends != Sends::Nothing) {
-                    let mut item = ChangeV2::default().version(position).op(op.into()).id(id.clone());
-                    if !keys_only {
-                        item = item.record(JsonObject(stored::object(&json)?)).record_version(version);
-                    }
-                    self.table_id = held.table_id();
-                    self.send(item).await?;
-                }
-                found.insert(id);
-                step.after = key;
-            }
-            if page.beyond.is_none() {
-                break;
+            let sent = (!self.is_plain()).then_some(self.sent);
+            let sync = self.out.unless_closed(subscription.advance(request, sent)).await?;
+            self.position = Some(request.after);
+            match sync? {
+                Some(version) => self.mark(version, "sync").await?,
+                None => return Ok(call(&self.cx, request.clone()).await?),
             }
         }
-        for id in held.others(&found) {
-            held.remove(&id);
-            self.table_id = held.table_id();
-            self.send(ChangeV2::default().version(position).op("delete".into()).id(id)).await?;
-        }
-        Ok(examined)
     }
 
     async fn retain_if(&mut self, needs_history: bool) {
