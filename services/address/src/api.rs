@@ -18,7 +18,7 @@ api_types! {
 
     /// The addresses, ordered by premise.
     pub struct LookupPostcodeResponse {
-        /// At most 100 addresses from the provider, or 1,000 from a data set.
+        /// At most 1,000 addresses.
         pub addresses: Vec<Record>,
         /// The provider, or the file of the data set.
         pub source: String,

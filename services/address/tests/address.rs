@@ -1,5 +1,6 @@
 //! Tests the provider's replies and the import of data sets.
 
+use sdk::fetch::Fetched;
 use sdk::{Result, Sandbox};
 use service_address::internals::import::DATA;
 use service_address::*;
@@ -95,4 +96,20 @@ fn an_import_reports_everything_that_it_drops_or_merges() {
     assert!(
         of("postcode,Anschrift,town\nLS1 1AA,1 High St,Leeds").unwrap_err().contains("line 2: the row has no address")
     );
+}
+
+#[test]
+fn all_pages_of_a_large_postcode_are_read_and_cached() {
+    let sandbox = Sandbox::new(service());
+    sandbox.configure("address.key", "key");
+    sandbox.answer_fetches(|fetch| {
+        let flats = if fetch.url.contains("page=1") { 100..130 } else { 0..100 };
+        let flats: Vec<String> = flats.map(|n| format!(r#"{{"line_1": "Flat {n}"}}"#)).collect();
+        let body = format!(r#"{{"code": 2000, "total": 130, "result": [{}]}}"#, flats.join(","));
+        Ok(Fetched { status: 200, body: body.into(), ..Fetched::default() })
+    });
+    for _ in 0..2 {
+        assert_eq!(lines(&sandbox, "LS1 1AA").unwrap(), (0..130).map(|n| format!("Flat {n}")).collect::<Vec<_>>());
+    }
+    assert_eq!(sandbox.fetches().len(), 2);
 }

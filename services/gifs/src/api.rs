@@ -27,7 +27,7 @@ api_types! {
         /// The highest content rating: `g` (the default), `pg`, `pg-13` or `r`. Only Giphy rates its GIFs.
         #[schemars(transform = Bound::bytes(0, 16).on())]
         pub rating: String,
-        /// The language of the query as two letters, `en` by default. Only Giphy uses it.
+        /// The language of the query as two letters, `zh-CN` or `zh-TW`. The default is `en`. Only Giphy uses it.
         #[schemars(transform = Bound::bytes(0, 16).on())]
         pub lang: String,
     }

@@ -60,6 +60,8 @@ fn giphy_is_used_once_it_has_a_key() {
     assert_eq!(reply.data[0].images, ImageFormats::default().original(want));
     assert_eq!((reply.data[0].short_url.as_str(), reply.pagination.total_count), ("b", 250));
     assert!(sandbox.fetches()[0].url.ends_with("search?q=a%26b&limit=25&offset=0&rating=pg-13&lang=en&api_key=key"));
+    sandbox.call(query("a").lang("zh-tw".into())).unwrap();
+    assert!(sandbox.fetches().last().unwrap().url.contains("&lang=zh-TW&"));
     sandbox.configure("gifs.provider", "commons");
     assert_eq!(sandbox.call(query("a")).unwrap_err().code, 502, "the wiki provider must reject Giphy's reply");
 }

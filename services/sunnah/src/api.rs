@@ -16,6 +16,7 @@ pub const MISSING_COLLECTION: Reason = Reason::bad_request("missing_collection")
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
 const COLLECTION: Bound = Bound::bytes(1, 64).missing(MISSING_COLLECTION, "missing collection name");
+const BOOK_KEY: Bound = Bound::bytes(0, 64);
 const LIMIT: Bound = Bound::up_to(100);
 const PAGE: Bound = Bound::up_to(100_000);
 const BOOK: Bound = Bound::up_to(10_000);
@@ -90,6 +91,9 @@ api_types! {
         /// The most items on a page. The default is 50.
         #[schemars(transform = LIMIT.on())]
         pub limit: i32,
+        /// The `key` of a book, such as `35b` or `introduction`. It takes the place of `book`.
+        #[schemars(transform = BOOK_KEY.on())]
+        pub book_key: String,
     }
 
     /// One page of chapters.
@@ -130,6 +134,9 @@ api_types! {
         pub limit: i32,
         /// Whether the Arabic text keeps tags such as `[narrator]`.
         pub markup: bool,
+        /// The `key` of a book, such as `35b` or `introduction`. It takes the place of `book`.
+        #[schemars(transform = BOOK_KEY.on())]
+        pub book_key: String,
     }
 
     /// One page of hadiths.
@@ -178,6 +185,8 @@ api_types! {
         pub arabic_name: String,
         /// The number of its hadiths.
         pub hadiths: i32,
+        /// The value for `book_key` in requests. Unlike `id`, it is unique in the collection.
+        pub key: String,
     }
 
     /// A chapter of a book.

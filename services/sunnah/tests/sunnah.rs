@@ -1,6 +1,7 @@
 //! Tests paging and errors, with the provider and with a data set.
 
 use sdk::Sandbox;
+use sdk::fetch::Fetched;
 use serde_json::json;
 use service_sunnah::internals::import::DATA;
 use service_sunnah::*;
@@ -40,6 +41,7 @@ fn a_data_set_is_paged_in_order() {
     );
     let books = sandbox.call(BooksRequest::default().collection("muslim".into())).unwrap().books;
     assert_eq!(books.iter().map(|one| (one.name.as_str(), one.hadiths)).collect::<Vec<_>>(), [("One", 7), ("Two", 4)]);
+    assert_eq!(books[1].key, "2");
     let page =
         |book, page| sandbox.call(HadithsRequest::default().collection("muslim".into()).book(book).page(page).limit(3));
     let second = page(0, 2).unwrap();
@@ -47,4 +49,21 @@ fn a_data_set_is_paged_in_order() {
     assert_eq!((&*second.hadiths[0].text, &*second.hadiths[0].arabic_text), ("<p>a &lt; b</p>", "<p>[نص]</p>"));
     assert!(page(2, 100_000).unwrap().hadiths.is_empty() && page(3, 1).unwrap_err().is(&NOT_FOUND));
     assert!(DATA.add_to(&store, &[("a.json", b"{}")]).unwrap_err().starts_with("a.json: missing field `metadata`"));
+}
+
+#[test]
+fn every_book_is_reached_by_its_key() {
+    let sandbox = Sandbox::new(service());
+    sandbox.configure("sunnah.api_key", "key");
+    let list =
+        json!({"total": 3, "data": [{"bookNumber": "introduction"}, {"bookNumber": "35"}, {"bookNumber": "35b"}]});
+    sandbox.answer_fetches(move |_| Ok(Fetched { status: 200, body: list.to_string().into(), ..Fetched::default() }));
+    let books = sandbox.call(BooksRequest::default().collection("nasai".into())).unwrap().books;
+    assert_eq!(books.iter().map(|book| book.key.as_str()).collect::<Vec<_>>(), ["introduction", "35", "35b"]);
+    let hadiths = |key: &str| sandbox.call(HadithsRequest::default().collection("nasai".into()).book_key(key.into()));
+    for book in books {
+        assert_eq!(hadiths(&book.key).unwrap().book, book.id);
+        assert!(sandbox.fetches().last().unwrap().url.contains(&format!("/books/{}/hadiths", book.key)));
+    }
+    assert!(hadiths("../1").unwrap_err().is(&NOT_FOUND));
 }

@@ -25,14 +25,18 @@ const DAY: Duration = Duration::from_secs(86_400);
 const UNKNOWN_POSTCODE: u32 = 4040;
 /// The provider answers this postcode with test data and does not charge for it.
 const FREE_POSTCODE: &str = "ID1 1QD";
-/// The most addresses that are returned from a data set.
+/// The most addresses that are returned.
 const ADDRESSES_MAX: usize = 1000;
+/// The number of addresses on one of the provider's pages.
+const PAGE_SIZE: usize = 100;
 
 #[derive(Deserialize)]
 struct Envelope {
     code: u32,
     #[serde(default)]
     result: Vec<Entry>,
+    #[serde(default)]
+    total: usize,
 }
 
 #[derive(Default, Deserialize)]
@@ -73,17 +77,31 @@ fn request(postcode: &str) -> ProviderRequest {
     IDEAL_POSTCODES.get("/postcodes").segment(postcode.replace(' ', "")).accept(&[404])
 }
 
-async fn send(cx: &Cx, request: ProviderRequest) -> Result<Reply<Vec<Record>>> {
+/// Returns one page of addresses, and the number on all pages.
+async fn send(cx: &Cx, request: ProviderRequest) -> Result<Reply<(Vec<Record>, usize)>> {
     let reply = request.decode(cx, |response| match from_json(IDEAL_POSTCODES.name(), &response.body)? {
-        Envelope { result, .. } if response.is_success() && !result.is_empty() => {
-            Ok(result.into_iter().map(Record::from).collect())
+        Envelope { result, total, .. } if response.is_success() && !result.is_empty() => {
+            Ok((result.into_iter().map(Record::from).collect(), total))
         }
-        Envelope { code: UNKNOWN_POSTCODE, .. } => Ok(vec![]),
+        Envelope { code: UNKNOWN_POSTCODE, .. } => Ok((vec![], 0)),
         Envelope { code, .. } => {
             Err(PROVIDER_FAILED.refuse(format!("failed to lookup postcode: ideal-postcodes returned code {code}")))
         }
     });
     reply.await
+}
+
+/// Returns the provider's addresses for a postcode, and whether any of them are stale.
+async fn read_pages(cx: &Cx, postcode: &str) -> Result<(Found<Vec<Record>>, bool)> {
+    let paid = || request(postcode).cache(30 * DAY, 60 * DAY).per_account().costs(&PAID_CALLS, 1);
+    let Reply { value: (mut addresses, total), source, updated, mut stale, .. } = send(cx, paid()).await?;
+    // The provider counts its pages from 0.
+    for page in 1..total.min(ADDRESSES_MAX).div_ceil(PAGE_SIZE) {
+        let next = send(cx, paid().query("page", page)).await?;
+        stale |= next.stale;
+        addresses.extend(next.value.0);
+    }
+    Ok((Found { value: addresses, source: source.into(), updated }, stale))
 }
 
 pub async fn lookup(
@@ -101,12 +119,7 @@ pub async fn lookup(
             error.detail += ", or add addresses with `commons data add address FILE`";
             return Err(error);
         }
-        _ => {
-            let reply =
-                send(&cx, request(&postcode).cache(30 * DAY, 60 * DAY).per_account().costs(&PAID_CALLS, 1)).await?;
-            let stale = reply.stale;
-            (reply.into(), stale)
-        }
+        _ => read_pages(&cx, &postcode).await?,
     };
     if addresses.is_empty() {
         return Err(POSTCODE_NOT_FOUND.because("postcode not found"));

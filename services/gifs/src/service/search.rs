@@ -52,9 +52,12 @@ fn checked(req: SearchRequest) -> Result<SearchRequest> {
     if !RATINGS.contains(&rating.as_str()) {
         return Err(INVALID_FIELD.because(format!("rating must be one of {}", RATINGS.join(", "))));
     }
-    if lang.len() != 2 || !lang.bytes().all(|byte| byte.is_ascii_lowercase()) {
-        return Err(INVALID_FIELD.because("lang must have two letters, such as en"));
-    }
+    let lang = match lang.as_str() {
+        "zh-cn" => "zh-CN".into(),
+        "zh-tw" => "zh-TW".into(),
+        code if code.len() == 2 && code.bytes().all(|byte| byte.is_ascii_lowercase()) => lang,
+        _ => return Err(INVALID_FIELD.because("lang must have two letters, such as en, or be zh-CN or zh-TW")),
+    };
     let limit = if req.limit > 0 { req.limit } else { 25 };
     Ok(SearchRequest { query, limit, offset: req.offset.max(0), rating, lang })
 }

@@ -62,10 +62,10 @@ pub fn names(repos: Vec<Repo>) -> Vec<String> {
 }
 
 async fn send(cx: &Cx, request: ProviderRequest, token: &str) -> Result<Fetched> {
-    let request = request
-        .header("accept", "application/vnd.github+json")
-        .header("x-github-api-version", "2022-11-28")
-        .header("authorization", format!("Bearer {token}"));
+    // No API version is named, so each server uses its default. GitHub retires old versions, an older Enterprise Server
+    // refuses new ones, and only names, ids and tokens are read from the replies.
+    let request =
+        request.header("accept", "application/vnd.github+json").header("authorization", format!("Bearer {token}"));
     // These statuses concern one account's token, so they must not open the circuit breaker that all accounts share.
     let request = request.accept(&[401, 403, 404, 422, 429]);
     let response = request.decode(cx, |response| Ok(response.clone())).await?.value;

@@ -92,7 +92,7 @@ fn add_list(pack: &mut Pack, list: &str, items: &[impl Serialize]) {
 }
 
 fn add_collection(pack: &mut Pack, name: String, file: File) -> Collection {
-    // Requests cannot refer to book numbers such as 0 or 35.2, so an introduction is merged into book 1, and a
+    // Books are stored under whole numbers from 1, so an introduction is merged into book 1, and a
     // supplement into the book that it supplements.
     let book_id = |id: Option<f64>| (id.unwrap_or_default() as i32).max(1);
     let mut books: BTreeMap<i32, (Book, Vec<Hadith>)> = BTreeMap::new();

@@ -17,7 +17,10 @@ pub fn service() -> Service {
     let (title, arabic_title) = ("How the revelation began", "باب كيف كان بدء الوحي");
     let collection =
         Collection::default().name(name()).title("Sahih al-Bukhari".into()).arabic_title("صحيح البخاري".into());
-    let book = Book { id: 1, name: "Revelation".into(), arabic_name: "كتاب بدء الوحى".into(), hadiths: 7 };
+    let book =
+        Book {
+            id: 1, name: "Revelation".into(), arabic_name: "كتاب بدء الوحى".into(), hadiths: 7, key: "1".into()
+        };
     let chapter =
         Chapter { id: 1, key: "1.00".into(), book: 1, title: title.into(), arabic_title: arabic_title.into() };
     let hadith = Hadith {

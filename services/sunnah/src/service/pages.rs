@@ -27,10 +27,16 @@ where
     Ok(Page { items: found.value, page, limit, total, source: found.source, updated: found.updated, stale: false })
 }
 
-fn collection_name(typed: &str) -> Result<String> {
+fn path_segment(typed: &str) -> Result<String> {
     let name = typed.trim().to_lowercase();
     let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     if is_name { Ok(name) } else { Err(NOT_FOUND.because("not found")) }
+}
+
+/// Returns the number and the key of the book that a request names.
+fn book_of(number: i32, key: &str) -> Result<(i32, String)> {
+    let key = if key.is_empty() { number.max(1).to_string() } else { path_segment(key)? };
+    Ok((provider::number(&key.as_str().into()), key))
 }
 
 pub async fn collections(cx: Cx, request: CollectionsRequest) -> Result<CollectionsResponse> {
@@ -39,23 +45,27 @@ pub async fn collections(cx: Cx, request: CollectionsRequest) -> Result<Collecti
 }
 
 pub async fn books(cx: Cx, request: BooksRequest) -> Result<BooksResponse> {
-    let collection = collection_name(&request.collection)?;
-    let Page { items: books, page, limit, total, source, updated, stale } =
-        read(&cx, &["collections", &collection, "books"], request.page, request.limit).await?;
+    let collection = path_segment(&request.collection)?;
+    let Page { items: mut books, page, limit, total, source, updated, stale } =
+        read::<Book>(&cx, &["collections", &collection, "books"], request.page, request.limit).await?;
+    // A data set stores no keys, because its books have unique numbers.
+    for book in books.iter_mut().filter(|book| book.key.is_empty()) {
+        book.key = book.id.to_string();
+    }
     Ok(BooksResponse { collection, page, limit, total, books, source, updated, stale })
 }
 
 pub async fn chapters(cx: Cx, request: ChaptersRequest) -> Result<ChaptersResponse> {
-    let (collection, book) = (collection_name(&request.collection)?, request.book.max(1));
-    let path = ["collections", &collection, "books", &book.to_string(), "chapters"];
+    let (collection, (book, key)) = (path_segment(&request.collection)?, book_of(request.book, &request.book_key)?);
+    let path = ["collections", &collection, "books", &key, "chapters"];
     let Page { items: chapters, page, limit, total, source, updated, stale } =
         read(&cx, &path, request.page, request.limit).await?;
     Ok(ChaptersResponse { collection, book, page, limit, total, chapters, source, updated, stale })
 }
 
 pub async fn hadiths(cx: Cx, request: HadithsRequest) -> Result<HadithsResponse> {
-    let (collection, book) = (collection_name(&request.collection)?, request.book.max(1));
-    let path = ["collections", &collection, "books", &book.to_string(), "hadiths"];
+    let (collection, (book, key)) = (path_segment(&request.collection)?, book_of(request.book, &request.book_key)?);
+    let path = ["collections", &collection, "books", &key, "hadiths"];
     let Page { items: mut hadiths, page, limit, total, source, updated, stale } =
         read::<Hadith>(&cx, &path, request.page, request.limit).await?;
     for hadith in hadiths.iter_mut().filter(|_| !request.markup) {

@@ -61,7 +61,7 @@ fn text(value: &Value) -> String {
 }
 
 /// Returns the leading digits, so that `35b` is 35 and `1.00` is 1.
-fn number(value: &Value) -> i32 {
+pub fn number(value: &Value) -> i32 {
     text(value).split(|c: char| !c.is_ascii_digit()).next().and_then(|digits| digits.parse().ok()).unwrap_or(0)
 }
 
@@ -90,6 +90,7 @@ impl FromProvider for Book {
             name: translated(&item["book"], "en", "name"),
             arabic_name: translated(&item["book"], "ar", "name"),
             hadiths: number(&item["numberOfHadith"]),
+            key: text(&item["bookNumber"]),
         }
     }
 }

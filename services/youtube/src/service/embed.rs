@@ -19,7 +19,7 @@ pub fn embed(_: &NodeContext, req: EmbedRequest) -> Result<EmbedResponse> {
         html_script: format!(
             "<iframe width=\"560\" height=\"315\" src=\"{embed_url}\" title=\"YouTube video player\" frameborder=\"0\" \
              allow=\"accelerometer; autoplay; clipboard-write; encrypted-media; gyroscope; picture-in-picture\" \
-             allowfullscreen></iframe>"
+             referrerpolicy=\"strict-origin-when-cross-origin\" allowfullscreen></iframe>"
         ),
         embed_url,
     })

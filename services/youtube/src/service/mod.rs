@@ -26,7 +26,8 @@ pub fn service() -> Service {
         embed_url: "https://www.youtube.com/embed/GWRWZu7XsJ0".into(),
         html_script: "<iframe width=\"560\" height=\"315\" src=\"https://www.youtube.com/embed/GWRWZu7XsJ0\" \
                       title=\"YouTube video player\" frameborder=\"0\" allow=\"accelerometer; autoplay; clipboard-write; \
-                      encrypted-media; gyroscope; picture-in-picture\" allowfullscreen></iframe>"
+                      encrypted-media; gyroscope; picture-in-picture\" \
+                      referrerpolicy=\"strict-origin-when-cross-origin\" allowfullscreen></iframe>"
             .into(),
     };
     Service::new("youtube", "Search for videos and get the HTML that embeds one")
