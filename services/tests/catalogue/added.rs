@@ -691,6 +691,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "user.unlinkprovider",
     "user.import",
     "user.exportpasswords",
+    "user.setpassword",
     "ai.embed",
     "email.status",
     "email.messages",

@@ -26,7 +26,7 @@ const NOT_SET_UP: [(&str, &str); 12] = [
         "Create Update Delete Import Suspend UpdatePassword Login Logout LogoutAll RevokeSession EnrollTotp VerifyTotp \
          DisableTotp SendVerificationEmail VerifyEmail SendPasswordResetEmail ResetPassword SendMagicLink VerifyToken \
          SignUp SignIn Refresh StartOidc FinishOidc SignInAsGuest SendSignInLink SignInWithLink LinkProvider \
-         UnlinkProvider Outbox ExportPasswords",
+         UnlinkProvider Outbox ExportPasswords SetPassword",
     ),
     ("workflow", "Start Signal Cancel Retry RetryAll Rollback Delete"),
 ];

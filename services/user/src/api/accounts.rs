@@ -84,6 +84,8 @@ pub struct ReadRequest {
 }
 
 /// Change a user's username, email address or profile. Either all changes apply or none.
+///
+/// To change the password, use SetPassword or UpdatePassword.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
@@ -175,3 +177,18 @@ pub struct EventsResponse {
 }
 
 hidden!(CreateRequest);
+
+wire::api_types! {
+    /// Set a user's password without the old one, and end all their sessions.
+    ///
+    /// End users cannot call this, and each call is written to the audit log. The user keeps their second factor and
+    /// their providers, and their address does not become verified.
+    pub struct SetPasswordRequest {
+        /// The user's id.
+        #[schemars(transform = ID.on())]
+        pub user_id: String,
+        /// The new password, of at least 8 characters.
+        #[schemars(transform = super::given(256, "missing password").on())]
+        pub password: String,
+    }
+}

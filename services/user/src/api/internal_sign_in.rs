@@ -247,4 +247,14 @@ wire::api_types! {
         #[schemars(transform = TEXT.on())]
         pub key: String,
     }
+
+    /// Replace a user's password hash. It needs format 6.
+    pub struct StorePasswordRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The hash of the new password.
+        #[schemars(transform = TEXT.on())]
+        pub hash: String,
+    }
 }

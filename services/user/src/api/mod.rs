@@ -95,6 +95,8 @@ endpoints! { user:
         // This is not marked `reads`, because a read-only token must not get password hashes.
         sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
         internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;
+        sensitive Handler SetPassword(SetPasswordRequest) -> Done;
+        internal sensitive Command StorePassword(StorePasswordRequest) -> Done, key key;
     }
 
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
@@ -218,6 +220,8 @@ pub const IDENTITY_TAKEN: Reason = Reason::conflict("identity_taken");
 pub const TOO_MANY_IDENTITIES: Reason = Reason::conflict("too_many_identities");
 /// An imported user's `created` is negative or in the future.
 pub const BAD_CREATED: Reason = Reason::bad_request("bad_created");
+/// The user is a guest, and gets a password by signing up.
+pub const IS_GUEST: Reason = Reason::conflict("user_is_guest");
 
 /// The hints that accompany these errors. Their wording may change.
 pub const HINTS: &[(Reason, &str)] = &[

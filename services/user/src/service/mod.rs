@@ -107,6 +107,9 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .handler(import::import)
         .handler(export::passwords)
         .query(export::read)
+        .handler(passwords::set_password)
+        .command(passwords::store)
+        .audited(|req: SetPasswordRequest| Some(format!("user={}", req.user_id)))
         .audited(|req: ExportPasswordsRequest| Some(format!("users={}", req.ids.len())));
     examples::add(optional_refusals(sign_in_refusals(refusals(end_users::open(internal(service))))))
 }
@@ -336,4 +339,5 @@ fn optional_refusals(service: Service) -> Service {
         .refuses::<UnlinkProviderRequest>(&[MISSING_FIELD])
         .refuses::<ImportRequest>(&[IN_FLIGHT])
         .refuses::<ExportPasswordsRequest>(&[])
+        .refuses::<SetPasswordRequest>(&[MISSING_FIELD, SHORT_PASSWORD, NOT_FOUND, IS_GUEST])
 }

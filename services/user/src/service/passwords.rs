@@ -6,7 +6,7 @@
 
 use super::credentials::{FAILURES, PASSWORD, Password, replace};
 use super::{email, hashes, keys, options, proof, second_factor, sessions, tokens, unlinking, users};
-use crate::api::{internal::*, *};
+use crate::api::{internal::*, internal_sign_in::StorePasswordRequest, *};
 use sdk::prelude::*;
 use service_otp::draw;
 use service_support_common::inner;
@@ -78,6 +78,14 @@ pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
     let hash = hash(&cx, req.new_password, salt).await?;
     let Verdict { accepted } = inner::call(&cx, ResetRequest { key, code: req.code, hash }).await?;
     if accepted { Ok(Done {}) } else { Err(BAD_TOKEN.because("code is wrong, used or expired")) }
+}
+
+/// A retry draws the same salt, so it gets the stored reply and ends no session that was opened meanwhile.
+pub async fn set_password(cx: Cx, req: SetPasswordRequest) -> Result<Done> {
+    check_length("password", &req.password)?;
+    let Drawn { salt, .. } = inner::call(&cx, DrawRequest {}).await?;
+    let hash = hash(&cx, req.password, salt).await?;
+    inner::call(&cx, StorePasswordRequest { key: keys::of_id(&req.user_id), hash }).await
 }
 
 pub async fn hash(cx: &Cx, password: String, salt: String) -> Result<String> {
@@ -166,6 +174,14 @@ pub fn admit(tx: &mut Tx, req: AdmitRequest) -> Result<Admitted> {
 
 pub fn rekey(tx: &mut Tx, req: RekeyRequest) -> Result<Verdict> {
     if is_proved(tx, &req.stamp)? { replace(tx, req.hash) } else { Ok(Verdict { accepted: false }) }
+}
+
+pub fn store(tx: &mut Tx, req: StorePasswordRequest) -> Result<Done> {
+    // A guest would lose their only session, and has no address to sign in with.
+    if users::is_guest(&users::need(tx)?) {
+        return Err(IS_GUEST.because("the user is a guest, and gets a password by signing up"));
+    }
+    replace(tx, req.hash).map(|_| Done {})
 }
 
 pub fn reset(tx: &mut Tx, req: ResetRequest) -> Result<Verdict> {

@@ -14,6 +14,7 @@ mod presets;
 mod proof;
 mod provider;
 mod races;
+mod set_password;
 mod spellings;
 mod templates;
 

@@ -93,4 +93,9 @@ fn import(service: Service) -> Service {
             ExportPasswordsRequest { ids: vec!["kim".into()] },
             ExportPasswordsResponse { passwords },
         )
+        .example(
+            "Set a password",
+            SetPasswordRequest { user_id: "kim".into(), password: "a long password".into() },
+            Done {},
+        )
 }
