@@ -95,6 +95,13 @@ export class Auth {
     return this.#session?.stored.user ?? null;
   }
 
+  async accessToken() {
+    const session = this.#session;
+    // The timer is late after a reload, and on a device that has slept.
+    if (session && session.stored.renewAt <= Date.now()) await session.renew();
+    return session && !session.signal.aborted ? session.accessToken : null;
+  }
+
   get passwordRemoved() {
     return this.#session?.stored.password_removed ?? false;
   }

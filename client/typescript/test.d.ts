@@ -24,7 +24,7 @@ export interface TestOf<Client> {
   /** Creates a user whose id is `name`. By default the address is `NAME@example.com`, and the user has proved it. */
   createUser(name: string, options?: { email?: string; verified?: boolean }): Promise<TestUser>;
   /** Sends a request to a public URL, which is `/fn/NAME/PATH` or `http://APP.localhost/PATH`. It is repeated if its response is lost. */
-  fetch(url: string, init?: RequestInit): Promise<Response>;
+  fetch(url: string, init?: RequestInit & { /** The user who is signed in at the app. */ as?: { id: string } | null }): Promise<Response>;
 
   /** Waits for promises or functions that run at the same time. A failed call is an outcome, and any other error is thrown. */
   together<Works extends readonly unknown[] | []>(works: Works): Promise<{ -readonly [N in keyof Works]: Outcome<ResultOf<Works[N]>> }>;

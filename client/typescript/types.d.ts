@@ -166,6 +166,8 @@ export interface Auth {
   readonly user: User | null;
   /** Whether the magic link that opened this session removed the user's password. */
   readonly passwordRemoved?: boolean;
+  /** Returns the user's access token, which is renewed first if that is due. Send it to your app's module as a bearer token. */
+  accessToken(): Promise<string | null>;
   /** Creates a user and signs them in. A guest keeps their id. */
   signUp(
     request: { email: string; password: string; username?: string; profile?: User["profile"] },

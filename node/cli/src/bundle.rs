@@ -1,6 +1,5 @@
 //! Bundles a script with the files and packages that it imports, using the project's esbuild.
 
-use crate::failure::Failure;
 use crate::output;
 use service_support_guest::code::{CODE_BYTES_MAX, NODE_MODULES};
 use std::path::{Path, PathBuf};
@@ -31,7 +30,7 @@ const OPTIONS: [&str; 12] = [
 ];
 
 /// Returns the JavaScript bundle of `file`, whose content is `code`, or `None` if the script is to be deployed as it is.
-pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
+pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, String> {
     let extension = file.extension().unwrap_or_default().to_string_lossy().to_lowercase();
     let syntax = Syntax::of(&String::from_utf8_lossy(code));
     // TypeScript may import only types, and a finished bundle may have a `require` that never runs. Both work unbundled.
@@ -39,7 +38,7 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, Failure> {
     if !is_needed && !syntax.imports && !syntax.requires {
         return Ok(None);
     }
-    let refuse = |why: String| Failure::Usage(format!("{}: {why}", file.display()));
+    let refuse = |why: String| format!("{}: {why}", file.display());
     let path = std::path::absolute(file).map_err(|why| refuse(why.to_string()))?;
     let project = path.ancestors().find(|dir| dir.join("node_modules/.bin/esbuild").exists());
     let program = project.map_or(PathBuf::from("esbuild"), |dir| dir.join("node_modules/.bin/esbuild"));

@@ -2,6 +2,7 @@
 
 pub mod deploy;
 mod domain;
+mod module;
 pub mod pack;
 
 use crate::connect::ConnectArgs;

@@ -1,17 +1,19 @@
 //! Packs a folder or a file into the archive that `app.Upload` takes.
 
+use super::module;
 use flate2::{Compression, write::GzEncoder};
 use service_support_guest::site::{BYTES_MAX, FILES_MAX};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 /// The only folder below Cargo's `target` whose files are packed.
 const CARGO_OUTPUT: &str = "target/wasm32-wasip2/release";
 
-/// The files to pack, each with its path in the archive.
+/// The files to pack, by their paths in the archive.
 #[derive(Default)]
 struct Selection {
-    files: Vec<(PathBuf, PathBuf)>,
+    files: BTreeMap<PathBuf, PathBuf>,
     bytes: u64,
 }
 
@@ -23,7 +25,7 @@ pub fn archive(source: &Path) -> Result<Vec<u8>, String> {
     } else {
         let name = match source.extension().unwrap_or_default().to_string_lossy().to_lowercase().as_str() {
             "html" | "htm" => "index.html",
-            "js" | "mjs" | "cjs" => "app.js",
+            "js" | "mjs" | "cjs" | "jsx" | "tsx" => "app.js",
             "ts" | "mts" | "cts" => "app.ts",
             "wasm" => "app.wasm",
             "tar" | "gz" | "tgz" => {
@@ -41,9 +43,13 @@ pub fn archive(source: &Path) -> Result<Vec<u8>, String> {
     if selection.files.is_empty() {
         return Err(format!("{}: the folder has no files to deploy", source.display()));
     }
+    let mut contents = BTreeMap::new();
+    for (name, file) in &selection.files {
+        contents.insert(name.clone(), fs::read(file).map_err(|why| format!("{}: {why}", file.display()))?);
+    }
+    module::bundle(&mut contents, &selection.files)?;
     let mut builder = tar::Builder::new(GzEncoder::new(vec![], Compression::fast()));
-    for (file, name) in selection.files {
-        let content = fs::read(&file).map_err(|why| format!("{}: {why}", file.display()))?;
+    for (name, content) in contents {
         let mut header = tar::Header::new_gnu();
         header.set_size(content.len() as u64);
         // The node strips a top-level directory that holds all files. Add such a directory here, so that the node never
@@ -80,7 +86,7 @@ impl Selection {
 
     fn add(&mut self, file: &Path, name: &Path) -> Result<(), String> {
         self.bytes += fs::metadata(file).map_err(|why| format!("{}: {why}", file.display()))?.len();
-        self.files.push((file.into(), name.into()));
+        self.files.insert(name.into(), file.into());
         if self.files.len() > FILES_MAX || self.bytes > BYTES_MAX {
             return Err(format!(
                 "{}: an app may have at most {FILES_MAX} files and {} MiB",

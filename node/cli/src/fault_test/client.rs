@@ -18,7 +18,7 @@ use sdk::{Endpoint, Error, Reason, Result};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use service_support_guest::gateway::{Context, Gateway, Pieces, SERVICES};
-use service_support_guest::http::{Header, HttpRequest, HttpResponse, Serve};
+use service_support_guest::http::{Header, HttpRequest, HttpResponse, Serve, user_header};
 use service_support_guest::visit::{self, Part, VISIT};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
@@ -70,6 +70,8 @@ pub struct Visit {
     path: String,
     headers: Vec<(String, String)>,
     body: Bytes,
+    /// The id of the user whose access token the request carries.
+    user: Option<String>,
 }
 
 #[derive(Clone)]
@@ -243,7 +245,7 @@ impl Client {
     }
 
     async fn serve_request(&self, visit: Visit) -> Result<(Endpoint, Serve)> {
-        let Visit { service, name, method, path, headers, body } = visit;
+        let Visit { service, name, method, path, headers, body, user } = visit;
         let known = SERVICES.iter().find(|(known, _)| *known == service);
         let endpoint = known.and_then(|(service, _)| self.world.program.services.get(service)?.run(VISIT));
         let (endpoint, _) =
@@ -253,7 +255,13 @@ impl Client {
         let id = crate::function::text(&self.ask(describe, json!({ "name": name })).await?[field], "id");
         // Only the node sets the headers that start with `commons-`.
         let headers = headers.into_iter().map(|(name, value)| Header::new(name.to_lowercase(), value));
-        let headers = headers.filter(|header| !header.name.starts_with("commons-")).collect();
+        let mut headers: Vec<_> = headers.filter(|header| !header.name.starts_with("commons-")).collect();
+        if let Some(id) = user {
+            match self.user(&id).await {
+                Err(error) if error.code == 401 => {}
+                found => headers.push(user_header(&found?)),
+            }
+        }
         let url = format!("{PUBLIC_URL}/{}", path.trim_start_matches('/'));
         let request = HttpRequest::default().method(method.to_uppercase()).url(url).headers(headers).body(body);
         let has_key = request.headers.iter().any(|header| header.name == "idempotency-key");

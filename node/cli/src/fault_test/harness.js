@@ -296,7 +296,9 @@ async function visit(host, address, init) {
   const [, app] = /^([^.]+)\.localhost$/.exec(hostname) ?? [];
   const [, name, path] = (hostname === "localhost" && /^\/fn\/([^/]+)(.*)$/.exec(pathname)) || [];
   if (!app && !name) throw new TypeError(`t.fetch reaches /fn/NAME/… and http://NAME.localhost/…, but not ${address}`);
-  const target = app ? { service: "app", name: app, path: pathname + search } : { service: "function", name, path: path + search };
+  const user = Reflect.get(init ?? {}, "as");
+  if (user && (!app || typeof user.id !== "string")) throw new TypeError("as: needs an app's URL, and a user from await t.createUser(name)");
+  const target = app ? { service: "app", name: app, user: user?.id, path: pathname + search } : { service: "function", name, path: path + search };
   const content = { method: request.method, headers: [...request.headers], body: base64(await request.arrayBuffer()) };
   const { status, headers, body } = await requestUntil(init?.signal, host, "http", { ...target, ...content });
   return new Response(bytesOf(body), { status, headers });

@@ -144,7 +144,7 @@ fn read(file: &Path) -> Result<Script, Failure> {
         return Err(Failure::Usage(format!("{}: a test is a .js or .ts file", file.display())));
     };
     let code = text(file)?.into_bytes();
-    let (code, language) = match crate::bundle::bundle(file, &code)? {
+    let (code, language) = match crate::bundle::bundle(file, &code).map_err(Failure::Usage)? {
         Some(bundle) => (bundle, Language::JavaScript),
         None => (code, if extension.ends_with("ts") { Language::TypeScript } else { Language::JavaScript }),
     };

@@ -106,7 +106,7 @@ impl Deploy {
         let mut runtime =
             runtime.ok_or_else(|| usage("the extension is not .js, .ts, .wasm or .wat: pass --runtime".into()))?;
         if matches!(runtime, "js" | "ts")
-            && let Some(bundle) = crate::bundle::bundle(&self.file, &code)?
+            && let Some(bundle) = crate::bundle::bundle(&self.file, &code).map_err(Failure::Usage)?
         {
             (code, runtime) = (bundle, "js");
         }

@@ -6,11 +6,10 @@ use flate2::{Compression, write::GzEncoder};
 use sdk::prelude::*;
 use service_support_common::media;
 use service_support_guest::code::digest;
-use service_support_guest::site::BYTES_MAX;
+use service_support_guest::site::{BYTES_MAX, MODULES};
 use service_support_source::archive::{self, Files};
 use std::io::Write;
 
-const MODULES: [&str; 6] = ["app.wasm", "app.js", "app.mjs", "app.ts", "index.js", "index.ts"];
 const MODULE_FOLDERS: [&str; 2] = ["dist/", "target/wasm32-wasip2/release/"];
 const SITE_FOLDERS: [&str; 2] = ["dist", "public"];
 /// The folders into which the build of a JavaScript project writes a site.

@@ -5,12 +5,9 @@ use super::invoke;
 use crate::api::*;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::prelude::*;
-use serde_json::json;
 use service_support_common::inner;
 use service_support_guest::directory::normal;
-use service_support_guest::http::Header;
-
-const USER_HEADER: &str = "commons-user";
+use service_support_guest::http::user_header;
 
 pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
     let loaded = match inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await {
@@ -26,7 +23,7 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
     }
     let invocation = invoke::of_call(&cx, &loaded.function.name, &context).for_end_user().with_request(&req.request)?;
     let mut request = invoke::post(&cx, req.request);
-    request.headers.push(Header::new(USER_HEADER, header_value(&user)));
+    request.headers.push(user_header(&user));
     let response = invocation.run(|effects| invoke::run(&cx, &context, &loaded, request, effects)).await;
     let response = response.map_err(invoke::without_details)?;
     // A 4xx response is meant for the caller, but the body of a 5xx response often holds an exception.
@@ -34,17 +31,4 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
         return Err(FAILED.because(format!("function failed: status {}", response.status)));
     }
     invoke::reply(&cx, response, req.any_status)
-}
-
-/// Returns the user as JSON in printable ASCII, which every runtime passes through a header unchanged.
-fn header_value(user: &EndUser) -> String {
-    let mut json = json!({ "id": user.id, "email": user.email, "verified": user.verified });
-    if !user.proved_email.is_empty() {
-        json["proved_email"] = user.proved_email.as_str().into();
-    }
-    let escape = |unit: u16| match u8::try_from(unit) {
-        Ok(byte @ b' '..=b'~') => char::from(byte).to_string(),
-        _ => format!("\\u{unit:04x}"),
-    };
-    json.to_string().encode_utf16().map(escape).collect()
 }

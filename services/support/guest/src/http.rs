@@ -6,6 +6,8 @@
 //! on, the stream of [`crate::visit`] takes the place of `Serve`.
 
 use crate::gateway::Context;
+use sdk::EndUser;
+use serde_json::json;
 use wire::limits::Bound;
 use wire::{Bytes, api_types};
 
@@ -136,4 +138,18 @@ impl HttpResponse {
             stored: None,
         }
     }
+}
+
+/// Returns the header that tells a guest its verified user. It is JSON in printable ASCII, which every runtime passes
+/// on unchanged.
+pub fn user_header(user: &EndUser) -> Header {
+    let mut json = json!({ "id": user.id, "email": user.email, "verified": user.verified });
+    if !user.proved_email.is_empty() {
+        json["proved_email"] = user.proved_email.as_str().into();
+    }
+    let escape = |unit: u16| match u8::try_from(unit) {
+        Ok(byte @ b' '..=b'~') => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    Header::new("commons-user", json.to_string().encode_utf16().map(escape).collect::<String>())
 }

@@ -7,6 +7,8 @@ use sdk::{Reason, Result, Time};
 
 /// The most bytes of an archive, and of the files in it.
 pub const BYTES_MAX: u64 = 64 << 20;
+/// The names under which an app's module is found without a manifest, in order of precedence.
+pub const MODULES: [&str; 6] = ["app.wasm", "app.js", "app.mjs", "app.ts", "index.js", "index.ts"];
 /// The most files in an archive.
 pub const FILES_MAX: usize = 10_000;
 /// The longest path in an archive.

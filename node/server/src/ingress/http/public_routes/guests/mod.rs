@@ -9,6 +9,7 @@
 mod relay;
 mod response;
 mod upload;
+mod user;
 
 use super::{Origin, redact_for_visitors, sandboxing};
 use crate::accounts::secret;
@@ -26,7 +27,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use service_support_guest::code::Piece;
 use service_support_guest::gateway::{Context, SERVICES};
 use service_support_guest::http::{
-    ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve, Span,
+    ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve, Span, user_header,
 };
 use service_support_guest::visit::{SIGNAL, VISIT};
 use sha2::{Digest, Sha256};
@@ -153,8 +154,16 @@ async fn serve(
         }
         call_as_visitor::<Owned>(ingress, ANYBODY, &route.resolve, &Resolve::default().id(id.clone())).await
     };
-    let owned = match resolving.await {
-        Ok(owned) => owned,
+    let identifying = async {
+        let owned = resolving.await?;
+        let user = match route.serve.endpoint.service {
+            "app" => user::signed_in(ingress, &owned.account, &parts.headers).await.map_err(redact_for_visitors)?,
+            _ => None,
+        };
+        Ok::<_, Error>((owned, user))
+    };
+    let (owned, user) = match identifying.await {
+        Ok(found) => found,
         Err(error) => {
             files::put::drain(raw_body);
             return Err(error);
@@ -175,6 +184,7 @@ async fn serve(
     let (body, unread) = upload::start(ingress, &parts.headers, raw_body, can_stream).await?;
     let mut headers = passed_headers(parts, *origin);
     headers.extend(client(ingress, parts).map(|address| Header::new(ADDRESS_HEADER, address.to_string())));
+    headers.extend(user.as_deref().map(user_header));
     let length = unread.as_ref().and_then(|unread| unread.length);
     headers.extend(length.map(|length| Header::new("content-length", length.to_string())));
     if *origin == Origin::Node {
@@ -183,7 +193,8 @@ async fn serve(
     let request = HttpRequest::default().method(parts.method.to_string()).url(public::server(parts) + rest);
     let request = request.headers(headers).body(wire::Bytes(body));
     let depth = parts.headers.get(DEPTH_HEADER).and_then(|depth| depth.to_str().ok()?.parse().ok()).unwrap_or(0);
-    let (request_id, time_ms) = (request_id(parts, &request)?, TIME.as_millis() as u64);
+    let user_id = user.as_ref().map_or("", |user| user.id.as_str());
+    let (request_id, time_ms) = (request_id(parts, &request, user_id)?, TIME.as_millis() as u64);
     let context = Context { scopes: vec![], request_id, depth, time_ms };
     let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
     let (mut served, streamed): (HttpResponse, _) = match can_stream {
@@ -261,12 +272,12 @@ fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
 /// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the request and its credentials
 /// are hashed into the id too. A visitor who guesses another's key therefore gets none of that visitor's stored
 /// replies. Of a streamed body only the start is hashed, so no response to such a request is stored.
-fn request_id(parts: &Parts, request: &HttpRequest) -> Result<String, Error> {
+fn request_id(parts: &Parts, request: &HttpRequest, user_id: &str) -> Result<String, Error> {
     let RequestId::Caller(key) = headers::request_id(&parts.headers)? else { return Ok(String::new()) };
     let is_credential =
         |name: &str| ["auth", "cookie", "token", "api-key", "session"].iter().any(|word| name.contains(word));
     let credentials: Vec<_> = request.headers.iter().filter(|header| is_credential(&header.name)).collect();
     let target = parts.uri.path_and_query().map(|target| target.as_str());
     let covered = wire::endpoint::encode(&(key, &request.method, target, credentials, &request.body))?;
-    Ok(sdk::hex(&Sha256::digest(covered)))
+    Ok(sdk::hex(&Sha256::new().chain_update(covered).chain_update(user_id).finalize()))
 }
