@@ -134,6 +134,7 @@ pub fn ingress_state(
         dispatch,
         status: readiness.clone(),
     });
+    crate::ingress::http::mcp::warn_of_long_list(&ingress);
     (ingress, readiness)
 }
 

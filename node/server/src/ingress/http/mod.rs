@@ -12,7 +12,7 @@
 //! | `GET /healthz` | no | 200 while the process runs |
 //! | `GET /readyz` | no | 200 once calls are served, otherwise 503 and what the node waits for |
 //! | `GET /status` | yes | the cluster as this node sees it |
-//! | `POST /mcp` | yes | endpoints as tools for agents, if the node was started with `--mcp` |
+//! | `POST /mcp`, `/mcp/compact` | yes | endpoints as tools for agents, if the node was started with `--mcp` |
 //! | `GET /metrics` | yes | this node's metrics in OpenMetrics |
 //! | `GET /` | no | `{"version": "…"}`, or the console for a browser |
 //! | `/console/…` | no | the console's files, and the service descriptions that it shows |

@@ -30,6 +30,7 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
         .route("/status", get(status))
         .route("/metrics", get(metrics::answer))
         .route("/mcp", any(mcp::answer))
+        .route(mcp::COMPACT_PATH, any(mcp::answer))
         .route("/v1/_/outcome/{id}", any(outcome::answer))
         .route("/v1/_/streams", any(multiplex::answer))
         .route(client::tunnel::PATH, any(tunnel::answer))

@@ -7,7 +7,7 @@
 mod accept;
 mod assets;
 mod catalogue;
-mod destructive;
+pub(super) mod destructive;
 
 use super::{public, reply};
 use crate::VERSION;

@@ -4,6 +4,7 @@
 //! with one JSON response. Clients of the older revisions, which begin with `initialize`, are served too. OAuth,
 //! resources, prompts and streaming tools are not supported. A client sends an ordinary token.
 
+mod compact;
 mod tools;
 
 use super::{body, origin, reply};
@@ -18,6 +19,10 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use wire::Error;
 
+/// Where three tools take the place of one for each endpoint.
+pub(super) const COMPACT_PATH: &str = "/mcp/compact";
+/// Several clients refuse a server that has more tools.
+const USUAL_TOOLS_MAX: usize = 128;
 /// The supported protocol revisions, newest first. All except the newest begin with `initialize`.
 const REVISIONS: [&str; 4] = ["2026-07-28", "2025-11-25", "2025-06-18", "2025-03-26"];
 const REVISION_HEADER: &str = "mcp-protocol-version";
@@ -25,7 +30,7 @@ const REVISION_META: &str = "io.modelcontextprotocol/protocolVersion";
 const CAPABILITIES_META: &str = "io.modelcontextprotocol/clientCapabilities";
 /// How long a client may keep the list of tools.
 const TTL_MS: u64 = 60_000;
-const INSTRUCTIONS: &str = "Each tool is an endpoint of a Commons service. Replies carry 64-bit integers as strings. An error's \
+const INSTRUCTIONS: &str = "The tools call endpoints of Commons services. Replies carry 64-bit integers as strings. An error's \
     `outcome` says whether the call ran; if it is `unknown`, repeat a write only under the same `_request_id`.";
 
 const PARSE_ERROR: i32 = -32700;
@@ -48,6 +53,14 @@ pub fn parse_scope(scope: &str, services: &[sdk::Service]) -> Result<String, Str
         return Err("only the catalogue's services are offered as tools".into());
     }
     scopes::check(scope, &Catalogue::new(services)).map(|()| scope.into()).map_err(|error| error.detail)
+}
+
+/// Warns the operator if `/mcp` offers more tools than clients usually accept.
+pub(crate) fn warn_of_long_list(ingress: &IngressState) {
+    let tools = if ingress.mcp.is_empty() { 0 } else { tools::offered(ingress).count() };
+    if tools > USUAL_TOOLS_MAX {
+        tracing::warn!(tools, "many clients accept only {USUAL_TOOLS_MAX} MCP tools; connect them to {COMPACT_PATH}");
+    }
 }
 
 pub async fn answer(State(ingress): State<Arc<IngressState>>, request: Request) -> Response {
@@ -98,21 +111,29 @@ async fn result(
     mut message: Value,
 ) -> Result<Value, ProtocolError> {
     let is_newest = check(&parts.headers, &message)? == Some(REVISIONS[0]);
+    let is_compact = parts.uri.path() == COMPACT_PATH;
     let (params, server) = (message["params"].take(), json!({"name": "commons", "version": VERSION}));
     let mut result = match message["method"].as_str().unwrap_or_default() {
         "server/discover" => json!({
             "supportedVersions": REVISIONS, "capabilities": {"tools": {}}, "instructions": INSTRUCTIONS,
             "cacheScope": "private", "ttlMs": TTL_MS,
         }),
-        "initialize" => json!({
+        "initialize" if !is_newest => json!({
             "protocolVersion": REVISIONS[1..].iter().find(|ours| params["protocolVersion"] == **ours).unwrap_or(&REVISIONS[1]),
             "capabilities": {"tools": {}}, "instructions": INSTRUCTIONS, "serverInfo": server,
         }),
-        "ping" => json!({}),
-        "tools/list" => json!({"tools": tools::list(ingress, caller), "cacheScope": "private", "ttlMs": TTL_MS}),
+        "ping" if !is_newest => json!({}),
+        "tools/list" => {
+            let tools = if is_compact { compact::list() } else { tools::list(ingress, caller) };
+            json!({"tools": tools, "cacheScope": "private", "ttlMs": TTL_MS})
+        }
         "tools/call" => {
-            let fault = |message| ProtocolError { status: StatusCode::OK, code: INVALID_PARAMS, message };
-            tools::call(ingress, parts, params).await.map_err(fault)?
+            let result = match is_compact {
+                true => compact::call(ingress, caller, &parts, params).await,
+                false => tools::call(ingress, &parts, params).await,
+            };
+            let message = "name: there is no such tool; tools/list returns the available tools".into();
+            result.ok_or(ProtocolError { status: StatusCode::OK, code: INVALID_PARAMS, message })?
         }
         _ => {
             // To an older client 404 means that its session has ended.
