@@ -7,7 +7,7 @@ import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
 const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
-const COPIED = [...SOURCES, "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
+const COPIED = [...SOURCES, "server.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
 
@@ -15,10 +15,12 @@ const METHODS = { command: "write", handler: "write", query: "read", gather: "re
 const GENERIC = "<T extends object = { [key: string]: unknown }>";
 /** The endpoints of `db` whose requests are checked against a project's tables, and the type that does so. */
 const TYPED = { create: "ForNewRecord", transact: "ForDatabase" };
-for (const name of ["read", "update", "delete", "count", "batch", "aggregate", "watch", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
+for (const name of ["read", "update", "delete", "count", "batch", "aggregate", "watch", "watchPage", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
 
 /** The services that are also functions. */
-const FACTORIES = { actor: " & ActorFactory<Actors>", workflow: " & WorkflowFactory<Workflows, WorkflowStatusResponse>" };
+const FACTORIES = { actor: " & ActorFactory<Actors, ForCall>", workflow: " & WorkflowFactory<Workflows, WorkflowStatusResponse, ForCall>" };
+/** The type parameters for the options of methods, which differ between pages and deployed code. */
+const OPTIONS = "<ForCall = CallOptions, ForStream = StreamOptions>";
 
 const indent = (lines) => lines.flat(Infinity).join("\n").replace(/^(?=.)/gm, "  ");
 const block = (lines) => `{\n${indent(lines)}\n}`;
@@ -71,7 +73,7 @@ function signature(endpoint, schemas) {
   const bytes = bytesFields(request, schemas).map((name) => JSON.stringify(name)).join(" | ");
   const plain = type(request).replace("<T>", "<Declared<T>>");
   const given = bytes ? `WithBlobs<${plain}, ${bytes}>` : plain;
-  const options = endpoint.method === "stream" ? "StreamOptions" : "CallOptions";
+  const options = endpoint.method === "stream" ? "ForStream" : "ForCall";
   const call = `${/<T>/.test(given + result) ? GENERIC : ""}(request${optional}: ${given}, options?: ${options})`;
   const item = endpoint.method !== "stream" && reply && pagedItem(request, reply.schema, schemas);
   if (!item) return [about, `${endpoint.name}${call}: Promise<${result}>;`];
@@ -85,15 +87,17 @@ function typedSignature(endpoint, schemas) {
   const narrowing = TYPED[endpoint.name];
   const lines = signature(endpoint, schemas).flat(Infinity);
   if (!narrowing) return lines;
-  const [name, row] = narrowing === "ForDatabase" ? ["DatabaseName", "object"] : ["TableName", "Row<Name>"];
-  const call = (_, request) => `<Name extends ${name}>(request: ${narrowing}<${request.replace("<Declared<T>>", "")}, Name>, options`;
+  const selects = schemas[basename(endpoint.requestBody.content["application/json"].schema.$ref)].properties.fields;
+  const [name, whole] = narrowing === "ForDatabase" ? ["DatabaseName", "object"] : ["TableName", "Row<Name>"];
+  const [chosen, fields, row] = selects ? [", Chosen extends Path<Name> = never", " & { fields?: Chosen[] }", "Selected<Name, Chosen>"] : ["", "", whole];
+  const call = (_, request) => `<Name extends ${name}${chosen}>(request: ${narrowing}<${request.replace("<Declared<T>>", "")}, Name>${fields}, options`;
   return lines.map((line) => line.replaceAll(GENERIC, "").replace(/\(request\??: (.+?), options/g, call).replace(/<T(?=[>,])/g, `<${row}`));
 }
 
 function declarations(document) {
   const { schemas } = document.components;
   const methods = (endpoints, write) => block(endpoints.map((one) => write(one, schemas)));
-  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${name === "db" ? "IfDeclared<TypedDb, UntypedDb>" : methods(endpoints, signature)}${FACTORIES[name] ?? ""};`];
+  const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${name === "db" ? "IfDeclared<TypedDb<ForCall, ForStream>, UntypedDb<ForCall, ForStream>>" : methods(endpoints, signature)}${FACTORIES[name] ?? ""};`];
   const db = services(document).find(([name]) => name === "db")?.[2] ?? [];
   const named = ([name, schema]) => ["", comment(schema.description), `export type ${typeName(name)}${schema.generic ? GENERIC : ""} = ${type(schema)};`];
   const members = [
@@ -109,8 +113,9 @@ function declarations(document) {
   return [
     'import type { CallOptions, Options } from "./transport.js";',
     'import type { Auth, Declared, StreamOptions, Transaction, WithBlobs } from "./types.js";',
-    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, Row, TableName, TypedTransaction } from "./tables.js";',
-    'export type { Row, TableName } from "./tables.js";',
+    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, Path, Row, Selected, TableName, TypedTransaction } from "./tables.js";',
+    'export type { Row, Selected, TableName } from "./tables.js";',
+    'export type { ServerClient, ServerError } from "./server.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',
     'import type { ActorFactory, WorkflowFactory } from "./types.js";',
@@ -122,14 +127,17 @@ function declarations(document) {
     comment("The project's tables by name. The output of `commons types` fills this in."),
     "export interface Tables {}\n",
     comment("`db` for any table. Cast `commons.db` to this to reach a table that the project does not declare."),
-    `export interface UntypedDb ${methods(db, signature)}\n`,
-    `export interface TypedDb ${methods(db, typedSignature)}\n`,
+    `export interface UntypedDb${OPTIONS} ${methods(db, signature)}\n`,
+    `export interface TypedDb${OPTIONS} ${methods(db, typedSignature)}\n`,
     'import type { TestOf } from "./test.js";',
     'export type { Duration, Outcome, TestUser } from "./test.js";',
     comment("What a test of `commons test` receives."),
     'export type Test = TestOf<Omit<Commons, "auth" | "node" | "work">>;\n',
+    comment("The methods of every service."),
+    `export interface Services${OPTIONS} ${block(services(document).map(service))}\n`,
+    "export interface Commons extends Services {}",
     comment("A client of one cluster."),
-    `export class Commons ${block(["constructor(options?: Options);", members, services(document).map(service)])}`,
+    `export class Commons ${block(["constructor(options?: Options);", members])}`,
     Object.entries(schemas).filter(([name]) => name !== "Error").map(named),
     aliases(schemas).map(alias),
   ];

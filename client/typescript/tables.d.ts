@@ -18,12 +18,21 @@ export type Row<Name> = Part<Name, "record">;
 type NewRow<Name> = Part<Name, "create">;
 type Patch<Name> = Partial<Omit<Row<Name>, "_expand">>;
 type Field<Name> = Exclude<keyof Row<Name> & string, "_expand">;
-type Path<Name> = Field<Name> | `${Field<Name>}.${string}`;
+export type Path<Name> = Field<Name> | `${Field<Name>}.${string}`;
 /** Only the first field of an order is checked, and only if it is not in a function or in quotes. */
 type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"count(" | "instant(" | "lower(" | "unaccent(" | "`" | '"'}${string}`;
 type Relation<Name> = Row<Name> extends { _expand?: infer All } ? (unknown extends All ? string : Exclude<keyof All & string, "_truncated">) : never;
 /** Only the first step of a nested expansion is checked. */
 type Expansion<Name> = Relation<Name> | `${Relation<Name>}.${string}`;
+
+type Head<Chosen> = Chosen extends `${infer First}.${string}` ? First : Chosen;
+type Below<Chosen, Key> = Chosen extends `${Key & string}.${infer Rest}` ? Rest : never;
+type Picked<Value, Chosen> = Value extends readonly unknown[] ? Value
+  : Value extends object ? { [Key in keyof Pick<Value, Head<Chosen> & keyof Value>]: Key extends Chosen ? Value[Key] : Picked<Value[Key], Below<Chosen, Key>> }
+  : Value;
+
+/** A record as it is read with these `fields`. Without any, it is whole. */
+export type Selected<Name, Chosen> = [Chosen] extends [never] ? Row<Name> : string extends Chosen ? Row<Name> : Picked<Row<Name>, Chosen | "id" | "_expand">;
 
 interface TypedChanges<Name> {
   unset?: Field<Name>[];
@@ -72,10 +81,10 @@ type Filter = { query?: string; params?: { [key: string]: unknown } };
 /** A `Transaction` of a database whose tables are declared. */
 export interface TypedTransaction<Database extends string> {
   get<Table extends TableOf<Database>>(table: Table, id: string): Promise<Row<`${Database}/${Table}`> | null>;
-  read<Table extends TableOf<Database>>(
+  read<Table extends TableOf<Database>, Chosen extends Path<`${Database}/${Table}`> = never>(
     table: Table,
-    page?: Filter & Narrow<{ orderBy?: 0; fields?: 0; order?: string; limit?: number; offset?: number; cursor?: string }, `${Database}/${Declared<Table>}`>,
-  ): Promise<{ records: Row<`${Database}/${Table}`>[]; versions: string[]; cursor: string }>;
+    page?: Filter & { fields?: Chosen[] } & Narrow<{ orderBy?: 0; order?: string; limit?: number; offset?: number; cursor?: string }, `${Database}/${Declared<Table>}`>,
+  ): Promise<{ records: Selected<`${Database}/${Table}`, Chosen>[]; versions: string[]; cursor: string }>;
   count(table: TableOf<Database>, filter?: Filter): Promise<number>;
   create<Table extends TableOf<Database>>(table: Table, record: NewRow<`${Database}/${Declared<Table>}`>): void;
   update: TypedUpdate<Database>;

@@ -43,7 +43,7 @@ export interface Transaction {
 }
 
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- only the application knows the shape, as with JSON.parse
-type Json = any;
+export type Json = any;
 
 export interface WatchOptions extends StreamOptions {
   /** The `id` of the last event that you have, or 0 for all that are kept. Default: only new events. */
@@ -95,8 +95,8 @@ export type Stored<T> = unknown extends T ? T
   : T;
 
 /** The arguments of a call: that of the method, and then the options. */
-type ArgumentsOf<M> = M extends (...args: infer P) => unknown
-  ? [] extends P ? [args?: P[0], options?: CallOptions] : [args: P[0], options?: CallOptions]
+type ArgumentsOf<M, Options> = M extends (...args: infer P) => unknown
+  ? [] extends P ? [args?: P[0], options?: Options] : [args: P[0], options?: Options]
   : never;
 type ResultOf<M> = M extends (...args: never) => infer R ? Promise<Stored<Awaited<R>>> : never;
 /** What every class has, or what no message can name. */
@@ -104,24 +104,24 @@ type NotMethod = "after" | "call" | "cancelTimer" | "emit" | "send" | "upgrade" 
 type MethodsOf<Class> = Exclude<{ [Name in keyof Class]: Class[Name] extends Method ? Name : never }[keyof Class], NotMethod | undefined>;
 
 /** What an actor has besides its methods. */
-export interface ActorCalls<Class> {
+export interface ActorCalls<Class, Options = CallOptions> {
   /** Runs a method, and returns its result. */
-  call<Name extends MethodsOf<Class>>(method: Name, ...rest: ArgumentsOf<Class[Name]>): ResultOf<Class[Name]>;
+  call<Name extends MethodsOf<Class>>(method: Name, ...rest: ArgumentsOf<Class[Name], Options>): ResultOf<Class[Name]>;
   /** Returns once the message is stored. */
-  send<Name extends MethodsOf<Class>>(method: Name, ...rest: ArgumentsOf<Class[Name]>): Promise<void>;
-  /** Follows the actor's events. Await it to know that the stream is live. */
-  watch(options?: WatchOptions): Promise<Watcher> & AsyncIterable<Update>;
+  send<Name extends MethodsOf<Class>>(method: Name, ...rest: ArgumentsOf<Class[Name], Options>): Promise<void>;
+  /** Follows the actor's events. Await it to know that the stream is live. Deployed code uses `commons.actor.watch`. */
+  watch: "key" extends keyof Options ? never : (options?: WatchOptions) => Promise<Watcher> & AsyncIterable<Update>;
 }
 
 /** One actor. `Class` is the type of an instance of its class. */
-export type ActorRef<Class> = ActorCalls<Class> & {
-  [Name in MethodsOf<Class>]: (...rest: ArgumentsOf<Class[Name]>) => ResultOf<Class[Name]>;
+export type ActorRef<Class, Options = CallOptions> = ActorCalls<Class, Options> & {
+  [Name in MethodsOf<Class>]: (...rest: ArgumentsOf<Class[Name], Options>) => ResultOf<Class[Name]>;
 };
 
 /** Returns the actor of a class with this key. The names of classes are checked once `Classes` lists any. */
-export type ActorFactory<Classes> = [keyof Classes] extends [never]
-  ? <Class = { [method: string]: (args?: unknown) => Json }>(name: string, key: string) => ActorRef<Class>
-  : <Name extends keyof Classes>(name: Name, key: string) => ActorRef<Classes[Name]>;
+export type ActorFactory<Classes, Options = CallOptions> = [keyof Classes] extends [never]
+  ? <Class = { [method: string]: (args?: unknown) => Json }>(name: string, key: string) => ActorRef<Class, Options>
+  : <Name extends keyof Classes>(name: Name, key: string) => ActorRef<Classes[Name], Options>;
 
 /** The type of an exported workflow. Its member exists only for the type checker. */
 export interface WorkflowOf<Input, Result> {
@@ -129,14 +129,14 @@ export interface WorkflowOf<Input, Result> {
 }
 
 /** One run of a workflow. It does not have to exist yet. */
-export interface RunRef<Input = unknown, Result = Json, Status = Json> {
+export interface RunRef<Input = unknown, Result = Json, Status = Json, Options = CallOptions> {
   /** Starts the run. Returns `false`, and ignores the input, if a run with this id exists. */
-  start(...rest: undefined extends Input ? [input?: Input, options?: CallOptions] : [input: Input, options?: CallOptions]): Promise<boolean>;
+  start(...rest: undefined extends Input ? [input?: Input, options?: Options] : [input: Input, options?: Options]): Promise<boolean>;
   /** Stores a signal for the run. It is kept until the code waits for it. */
-  signal(name: string, value?: unknown, options?: CallOptions): Promise<void>;
+  signal(name: string, value?: unknown, options?: Options): Promise<void>;
   /** Ends the run. With `undo`, an error is thrown into its code, so that `catch` and `finally` can run steps. */
-  cancel(options?: CallOptions & { undo?: boolean }): Promise<void>;
-  status(options?: CallOptions): Promise<Status>;
+  cancel(options?: Options & { undo?: boolean }): Promise<void>;
+  status(options?: Options): Promise<Status>;
   /**
    * Polls until the run has ended, and returns its result. `signal` stops the waiting, but not the run.
    * @throws {CommonsError} `run_failed`, `run_cancelled`
@@ -145,10 +145,10 @@ export interface RunRef<Input = unknown, Result = Json, Status = Json> {
 }
 
 /** Returns the run of a workflow with this id. The names of workflows are checked once `All` lists any. */
-export type WorkflowFactory<All, Status> = [keyof All] extends [never]
-  ? <Input = unknown, Result = Json>(name: string, id: string) => RunRef<Input, Result, Status>
+export type WorkflowFactory<All, Status, Options = CallOptions> = [keyof All] extends [never]
+  ? <Input = unknown, Result = Json>(name: string, id: string) => RunRef<Input, Result, Status, Options>
   : <Name extends keyof All>(name: Name, id: string) =>
-    All[Name] extends WorkflowOf<infer Input, infer Result> ? RunRef<Input, Stored<Result>, Status> : RunRef<unknown, Json, Status>;
+    All[Name] extends WorkflowOf<infer Input, infer Result> ? RunRef<Input, Stored<Result>, Status, Options> : RunRef<unknown, Json, Status, Options>;
 
 /** An end user, as of the last sign-in or renewal. */
 export interface User {

@@ -10,6 +10,7 @@ import { actorProxy } from "../../client/typescript/actor.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
 import { ACTOR_ENTRYPOINT, answerActorRequest } from "./actor.js";
 import { hasReads } from "./bodies.js";
+import { addServices } from "./client.js";
 import { console, describe } from "./console.js";
 import { decode, wellFormed } from "./encoding.js";
 import { ServerResponse, makeRequest } from "./express.js";
@@ -57,6 +58,7 @@ const commons = {
   /** @param {string} database @param {(tx: object) => unknown} callback @returns {Promise<unknown>} */
   transaction: (database, callback) => runTransaction((name, body) => commons.call("db", name, body), database, callback),
 };
+addServices(commons);
 
 const process = {
   get env() {

@@ -2,6 +2,7 @@
 
 import { actorProxy } from "../../client/typescript/actor.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
+import { withPaging } from "./client.js";
 import { describe } from "./console.js";
 import { decode } from "./encoding.js";
 import { send, setTimeout, unhandled } from "./host.js";
@@ -28,7 +29,7 @@ async function request(operation, args = {}) {
 export async function runTest(exports, body) {
   const { harness, input } = JSON.parse(body);
   const run = new Function(`"use strict"; ${harness.replace(/^export default /m, "const $run = ")}\n;return $run;`)();
-  const host = { request, describe, actorProxy, runTransaction };
+  const host = { request, describe, actorProxy, runTransaction, withPaging };
   const result = await run(exports, host, input).catch((/** @type {unknown} */ error) => ({ failure: describe(error) }));
   // Waiting sends the last requests, and lets the last promises settle.
   await new Promise((resolve) => setTimeout(resolve, 1));

@@ -38,6 +38,7 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/typescript/package.json",
     "client/typescript/positions.js",
     "client/typescript/refine.js",
+    "client/typescript/server.d.ts",
     "client/typescript/socket.js",
     "client/typescript/streams.js",
     "client/typescript/tables.d.ts",

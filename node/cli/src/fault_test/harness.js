@@ -11,6 +11,7 @@ import { differences, show } from "./values.js";
  * @property {(error: unknown) => string} describe Returns an error's message and stack.
  * @property {typeof import("../../../../client/typescript/actor.js").actorProxy} actorProxy
  * @property {typeof import("../../../../client/typescript/transaction.js").runTransaction} runTransaction
+ * @property {typeof import("../../../../wasm/prelude/client.js").withPaging} withPaging
  */
 /** @typedef {{ test: string | null, streams?: string[], strict?: boolean }} Input */
 /** @typedef {(request: Request) => Response | Promise<Response>} FetchHandler */
@@ -195,7 +196,7 @@ function clientOf(run, as) {
   /** @param {string} service */
   const methodsOf = (service) => {
     /** @param {string} name */
-    const method = (name) => withPaging(caller(service).bind(null, name[0].toUpperCase() + name.slice(1)));
+    const method = (name) => run.host.withPaging(caller(service).bind(null, name[0].toUpperCase() + name.slice(1)));
     const workflow = workflowRun.bind(null, run.host, caller("workflow"));
     return withAnyMember(service === "actor" ? actor : service === "workflow" ? workflow : {}, method);
   };
@@ -216,23 +217,6 @@ function withAnyMember(target, make) {
   /** @param {string | symbol} name */
   const isOwn = (name) => typeof name === "symbol" || name === "then" || name === "toJSON" || name in Object.prototype;
   return new Proxy(target, { get: (_, name) => (isOwn(name) ? Reflect.get(target, name) : make(String(name))) });
-}
-
-/** @param {(request?: Fields, options?: Fields) => Promise<Fields>} call */
-function withPaging(call) {
-  /** @param {Fields} [request] */
-  async function* pages(request) {
-    for (let more = true; more; ) {
-      const page = await call(request);
-      [more, request] = [Boolean(page.cursor), { ...request, offset: undefined, cursor: page.cursor }];
-      yield page;
-    }
-  }
-  /** @param {Fields} [request] */
-  async function* items(request) {
-    for await (const page of pages(request)) yield* Object.values(page).find(Array.isArray) ?? [];
-  }
-  return Object.assign(call, { pages, items });
 }
 
 /** @param {(endpoint: string, body: Fields) => Promise<any>} call @param {Fields} actor @param {Fields} [options] */

@@ -182,10 +182,10 @@ impl Project {
         let globals = [
             if self.actors.is_empty() { "" } else { include_str!("actor.d.ts.txt") },
             if self.workflows.is_empty() { "" } else { include_str!("workflow.d.ts.txt") },
+            if self.actors.is_empty() && self.workflows.is_empty() { "" } else { include_str!("refusal.d.ts.txt") },
+            include_str!("server.d.ts.txt"),
         ];
-        if globals != ["", ""] {
-            out += &format!("\ndeclare global {{\n{}{}}}\n", globals.concat(), include_str!("refusal.d.ts.txt"));
-        }
+        out += &format!("\ndeclare global {{\n{}}}\n", globals.concat());
         out + "\n/** The client that `commons push` adds to a site as `commons.js`. */\nexport declare const commons: Commons;"
     }
 

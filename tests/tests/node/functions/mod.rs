@@ -1,6 +1,7 @@
 //! Tests functions in the real engine: the forms of scripts, their APIs, and their calls of the catalogue.
 
 mod actor_scripts;
+mod client;
 mod composition;
 mod end_users;
 mod imports;

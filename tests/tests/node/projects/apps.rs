@@ -38,3 +38,45 @@ async fn a_push_gives_an_app_current_urls_and_a_token_of_its_own_account() -> Re
     assert_eq!(config["nodes"], json!(["http://moved.localhost"]));
     node.check_no_panic()
 }
+
+const WHO: &str = "export default { async fetch(request) {
+    const user = JSON.parse(request.headers.get('commons-user'));
+    const visits = user && (await commons.cache.increment({ key: 'visits', value: 1 })).value;
+    return Response.json([user?.email, visits, request.headers.get('authorization')]) } }";
+const WHO_TEST: &str = "export async function who(t) {
+    const response = await t.fetch('http://who.localhost/', { as: await t.createUser('ann') });
+    t.equal((await response.json())[0], 'ann@example.com');
+    t.equal((await commons.cache.get({ key: 'migrated' })).value, 'yes') }";
+
+#[tokio::test]
+async fn a_module_learns_only_a_verified_user_of_its_own_account() -> Result<()> {
+    let node = node().await?;
+    let (project, other) = (Project::new(&node, "own").await?, Project::new(&node, "other").await?);
+    project.write("commons.toml", "[apps.who]\nfolder = \"who\"\nscopes = [\"cache\"]\n")?;
+    project.write("who/app.js", WHO)?;
+    let migration = "export async function migrate() { await commons.cache.set({ key: 'migrated', value: 'yes' }) }";
+    project.write("migrations/001-mark.js", migration)?;
+    project.write("tests/who.test.js", WHO_TEST)?;
+    project.done("push")?;
+    project.done("test --seeds 1")?;
+
+    let sign_up = async |at: &Project, email: &str| {
+        at.call("user.SignUp", json!({"email": email, "password": "a long password"})).await
+    };
+    let visit = async |user: &Value| {
+        let http = Http::new(node.http(), user["access_token"].as_str().map(String::from));
+        let headers = [("Commons-User", r#"{"email":"forged"}"#), ("Idempotency-Key", "1")];
+        http.send("POST", "/apps/who/", &headers, b"").await?.done()
+    };
+    let (ann, bob) = (sign_up(&project, "ann@example.com").await?, sign_up(&project, "bob@example.com").await?);
+    for (user, visits) in [(&ann, "1"), (&bob, "2"), (&ann, "1")] {
+        assert_eq!(visit(user).await?, json!([user["user"]["email"], visits, null]));
+    }
+    let left = sign_up(&project, "left@example.com").await?;
+    project.call("user.Logout", json!({"session_id": left["session_id"]})).await?;
+    let damaged = json!({"access_token": "cmn_own_user_damaged"});
+    for stranger in [Value::Null, left, damaged, sign_up(&other, "ann@example.com").await?] {
+        assert_eq!(visit(&stranger).await?, json!([null, null, null]), "{stranger}");
+    }
+    node.check_no_panic()
+}

@@ -14,6 +14,7 @@ const MODULES: &[(&str, &str)] = modules![
     "buffer.js",
     "builtins.js",
     "changes.js",
+    "client.js",
     "clone.js",
     "collator.js",
     "console.js",

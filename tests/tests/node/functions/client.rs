@@ -1,0 +1,69 @@
+//! Tests the typed client of deployed code.
+
+use super::node;
+use anyhow::{Context, Result};
+use serde_json::json;
+
+const SOURCE: &str = include_str!("client.js");
+const WORKFLOW: &str =
+    "export const greet = workflow((flow, name) => flow.step('ask', () => commons.helloworld.call({ name })))";
+
+#[tokio::test]
+async fn deployed_code_has_the_methods_of_the_client() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    http.deploy("client", SOURCE, json!({})).await?;
+    http.call("/v1/workflow/Deploy", &json!({"source": WORKFLOW, "scopes": ["helloworld"]})).await?.done()?;
+    let option = "idempotencyKey: in deployed code, this call has only the option key";
+    for (name, expected) in [
+        ("records", json!(["a", "b", "c"])),
+        ("bytes", json!("/wH+Ag==")),
+        ("stream", json!(["Hello Ada", "Hello Ada"])),
+        ("mistakes", json!(["no_such_endpoint", "no_such_service", option])),
+        (
+            "sharedNames",
+            json!([["class_not_found", "class_not_found"], [], ["call", "stream", "actor", "transaction"]]),
+        ),
+        ("workflow", json!([true, {"message": "Hello Ada"}])),
+    ] {
+        assert_eq!(http.invoke("client", json!({ "name": name })).await?, json!({ "result": expected }), "{name}");
+    }
+
+    let (document, mut endpoints, mut streams) = (http.get("/openapi.json").await?.done()?, vec![], vec![]);
+    for (path, item) in document["paths"].as_object().context("no paths")? {
+        if let Some(kind) = item["post"]["x-commons-kind"].as_str() {
+            let names: Vec<&str> = path.split('/').skip(2).collect();
+            streams.extend((kind == "stream").then(|| names.clone()));
+            endpoints.push(names);
+        }
+    }
+    let opened = http.invoke("client", json!({"name": "streams", "endpoints": endpoints})).await?;
+    assert_eq!(opened, json!({ "result": streams }), "STREAMS in wasm/prelude/client.js must list every stream");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_password_is_set_once_and_appears_in_no_file() -> Result<()> {
+    const PASSWORD: &str = "Qz8!vKw3#pXj";
+    let node = node().await?;
+    let http = node.caller();
+    http.deploy("client", SOURCE, json!({"scopes": ["user:SetPassword", "user:Update"]})).await?;
+    let ada = json!({"id": "ada", "username": "ada", "email": "ada@example.com", "password": "the first password"});
+    http.call("/v1/user/Create", &ada).await?.done()?;
+    let earlier = json!({"user_id": "ada", "password": "the second password"});
+    http.call_with_id("/v1/user/SetPassword", &earlier, "earlier").await?.done()?;
+    for name in ["update", "setPassword"] {
+        let call = json!({"name": "client", "request": {"name": name, "user_id": "ada", "password": PASSWORD}});
+        http.call_with_id("/v1/function/Call", &call, name).await?.done()?;
+    }
+    let login = http.call("/v1/user/Login", &json!({"username": "ada", "password": PASSWORD})).await?.done()?;
+    http.call_with_id("/v1/user/SetPassword", &earlier, "earlier").await?.done()?;
+    http.call("/v1/user/ReadSession", &json!({"session_id": login["session"]["id"]})).await?.done()?;
+
+    let is_stored = |text: &str| {
+        let mut grep = std::process::Command::new("grep");
+        grep.args(["-rqsF", text]).arg(node.setup.folder()).status().map(|status| status.success())
+    };
+    assert!(is_stored("ada@example.com")? && !is_stored(PASSWORD)?);
+    node.check_no_panic()
+}

@@ -1,0 +1,134 @@
+// Gives the global `commons` the methods of the JavaScript client, such as `commons.db.read`.
+// `client/typescript/server.d.ts` documents it.
+//
+// The engine does not know the catalogue, so a service or a method is made when its name is first used, and the node
+// refuses a wrong name. They are inherited, so that the object's own members cost nothing more.
+
+import { Blob } from "./blob.js";
+import { Buffer } from "./buffer.js";
+import { pending, setTimeout } from "./host.js";
+import { CommonsError } from "./network.js";
+
+/**
+ * @typedef {Record<string, any>} Fields
+ * @typedef {(request?: Fields, options?: Fields) => Promise<any>} Method
+ */
+
+/** The endpoints that are streams. A test compares this list with the catalogue. */
+const STREAMS = [
+  ...["actor.Tail", "actor.Watch", "ai.Stream", "chat.Join", "comments.Events", "db.Watch", "db.WatchPage", "event.Consume"],
+  ...["file.Download", "function.Tail", "helloworld.Stream", "lists.Events", "location.Follow", "mq.Subscribe"],
+  ...["notes.Events", "stream.Subscribe", "user.Events"],
+];
+const [FIRST_POLL_MS, LONGEST_POLL_MS] = [25, 2000];
+
+/** @param {Fields} commons Its `call` is looked up for every call, because a migration replaces it. */
+export function addServices(commons) {
+  /** @type {(target: object, service: string) => Fields} */
+  const withMethods = (target, service) => inherit(target, (name) => methodOf(commons, service, name));
+  /** @type {(name: string, id: string) => object} */
+  const workflow = (name, id) => workflowRun(commons.workflow, name, id);
+  inherit(commons, (service) => withMethods(service === "workflow" ? workflow : {}, service));
+  withMethods(commons.stream, "stream");
+  const [actor, callActor] = [commons.actor, methodOf(commons, "actor", "call")];
+  withMethods(actor, "actor");
+  // The endpoint hides `Function.prototype.call`, whose second argument is the name of a class.
+  actor.call = (/** @type {any[]} */ ...args) => (typeof args[1] === "string" ? actor(...args.slice(1)) : callActor(...args));
+}
+
+/**
+ * Lets `target` inherit a member for every name that it lacks, except those that JavaScript itself asks for.
+ * @param {object} target @param {(name: string) => unknown} make
+ */
+function inherit(target, make) {
+  const members = new Proxy(Object.create(Object.getPrototypeOf(target)), {
+    get(made, name, receiver) {
+      if (typeof name === "string" && !(name in made) && /^(?!then$|toJSON$)[a-z]/i.test(name)) {
+        Object.defineProperty(made, name, { value: make(name), writable: true });
+      }
+      return Reflect.get(made, name, receiver);
+    },
+  });
+  return Object.setPrototypeOf(target, members);
+}
+
+/** @param {Fields} commons @param {string} service @param {string} name @returns {Method} */
+function methodOf(commons, service, name) {
+  const endpoint = name[0].toUpperCase() + name.slice(1);
+  if (STREAMS.includes(`${service}.${endpoint}`)) {
+    return async (request, options) => (await commons.stream(service, endpoint, request ?? {}, only("signal", options))).values();
+  }
+  return withPaging(async (request, options) => {
+    const hasBinary = request && Object.values(request).some(isBinary);
+    return commons.call(service, endpoint, hasBinary ? await pending(encodeBinary(request)) : (request ?? {}), only("key", options));
+  });
+}
+
+/**
+ * Refuses the other options of a page's client. An ignored `idempotencyKey` would let a write run twice.
+ * @param {string} known @param {Fields} [options]
+ */
+function only(known, options) {
+  for (const name in options) {
+    if (name !== known && options[name] !== undefined) throw new TypeError(`${name}: in deployed code, this call has only the option ${known}`);
+  }
+  return options;
+}
+
+/** @param {unknown} value */
+const isBinary = (value) => typeof value === "object" && (value instanceof Blob || value instanceof ArrayBuffer || ArrayBuffer.isView(value));
+
+/** Returns the request with base64 in place of each field that is binary. @param {Fields} request */
+async function encodeBinary(request) {
+  const encoded = { ...request };
+  const encode = async (/** @type {string} */ name) => {
+    encoded[name] = Buffer.from(await new Blob([request[name]]).arrayBuffer()).toString("base64");
+  };
+  await Promise.all(Object.keys(request).filter((name) => isBinary(request[name])).map(encode));
+  return encoded;
+}
+
+/** Adds `pages` and `items` to a method. They follow the `cursor` of its replies. @param {Method} call */
+export function withPaging(call) {
+  /** @param {Fields} [request] */
+  async function* pages(request) {
+    for (let more = true; more; ) {
+      const page = await call(request);
+      [more, request] = [Boolean(page.cursor), { ...request, offset: undefined, cursor: page.cursor }];
+      yield page;
+    }
+  }
+  /** @param {Fields} [request] */
+  async function* items(request) {
+    for await (const page of pages(request)) yield* Object.values(page).find(Array.isArray) ?? [];
+  }
+  return Object.assign(call, { pages, items });
+}
+
+/** @param {Record<string, Method>} service @param {string} name @param {string} id */
+function workflowRun(service, name, id) {
+  if (!id) throw new TypeError("id: a run needs one. commons.workflow.start({ name, input }) generates it");
+  return {
+    /** @type {(input?: unknown, options?: Fields) => Promise<boolean>} */
+    start: async (input, options) => (await service.start({ name, id, input }, options)).started,
+    /** @type {(signal: string, value?: unknown, options?: Fields) => Promise<void>} */
+    signal: async (signal, value, options) => void (await service.signal({ name, id, signal, value }, options)),
+    /** @type {(options?: Fields) => Promise<void>} */
+    cancel: async ({ undo, ...options } = {}) => void (await service.cancel({ name, id, undo }, options)),
+    /** @type {(options?: Fields) => Promise<Fields>} */
+    status: (options) => service.status({ name, id }, options),
+    /** @param {{ signal?: AbortSignal }} options */
+    async result({ signal } = {}) {
+      for (let pause = FIRST_POLL_MS; ; pause = Math.min(1.5 * pause, LONGEST_POLL_MS)) {
+        signal?.throwIfAborted();
+        const { status, result, error } = await service.status({ name, id });
+        if (status === "completed") return result;
+        if (status === "failed" || status === "cancelled") {
+          const detail = status === "failed" ? error : "the run was cancelled";
+          throw Object.assign(new CommonsError(detail), { detail, code: 409, reason: `run_${status}`, outcome: "ran" });
+        }
+        await new Promise((resolve) => setTimeout(resolve, pause));
+      }
+    },
+  };
+}
