@@ -29,7 +29,7 @@ async function askModel(messages, key) {
 
 /** @param {string} id */
 async function readOrder(id) {
-  const { records } = await commons.call("db", "Read", { table: "support/orders", id });
+  const { records } = await commons.db.read({ table: "support/orders", id });
   if (!records.length) throw new Refusal("order_not_found", `there is no order ${id}`);
   return records[0];
 }
@@ -39,7 +39,7 @@ async function refund(flow) {
   if ((await flow.waitFor("approval", { timeout: "3d" })) !== true) return { refunded: 0 };
   return flow.step("refund", async () => {
     const { customer, total } = await readOrder(flow.id);
-    await commons.call("wallet", "Transfer", { from_id: "shop", to_id: customer, amount: total, reference: flow.id });
+    await commons.wallet.transfer({ from_id: "shop", to_id: customer, amount: total, reference: flow.id });
     return { refunded: total };
   });
 }

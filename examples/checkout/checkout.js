@@ -15,7 +15,7 @@ const APPROVAL_ABOVE = 100;
 export const checkout = workflow(async (/** @type {Flow} */ flow, /** @type {Order} */ order) => {
   /** @type {(from: string, to: string) => Promise<unknown>} */
   const transfer = (from, to) =>
-    commons.call("wallet", "Transfer", { from_id: from, to_id: to, amount: order.total, reference: flow.id });
+    commons.wallet.transfer({ from_id: from, to_id: to, amount: order.total, reference: flow.id });
 
   await flow.step("charge", () => transfer(order.user, "shop"));
   const isApproved = order.total <= APPROVAL_ABOVE || (await flow.waitFor("approval", { timeout: "3d" })) === true;
@@ -23,7 +23,7 @@ export const checkout = workflow(async (/** @type {Flow} */ flow, /** @type {Ord
   if (outcome.status === "refunded") await flow.step("refund", () => transfer("shop", order.user));
 
   const record = { id: flow.id, user: order.user, total: order.total, ...outcome };
-  await flow.step("record", () => commons.call("db", "Create", { table: "shop/orders", record }));
+  await flow.step("record", () => commons.db.create({ table: "shop/orders", record }));
   return outcome;
 });
 

@@ -101,3 +101,19 @@ class Packages(PeerTest):
     def test_a_stack_names_the_line_of_the_source(self):
         detail = self.node.error("function/Call", name=self.deploy("thrower.ts"))["detail"]
         self.assertRegex(detail, r"(?s)out of tea.*thrower\.ts:4")
+
+    def test_an_apps_module_is_bundled_and_never_served(self):
+        source = """import { Hono } from "hono"; import { greet } from "../greet.ts";
+            export default new Hono().get("/hello", (c) => c.text(greet("Ada")));"""
+        (self.project / "greet.ts").write_text("export const greet = (name: string) => `Hello ${name}`;")
+        manifest = 'module = "./server.ts"\nstatic = "."\n[cache]\n"/*" = "7d"\n'
+        declared = {"app.toml": manifest, "server.ts": source, "server.js": "public"}
+        for name, files in {"detected": {"index.ts": source}, "declared": declared}.items():
+            (self.project / name).mkdir()
+            for file, text in files.items():
+                (self.project / name / file).write_text(text)
+            self.node.cli("app", "deploy", self.project / name)
+            url = self.node.call("app/Get", name=name)["service"]["backend"].rstrip("/")
+            self.assertEqual(run(["curl", "-s", f"{url}/hello"]), "Hello Ada")
+        served = [run(["curl", "-s", f"{url}/server.{end}"]) for end in ["js", "ts", "js.js"]]
+        self.assertEqual(served, ["public", "404 Not Found", "404 Not Found"])

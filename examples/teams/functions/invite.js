@@ -17,7 +17,7 @@ export default {
     };
     // A failed event is retried, and holds up the later ones. That is of no use for a mail that was refused, or that
     // may have been sent, because `email` never sends one twice.
-    await commons.call("email", "Send", mail).catch((error) => {
+    await commons.email.send(mail).catch((error) => {
       if (error.code !== 400 && error.reason !== "delivery_unknown") throw error;
       console.error(`The invitation ${record.id} may not arrive: ${error.message}`);
     });

@@ -23,11 +23,12 @@ print(Commons(sys.argv[2], token=sys.argv[3]).helloworld.call(name="Ada")["messa
   const client = run(binary, "client", "javascript", "node_modules/commons-client");
   copyFileSync(join(__dirname, "tables.toml"), join(folder, "commons.toml"));
   copyFileSync(join(__dirname, "tables.mts"), join(folder, "tables.mts"));
+  copyFileSync(join(__dirname, "function.mts"), join(folder, "function.mts"));
   copyFileSync(join(__dirname, "review.ts"), join(folder, "review.ts"));
   writeFileSync(join(folder, "package.json"), '{"type": "module"}');
   writeFileSync(join(folder, "commons.d.ts"), run(binary, "types"));
   const options = ["--strict", "--noEmit", "--skipDefaultLibCheck", "--target", "es2022", "--module", "nodenext"];
-  run(process.execPath, require.resolve("typescript/bin/tsc"), ...options, "tables.mts");
+  run(process.execPath, require.resolve("typescript/bin/tsc"), ...options, "tables.mts", "function.mts");
 
   const { Commons } = await import(join(folder, client, "index.js"));
   const commons = new Commons({ url: address, token });

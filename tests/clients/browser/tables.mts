@@ -4,7 +4,7 @@ import type { Row, UntypedDb } from "commons-client";
 import { commons, type AppTasks } from "./commons.js";
 
 export async function typed() {
-  const { records } = await commons.db.read({ table: "app/tasks", orderBy: "created desc", fields: ["title", "place.city"], expand: ["team"] });
+  const { records } = await commons.db.read({ table: "app/tasks", orderBy: "created desc", expand: ["team"] });
   const task: AppTasks & Row<"app/tasks"> = records[0];
   const texts: (string | undefined)[] = [task.id, task.title, task.created, task.place?.city, task._expand?.team?.name];
   const status: "open" | "done" = task.status;
@@ -26,6 +26,18 @@ export async function typed() {
     tx.update("tasks", "1", { title: "a" }, { increment: { points: 1 } });
   });
   return (commons.db as UntypedDb).read({ table: `tenant-${texts[0]}/tasks` });
+}
+
+export async function chosenFields() {
+  const [task] = (await commons.db.read({ table: "app/tasks", fields: ["title", "place.city"], expand: ["team"] })).records;
+  const texts: (string | undefined)[] = [task.id, task.title.trim(), task.place?.city, task._expand?.team?.name];
+  // @ts-expect-error this field was not read
+  texts.push(task.created);
+  // @ts-expect-error a task has no such field
+  await commons.db.read({ table: "app/tasks", fields: ["titel"] });
+  // @ts-expect-error this field was not read
+  await commons.transaction("app", async (tx) => (await tx.read("tasks", { fields: ["title"] })).records[0].created);
+  return (await commons.db.read({ table: "logs", fields: ["anything"] })).records[0].anything;
 }
 
 export async function workflows() {

@@ -34,7 +34,8 @@ fn find_script(manifest: &toml::Table, sources: &BTreeMap<PathBuf, PathBuf>) -> 
         None if manifest.contains_key("static") || has("index.html") => return None,
         None => MODULES.into_iter().find(|name| has(name))?,
     };
-    let path: PathBuf = Path::new(name).components().filter(|part| *part != Component::CurDir).collect();
+    let path: PathBuf =
+        Path::new(name).components().filter(|part| !matches!(part, Component::CurDir | Component::RootDir)).collect();
     let is_script = SCRIPTS.contains(&path.extension()?.to_string_lossy().to_lowercase().as_str());
     (is_script && sources.contains_key(&path)).then_some(path)
 }

@@ -188,7 +188,7 @@ wire::api_types! {
         #[schemars(transform = ID.on())]
         pub user_id: String,
         /// The new password, of at least 8 characters.
-        #[schemars(transform = super::given(256, "missing password").on())]
+        #[schemars(transform = given(256, "missing password").on())]
         pub password: String,
     }
 }

@@ -13,7 +13,7 @@ async fn deployed_code_has_the_methods_of_the_client() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
     http.deploy("client", SOURCE, json!({})).await?;
-    http.call("/v1/workflow/Deploy", &json!({"source": WORKFLOW, "scopes": ["helloworld"]})).await?.done()?;
+    http.call_compiled("/v1/workflow/Deploy", json!({"source": WORKFLOW, "scopes": ["helloworld"]})).await?.done()?;
     let option = "idempotencyKey: in deployed code, this call has only the option key";
     for (name, expected) in [
         ("records", json!(["a", "b", "c"])),

@@ -58,7 +58,7 @@ async fn a_module_learns_only_a_verified_user_of_its_own_account() -> Result<()>
     project.write("migrations/001-mark.js", migration)?;
     project.write("tests/who.test.js", WHO_TEST)?;
     project.done("push")?;
-    project.done("test --seeds 1")?;
+    project.done("test --seeds 1 --project")?;
 
     let sign_up = async |at: &Project, email: &str| {
         at.call("user.SignUp", json!({"email": email, "password": "a long password"})).await
