@@ -32,7 +32,7 @@ impl World {
     }
 
     /// Returns the fields of a call that its endpoint does not have, if there are any.
-    fn ignored_fields(&self, call: &GuestCall) -> Option<Vec<String>> {
+    fn unknown_fields(&self, call: &GuestCall) -> Option<Vec<String>> {
         let found = self.program.catalogue.find(&call.service, &call.endpoint).ok()?;
         let compile = || self.program.services.get(found.endpoint.service)?.versions(found.endpoint.name);
         let mut schemas = lock(&self.program.schemas);
@@ -74,7 +74,7 @@ impl World {
 impl Gateway for World {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
         let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
-        let ignored = self.ignored_fields(&call).map(|fields| format!(" (ignored: {})", fields.join(", ")));
+        let ignored = self.unknown_fields(&call).map(|fields| format!(" (ignored: {})", fields.join(", ")));
         let line = format!("  {} calls {name} {}{}", call.guest, quote(&call.json), ignored.unwrap_or_default());
         let writes = self.writes(&call.service, &call.endpoint);
         if let Some((service @ ("function" | "app"), guest)) = call.guest.split_once(':').filter(|_| writes) {
@@ -97,6 +97,10 @@ impl Gateway for World {
             world.hop().await;
             reply
         })
+    }
+
+    fn ignored_fields(&self, call: &GuestCall) -> Vec<String> {
+        self.unknown_fields(call).unwrap_or_default()
     }
 
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {

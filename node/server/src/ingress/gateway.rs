@@ -36,23 +36,42 @@ impl IngressGateway {
 
 impl Gateway for IngressGateway {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
+        let calling = self.call_and_report(call);
+        Box::pin(async { calling.await.0 })
+    }
+
+    fn ignored_fields(&self, call: &GuestCall) -> Vec<String> {
+        let find = |ingress: Arc<IngressState>| {
+            let operation = ingress.catalogue.operation(ingress.catalogue.find(&call.service, &call.endpoint)?);
+            operation.unknown_fields(&json::body(call.json.as_bytes())?, Strictness::Lenient)
+        };
+        self.ingress().and_then(find).unwrap_or_default()
+    }
+
+    fn call_and_report(&self, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
         let ingress = self.ingress();
         Box::pin(async move {
-            match enter(&*ingress?, call, false).await? {
+            let mut ignored = vec![];
+            let entered = match ingress {
+                Ok(ingress) => enter(&ingress, call, false, &mut ignored).await,
+                Err(error) => Err(error),
+            };
+            let reply = entered.and_then(|entered| match entered {
                 (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => {
                     Ok(json::print(&resolved.shown(&reply)?))
                 }
                 (_, IngressResponse::Items(_)) => {
                     Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"))
                 }
-            }
+            });
+            (reply, ignored)
         })
     }
 
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         let ingress = self.ingress();
         Box::pin(async move {
-            match enter(&*ingress?, call, true).await? {
+            match enter(&*ingress?, call, true, &mut vec![]).await? {
                 (resolved, IngressResponse::Items(items)) => Ok(as_json(resolved, items)),
                 _ => Err(reasons::PANICKED.refuse("expected a stream, but got a single reply")),
             }
@@ -146,6 +165,7 @@ async fn enter(
     ingress: &IngressState,
     call: GuestCall,
     is_stream: bool,
+    ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let deadline = Instant::now() + time_for(Some(call.time));
     let caller = ingress.access.guest(&call).await?;
@@ -161,7 +181,7 @@ async fn enter(
     let (operation, active) = (ingress.catalogue.operation(found), ingress.status.active_format());
     let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
     operation.restrict_integers(&mut request, active);
-    operation.unknown_fields(&request, Strictness::Lenient)?;
+    *ignored = operation.unknown_fields(&request, Strictness::Lenient)?;
     let (resolved, body) = operation.select(request, active, false)?;
     let request_id = match Invoker::split(&call.request_id) {
         (_, "") => RequestId::None,

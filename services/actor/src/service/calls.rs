@@ -10,7 +10,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::{Retry, is_account_blocked};
 use serde_json::{Value, json};
-use service_support_guest::gateway::{GuestCall, Invoker};
+use service_support_guest::gateway::{GuestCall, Invoker, ignored_warning};
 use std::time::Duration;
 use wire::Outcome as CallOutcome;
 
@@ -83,6 +83,7 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
     }
     let ServiceCall { service, endpoint, request, .. } = pending.call;
     let attempt = if Mutant::CallAgain.is_on() { job.attempt().to_string() } else { String::new() };
+    let name = format!("{service}.{endpoint}");
     let call = GuestCall {
         scopes: pending.scopes,
         service,
@@ -92,7 +93,8 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         time: CALL_TIME,
         ..load::guest_call(&job, split(&entity).0)
     };
-    let answer = match load::gateway(&job)?.call(call).await.map_err(wire::failed_at::FailedAt::strip) {
+    let (reply, ignored) = load::gateway(&job)?.call_and_report(call).await;
+    let answer = match reply.map_err(wire::failed_at::FailedAt::strip) {
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later.
         Err(error) if is_temporary(&error) => {
@@ -106,6 +108,11 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         Err(error) if !error.is_refusal() && job.attempt() > 1 => failure(&error.with_outcome(CallOutcome::Unknown)),
         Err(error) => failure(&error),
     };
+    if let Some(warning) = ignored_warning(&name, &ignored) {
+        let (class, key) = split(&entity);
+        // The call has run, so its answer is stored even if the warning cannot be.
+        let _ = fresh(&job).call(append_log(class, key, vec![("warn".into(), warning)])).await;
+    }
     fresh(&job).call(AnswerRequest { entity, id, answer: Json(answer), why: String::new() }).await.map(drop)
 }
 

@@ -102,6 +102,15 @@ pub trait Gateway: Send + Sync {
     /// Calls an endpoint with the same checks of scopes, quotas and fields as a call made with a token. Returns the
     /// reply's JSON.
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
+    /// Returns the fields of a call that its endpoint ignores.
+    fn ignored_fields(&self, _call: &GuestCall) -> Vec<String> {
+        vec![]
+    }
+    /// Combines [`Gateway::call`] with [`Gateway::ignored_fields`], so that a gateway can parse the request only once.
+    fn call_and_report(&self, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
+        let (ignored, calling) = (self.ignored_fields(&call), self.call(call));
+        Box::pin(async { (calling.await, ignored) })
+    }
     /// Calls a streaming endpoint, with the same checks as [`Gateway::call`]. An item counts as consumed when the next
     /// one is asked for.
     fn stream(&self, _call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
@@ -141,6 +150,11 @@ pub trait Gateway: Send + Sync {
     }
     /// Fails unless every scope in `wanted` is valid and is covered by the scopes in `held`.
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
+}
+
+/// Returns the line for a guest's log about the fields that a call of `endpoint` has ignored, if there are any.
+pub fn ignored_warning(endpoint: &str, fields: &[String]) -> Option<String> {
+    (!fields.is_empty()).then(|| format!("{endpoint} ignored unknown fields: {}", fields.join(", ")))
 }
 
 /// A call that a guest makes to a service endpoint.

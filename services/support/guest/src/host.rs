@@ -4,7 +4,7 @@ use crate::effects::{Effects, Stop};
 use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
 use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
 use crate::fetches::Fetches;
-use crate::gateway::{Context, GuestCall, Invoker};
+use crate::gateway::{Context, GuestCall, Invoker, ignored_warning};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
 use crate::outbound;
@@ -23,7 +23,7 @@ use sdk::{Bytes, Cx, Error, Fetch, Result, Time};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use wire::error::reasons::ID_REUSED;
@@ -31,6 +31,7 @@ use wire::{Kind, Outcome};
 
 /// The most host calls of one invocation.
 const CALLS_MAX: u32 = 1000;
+const WARNINGS_MAX: usize = 20;
 
 /// Returns the code of a guest.
 pub type ReadCode<'a> = dyn Fn() -> BoxFuture<'a, Result<Vec<u8>>> + Send + Sync + 'a;
@@ -59,6 +60,8 @@ pub struct Counts {
     pub total: u32,
     /// The endpoints of the writes that have no reply yet.
     pub unfinished: Vec<String>,
+    /// The lines for the log about ignored fields.
+    pub warnings: BTreeSet<String>,
     /// How many of the calls an earlier attempt had made. They do not count towards the limit.
     replayed: u32,
     /// When the first read of `db` that the journal has answered was really made.
@@ -270,7 +273,10 @@ impl GuestHost<'_, '_> {
         let (policy, is_for_job) = (self.effects.policy, self.context.invoker().0 == Invoker::Trigger);
         let sending = async {
             outdated::check(self.cx, &call, self.began).await?;
-            gateway(self.cx)?.call(call).await
+            let endpoint = [call.service.as_str(), call.endpoint.as_str()].join(".");
+            let (reply, ignored) = gateway(self.cx)?.call_and_report(call).await;
+            self.warn_of_ignored(&endpoint, &ignored);
+            reply
         };
         match sending.await {
             Ok(json) if json.len() > max => {
@@ -284,6 +290,15 @@ impl GuestHost<'_, '_> {
             }
             Err(error) if outdated::is_held(&error) => Err(self.counts().held.insert(error).clone()),
             reply => Ok(whole(HttpResponse::json(200, reply?))),
+        }
+    }
+
+    fn warn_of_ignored(&self, endpoint: &str, fields: &[String]) {
+        if let Some(warning) = ignored_warning(endpoint, fields) {
+            let warnings = &mut self.counts().warnings;
+            if warnings.len() < WARNINGS_MAX {
+                warnings.insert(warning);
+            }
         }
     }
 
@@ -394,7 +409,9 @@ impl GuestHost<'_, '_> {
             (StreamCall::Open { service, endpoint, json }, None) => {
                 self.count()?;
                 self.effects.lock().pass.add(Entry::Incomplete);
-                self.streams.open(stream, gateway(self.cx)?.stream(self.call_of(&service, &endpoint, json)))?
+                let (gateway, call) = (gateway(self.cx)?, self.call_of(&service, &endpoint, json));
+                self.warn_of_ignored(&format!("{service}.{endpoint}"), &gateway.ignored_fields(&call));
+                self.streams.open(stream, gateway.stream(call))?
             }
             (call, None) => self.fetches.operate(self.effects, &self.streams, stream, call),
         })

@@ -38,6 +38,11 @@ const cases = {
     for (const method of methods) await method();
     return opened;
   },
+  async ignored() {
+    for (const colour of [1, 2]) await commons.helloworld.call({ colour });
+    await (await commons.helloworld.stream({ size: 1 })).return();
+    await commons.actor("Caller", "a").ask();
+  },
   setPassword: ({ user_id, password }) => commons.user.setPassword({ user_id, password }),
   update: ({ user_id, password }) => commons.user.update({ id: user_id, password }),
 };

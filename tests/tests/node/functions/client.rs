@@ -1,8 +1,9 @@
 //! Tests the typed client of deployed code.
 
-use super::node;
+use super::{TIMEOUT, node};
 use anyhow::{Context, Result};
 use serde_json::json;
+use tests::wait;
 
 const SOURCE: &str = include_str!("client.js");
 const WORKFLOW: &str =
@@ -60,10 +61,30 @@ async fn a_password_is_set_once_and_appears_in_no_file() -> Result<()> {
     http.call_with_id("/v1/user/SetPassword", &earlier, "earlier").await?.done()?;
     http.call("/v1/user/ReadSession", &json!({"session_id": login["session"]["id"]})).await?.done()?;
 
+    let logs = http.function("Logs", json!({"name": "client"})).await?.text();
+    assert!(logs.contains("user.Update ignored unknown fields: password"), "{logs}");
     let is_stored = |text: &str| {
         let mut grep = std::process::Command::new("grep");
         grep.args(["-rqsF", text]).arg(node.setup.folder()).status().map(|status| status.success())
     };
     assert!(is_stored("ada@example.com")? && !is_stored(PASSWORD)?);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn ignored_fields_are_logged_once_for_each_invocation() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    http.deploy("client", SOURCE, json!({})).await?;
+    let class = "export class Caller { ask() { this.call('helloworld', 'Call', { weight: 1 }) } }";
+    http.call_compiled("/v1/actor/Deploy", json!({"source": class, "scopes": ["helloworld"]})).await?.done()?;
+    assert_eq!(http.invoke("client", json!({"name": "ignored"})).await?, json!({}));
+    let logs = http.function("Logs", json!({"name": "client"})).await?.text();
+    for line in ["helloworld.Call ignored unknown fields: colour", "helloworld.Stream ignored unknown fields: size"] {
+        assert_eq!(logs.matches(line).count(), 1, "{logs}");
+    }
+    let logged =
+        || async { Ok(http.call("/v1/actor/Logs", &json!({"class": "Caller"})).await?.text().find("fields: weight")) };
+    wait::until("the warning in the actor's log", TIMEOUT, logged).await?;
     node.check_no_panic()
 }
