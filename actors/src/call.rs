@@ -62,6 +62,20 @@ pub trait Dispatch: Send + Sync + 'static {
     fn clock_lead(&self) -> Option<crate::clock::ClockLead> {
         None
     }
+
+    /// Begins to watch the rows of an entity, if this node has a replica of them.
+    #[doc(hidden)]
+    fn watch_entity(&self, _account: &str, _service: &str, _entity: &str) -> Option<Box<dyn EntityWatch>> {
+        None
+    }
+}
+
+/// Shows that the result of a query still holds, at much less than the cost of running it again.
+#[doc(hidden)]
+pub trait EntityWatch: Send + Sync {
+    /// Returns a recent time up to which no write to the entity was acknowledged since the watch began, or `None` if
+    /// that is not certain. This method is cancel-safe.
+    fn unchanged_until(&mut self) -> futures::future::BoxFuture<'_, Option<Instant>>;
 }
 
 /// Runs service code that changes nothing, and turns a panic into an error for the caller.

@@ -116,7 +116,7 @@ pub(super) fn claim_command(mut claim: Call) -> (Call, RunCommand) {
 pub(super) struct EntityRouter {
     cluster: Arc<ClusterView>,
     local: Arc<LocalGroups>,
-    live_queries: LiveQueries,
+    pub(super) live_queries: LiveQueries,
     hot: Arc<HotEntities>,
     session: Session,
 }

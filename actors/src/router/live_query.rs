@@ -5,8 +5,9 @@
 //! safe because a replica only moves forward. Trust expires, so a replica that no longer receives entries is detected
 //! by the next linearizable read.
 
+use super::entity_watch::{Freshness, LocalWatch};
 use super::watches::{Prefixes, Watches};
-use crate::call::Call;
+use crate::call::{Call, EntityWatch};
 use crate::clock::monotonic_now;
 use crate::groups::local::{LocalGroups, RunQuery};
 use crate::groups::retry::READ_ATTEMPT;
@@ -63,6 +64,7 @@ pub(super) struct LiveQueries {
     cluster: Arc<ClusterView>,
     local: Arc<LocalGroups>,
     watches: BTreeMap<GroupId, Arc<Watches>>,
+    freshness: BTreeMap<GroupId, Arc<Freshness>>,
     remote_permits: Semaphore,
 }
 
@@ -75,7 +77,15 @@ impl LiveQueries {
             (*group, watches)
         };
         let watches = cluster.groups().iter().map(register).collect();
-        LiveQueries { cluster, local, watches, remote_permits: Semaphore::new(REMOTE_MAX) }
+        let freshness = cluster.groups().iter().map(|(id, entry)| (*id, Freshness::of(entry.handle.clone()))).collect();
+        LiveQueries { cluster, local, watches, freshness, remote_permits: Semaphore::new(REMOTE_MAX) }
+    }
+
+    pub(super) fn watch_entity(&self, account: &str, service: &str, entity: &str) -> Option<Box<dyn EntityWatch>> {
+        let group = self.cluster.group_of(account, service, entity);
+        let entry = self.cluster.group(group).ok().filter(|_| self.cluster.has_replica(group))?;
+        let watch = self.watches.get(&group)?.watch(&entry.rows, keys::watch_key(account, service, entity));
+        Some(Box::new(LocalWatch { watch: Some(watch), freshness: self.freshness.get(&group)?.clone() }))
     }
 
     /// A permit to wait on another node, if one is free.

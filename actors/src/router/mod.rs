@@ -17,6 +17,7 @@ mod auditor;
 mod claim;
 mod entity;
 mod entity_id;
+mod entity_watch;
 mod forward;
 mod gather;
 mod handlers;
@@ -39,7 +40,7 @@ pub use invocations::Invocations;
 pub use start::{IdleConfig, StartError};
 
 use crate::actor::supervisor::StartService;
-use crate::call::{Answer, Call, Dispatch, Pending, boxed};
+use crate::call::{Answer, Call, Dispatch, EntityWatch, Pending, boxed};
 use crate::clock::{ClockLead, monotonic_now};
 use crate::delivery::Delivery;
 use crate::fairness::Turns;
@@ -224,6 +225,10 @@ impl Dispatch for Router {
 
     fn clock_lead(&self) -> Option<ClockLead> {
         self.parts.local.clock.lead()
+    }
+
+    fn watch_entity(&self, account: &str, service: &str, entity: &str) -> Option<Box<dyn EntityWatch>> {
+        self.parts.entities.live_queries.watch_entity(account, service, entity)
     }
 }
 

@@ -22,9 +22,9 @@ pub(super) struct Watches {
 }
 
 /// Watches one entity, or a part of it, until it is dropped.
-pub(super) struct Watch<'a> {
-    watches: &'a Watches,
-    replica: &'a ReplicaCell,
+pub(super) struct Watch {
+    watches: Arc<Watches>,
+    replica: Arc<ReplicaCell>,
     entity_key: Vec<u8>,
     number: u64,
     prefixes: Prefixes,
@@ -33,12 +33,13 @@ pub(super) struct Watch<'a> {
 
 impl Watches {
     /// Begins to watch a whole entity.
-    pub(super) fn watch<'a>(&'a self, replica: &'a ReplicaCell, entity_key: Vec<u8>) -> Watch<'a> {
+    pub(super) fn watch(self: &Arc<Watches>, replica: &Arc<ReplicaCell>, entity_key: Vec<u8>) -> Watch {
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-        let mut watch = Watch { watches: self, replica, entity_key, number, prefixes: vec![], changed: Arc::default() };
+        let (watches, replica) = (self.clone(), replica.clone());
+        let mut watch = Watch { watches, replica, entity_key, number, prefixes: vec![], changed: Arc::default() };
         watch.register(vec![vec![]]);
         // Enable notifications only after registering, so that a thread that sends one also finds this watcher.
-        replica.wait(true);
+        watch.replica.wait(true);
         watch
     }
 
@@ -47,7 +48,7 @@ impl Watches {
     }
 }
 
-impl Watch<'_> {
+impl Watch {
     /// Forgets the changes so far.
     pub(super) fn clear(&self) {
         self.changed.notified().now_or_never();
@@ -90,7 +91,7 @@ impl Watch<'_> {
     }
 }
 
-impl Drop for Watch<'_> {
+impl Drop for Watch {
     fn drop(&mut self) {
         self.replica.wait(false);
         self.register(vec![]);
@@ -101,9 +102,18 @@ impl ChangeListener for Watches {
     fn changed(&self, keys: &[Bytes]) {
         let entities = self.lock();
         let mut changed = BTreeMap::<Vec<u8>, Vec<&Bytes>>::new();
+        let rows = keys::rows_within(None);
         for key in keys {
-            if let Some(entity_key) = keys::watch_key_of(key).filter(|entity_key| entities.contains_key(entity_key)) {
-                changed.entry(entity_key).or_default().push(key);
+            match keys::watch_key_of(key) {
+                Some(entity_key) if entities.contains_key(&entity_key) => {
+                    changed.entry(entity_key).or_default().push(key);
+                }
+                // This is the start of a deleted range that spans entities.
+                None if key.starts_with(&rows) => {
+                    drop(entities);
+                    return self.all_changed();
+                }
+                _ => {}
             }
         }
         for (entity_key, keys) in changed {
@@ -132,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_watch_wakes_only_for_the_rows_that_it_follows() {
-        let (watches, replica) = (Watches::default(), ReplicaCell::default());
+        let (watches, replica) = (Arc::<Watches>::default(), Arc::<ReplicaCell>::default());
         let mut watch = watches.watch(&replica, keys::watch_key("alice", "db", "shop"));
         let is_woken = |watch: &Watch| watch.changed().now_or_never().is_some();
         let wakes = |watch: &Watch, key: Bytes| {
@@ -151,6 +161,7 @@ mod tests {
         watch.follow(Some(vec![key("shop", "stock/").to_vec()]));
         assert!(is_woken(&watch), "newly watched rows must count as changed");
         assert!(!wakes(&watch, key("shop", "orders/1")));
+        assert!(wakes(&watch, keys::rows_within(Some("alice")).into()), "a range over all entities was deleted");
         watches.all_changed();
         assert!(is_woken(&watch));
 

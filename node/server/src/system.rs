@@ -235,6 +235,10 @@ impl Dispatch for SystemDispatch {
         self.0.router.clock_lead()
     }
 
+    fn watch_entity(&self, account: &str, service: &str, entity: &str) -> Option<Box<dyn actors::call::EntityWatch>> {
+        self.0.router.watch_entity(account, service, entity)
+    }
+
     fn call_with_key(&self, call: Call, key: Key) -> Pending {
         match call.endpoint.service != SERVICE && matches!(call.endpoint.kind, Kind::Command | Kind::Query) {
             true => self.0.router.call_with_key(call, key),

@@ -2,7 +2,7 @@
 
 use super::api::{Actor, SUSPENDED, Token};
 use super::end_users::UserProof;
-use super::end_users::sessions::Session;
+use super::end_users::sessions::{Session, SessionWatch};
 use super::guest::Guest;
 use super::quota::Share;
 use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
@@ -217,6 +217,14 @@ impl Caller {
             Some(session) => Ok(Some(until.min(session.confirm(tenant).await?))),
             None => Ok(Some(until)),
         }
+    }
+
+    /// Works like [`Caller::confirm`] for a stream, which repeats the check for as long as it is open.
+    pub(crate) async fn confirm_stream(&self, watch: &mut SessionWatch) -> Result<Option<Instant>, Error> {
+        if let (Some(session), Some(tenant)) = (self.session(), self.tenant()) {
+            session.extend(tenant, watch).await?;
+        }
+        self.confirm().await
     }
 
     fn may_finish(&self) -> bool {

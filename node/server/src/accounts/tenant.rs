@@ -76,6 +76,11 @@ impl Snapshot {
         Ok(Arc::new(Snapshot { asked, account, now, revision, tokens, strict }))
     }
 
+    /// Returns the current time by the registry's clock.
+    pub(super) fn now(&self) -> Time {
+        self.now.plus(self.asked.elapsed())
+    }
+
     /// Returns whether the token with this id refuses every unknown field.
     pub fn is_strict(&self, id: &str) -> bool {
         self.strict.as_ref().is_some_and(|strict| strict.contains(id))
@@ -88,10 +93,7 @@ impl Snapshot {
 
     /// The token with this digest, unless it has expired by the registry's clock.
     pub fn token(&self, digest: &[u8; 32]) -> Option<&Arc<Token>> {
-        self.tokens
-            .by_digest
-            .get(digest)
-            .filter(|token| token.expires.is_none_or(|end| self.now.plus(self.asked.elapsed()) < end))
+        self.tokens.by_digest.get(digest).filter(|token| token.expires.is_none_or(|end| self.now() < end))
     }
 }
 

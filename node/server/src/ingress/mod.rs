@@ -93,6 +93,7 @@ pub struct Items {
     items: RawItems,
     caller: Caller,
     user: Option<Box<StreamUser>>,
+    session: Box<end_users::sessions::SessionWatch>,
     endpoint: Endpoint,
     _held: Box<(Permit, Option<Share>)>,
 }
@@ -107,7 +108,7 @@ impl Items {
 
     async fn recv_while_trusted(&mut self) -> Option<Result<Bytes, Error>> {
         loop {
-            let trusted_until = match self.caller.confirm().await {
+            let trusted_until = match self.caller.confirm_stream(&mut self.session).await {
                 Ok(Some(until)) => until,
                 Ok(None) => return self.items.recv().await,
                 Err(refused) => return Some(Err(refused)),
@@ -224,6 +225,7 @@ impl IngressState {
                         items,
                         caller,
                         user,
+                        session: Box::default(),
                         endpoint: resolved.endpoint.clone(),
                         _held: Box::new((permit, share)),
                     })

@@ -4,7 +4,7 @@
 //! opened to end users ([`sdk::end_user`]). `sessions` checks access tokens, and `limits` has the rate limits.
 
 pub(crate) mod limits;
-pub(super) mod sessions;
+pub(crate) mod sessions;
 pub(crate) mod streams;
 
 use super::api::Token;

@@ -1,11 +1,13 @@
 //! A node's cache of the access tokens that are in use.
 //!
 //! As with accounts, nothing is pushed to nodes. A node asks the `user` service about a token, and trusts the answer
-//! for two seconds from the moment at which it asked.
+//! for two seconds from the moment at which it asked. An open stream would thus ask all the time. It instead watches the
+//! user's entity, and [extends](Session::extend) the answer for as long as that is unchanged.
 
 use crate::accounts::caller::unauthorized;
-use crate::accounts::tenant::{LOOKUP_TIMEOUT, Tenant, unverified};
+use crate::accounts::tenant::{self, LOOKUP_TIMEOUT, Tenant, unverified};
 use crate::accounts::{ask_as, lock};
+use actors::call::EntityWatch;
 use sdk::EndUser;
 use sdk::end_user::{ACCESS_EXPIRED, AuthenticateRequest};
 use std::collections::HashMap;
@@ -21,6 +23,12 @@ const TRUSTED: Duration = Duration::from_secs(2);
 /// The most concurrent lookups of unknown tokens. They are limited because unauthenticated callers cause them.
 const FIRST_LOOKUPS: usize = 64;
 const CREDENTIAL_BYTES_MAX: usize = 1024;
+/// How long the answer of one lookup can be extended.
+const EXTENDED_MAX: Duration = Duration::from_secs(60);
+/// How long a stream relies on lookups after it could not extend an answer.
+const WATCH_PAUSE: Duration = Duration::from_secs(5);
+/// No answer is extended this close to the token's expiry, which the `user` service judges by its own clock.
+const EXPIRY_MARGIN_SECS: i64 = 5;
 
 pub(in crate::accounts) struct Sessions {
     known: Mutex<Known>,
@@ -40,6 +48,15 @@ pub(in crate::accounts) struct Session {
     latest: Mutex<(Arc<EndUser>, Instant)>,
     /// Held during a lookup, so that concurrent calls share it.
     lookup: tokio::sync::Mutex<()>,
+}
+
+/// What one stream keeps to extend the answer of a lookup.
+#[derive(Default)]
+pub(crate) struct SessionWatch {
+    /// The answer, and a watch of the user's entity that began before the lookup.
+    answer: Option<(Arc<EndUser>, Box<dyn EntityWatch>)>,
+    /// When to begin a new watch.
+    restart_at: Option<Instant>,
 }
 
 impl Default for Sessions {
@@ -100,11 +117,55 @@ impl Session {
         if called < until { Ok(until) } else { Box::pin(self.renew(tenant, called)).await }
     }
 
+    /// Keeps the token trusted until its stream next checks the account, if that is possible without regular lookups.
+    /// This method is cancel-safe.
+    pub async fn extend(&self, tenant: &Tenant, watch: &mut SessionWatch) -> Result<(), Error> {
+        let now = Instant::now();
+        if watch.restart_at.is_none_or(|at| at <= now) {
+            *watch = Box::pin(self.watch(tenant, now)).await?;
+        }
+        if let Some((user, entity)) = &mut watch.answer
+            && self.trusted_until() < now + tenant::TRUSTED
+        {
+            let unchanged_until = entity.unchanged_until().await;
+            match unchanged_until {
+                Some(at) => self.note(user, at),
+                None => *watch = SessionWatch { answer: None, restart_at: Some(now + WATCH_PAUSE) },
+            }
+        }
+        Ok(())
+    }
+
+    async fn watch(&self, tenant: &Tenant, now: Instant) -> Result<SessionWatch, Error> {
+        let begin = || {
+            // A credential begins with the key of the user's entity, the session's handle and the expiry.
+            let mut claims = self.credential.split('.');
+            let (entity, expires) = (claims.next()?, claims.nth(1)?.parse::<i64>().ok()?);
+            let left = expires - EXPIRY_MARGIN_SECS - tenant.latest().now().0 / 1_000_000_000;
+            let left = Duration::from_secs(u64::try_from(left).ok().filter(|left| *left > 0)?);
+            Some((tenant.inside.watch_entity(&tenant.name, "user", entity)?, left.min(EXTENDED_MAX)))
+        };
+        let Some((entity, time)) = begin() else {
+            return Ok(SessionWatch { answer: None, restart_at: Some(now + WATCH_PAUSE) });
+        };
+        let (user, asked) = look_up(tenant, &self.credential).await?;
+        self.note(&user, asked);
+        Ok(SessionWatch { answer: Some((user, entity)), restart_at: Some(now + time) })
+    }
+
+    /// Notes that the token was valid at this time, unless something later is known.
+    fn note(&self, user: &Arc<EndUser>, at: Instant) {
+        let mut latest = lock(&self.latest);
+        if latest.1 < at {
+            *latest = (user.clone(), at);
+        }
+    }
+
     async fn renew(&self, tenant: &Tenant, called: Instant) -> Result<Instant, Error> {
         let _only = timeout(LOOKUP_TIMEOUT, self.lookup.lock()).await.map_err(|_| unverified())?;
         if self.trusted_until() <= called {
-            let answer = look_up(tenant, &self.credential).await?;
-            *lock(&self.latest) = answer;
+            let (user, asked) = look_up(tenant, &self.credential).await?;
+            self.note(&user, asked);
         }
         Ok(self.trusted_until())
     }
