@@ -99,5 +99,14 @@ async fn a_users_live_query_resumes_on_another_node() -> Result<()> {
 
     db(&owner, "SetRules", json!({"read": "false"}), "hide").await?;
     assert_eq!(titles.apply_until(&mut stream, json!({})).await?, ["truncate", "sync"]);
+
+    let third = Http::new(cluster.nodes[(second + 1) % THREE.nodes].http(), ann.token.clone());
+    let other = third.follow("/v1/db/Watch", &titles.request).await?;
+    third.call("/v1/user/Logout", &json!({"session_id": session["session_id"]})).await?.done()?;
+    for mut stream in [stream, other] {
+        // A node that missed the change would look the session up only after a minute.
+        let last = tokio::time::timeout(TIMEOUT / 2, stream.next()).await??.context("the stream ended early")?;
+        assert_eq!(last["code"], 401, "signing out must end the streams on the leader and on a follower: {last}");
+    }
     cluster.check_no_panic()
 }

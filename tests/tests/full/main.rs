@@ -10,5 +10,6 @@ mod partial_partitions;
 mod retention;
 mod scrub;
 mod slow_work;
+mod watchers;
 mod workflows;
 mod year;

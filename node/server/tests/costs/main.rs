@@ -7,6 +7,7 @@
 
 mod connection;
 mod node;
+mod watchers;
 
 use connection::{Connection, call, post};
 use node::{COMMITS, OPERATOR_TOKEN, READS, WRITES};
@@ -119,6 +120,7 @@ fn common_calls_stay_within_their_documented_costs() {
         let request = json!({"table": "tasks", "record": task(&user)});
         post("db/Create", &access_token, &format!("Idempotency-Key: {n}\r\n"), request)
     });
+    watchers::check(http, &token);
     stopper.stop();
     serving.join().unwrap();
 

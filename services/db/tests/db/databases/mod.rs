@@ -15,6 +15,7 @@ mod schemas;
 pub mod sql;
 mod teams;
 mod transactions;
+mod watchers;
 
 use super::*;
 use sdk::{Reason, Result};

@@ -3,18 +3,18 @@
 use super::*;
 use std::collections::BTreeMap;
 
-const TABLES: usize = 3;
+pub const TABLES: usize = 3;
 const REFERENCES: [&str; 2] = ["a", "b"];
 
-struct Random(u64);
+pub struct Random(pub u64);
 
 impl Random {
-    fn below(&mut self, end: usize) -> usize {
+    pub fn below(&mut self, end: usize) -> usize {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % end
     }
 
-    fn pick<T: Copy>(&mut self, all: &[T]) -> T {
+    pub fn pick<T: Copy>(&mut self, all: &[T]) -> T {
         all[self.below(all.len())]
     }
 }
@@ -23,21 +23,21 @@ impl Random {
 type Path = Vec<usize>;
 
 /// The records of `table` whose `reference` names the record at the end of `path`, and that match `condition`.
-struct Children {
+pub struct Children {
     path: Path,
     table: usize,
     reference: usize,
     condition: Option<Box<Condition>>,
 }
 
-enum Term {
+pub enum Term {
     Field(Path, &'static str),
     Count(Children),
     Number(usize),
     User,
 }
 
-enum Condition {
+pub enum Condition {
     Compare(Term, &'static str, Term),
     IsNull(Term),
     /// The term is among the values of `n` in the user's own records of the first table.
@@ -70,7 +70,7 @@ impl Term {
 }
 
 impl Condition {
-    fn text(&self) -> String {
+    pub fn text(&self) -> String {
         match self {
             Condition::Compare(left, operator, right) => format!("{} {operator} {}", left.text(), right.text()),
             Condition::IsNull(term) => format!("{} == null", term.text()),
@@ -82,11 +82,11 @@ impl Condition {
     }
 }
 
-struct Model {
+pub struct Model {
     /// The table to which each reference of each table leads.
     targets: [[usize; 2]; TABLES],
     rules: Vec<Option<Condition>>,
-    records: [Vec<Value>; TABLES],
+    pub records: [Vec<Value>; TABLES],
 }
 
 /// For whom a condition is evaluated, and whether the read rules hide related records from it.
@@ -113,7 +113,7 @@ impl Model {
         }
     }
 
-    fn condition(&self, random: &mut Random, table: usize, depth: usize, is_rule: bool) -> Condition {
+    pub fn condition(&self, random: &mut Random, table: usize, depth: usize, is_rule: bool) -> Condition {
         let (field, number) = (self.field(random, depth, &["n", "m"]), Term::Number(random.below(4)));
         let operator = random.pick(&["==", "==", "!=", "<", ">="]);
         let inner = |random: &mut Random| self.condition(random, table, depth - 1, is_rule);
@@ -207,14 +207,14 @@ impl Model {
     }
 
     /// Gives a record new values, and returns the write that does the same.
-    fn change(&mut self, random: &mut Random, table: usize, at: usize) -> Value {
+    pub fn change(&mut self, random: &mut Random, table: usize, at: usize) -> Value {
         let record = self.record(random, table, at);
         self.records[table][at] = record.clone();
         json!({"op": "update", "table": format!("t{table}"), "record": record, "unset": ["a", "b", "n", "m"]})
     }
 }
 
-fn random_database(random: &mut Random) -> (Model, Sandbox) {
+pub fn random_database(random: &mut Random) -> (Model, Sandbox) {
     let targets = [(); TABLES].map(|()| [random.below(TABLES), random.below(TABLES)]);
     let records = [(); TABLES].map(|()| vec![Value::Null; 2 + random.below(20)]);
     let (mut model, mut tables) = (Model { targets, rules: vec![], records }, json!({}));
@@ -282,7 +282,7 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
     assert_eq!(found, expected, "{context}: {request}");
 }
 
-fn seeds(default: u64) -> std::ops::Range<u64> {
+pub fn seeds(default: u64) -> std::ops::Range<u64> {
     0..std::env::var("DB_SEEDS").map_or(default, |count| count.parse().unwrap())
 }
 
