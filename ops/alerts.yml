@@ -163,6 +163,30 @@ groups:
           summary: "{{ $labels.service }} has dead letters: messages that failed and have no caller to report to"
           description: "`commons parked` shows why. Retry or drop them."
 
+      - alert: CommonsRunsFail
+        expr: time() - max by (job) (commons_failed_run_timestamp_seconds) < 3600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A run of a workflow in {{ $labels.job }} has failed in the last hour"
+          description: "`commons doctor` names the account and the workflow."
+
+      - alert: CommonsDeadLetters
+        expr: time() - max by (job, kind) (commons_dead_letter_timestamp_seconds) < 3600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has given up a message or an event in the last hour ({{ $labels.kind }})"
+          description: "`commons doctor` names the account, and the class or the topic."
+
+      - alert: CommonsTriggersBehind
+        expr: max by (job) (commons_trigger_delay_seconds) > 900
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Events in {{ $labels.job }} have waited over 15 minutes for a function or a workflow"
+          description: "`commons doctor` names it. Its log shows whether it fails or is too slow."
+
       - alert: CommonsTimersLate
         expr: max by (job, service) (commons_timer_delay_seconds) > 60
         for: 2m

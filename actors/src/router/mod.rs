@@ -30,6 +30,7 @@ mod serve;
 mod session;
 mod start;
 mod streams;
+mod survey;
 mod sweeper;
 #[cfg(test)]
 mod tests;
@@ -38,6 +39,7 @@ mod watches;
 pub use crate::groups::view::GroupEntry;
 pub use invocations::Invocations;
 pub use start::{IdleConfig, StartError};
+pub use survey::Survey;
 
 use crate::actor::supervisor::StartService;
 use crate::call::{Answer, Call, Dispatch, EntityWatch, Pending, boxed};

@@ -34,6 +34,7 @@ pub fn doctor(seen: &Overview, health: &Health, services: &[&str], parked: Optio
         [behind(seen), mixed(seen), old_formats(seen), rotating(seen), idle(seen), unserved(seen, services)].concat(),
     );
     findings.extend(parked.and_then(dead_letters));
+    findings.extend(health.work().problems().into_iter().map(|(what, mend)| finding(WARNING, what, mend)));
     findings.sort_by_key(|finding| finding.severity != ERROR);
     DoctorResponse { findings }
 }

@@ -6,8 +6,10 @@
 pub mod name_servers;
 mod network;
 pub mod progress;
+mod work;
 
 pub use network::NetworkHealth;
+pub use work::Work;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -33,6 +35,7 @@ pub struct Report {
     /// The losses of archived writes that the operator has not accepted. Only the node that archives counts them.
     pub lost_writes: u64,
     pub has_archive_gap: bool,
+    pub work: Work,
 }
 
 /// A voter that has stopped storing or applying its group's log.
@@ -102,6 +105,11 @@ impl Health {
 
     pub fn has_archive_gap(&self) -> bool {
         self.reports.iter().any(|report| report.has_archive_gap)
+    }
+
+    /// Returns the failed and waiting work of users' code, in all groups.
+    pub(crate) fn work(&self) -> Work {
+        self.reports.iter().map(|report| &report.work).fold(Work::default(), Work::merge)
     }
 
     /// Returns the faults of the network, which are the likely causes of any [`Health::symptoms`].

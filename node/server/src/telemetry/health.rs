@@ -5,9 +5,9 @@
 use super::{ANSWER_WITHIN, Question, json};
 use crate::backups::Backups;
 use crate::health::progress::{Progress, pending};
-use crate::health::{OldestMessage, Report, Stalled, name_servers};
+use crate::health::{OldestMessage, Report, Stalled, Work, name_servers};
 use crate::status::{NodeStatus, Status};
-use actors::router::Router;
+use actors::router::{Router, Survey};
 use cluster::member::kind;
 use futures::future::join_all;
 use std::sync::Arc;
@@ -22,6 +22,9 @@ const ROUND_SECONDS: u64 = 2;
 const OUTBOX_ROUND_SECONDS: u64 = 5;
 /// A message is stuck once it has stayed the oldest for this many rounds. That is longer than a failover takes.
 const STUCK_ROUNDS: u32 = 3;
+const SURVEY_ROUND_SECONDS: u64 = 5;
+/// After each step, a survey rests this many times as long as the step took, and so uses about 2 % of a core.
+const SURVEY_REST: u32 = 49;
 
 pub(super) struct HealthMonitor {
     pub status: Arc<NodeStatus>,
@@ -39,7 +42,13 @@ fn rounds(seconds: u64) -> Interval {
 impl HealthMonitor {
     /// Each measurement has its own loop, because the fault that one of them finds may block another.
     pub async fn run(self: Arc<Self>) {
-        futures::join!(self.watch_replicas(), self.watch_messages(), self.watch_name_servers(), self.exchange());
+        futures::join!(
+            self.watch_replicas(),
+            self.watch_messages(),
+            self.watch_work(),
+            self.watch_name_servers(),
+            self.exchange()
+        );
     }
 
     /// Returns this node's report.
@@ -105,6 +114,34 @@ impl HealthMonitor {
                 is_stuck: unchanged == STUCK_ROUNDS,
             });
             self.measured.send_modify(|report| report.oldest_message = oldest);
+        }
+    }
+
+    async fn watch_work(&self) {
+        let mut rounds = rounds(SURVEY_ROUND_SECONDS);
+        loop {
+            rounds.reset();
+            rounds.tick().await;
+            if let Some(work) = self.survey().await {
+                self.measured.send_modify(|report| report.work = work);
+            }
+        }
+    }
+
+    async fn survey(&self) -> Option<Work> {
+        let (mut survey, mut work) = (Survey::new(self.router.clone()), Work::default());
+        loop {
+            let began = Instant::now();
+            survey = tokio::task::spawn_blocking(move || survey.step().map(|()| survey)).await.ok()?.ok()?;
+            let rest = (began.elapsed() * SURVEY_REST).min(Duration::from_secs(SURVEY_ROUND_SECONDS));
+            for (measure, tally, subject) in survey.take().await {
+                work.record(measure, tally, &subject, survey.now());
+            }
+            if survey.is_done() {
+                return Some(work);
+            }
+            // tidy: sleep because the survey must leave the processor and the disk to calls
+            tokio::time::sleep(rest).await;
         }
     }
 

@@ -4,7 +4,7 @@
 //! tree` show those.
 
 use super::{Observer, process};
-use crate::health::{Health, NetworkHealth};
+use crate::health::{Health, NetworkHealth, Work};
 use crate::limiter::Counted;
 use crate::status::{Status, backup_age};
 use crate::{VERSION, admin};
@@ -18,6 +18,7 @@ use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::Registry;
+use sdk::survey::Measure;
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
 use std::sync::atomic::AtomicU64;
@@ -91,6 +92,7 @@ impl Observer {
         self.backups(sheet);
         let health = self.status.health();
         self.measured_health(sheet, &health);
+        work(sheet, &self.health.measured.borrow().work);
         if let Ok(Ok(MetaResponse::Overview(overview))) = overview {
             cluster(sheet, &overview, &health.network);
         }
@@ -266,6 +268,26 @@ fn backlog(sheet: &mut Sheet, services: &BTreeMap<&str, Backlog>) {
     by_service("parked_messages", "Dead letters that wait for an operator, up to 100 for each group", |one| {
         one.parked as f64
     });
+}
+
+/// Adds the failed and waiting work of users' code, likewise only for the groups that this node leads.
+fn work(sheet: &mut Sheet, work: &Work) {
+    let unix_seconds = |measure| work.total(measure).time.0.unsigned_abs() / 1_000_000_000;
+    let help = "Failed runs of workflows, until they are retried, deleted or expire";
+    sheet.gauge("failed_runs", help, work.total(Measure::FailedRuns).count);
+    let help = "When the latest of the failed runs failed, or 0";
+    sheet.gauge("failed_run_timestamp_seconds", help, unix_seconds(Measure::FailedRuns));
+    let kinds =
+        [("actor", Measure::ActorDeadLetters), ("group", Measure::GroupDeadLetters), ("topic", Measure::DeadEvents)];
+    let help = "Dead letters of actors and of consumer groups, and the last day's events in .dead topics";
+    let counts = kinds.map(|(kind, measure)| (kind, work.total(measure).count as f64));
+    sheet.gauges("dead_letters", help, "kind", counts.into());
+    let times = kinds.map(|(kind, measure)| (kind, unix_seconds(measure) as f64));
+    sheet.gauges("dead_letter_timestamp_seconds", "When the latest dead letter failed, or 0", "kind", times.into());
+    let help = "Events that wait for the function or workflow that they trigger";
+    sheet.gauge("trigger_backlog_events", help, work.total(Measure::TriggerBacklog).count);
+    let help = "How long the oldest event has waited for its function or workflow";
+    sheet.gauge("trigger_delay_seconds", help, work.trigger_delay.as_secs());
 }
 
 /// Adds the process metrics, under the names that all Prometheus clients use.

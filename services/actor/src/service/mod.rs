@@ -16,6 +16,7 @@ pub mod presence;
 pub mod rows;
 mod runner;
 mod script;
+mod survey;
 mod watch;
 mod workers;
 pub mod workflow;
@@ -61,6 +62,8 @@ pub fn service() -> Service {
         .table(&workflow::results::LARGE)
         .row(&workflow::RUN)
         .row(&workflow::restored::RESTORED)
+        .surveyed(workflow::RUN.name(), survey::failed_run)
+        .surveyed(rows::DEAD_LETTERS.name(), survey::dead_letters)
         .handler(deploy::deploy)
         .handler(runner::call)
         .handler(runner::send)

@@ -13,7 +13,7 @@ pub use causes::*;
 pub use extensions::*;
 pub use internal::*;
 pub use queue::*;
-pub use watch::{WORKFLOW_WATCHER, WatchRequest};
+pub use watch::{LagRequest, WORKFLOW_WATCHER, WatchRequest};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -73,6 +73,7 @@ endpoints! { event:
     }
     since(Format::V5) internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
     since(Format::V6) internal Query Causes(CausesRequest)   -> Causes,          key topic;
+    since(Format::V6) internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
 }
 
 /// The largest message, in bytes of JSON.

@@ -1,4 +1,4 @@
-//! The request with which a function waits for events.
+//! The requests with which a trigger waits for events, and counts those that it has not handled.
 
 use super::{NAME, SEQ, TOPIC};
 
@@ -14,6 +14,16 @@ wire::api_types! {
         /// The name of the function.
         #[schemars(transform = NAME.on())]
         pub function: String,
+        /// The sequence number of the last event before the position.
+        #[schemars(transform = SEQ.on())]
+        pub after: u64,
+    }
+
+    /// Counts the events after a position.
+    pub struct LagRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
         /// The sequence number of the last event before the position.
         #[schemars(transform = SEQ.on())]
         pub after: u64,

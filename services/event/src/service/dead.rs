@@ -20,7 +20,7 @@ pub struct Dead {
     open: Open,
     reason: FailureReason,
     detail: String,
-    failed_at: Time,
+    pub failed_at: Time,
 }
 
 impl GroupTx<'_, '_> {

@@ -15,6 +15,7 @@ mod retention;
 mod retry;
 mod settings;
 pub mod share;
+mod survey;
 mod watch;
 pub mod webhook;
 
@@ -71,6 +72,9 @@ pub fn service() -> Service {
             .command(webhook::posted)
             .query(share::holding)
             .query(causes::read)
+            .query(survey::lag)
+            .surveyed(dead::DEAD.name(), survey::dead_letters)
+            .surveyed(TOPIC.name(), survey::dead_events)
             .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<ReadRequest>(&[TOPIC_BLANK])

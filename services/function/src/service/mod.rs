@@ -63,6 +63,7 @@ pub fn service() -> Service {
         .display_name("Functions")
         .row(&FUNCTION)
         .reconcile(FUNCTION.name(), versions::register_again)
+        .surveyed(FUNCTION.name(), triggers::backlog)
         .table(&VERSIONS)
         .blobs(&CONTENT)
         .table(&LOG)

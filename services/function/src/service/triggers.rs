@@ -9,10 +9,11 @@ use super::invoke;
 use super::rows::{FUNCTION, Record};
 use crate::api::*;
 use sdk::prelude::*;
+use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
 use sdk::{Format, Retry, is_account_blocked};
 use serde_json::json;
-use service_event::{AfterRequest, CausesRequest, PublishRequest, TRIES_MAX, WatchRequest};
+use service_event::{AfterRequest, CausesRequest, LagRequest, PublishRequest, TRIES_MAX, WatchRequest};
 use service_support_guest::deployments::{Deployed, LOG};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{Header, HttpRequest};
@@ -168,6 +169,13 @@ async fn trigger(job: &Job, loaded: &Loaded, id: String, request: HttpRequest) -
 fn with<const N: usize>(mut request: HttpRequest, headers: [(&str, &str); N]) -> HttpRequest {
     request.headers.extend(headers.map(|(name, value)| Header::new(format!("commons-{name}"), value)));
     request
+}
+
+/// Counts the events that wait for the function, for the node's metrics.
+pub fn backlog(view: &View) -> Result<Option<Observation>> {
+    let Some(record) = view.get(&FUNCTION)?.filter(|record| !record.shown.topic.is_empty()) else { return Ok(None) };
+    let lag = LagRequest::default().topic(record.shown.topic).after(record.position);
+    Measure::TriggerBacklog.queried(format!("the function {:?}", view.key()), &lag).map(Some)
 }
 
 /// Renews the watch, unless a retry will do so. That retry may be paused in a restored account, and must not start.

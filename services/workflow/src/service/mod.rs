@@ -17,6 +17,7 @@ pub fn service() -> Service {
         .audited(|req: DeleteWorkflowRequest| Some(format!("name={}", req.name)))
         .row(&triggers::TRIGGERS)
         .reconcile(triggers::TRIGGERS.name(), triggers::watch_again)
+        .surveyed(triggers::TRIGGERS.name(), triggers::backlog)
         .handler(definitions::deploy)
         .handler(runs::start)
         .handler(runs::signal)

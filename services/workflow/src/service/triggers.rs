@@ -8,11 +8,12 @@ use super::runs;
 use crate::api::*;
 use sdk::Retry;
 use sdk::prelude::*;
+use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
-use service_event::{AfterRequest, CausesRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
+use service_event::{AfterRequest, CausesRequest, LagRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::logs;
 use service_support_guest::triggers::*;
@@ -143,6 +144,13 @@ fn report_long_pause(tx: &mut Tx, topic: &str) -> Result<()> {
 
 fn log(name: &str, level: &str, line: String) -> AppendRequest {
     AppendRequest::default().entity(workflow_entity(name)).lines(logs::lines(vec![(level.into(), line)]))
+}
+
+/// Counts the events that wait for the workflow, for the node's metrics.
+pub fn backlog(view: &View) -> Result<Option<Observation>> {
+    let Some(triggers) = view.get(&TRIGGERS)?.filter(|triggers| !triggers.topic.is_empty()) else { return Ok(None) };
+    let lag = LagRequest::default().topic(triggers.topic).after(triggers.position);
+    Measure::TriggerBacklog.queried(format!("the workflow {:?}", view.key()), &lag).map(Some)
 }
 
 /// Registers the workflow again with its topic, which may have lost it.

@@ -8,6 +8,7 @@ mod imports;
 mod interruptions;
 mod isolation;
 mod journal;
+mod monitoring;
 mod nodejs;
 mod platform;
 mod requests;

@@ -1,0 +1,110 @@
+//! The failed and waiting work of users' code, as the [survey](sdk::survey) has counted it.
+
+use sdk::Time;
+use sdk::survey::{Measure, Tally};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+/// A trigger stores its position after each batch of events, which may take ten minutes.
+const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
+
+/// For each measure, what the doctor calls it and what to do about it.
+const FAILURES: [(Measure, &str, &str); 4] = [
+    (
+        Measure::FailedRuns,
+        "failed runs of workflows",
+        "in that account, commons workflow list --status failed shows them; retry or delete them",
+    ),
+    (
+        Measure::ActorDeadLetters,
+        "dead letters of actors",
+        "in that account, commons actor list --dead-letters finds them, and commons actor dead-letters shows why",
+    ),
+    (
+        Measure::GroupDeadLetters,
+        "dead letters of consumer groups",
+        "in that account, commons call event DeadLetters shows why; replay or delete them",
+    ),
+    (
+        Measure::DeadEvents,
+        "events that were given up in the last day",
+        "in that account, commons call event Read shows them, and the log of their function or workflow says why",
+    ),
+];
+
+/// The total of each measure, and the entity to which its time belongs.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Work {
+    totals: Vec<(Measure, Tally, String)>,
+    /// How long the oldest event had waited for its trigger when it was counted.
+    pub(crate) trigger_delay: Duration,
+}
+
+impl Work {
+    /// Adds what was counted at the time `now`.
+    pub(crate) fn record(&mut self, measure: Measure, tally: Tally, subject: &str, now: Time) {
+        if measure == Measure::TriggerBacklog {
+            self.trigger_delay = self.trigger_delay.max(tally.time.until(now));
+        }
+        self.add(measure, tally, subject);
+    }
+
+    pub(crate) fn merge(mut self, other: &Work) -> Work {
+        other.totals.iter().for_each(|(measure, tally, subject)| self.add(*measure, *tally, subject));
+        Work { trigger_delay: self.trigger_delay.max(other.trigger_delay), ..self }
+    }
+
+    fn add(&mut self, measure: Measure, tally: Tally, subject: &str) {
+        let Some((_, total, example)) = self.totals.iter_mut().find(|total| total.0 == measure) else {
+            return self.totals.push((measure, tally, subject.into()));
+        };
+        total.count += tally.count;
+        let wants_oldest = measure == Measure::TriggerBacklog;
+        if (tally.time < total.time) == wants_oldest {
+            (total.time, *example) = (tally.time, subject.into());
+        }
+    }
+
+    fn find(&self, measure: Measure) -> Option<&(Measure, Tally, String)> {
+        self.totals.iter().find(|total| total.0 == measure)
+    }
+
+    pub(crate) fn total(&self, measure: Measure) -> Tally {
+        self.find(measure).map(|total| total.1).unwrap_or_default()
+    }
+
+    /// Returns what is wrong, and how to fix it.
+    pub(crate) fn problems(&self) -> Vec<(String, &'static str)> {
+        let failures = FAILURES.into_iter().filter_map(|(measure, name, remedy)| {
+            let (_, total, subject) = self.find(measure)?;
+            Some((format!("{name}: {}, the latest in {subject}", total.count), remedy))
+        });
+        let backlog = self.find(Measure::TriggerBacklog).filter(|_| self.trigger_delay > TRIGGER_DELAY_MAX);
+        let backlog = backlog.map(|(_, total, subject)| {
+            let minutes = self.trigger_delay.as_secs() / 60;
+            let what = format!("events that wait for triggers: {}; {subject} is {minutes} minutes behind", total.count);
+            (what, "its log shows whether it fails or is too slow; a trigger handles one event at a time")
+        });
+        failures.chain(backlog).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the report of a node that has found two items of this age in minutes.
+    fn report(measure: Measure, age: i64, subject: &str) -> Work {
+        let (mut work, minute) = (Work::default(), |number: i64| Time(number * 60_000_000_000));
+        work.record(measure, Tally { count: 2, time: minute(100 - age) }, subject, minute(100));
+        work
+    }
+
+    #[test]
+    fn the_doctor_names_the_latest_failure_and_the_oldest_backlog_of_all_nodes() {
+        let merged = |measure| report(measure, 1, "new").merge(&report(measure, 20, "old")).problems().remove(0).0;
+        assert_eq!(merged(Measure::FailedRuns), "failed runs of workflows: 4, the latest in new");
+        assert_eq!(merged(Measure::TriggerBacklog), "events that wait for triggers: 4; old is 20 minutes behind");
+        assert!(report(Measure::TriggerBacklog, 1, "new").problems().is_empty());
+    }
+}

@@ -1,0 +1,18 @@
+//! Counts failed runs and dead letters for the node's metrics.
+
+use super::rows::{ACTOR, DEAD_LETTERS};
+use super::workflow::RUN;
+use sdk::prelude::*;
+use sdk::survey::{Measure, Observation};
+
+pub fn failed_run(view: &View) -> Result<Option<Observation>> {
+    let Some(run) = view.get(&RUN)?.filter(|run| run.status == "failed") else { return Ok(None) };
+    Ok(Some(Measure::FailedRuns.counted(format!("the workflow {:?}", run.name), 1, run.updated)))
+}
+
+pub fn dead_letters(view: &View) -> Result<Option<Observation>> {
+    let Some((_, latest)) = view.scan(&DEAD_LETTERS).backwards().first()? else { return Ok(None) };
+    let actor = view.get_or_default(&ACTOR)?.summary(view.key());
+    let subject = format!("the class {:?}", actor.class);
+    Ok(Some(Measure::ActorDeadLetters.counted(subject, actor.dead_letters.into(), latest.time)))
+}
