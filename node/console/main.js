@@ -53,7 +53,7 @@ const pagesOf = (sections) => Object.values(sections).flatMap(Object.entries);
 const PAGES = new Map(Object.values(AREAS).flatMap(pagesOf));
 /** These need the scope `admin`. The node enforces that; the console only leaves out what would be refused. */
 const FOR_OPERATORS = new Map(pagesOf(AREAS.Cluster));
-const LABELS = { sql: "SQL" };
+const LABELS = { sql: "SQL", calls: "Requests" };
 const THEME = "commons.theme";
 
 const [sidebar, main] = [h("header.sidebar"), h("main.stack", { tabindex: -1 })];
@@ -93,7 +93,7 @@ async function render(signal, reason) {
   if (!page) throw new Error(`There is no page called “${name}”.`);
   if (reason || (!mayCall && page !== services)) return signIn(reason);
   if (!isAllowed(current)) throw new Error("This page needs a token with the scope `admin`.");
-  return page({ signal, catalogue, caller: caller && { ...caller, account: account() }, path: path.map(decodeURIComponent) });
+  return page({ signal, catalogue, isOffered, caller: caller && { ...caller, account: account() }, path: path.map(decodeURIComponent) });
 }
 
 function navigation(current) {

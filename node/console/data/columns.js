@@ -1,5 +1,8 @@
 // Chooses and orders the columns of a grid of JSON objects, so that the first ones tell a reader which object a row is.
 
+import { h } from "../lib/dom.js";
+import { empty, field, input } from "../lib/widgets.js";
+import { ask, tell } from "./dialogs.js";
 import { own } from "./exact.js";
 import { cell, UUID } from "./grid.js";
 
@@ -43,6 +46,18 @@ function rank(name, values, isReference) {
 }
 
 /**
+ * Returns the names of the objects' top-level fields, the most telling first.
+ * @param {Row[]} objects
+ * @param {{ name: string, target?: string }[]} fields
+ */
+export function rankedFields(objects, fields) {
+  return [...new Set([...fields.map(({ name }) => name), ...objects.flatMap(Object.keys)])].map((name) => {
+    const values = objects.map((object) => own(object, name)).filter((value) => value != null && value !== "");
+    return { name, rank: rank(name, values, fields.some((field) => field.name === name && field.target)) };
+  }).sort((one, other) => one.rank - other.rank).map(({ name }) => name);
+}
+
+/**
  * Returns a column for each top-level field of the rows' objects, the most telling first.
  * @param {Row[]} rows
  * @param {(row: Row) => Row} objectOf
@@ -51,13 +66,38 @@ function rank(name, values, isReference) {
  * @returns {Column[]}
  */
 export function fieldColumns(rows, objectOf, fields = [], show = (row, name) => cell(own(objectOf(row), name))) {
-  const objects = rows.map(objectOf);
-  const ranked = [...new Set([...fields.map(({ name }) => name), ...objects.flatMap(Object.keys)])].map((name) => {
-    const values = objects.map((object) => own(object, name)).filter((value) => value != null && value !== "");
-    return { name, rank: rank(name, values, fields.some((field) => field.name === name && field.target)) };
-  }).sort((one, other) => one.rank - other.rank);
+  const ranked = rankedFields(rows.map(objectOf), fields);
   /** @type {Column[]} */
-  const columns = ranked.slice(0, COLUMNS_MAX).map(({ name }) => [name.trim() || '""', (row) => show(row, name)]);
+  const columns = ranked.slice(0, COLUMNS_MAX).map((name) => [name.trim() || '""', (row) => show(row, name)]);
   const more = ranked.length - COLUMNS_MAX;
   return more > 0 ? [...columns, [`${more} more`, () => "…"]] : columns;
+}
+
+/**
+ * The columns of a table that the user has chosen, which the browser remembers. A column keeps its place when another
+ * page or order is shown.
+ * @param {string} table Its account and name.
+ */
+export function columnChoice(table) {
+  const key = `commons.columns.${table}`;
+  /** @type {Map<string, boolean>} */
+  const chosen = new Map(JSON.parse(localStorage.getItem(key) ?? "[]"));
+  /** @type {string[]} */
+  let names = [];
+  const shown = () => names.filter((name, at) => chosen.get(name) ?? at < COLUMNS_MAX);
+
+  /** @param {() => void} changed */
+  function edit(changed) {
+    if (names.length === 0) return tell("Columns", empty("The columns appear with the first record."));
+    const boxes = names.map((name) => ({ name, box: input({ type: "checkbox", checked: shown().includes(name) }) }));
+    ask("Columns", "Show", h("div.fields", boxes.map(({ name, box }) => field(name.trim() || '""', box, ""))), () => {
+      if (!boxes.some(({ box }) => box.checked)) throw new Error("Choose at least one column.");
+      for (const { name, box } of boxes) chosen.set(name, box.checked);
+      localStorage.setItem(key, JSON.stringify([...chosen]));
+      changed();
+    });
+  }
+
+  const add = (/** @type {string[]} */ found) => void (names = [...new Set([...names, ...found])]);
+  return { add, shown, hidden: () => names.length - shown().length, edit };
 }

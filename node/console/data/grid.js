@@ -6,7 +6,7 @@ import { button, field, form, input, notice, table } from "../lib/widgets.js";
 
 /** @typedef {Record<string, any>} Row An item of a reply. */
 /** @typedef {Record<string, string>} Values The fields of a form. */
-/** @typedef {[title: unknown, cell: (row: Row) => unknown, style?: string]} Column */
+/** @typedef {[title: unknown, cell: (row: Row) => unknown, style?: string, header?: object]} Column */
 /** @typedef {[label: string, run: () => unknown]} Action */
 /**
  * @typedef {object} Context What a page is given.
@@ -14,6 +14,7 @@ import { button, field, form, input, notice, table } from "../lib/widgets.js";
  * @property {string[]} path
  * @property {{ account: string, scopes: string[] }} caller
  * @property {{ services: { name: string }[] }} catalogue
+ * @property {(page: string) => boolean} isOffered Whether the token may read what a page shows.
  */
 /**
  * @typedef {object} Grid

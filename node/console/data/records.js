@@ -3,15 +3,15 @@
 import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
-import { field, input, select } from "../lib/widgets.js";
+import { field, input } from "../lib/widgets.js";
 import { fieldColumns, titleOf } from "./columns.js";
 import { fieldsOf, referrers } from "./definition.js";
 import { ask, askToDelete } from "./dialogs.js";
 import { callExact, isSame, own, parseAs } from "./exact.js";
-import { cell, filterField, grid, link } from "./grid.js";
+import { cell, link } from "./grid.js";
 import { recordEditor } from "./record-form.js";
 
-/** @import { Table } from "./definition.js" */
+/** @import { Field, Table } from "./definition.js" */
 /** @import { Column, Row } from "./grid.js" */
 
 const EXPANDED_MAX = 8;
@@ -21,48 +21,6 @@ const CHANGED = "The record has changed or was deleted since it was shown, so no
 export const shownId = ({ record }) => (typeof record._id === "string" ? record._id : record.id);
 
 /**
- * @param {AbortSignal} signal
- * @param {Table} table
- * @param {string[]} referring A field and an id, to begin with the records that have this id in this field.
- */
-export function recordGrid(signal, table, [name, id]) {
-  const query = name && `${/^[a-z_]\w*$/i.test(name) ? name : `\`${name}\``} == $id`;
-  const records = grid(signal, {
-    label: "Records",
-    filters: [
-      h("div.main", field("Query", input({ name: "query", value: query, placeholder: "age >= 18 and city == 'London'" }), "")),
-      filterField("Sort by", "orderBy", "Time of creation"),
-      field("Order", select([["", "Ascending"], ["desc", "Descending"]], { name: "order" })),
-    ],
-    async load(request, signal) {
-      const [page, all] = await Promise.all([
-        readRows(table, { ...request, ...(name && { params: { id } }) }, signal),
-        call("db/Count", { table: table.name }, signal),
-      ]);
-      return { ...page, note: `${plural(all.count, "record")} in the table${name ? ` · $id is ${id}` : ""}` };
-    },
-    columns(rows) {
-      const [[title, first], ...rest] = recordColumns(table, rows);
-      // A phone shows only the first columns, so the first one opens the record, unless it is a link already.
-      const opener = (/** @type {Row} */ row) => {
-        const content = /** @type {HTMLElement} */ (first(row));
-        const onclick = () => edit(table, row, records.refresh);
-        return content.tagName === "A" ? content : h("button.opener", { type: "button", onclick }, content);
-      };
-      return [[title, opener], ...rest];
-    },
-    key: shownId,
-    actions: (row) => [["Edit", () => edit(table, row, records.refresh)], ["Delete", () => remove(table, row, records.refresh)]],
-    bulk: (rows) => [
-      ["Set a field", () => setField(table, rows, records.refresh)],
-      ["Delete selected", () => removeAll(table, rows, records.refresh)],
-    ],
-    none: "This table has no records. Add one with “New record” or “Import”, or call `db.Create`.",
-  });
-  return records;
-}
-
-/**
  * Reads a page of records, each with its version and the records to which it refers.
  * @param {Table} table
  * @param {Row} request
@@ -70,7 +28,7 @@ export function recordGrid(signal, table, [name, id]) {
  * @returns {Promise<{ rows: Row[], cursor: string, warnings: string[] }>}
  */
 export async function readRows(table, request, signal) {
-  const expand = fieldsOf(table).filter(({ target }) => target).map(({ name }) => name).slice(0, EXPANDED_MAX);
+  const expand = request.expand ?? fieldsOf(table).filter(({ target }) => target).map(({ name }) => name).slice(0, EXPANDED_MAX);
   const read = (/** @type {Row} */ more) => callExact("db/Read", { ...request, table: table.name, ...more }, signal);
   const page = await read(expand.length > 0 ? { expand } : {}).catch((error) => {
     if (error.body?.reason !== "expansion_too_large") throw error;
@@ -94,11 +52,20 @@ export async function readRows(table, request, signal) {
  */
 export function recordColumns(table, rows) {
   const fields = fieldsOf(table);
-  return fieldColumns(rows, (row) => row.record, fields, ({ record, related }, name) => {
-    const [value, target] = [own(record, name), fields.find((field) => field.name === name)?.target];
-    if (!target || !value || typeof value !== "string") return cell(value);
-    return link(titleOf(own(related, name) ?? {}) ?? value, "tables", target, "records", value);
-  });
+  return fieldColumns(rows, (row) => row.record, fields, (row, name) => recordCell(fields, row, name));
+}
+
+/**
+ * Shows a reference as a link, and any other value with `show`.
+ * @param {Field[]} fields
+ * @param {Row} row
+ * @param {string} name
+ * @returns {HTMLElement}
+ */
+export function recordCell(fields, { record, related }, name, show = cell) {
+  const [value, target] = [own(record, name), fields.find((field) => field.name === name)?.target];
+  if (!target || !value || typeof value !== "string") return show(value);
+  return link(titleOf(own(related, name) ?? {}) ?? value, "tables", target, "records", value);
 }
 
 /**
@@ -149,7 +116,7 @@ function cascades(table) {
  * @param {Row} row
  * @param {() => void} changed
  */
-function remove(table, row, changed) {
+export function remove(table, row, changed) {
   askToDelete(title(row), `The record is deleted from ${table.name}.${cascades(table)}`, () => write("Delete", table, row, {}).finally(changed));
 }
 
@@ -158,7 +125,7 @@ function remove(table, row, changed) {
  * @param {Row[]} rows
  * @param {() => void} changed
  */
-function removeAll(table, rows, changed) {
+export function removeAll(table, rows, changed) {
   askToDelete(plural(rows.length, "record"), `The selected records are deleted from ${table.name}.${cascades(table)}`, () =>
     writeAll(table, rows, { op: "delete" }).finally(changed));
 }
@@ -168,7 +135,7 @@ function removeAll(table, rows, changed) {
  * @param {Row[]} rows
  * @param {() => void} changed
  */
-function setField(table, rows, changed) {
+export function setField(table, rows, changed) {
   const content = [
     field("Field", input({ name: "name", required: true }), ""),
     field("Value", input({ name: "value" }), 'JSON, such as `true`, `3` or `"done"`. An empty value removes the field.'),

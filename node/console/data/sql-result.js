@@ -3,15 +3,13 @@
 import { fill, h } from "../lib/dom.js";
 import { count, plural } from "../lib/format.js";
 import { button, card, field, select, table } from "../lib/widgets.js";
+import { asCsv, save } from "./export.js";
 import { cell } from "./grid.js";
-import { download } from "./transfer.js";
 
 /** @typedef {{ columns: string[], rows: unknown[][] }} Result A large integer in it is raw JSON, which keeps its digits. */
 
 const ROWS_SHOWN = 500;
 const BARS_SHOWN = 50;
-/** A spreadsheet could take such a text for a formula. `commons db export` guards the same texts with an apostrophe. */
-const FORMULA = /^([\t\r]|\s*[=+\-@＝＋－＠'])/;
 
 /** @param {unknown} value */
 const asText = (value) => (typeof value === "string" ? value : JSON.stringify(value));
@@ -63,22 +61,4 @@ function bars(points) {
     const bar = h(numbers[at] < 0 ? "rect.warn" : "rect.good", shape);
     return [cell(label), h("svg", { viewBox: "0 0 1 1", preserveAspectRatio: "none", "aria-hidden": "true" }, bar), h("small", asText(value))];
   });
-}
-
-/** @param {Result} result */
-function asCsv({ columns, rows }) {
-  const written = (/** @type {unknown} */ value) =>
-    (typeof value === "string" ? `"${FORMULA.test(value) ? "'" : ""}${value.replaceAll('"', '""')}"` : asText(value ?? ""));
-  // Excel needs the byte order mark to read UTF-8, and readers would skip an empty line.
-  return `\uFEFF${[columns, ...rows].map((row) => `${row.map(written).join(",") || '""'}\r\n`).join("")}`;
-}
-
-/**
- * @param {string} name
- * @param {string} text
- */
-function save(name, text) {
-  const url = URL.createObjectURL(new Blob([text], { type: "application/octet-stream" }));
-  download(url, name);
-  setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }

@@ -3,13 +3,15 @@
 import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { count } from "../lib/format.js";
+import { live } from "../lib/live.js";
 import { button, field, heading, input, notice } from "../lib/widgets.js";
 import { describe, normalized, saveSchema } from "./definition.js";
 import { ask, askToDeleteAll } from "./dialogs.js";
-import { filterField, grid, itemHeading, link, tabs } from "./grid.js";
+import { filterField, grid, itemHeading, link, RARELY_MS, tabs } from "./grid.js";
 import { importDialog } from "./import.js";
 import { indexCards } from "./indexes.js";
-import { edit, newRecord, readRows, recordGrid } from "./records.js";
+import { recordGrid } from "./record-grid.js";
+import { edit, newRecord, readRows } from "./records.js";
 import { tableAccess } from "./rules.js";
 import { schemaCards } from "./schema.js";
 import { ruleCards } from "./try-rules.js";
@@ -19,10 +21,12 @@ import { ruleCards } from "./try-rules.js";
 
 /** An account can have a database for each tenant, so one page of the list looks into only so many. */
 const DATABASES_MAX = 25;
+const BESIDE_MAX = 100;
 
 /** @param {Context} context */
-export async function tables({ signal, path: [name, part, ...rest] }) {
-  if (name) return one(signal, await describe(name, signal), part, rest);
+export async function tables(context) {
+  const { signal, path: [name, part, ...rest] } = context;
+  if (name) return one(context, await describe(name, signal), part, rest);
   const help = "A name such as `shop/orders` puts the table into the database `shop`, where it can have a schema and references.";
   const create = () => ask("New table", "Create", field("Name", input({ name: "table", required: true }), help), async ({ table }) => {
     await createTable(table.trim());
@@ -121,13 +125,24 @@ export const TABLES = {
 };
 
 /**
+ * Links to the other tables, beside the one that is shown.
  * @param {AbortSignal} signal
+ * @param {string} current
+ */
+const tableLinks = (signal, current) => h("nav.card", { "aria-label": "Tables" }, live(signal, RARELY_MS, async (/** @type {AbortSignal} */ signal) => {
+  const { tables, cursor } = await listTables({ limit: BESIDE_MAX }, signal);
+  const links = tables.map(({ table }) => h("a", { href: href("tables", table), title: table, "aria-current": table === normalized(current) && "true" }, table));
+  return h("div", links, cursor && h("a", { href: href("tables") }, "More tables…"));
+}));
+
+/**
+ * @param {Context} context
  * @param {Table} table
  * @param {string | undefined} part
  * @param {string[]} rest The rest of the page's path.
  */
-async function one(signal, table, part, rest) {
-  const { name } = table;
+async function one(context, table, part, rest) {
+  const [{ signal }, { name }] = [context, table];
   const drop = () => askToDeleteAll(name, "The table is deleted with all its records, indexes and rules.", async () => {
     await call("db/DropTable", { table: name });
     location.assign(href("tables"));
@@ -142,12 +157,14 @@ async function one(signal, table, part, rest) {
   if (part === "indexes") return page("Indexes", indexCards(signal, table));
   if (part === "rules") return page("Rules", await ruleCards(signal, table, rest[0]));
 
-  const records = recordGrid(signal, table, part === "where" ? rest : []);
+  const records = recordGrid(context, table, part === "where" ? rest : []);
   const id = part === "records" && rest[0];
   const [row] = id ? (await readRows(table, { id }, signal)).rows : [];
   // The page takes the focus when it is shown, so the record opens after that.
   if (row) setTimeout(() => signal.aborted || edit(table, row, records.refresh));
-  return page("Records", [id && !row && notice("warn", `There is no record with the id ${id}.`, undefined), h("div.card", records)],
+  const content = h("div.beside", context.isOffered("tables") && tableLinks(signal, name), h("div.card.grow", records));
+  return page("Records", [id && !row && notice("warn", `There is no record with the id ${id}.`, undefined), content],
+    records.tools,
     button("Import", () => importDialog(table, records.refresh)),
     button("New record", () => newRecord(table, records.refresh), "primary"),
   );

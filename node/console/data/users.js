@@ -16,16 +16,19 @@ const LEAD = "The people who sign in to your application.";
 const PARTS = [["All users", "users"], ["Providers and mail", "users", "settings"]];
 
 /** @param {Context} context */
-export function users({ signal, path: [part] }) {
-  if (part !== "settings") return all(signal);
+export function users({ signal, path: [part, id] }) {
+  if (part !== "settings") return all(signal, id);
   return [heading("Users", LEAD), tabs("Providers and mail", PARTS), providerCard(signal), templateCard(signal)];
 }
 
-/** @param {AbortSignal} signal */
-function all(signal) {
+/**
+ * @param {AbortSignal} signal
+ * @param {string} [chosen] The id of the user to begin with.
+ */
+function all(signal, chosen) {
   const list = grid(signal, {
     label: "Users",
-    filters: [filterField("Email begins with", "email_prefix"), filterField("Id", "id")],
+    filters: [filterField("Email begins with", "email_prefix"), field("Id", input({ name: "id", value: chosen }), "")],
     async load({ id, ...request }, signal) {
       if (id) return { rows: await call("user/Read", { id }, signal).then(({ account }) => [account], noneIfMissing) };
       const { users: rows, cursor } = await call("user/List", request, signal);

@@ -3,15 +3,16 @@
 import { h } from "./dom.js";
 import { compact } from "./format.js";
 
-/** `points` have a `label` and a number under each key of `series`, which are `[key, name, tone]`. */
-export function chart({ label, points, series, format = compact }) {
-  const peak = Math.max(0, ...points.map((point) => series.reduce((total, [key]) => total + (point[key] ?? 0), 0)));
+/** `points` have a `label` and a number under each key of `series`, which are `[key, name, tone]`. Unless they are stacked, each covers the one before. */
+export function chart({ label, points, series, format = compact, isStacked = true }) {
+  const add = isStacked ? (one, other) => one + other : Math.max;
+  const peak = Math.max(0, ...points.map((point) => series.reduce((total, [key]) => add(total, point[key] ?? 0), 0)));
   const top = roundUp(peak);
   const bar = (point, index) => {
     let y = 100;
     return series.filter(([key]) => point[key] > 0).map(([key, name, tone]) => {
       const height = (100 * point[key]) / top;
-      y -= height;
+      y = (isStacked ? y : 100) - height;
       return h(`rect.${tone}`, { x: index + 0.12, width: 0.76, y, height }, h("title", `${point.label} · ${name}: ${format(point[key])}`));
     });
   };

@@ -24,10 +24,10 @@ export function notice(tone, text, advice) {
   return h(`div.notice.${tone}`, { role }, h("strong", prose(text)), advice && h("span", prose(capital(advice))));
 }
 
-/** `columns` are `[title, row => cell, class]`; `none` is said when there are no rows; `key` names rows that have buttons. */
+/** `columns` are `[title, row => cell, class, header's attributes]`; `none` is said when there are no rows; `key` names rows that have buttons. */
 export function table({ label, rows, columns, none, key }) {
   if (!rows.length) return empty(none);
-  const head = columns.map(([title, , style = ""]) => h(`th.${style}`, { scope: "col" }, title));
+  const head = columns.map(([title, , style = "", header]) => h(`th.${style}`, { scope: "col", ...header }, title));
   const line = (row) => h("tr", { "data-key": key?.(row) }, columns.map(([, cell, style = ""]) => h(`td.${style}`, [cell(row)])));
   const frame = { tabindex: 0, role: "group", "aria-label": label };
   return h("div.scroll", frame, h("table", h("thead", h("tr", head)), h("tbody", rows.map(line))));

@@ -4,6 +4,7 @@ import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { micros, moment, nodeName, plural } from "../lib/format.js";
 import { live } from "../lib/live.js";
+import { indented, nested, timeline } from "../lib/spans.js";
 import { badge, card, choice, form, heading, input, notice, table } from "../lib/widgets.js";
 
 export function traces({ signal, path: [id] }) {
@@ -38,30 +39,8 @@ function recent(signal) {
   }));
 }
 
-/** `Date` ends at milliseconds, and most spans are shorter. */
-function startMicros({ start }) {
-  const [fraction = ""] = start.match(/\.\d+/) ?? [];
-  return Date.parse(start.replace(fraction, "")) * 1000 + Number(fraction) * 1e6;
-}
-
-/** Each span below its parent. One whose parent is not here, as the caller's own never is, stands at the top. */
-function nested(spans) {
-  const known = new Set(spans.map(({ span }) => span));
-  const children = Map.groupBy(spans, ({ parent }) => (known.has(parent) ? parent : null));
-  const below = (parent, depth) => (children.get(parent) ?? []).flatMap((one) => [{ ...one, depth }, ...below(one.span, depth + 1)]);
-  return below(null, 0);
-}
-
-const indented = (depth, content) => (depth ? h("div.indented", indented(depth - 1, content)) : content);
-
 function waterfall({ spans, unreachable }) {
-  const first = Math.min(...spans.map(startMicros));
-  const total = Math.max(1, ...spans.map((span) => startMicros(span) - first + Number(span.duration_us)));
-  const percent = (time) => `${(99.5 * time) / total}%`;
-  const bar = (span) => h("svg.span", { role: "img", "aria-label": `starts after ${micros(startMicros(span) - first)}` },
-    h(`rect.${span.error ? "bad" : "good"}`, {
-      x: percent(startMicros(span) - first), width: percent(Math.max(span.duration_us, total / 200)), height: "100%", rx: 3,
-    }));
+  const { total, bar } = timeline(spans, (span) => (span.error ? "bad" : "good"));
   const details = (span) => h("small", Object.entries(span.attributes).map((pair) => pair.join("=")).join(" "));
   const columns = [
     ["Span", (span) => indented(span.depth, [h("strong", span.name), " ", span.error && badge(span.error, "bad"), " ", details(span)]), "wrap"],

@@ -116,10 +116,10 @@ async function recordsAreFilteredAndPaged() {
   await press("Next page");
   await row("o29").waitFor();
   refusals.push(/^400 .*db\/Read$/);
-  await type("Query", "total >");
+  await type("Search or query", "total >");
   await press("Apply");
   await page.getByRole("alert").waitFor();
-  await type("Query", "total > 27");
+  await type("Search or query", "total > 27");
   await press("Apply");
   await row("big").waitFor();
   assert.equal(await page.locator("tbody tr").count(), 3);

@@ -162,7 +162,7 @@ async function indexesAreEdited() {
 async function aRefusalLeadsToItsRule() {
   const [{ id }] = await tasks();
   assert.equal((await post("db/Update", { table: "app/tasks", id, record: { title: "canary" } }, ann.access_token)).status, 403);
-  await follow("Calls");
+  await follow("Requests");
   await row("db.Update").getByText("403").waitFor();
   await look("calls");
   await follow("The update rule of app/tasks");
@@ -349,10 +349,81 @@ async function aMisspeltFieldIsShownAndStrictIsKept() {
   assert.equal((await api("db/DescribeDatabase", { database: "typos" })).strict, true);
 }
 
+/** Waits until the grid's first column has exactly these texts. */
+const listed = (...names) => page.waitForFunction((wanted) =>
+  [...document.querySelectorAll("tbody .opener")].map((cell) => cell.textContent).join() === wanted, names.join());
+
+async function search(text, ...names) {
+  await page.getByLabel("Search or query").fill(text);
+  await press("Apply");
+  await listed(...names);
+}
+
+async function wordsAreSearched() {
+  const records = [
+    { name: "Ölkanne", "unit price": 30, buyer: ann.user.id, tags: ["garden"] },
+    { name: "=1+1", "unit price": -5, maker: { city: "Made in O'Fallon" } },
+    { name: "Blue mug", "unit price": 4, note: 'a "large", one' },
+  ];
+  for (const record of records) await api("db/Create", { table: "goods", record });
+  await open("tables", "app/teams");
+  await follow("goods", page.getByRole("navigation", { name: "Tables" }));
+  await row("Ölkanne").getByRole("link", { name: "ann@example.com" }).waitFor();
+  const cases = [
+    ["ölk", "Ölkanne"], ["LARGE mug", "Blue mug"], ["made in o'fallon", "=1+1"], ["garden", "Ölkanne"], ["4", "Blue mug"],
+    ['"=1"', "=1+1"], ["ann@example.com", "Ölkanne"], ["mug garden"], ["", "Ölkanne", "=1+1", "Blue mug"],
+  ];
+  for (const [text, ...names] of cases) await search(text, ...names);
+}
+
+async function exported(format, fields) {
+  await press("Export");
+  await control("Format").selectOption(format);
+  await control("Fields").selectOption(fields);
+  const [download] = await Promise.all([page.waitForEvent("download"), confirm("Export")]);
+  return readFileSync(await download.path(), "utf8");
+}
+
+async function columnsAreSortedChosenAndExported() {
+  await press("Columns");
+  for (const name of ["id", "tags"]) await control(name).uncheck();
+  await confirm("Show");
+  await page.reload();
+  await see("2 hidden columns");
+  await press("unit price");
+  await listed("=1+1", "Blue mug", "Ölkanne");
+  await press("unit price");
+  await listed("Ölkanne", "Blue mug", "=1+1");
+  assert.equal(await page.locator("[aria-sort=descending]").textContent(), "unit price");
+  await look("sorted-records");
+  await search("`unit price` < 10", "Blue mug", "=1+1");
+  assert.deepEqual((await exported("CSV", "The columns that are shown")).split("\r\n"), [
+    '\uFEFF"name","unit price","note","buyer","maker"', '"Blue mug",4,"a ""large"", one",,', `"'=1+1",-5,,,"{""city"":""Made in O'Fallon""}"`, "",
+  ]);
+
+  const writes = Array.from({ length: 91 }, () => ({ op: "create", record: { n: 1 } }));
+  await Promise.all(Array.from({ length: 11 }, () => api("db/Batch", { table: "many", writes })));
+  await open("tables", "many");
+  await see("1,001 records");
+  assert.equal(new Set((await exported("JSON lines", "All fields")).trim().split("\n").map((line) => JSON.parse(line).id)).size, 1001);
+}
+
+async function aWriteWhoseAnswerIsLostTakesEffectOnce() {
+  refusals.push(/ERR_FAILED .*db\/Create/);
+  await page.route("**/db/Create", (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await press("New record");
+  await control("Record").fill('{"n": 2}');
+  await press("Create", modal());
+  await see("You can send it again", modal());
+  await confirm("Create");
+  assert.equal((await api("db/Count", { table: "many" })).count, 1002);
+}
+
 const STEPS = [
   seed, aRecordOpensInAForm, referencesAreLinks, theSchemaIsEdited, indexesAreEdited, aRefusalLeadsToItsRule, filesAreImported,
   filesAreReadAsPeopleSaveThem, selectedRecordsAreChanged, aTableIsAddedToADatabase, anImportGoesOnAfterARefusal,
   theOutboxShowsMail, aNewTypeKeepsTheAllowedValues, sqlIsRunChartedAndExported, aMisspeltFieldIsShownAndStrictIsKept,
+  wordsAreSearched, columnsAreSortedChosenAndExported, aWriteWhoseAnswerIsLostTakesEffectOnce,
 ];
 
 withPage(async (...given) => {

@@ -1,0 +1,92 @@
+// The grid of a table's records, with its search, its sorting, its choice of columns and its export.
+
+import { call } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { plural } from "../lib/format.js";
+import { button, field, input, select } from "../lib/widgets.js";
+import { addressBook } from "./addresses.js";
+import { columnChoice, rankedFields } from "./columns.js";
+import { fieldsOf } from "./definition.js";
+import { exportDialog } from "./export.js";
+import { cell, grid } from "./grid.js";
+import { edit, readRows, recordCell, remove, removeAll, setField, shownId } from "./records.js";
+import { quoted, wordQuery, wordsOf } from "./words.js";
+
+/** @import { Table } from "./definition.js" */
+/** @import { Column, Context, Row } from "./grid.js" */
+
+/** A search looks in the fields of the schema, and in those of this many of the oldest and of the newest records. */
+const SAMPLE_RECORDS = 100;
+
+/**
+ * @param {Context} context
+ * @param {Table} table
+ * @param {string[]} referring A field and an id, to begin with the records that have this id in this field.
+ */
+export function recordGrid(context, table, [name, id]) {
+  const [fields, users, choice] = [fieldsOf(table), addressBook(context), columnChoice(`${context.caller.account}/${table.name}`)];
+  const search = input({ name: "query", value: name && `${quoted(name)} == $id`, placeholder: "Words, or age >= 18 and city == 'London'" });
+  const orderBy = input({ name: "orderBy", placeholder: "Time of creation" });
+  const order = select([["", "Ascending"], ["desc", "Descending"]], { name: "order" });
+  /** @type {Row} The request of the page that is shown. */
+  let shown = {};
+  /** @type {string[]} */
+  let userFields = [];
+  /** @type {string[]} */
+  let cautions = [];
+
+  /** @type {(text: string, signal: AbortSignal) => Promise<Row>} */
+  async function queryFor(text, signal) {
+    const words = wordsOf(text);
+    cautions = [];
+    if (words.length === 0) return { query: text, params: name ? { id } : undefined };
+    const ends = await Promise.all(["asc", "desc"].map((order) => readRows(table, { order, limit: SAMPLE_RECORDS, expand: [] }, signal)));
+    const texts = await Promise.all(words.map(async (word) => [word, ...(await users.idsOf(word))]));
+    const { skipped, ...query } = wordQuery(texts, fields, ends.flatMap(({ rows }) => rows.map(({ record }) => record)));
+    if (skipped.length > 0) cautions = [`The search leaves out ${plural(skipped.length, "field")}, such as ${skipped[0]}. Use fewer words, or a query.`];
+    return query;
+  }
+
+  /** @type {(name: string, at: number) => Column} */
+  function column(name, at) {
+    const direction = shown.orderBy === quoted(name) && (shown.order ? "descending" : "ascending");
+    const sort = () => {
+      [orderBy.value, order.value] = direction === "descending" ? ["", ""] : [quoted(name), direction ? "desc" : ""];
+      orderBy.form.requestSubmit();
+    };
+    const content = (/** @type {Row} */ row) => {
+      const value = recordCell(fields, row, name, userFields.includes(name) ? users.show : cell);
+      // A phone shows only the first columns, so the first one opens the record, unless it is a link already.
+      return at > 0 || value.tagName === "A" ? value : button(value, () => edit(table, row, records.refresh), "opener");
+    };
+    return [button(name.trim() || '""', sort, "sort"), content, "", { "aria-sort": direction }];
+  }
+
+  const records = grid(context.signal, {
+    label: "Records",
+    filters: [h("div.main", field("Search or query", search, "")), field("Sort by", orderBy, ""), field("Order", order, "")],
+    async load({ query = "", ...rest }, signal) {
+      // A cursor continues the query that it came from.
+      const request = rest.cursor ? { ...shown, ...rest } : { ...rest, ...(await queryFor(query.trim(), signal)) };
+      const [page, all] = await Promise.all([readRows(table, request, signal), call("db/Count", { table: table.name }, signal)]);
+      const objects = page.rows.map(({ record }) => record);
+      const withUsers = await users.loadFields(objects, fields);
+      if (!signal.aborted) [shown, userFields] = [request, withUsers];
+      if (objects.length > 0) choice.add(rankedFields(objects, [...fields, ...withUsers.map((name) => ({ name, target: "users" }))]));
+      const notes = [`${plural(all.count, "record")} in the table`, name && `$id is ${id}`, choice.hidden() > 0 && plural(choice.hidden(), "hidden column")];
+      return { ...page, warnings: [...cautions, ...page.warnings], note: notes.filter(Boolean).join(" · ") };
+    },
+    columns: () => choice.shown().map(column),
+    key: shownId,
+    actions: (row) => [["Edit", () => edit(table, row, records.refresh)], ["Delete", () => remove(table, row, records.refresh)]],
+    bulk: (rows) => [
+      ["Set a field", () => setField(table, rows, records.refresh)],
+      ["Delete selected", () => removeAll(table, rows, records.refresh)],
+    ],
+    none: "This table has no records. Add one with “New record” or “Import”, or call `db.Create`.",
+  });
+
+  const exportAll = (/** @type {Row} */ request) =>
+    exportDialog(table.name, choice.shown(), (cursor) => readRows(table, { ...request, cursor, limit: 1000, expand: [] }, context.signal));
+  return Object.assign(records, { tools: [button("Columns", () => choice.edit(records.refresh)), button("Export", () => exportAll(shown))] });
+}
