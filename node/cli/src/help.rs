@@ -8,7 +8,7 @@ use clap::{Command, CommandFactory};
 const GROUPS: [(&str, &[&str]); 7] = [
     (
         "For application developers",
-        &["dev", "services", "describe", "call", "outcome", "function", "actor", "workflow", "app"],
+        &["dev", "services", "describe", "call", "outcome", "function", "actor", "workflow", "app", "requests"],
     ),
     (
         "For application developers, to work on a project",

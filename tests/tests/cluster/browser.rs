@@ -36,6 +36,16 @@ async fn a_new_user_can_navigate_the_console() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_id_of_a_response_leads_to_the_line_of_a_workflow_that_threw() -> Result<()> {
+    let cluster = Cluster::start(Size { nodes: 3, groups: 3 }, None).await?;
+    cluster.settled(Duration::from_secs(120)).await?;
+    let (nodes, binary) = (&cluster.nodes, tests::binary::commons()?.display().to_string());
+    drive("requests", &nodes[0], &[format!("http://{}", nodes[1].http()), binary, nodes[2].listen().to_string()])
+        .await?;
+    cluster.check_no_panic()
+}
+
+#[tokio::test]
 async fn the_console_shows_and_changes_the_data_of_an_account() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--outbound=private").start().await?;
     drive("data", &node, &[]).await?;

@@ -68,7 +68,7 @@ pub async fn run(client: &Client, logs: Logs, format: Format) -> Result<(), Fail
     }
 }
 
-fn is_temporary(error: &Error) -> bool {
+pub fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Answered(error) => error.code >= 500 || error.code == 429,
         other => matches!(other, Error::Unreachable { .. } | Error::Lost { .. } | Error::TimedOut { .. }),

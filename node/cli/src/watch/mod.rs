@@ -1,9 +1,11 @@
-//! This module implements the monitoring commands `top`, `logs`, `trace`, `jobs`, `timers` and `outbox`.
+//! This module implements the monitoring commands `requests`, `top`, `logs`, `trace`, `jobs`, `timers` and `outbox`.
 
 mod logs;
+mod requests;
 mod sys;
 mod top;
 mod trace;
+mod waterfall;
 
 use super::connect::ConnectArgs;
 use super::failure::Failure;
@@ -13,6 +15,8 @@ use wire::Rfc3339;
 
 #[derive(Subcommand)]
 pub enum Watch {
+    /// List or follow your requests, or show all that one caused
+    Requests(Box<requests::Requests>),
     /// Show the live load of each node and the busiest endpoints
     Top(top::Top),
     /// Print or follow the recent log lines of all nodes
@@ -30,6 +34,7 @@ pub enum Watch {
 pub async fn run(target: &ConnectArgs, command: Watch, format: Format) -> Result<(), Failure> {
     let client = &target.connect().await?;
     match command {
+        Watch::Requests(asked) => requests::run(client, *asked, format).await,
         Watch::Top(asked) => top::run(client, asked, format).await,
         Watch::Logs(asked) => logs::run(client, asked, format).await,
         Watch::Trace(asked) => trace::run(client, asked, format).await,

@@ -1,5 +1,6 @@
 //! `commons trace` lists recently traced calls, or draws the spans of one call as a waterfall chart.
 
+use super::waterfall::{Timeline, nested};
 use super::{duration, remark_unreachable, time};
 use crate::failure::Failure;
 use crate::operate::ask;
@@ -7,9 +8,6 @@ use crate::output::{Format, show};
 use crate::table::table;
 use client::Client;
 use node_server::telemetry::api::{SpanInfo, TraceRequest, TracesRequest};
-use std::collections::{BTreeMap, BTreeSet};
-
-const BAR_CELLS: u64 = 24;
 
 #[derive(clap::Args)]
 pub struct Trace {
@@ -48,36 +46,16 @@ fn list(spans: &[SpanInfo]) -> String {
 /// Draws `spans`, which must not be empty and must start with the earliest.
 fn waterfall(spans: &[SpanInfo]) -> String {
     let first = &spans[0];
-    let offset_us = |span: &SpanInfo| first.start.until(span.start).as_micros() as u64;
-    let total_us = spans.iter().map(|span| offset_us(span) + span.duration_us).max().unwrap_or(0) + 1;
+    let timeline = Timeline::of(spans.iter().map(|span| (span.start, span.duration_us)));
     let row = |(depth, span): (usize, &SpanInfo)| {
-        let cells =
-            offset_us(span) * BAR_CELLS / total_us..=(offset_us(span) + span.duration_us) * BAR_CELLS / total_us;
-        let bar = (0..BAR_CELLS).map(|cell| if cells.contains(&cell) { '█' } else { '·' }).collect();
+        let bar = timeline.bar(span.start, span.duration_us);
         let error = (!span.error.is_empty()).then(|| format!("error={}", span.error));
         let more: Vec<_> =
             error.into_iter().chain(span.attributes.iter().map(|(name, value)| format!("{name}={value}"))).collect();
         let name = format!("{}{}", "  ".repeat(depth), span.name);
         vec![name, format!("n{}", span.node), format!("{:>10}", duration(span.duration_us)), bar, more.join(" ")]
     };
-    let rows = table(&["step", "node", "      took"], nested(spans).into_iter().map(row));
+    let rows =
+        table(&["step", "node", "      took"], nested(spans, |span| (&span.span, &span.parent)).into_iter().map(row));
     format!("account {}, {}\n{rows}", first.account, time(first.start))
-}
-
-/// Orders each span below its parent and adds its depth. A span whose parent is not in `spans` is a root.
-fn nested(spans: &[SpanInfo]) -> Vec<(usize, &SpanInfo)> {
-    let known: BTreeSet<&str> = spans.iter().map(|span| span.span.as_str()).collect();
-    let (mut children, mut open) = (BTreeMap::<&str, Vec<_>>::new(), vec![]);
-    for span in spans.iter().rev() {
-        match known.contains(span.parent.as_str()) {
-            true => children.entry(&span.parent).or_default().push(span),
-            false => open.push((0, span)),
-        }
-    }
-    let mut nested = vec![];
-    while let Some((depth, span)) = open.pop() {
-        nested.push((depth, span));
-        open.extend(children.remove(span.span.as_str()).into_iter().flatten().map(|child| (depth + 1, child)));
-    }
-    nested
 }
