@@ -7,7 +7,7 @@ import { concat, dictionary, expose, usv, viewOf } from "./webidl.js";
  * Converts any value, even a symbol, to text without lone surrogates.
  * @type {(value: unknown) => string}
  */
-export const wellFormed = (value) => usv(String(value));
+export const wellFormed = (value) => /** @type {any} */ (String(value)).toWellFormed();
 
 /**
  * Returns a copy of the bytes of a buffer or a view.

@@ -1,10 +1,11 @@
 // The `req` and `res` arguments of a handler in the style of Express.
 
 import { decode, define } from "./encoding.js";
-import { Headers, Response } from "./fetch.js";
+import { newResponse } from "./fetch.js";
+import { Headers, copyHeaders, setDefaultType } from "./headers.js";
 import { parseQuery } from "./url.js";
 
-/** @typedef {{ method: string, url: string, headers: [string, string][] }} Head */
+/** @typedef {{ method: string, url: string }} Head */
 
 /**
  * Returns the fields of a query or form. A repeated field is an array.
@@ -22,7 +23,6 @@ function fields(text) {
 
 /** @param {string} type @param {ArrayBuffer} bytes */
 function parseBody(type, bytes) {
-  if (bytes.byteLength === 0) return {};
   if (type.endsWith("ndjson")) return decode(bytes);
   if (type.endsWith("json")) return JSON.parse(decode(bytes));
   if (type === "application/x-www-form-urlencoded") {
@@ -37,21 +37,22 @@ function parseBody(type, bytes) {
 
 /**
  * Returns `req`. It throws a `SyntaxError` if the body is broken JSON.
- * @param {Head} head @param {ArrayBuffer} bytes
+ * @param {Head} head @param {[string, string][]} pairs @param {ArrayBuffer} bytes
  */
-export function makeRequest(head, bytes) {
+export function makeRequest(head, pairs, bytes) {
   /** @type {Record<string, string>} */
   const headers = {};
-  for (const [name, value] of head.headers) {
-    define(headers, name, Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value);
-  }
+  pairs.forEach(({ 0: name, 1: value }) => {
+    if (name in headers) define(headers, name, Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value);
+    else headers[name] = value;
+  });
   const url = head.url.slice(head.url.indexOf("/", "https://".length));
-  const [path, ...query] = url.split("?");
+  const path = url.split("?", 1)[0];
   /** @param {string} name */
   const get = (name) => headers[name.toLowerCase()];
-  const body = parseBody((headers["content-type"] ?? "").split(";")[0].trim().toLowerCase(), bytes);
+  const body = bytes.byteLength ? parseBody((headers["content-type"] ?? "").split(";")[0].trim().toLowerCase(), bytes) : {};
   const rawBody = new Uint8Array(bytes);
-  return { method: head.method, url, path, query: fields(query.join("?")), headers, get, header: get, body, rawBody };
+  return { method: head.method, url, path, query: fields(url.slice(path.length + 1)), headers, get, header: get, body, rawBody };
 }
 
 /** @type {Record<string, string>} */
@@ -64,7 +65,7 @@ export class ServerResponse {
   #headers = new Headers();
   #respond;
 
-  /** @param {(response: Response) => void} respond */
+  /** @param {(response: import("./fetch.js").Sent) => void} respond */
   constructor(respond) {
     this.#respond = respond;
   }
@@ -107,14 +108,14 @@ export class ServerResponse {
   /** @param {unknown} [body] */
   end(body) {
     if (this.headersSent) throw new Error("the response has already been sent");
-    this.#respond(new Response(body, { status: this.statusCode, headers: this.#headers }));
+    this.#respond(newResponse(body, { status: this.statusCode }, copyHeaders(this.#headers)));
     this.headersSent = true;
     return this;
   }
 
   /** @param {unknown} value */
   json(value) {
-    if (!this.#headers.has("content-type")) this.type("json");
+    setDefaultType(this.#headers, TYPES.json);
     return this.end(JSON.stringify(value));
   }
 

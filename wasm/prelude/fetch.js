@@ -6,7 +6,7 @@
 
 import { Body, Message } from "./body.js";
 import { AbortController, AbortSignal } from "./events.js";
-import { Headers, TOKEN, freeze, pairsOfHeaders } from "./headers.js";
+import { Headers, TOKEN, freeze, pairsOfHeaders, receivedHeaders, setDefaultType } from "./headers.js";
 import { URL } from "./url.js";
 import { INTERNAL, assignable, attributes, dictionary, expose, need, ownAttributes, usv } from "./webidl.js";
 
@@ -14,9 +14,11 @@ export { Headers };
 
 /** @typedef {import("./body.js").Fields & Record<string, any>} Fields */
 /** @typedef {ArrayBuffer | ReadableStream | null} Received */
+/** @typedef {Response | Fields} Sent A response that no script sees is only its fields. */
 
-/** @type {(message: Request | Response) => Fields} */
-const fieldsOf = (message) => (message instanceof Request ? requestFields(message) : responseFields(message));
+/** @type {(message: Request | Sent) => Fields} */
+const fieldsOf = (message) =>
+  message instanceof Response ? responseFields(message) : message instanceof Request ? requestFields(message) : message;
 /** @type {(request: Request) => Fields} */
 let requestFields;
 /** @type {(response: Response) => Fields} */
@@ -51,9 +53,10 @@ const resolve = (url) => `${new URL(url, globalThis.location?.href)}`;
 
 /** @param {Fields} fields @param {unknown} init */
 function setBody(fields, init) {
-  const [body, type] = Body.from(init);
+  const { 0: body, 1: type } = Body.from(init);
   fields.body = body;
-  if (type && !fields.headers.has("content-type")) fields.headers.set("content-type", type);
+  if (type && typeof init === "string") setDefaultType(fields.headers, type);
+  else if (type && !fields.headers.has("content-type")) fields.headers.set("content-type", type);
 }
 
 /**
@@ -141,12 +144,12 @@ const copyOf = (fields) => ({ ...fields, body: fields.body?.clone() ?? null, hea
 /** @type {(status: number) => boolean} */
 const hasNoBody = (status) => status === 204 || status === 205 || status === 304;
 
-/** @type {(body: unknown, init: Record<string, any>) => Fields} */
-function newResponse(body, init) {
+/** @type {(body: unknown, init: Record<string, any>, ownHeaders?: Headers) => Fields} */
+export function newResponse(body, init, ownHeaders) {
   const status = init.status === undefined || init.status === null ? 200 : Math.trunc(init.status);
   if (!(status >= 200 && status <= 599)) throw new RangeError("a status must be from 200 to 599");
   const statusText = `${init.statusText ?? ""}`;
-  const headers = new Headers(init.headers);
+  const headers = ownHeaders ?? new Headers(init.headers);
   const fields = { status, statusText, headers, body: null, type: "default", url: "", redirected: false };
   if (body !== undefined && body !== null && !hasNoBody(status)) setBody(fields, body);
   return fields;
@@ -172,8 +175,9 @@ export class Response extends Message {
 
   /** @param {unknown} value @param {unknown} init */
   static json(value, init = undefined) {
-    const [fields, json] = [newResponse(null, dictionary(init)), JSON.stringify(value) ?? ""];
-    if (!fields.headers.has("content-type")) fields.headers.set("content-type", "application/json");
+    const fields = newResponse(null, dictionary(init));
+    const json = JSON.stringify(value) ?? "";
+    setDefaultType(fields.headers, "application/json");
     if (!hasNoBody(fields.status)) fields.body = new Body(json);
     return new Response(INTERNAL, fields);
   }
@@ -208,23 +212,23 @@ expose(Message, Request, Response);
 
 /**
  * Returns the content of a request or response if it is whole, and otherwise its stream.
- * @type {(message: Request | Response) => string | ArrayBuffer | ReadableStream}
+ * @type {(message: Request | Sent) => string | ArrayBuffer | ReadableStream}
  */
 export const contentOf = (message) => fieldsOf(message).body?.content ?? "";
 
 /**
  * Returns the headers of a request or response as the host takes them.
- * @type {(message: Request | Response) => [string, string][]}
+ * @type {(message: Request | Sent) => [string, string][]}
  */
 export const headersOf = (message) => pairsOfHeaders(fieldsOf(message).headers);
 
 /** @type {(content: Received) => Body | null} */
 const receivedBody = (content) => content && (content instanceof ArrayBuffer ? new Body(content) : new Body(undefined, content));
 
-/** @type {(head: { method: string, url: string, headers: [string, string][] }, content: Received) => Request} */
-export function receivedRequest({ method, url, headers }, content) {
-  const own = { method, url, headers: new Headers(headers), body: receivedBody(content), isReceived: true };
-  return new Request(INTERNAL, Object.assign(Object.create(DEFAULTS), own));
+/** @type {(head: { method: string, url: string }, headers: () => [string, string][], content: Received) => Request} */
+export function receivedRequest({ method, url }, headers, content) {
+  const body = receivedBody(content);
+  return new Request(INTERNAL, { __proto__: DEFAULTS, method, url, headers: receivedHeaders(headers), body, isReceived: true });
 }
 
 /**
@@ -234,7 +238,7 @@ export function receivedRequest({ method, url, headers }, content) {
 export function receivedResponse({ status, headers, url, redirected = false }, content) {
   const body = hasNoBody(status) ? null : receivedBody(content);
   const coding = body && headers.find(([name, value]) => name === "content-encoding" && /\b(br|zstd|gzip|deflate|compress)\b/i.test(value))?.[1];
-  const fields = { status, statusText: "", headers: new Headers(headers), body, type: "basic", url, redirected, coding };
+  const fields = { status, statusText: "", headers: receivedHeaders(() => headers), body, type: "basic", url, redirected, coding };
   return new Response(INTERNAL, fields);
 }
 

@@ -11,10 +11,12 @@ function headerName(name) {
   return text.toLowerCase();
 }
 
+/** @type {(text: string) => string} */
+const trimmed = (text) => (text.trim() === text ? text : text.replace(/^[ \t\r\n]+|(?<![ \t\r\n])[ \t\r\n]+$/g, ""));
+
 /** @param {string} name @param {unknown} value */
 function headerValue(name, value) {
-  let text = usv(value);
-  if (text.trim() !== text) text = text.replace(/^[ \t\r\n]+|(?<![ \t\r\n])[ \t\r\n]+$/g, "");
+  const text = trimmed(usv(value));
   if (text.includes("\n") || text.includes("\r") || text.includes("\0")) {
     throw new TypeError(`the header ${name} has a line break or NUL`);
   }
@@ -31,10 +33,24 @@ const separator = (name) => (name === "cookie" ? "; " : ", ");
 export let pairsOfHeaders;
 /** @type {(headers: Headers) => void} */
 export let freeze;
+/**
+ * Returns headers that get their pairs from `read` when they are first used. The host has checked those pairs.
+ * @type {(read: () => [string, string][]) => Headers}
+ */
+export let receivedHeaders;
+/** @type {(headers: Headers) => Headers} */
+export let copyHeaders;
+/**
+ * Sets a valid content type, unless the headers have one.
+ * @type {(headers: Headers, type: string) => void}
+ */
+export let setDefaultType;
 
 export class Headers {
-  /** @type {Map<string, string[]>} */
-  #values = new Map();
+  /** It is made on first use, from `#read` or `#sorted`. @type {Map<string, string[]> | undefined} */
+  #map;
+  /** @type {(() => [string, string][]) | undefined} */
+  #read;
   /** @type {[string, string][] | undefined} */
   #sorted;
   #isFrozen = false;
@@ -42,29 +58,62 @@ export class Headers {
   static {
     pairsOfHeaders = (headers) => (headers.#sorted ??= headers.#sort());
     freeze = (headers) => void (headers.#isFrozen = true);
+    receivedHeaders = (read) => {
+      const headers = new Headers();
+      headers.#read = read;
+      return headers;
+    };
+    copyHeaders = (headers) => {
+      const copy = new Headers();
+      if (!headers.#isBlank) copy.#sorted = pairsOfHeaders(headers);
+      return copy;
+    };
+    setDefaultType = (headers, type) => {
+      if (headers.#isBlank) headers.#sorted = [["content-type", type]];
+      else if (headers.#sorted?.[0]?.[0] !== "content-type" && !headers.#values.has("content-type")) {
+        headers.#edit().set("content-type", [type]);
+      }
+    };
     iterable(this, pairsOfHeaders);
   }
 
   /** @param {unknown} init */
   constructor(init = undefined) {
-    if (init) for (const [name, value] of pairsOf(init)) this.#append(name, value);
+    if (init) pairsOf(init).forEach((pair) => this.#append(pair[0], pair[1]));
+  }
+
+  get #isBlank() {
+    return !this.#map && !this.#read && !this.#sorted;
+  }
+
+  get #values() {
+    if (this.#map) return this.#map;
+    /** @type {Map<string, string[]>} */
+    const map = new Map();
+    (this.#read?.() ?? this.#sorted)?.forEach((pair) => {
+      const name = pair[0].toLowerCase();
+      const value = trimmed(pair[1]);
+      if (!map.get(name)?.push(value)) map.set(name, [value]);
+    });
+    return (this.#map = map);
   }
 
   #sort() {
     /** @type {[string, string][]} */
     const pairs = [];
-    for (const name of [...this.#values.keys()].sort()) {
-      const values = this.#values.get(name) ?? [];
-      for (const value of name === "set-cookie" ? values : [values.join(separator(name))]) pairs.push([name, value]);
-    }
-    return pairs;
+    this.#values.forEach((values, name) => {
+      if (name === "set-cookie") values.forEach((value) => pairs.push([name, value]));
+      else pairs.push([name, values.join(separator(name))]);
+    });
+    return pairs.sort((a, b) => (a[0] < b[0] ? -1 : a[0] > b[0] ? 1 : 0));
   }
 
   /** Returns the values for a change. */
   #edit() {
     if (this.#isFrozen) throw new TypeError("these headers are immutable");
+    const values = this.#values;
     this.#sorted = undefined;
-    return this.#values;
+    return values;
   }
 
   /** @param {unknown} name @param {unknown} value */

@@ -12,7 +12,7 @@ const IN_FLIGHT_MAX = 8;
 
 /** @typedef {{ id: string, code: number, detail: string, reason: string, outcome: string, failed_at?: object }} HostError */
 /**
- * @typedef {object} Reply
+ * @typedef {object} Reply The reply to a call of the catalogue has only `body` or `error`.
  * @property {number} status
  * @property {[string, string][]} headers
  * @property {ArrayBuffer} body
@@ -63,6 +63,10 @@ const timers = new Map();
 export const unhandled = new Map();
 let lastId = 0;
 let wasTimerLast = false;
+/** The timer that ends the current wait, unless a reply comes first. @type {{ due: number, run: () => void } | undefined} */
+let nextTimer;
+/** Resolves the promise of `afterJobs`. @type {(() => void) | undefined} */
+let onIdle;
 /** How many requests only wait for something that may never happen. */
 let watches = 0;
 /** How often the script has waited. The host records and replays random values separately between any two waits. */
@@ -79,18 +83,19 @@ export const elapsed = () => Number(host("elapsed"));
  */
 export function send(operation, head, data = "", onReply = undefined) {
   return new Promise((resolve) => {
-    waiting.set(++lastId, (reply) => (onReply?.(reply), resolve(reply)));
-    host("request", JSON.stringify([lastId, { [operation]: head }]), data);
+    waiting.set(++lastId, onReply ? (reply) => (onReply(reply), resolve(reply)) : resolve);
+    host("request", `[${lastId},{"${operation}":${JSON.stringify(head)}}]`, data);
   });
 }
 
 /**
- * Waits until the other end of a stream has left. This alone does not keep a script running.
- * @param {number} stream
+ * Calls `onLeft` when the other end of a stream has left. This alone does not keep a script running.
+ * @param {number} stream @param {() => void} onLeft
  */
-export function watch(stream) {
+export function watch(stream, onLeft) {
   watches++;
-  return send("watch", [stream]).finally(() => watches--);
+  waiting.set(++lastId, () => (watches--, onLeft()));
+  host("request", `[${lastId},{"watch":[${stream}]}]`);
 }
 
 /**
@@ -158,35 +163,55 @@ export const hasScriptTimeouts = () => [...timers.values()].some((one) => one.is
  * @param {string} what The work that has ended. @param {string} advice
  */
 export function reportTimers(what, advice) {
+  if (timers.size === 0) return;
   const unfinished = [...timers.values()].filter((one) => one.isOfScript);
   for (const one of unfinished) one.isOfScript = false;
   if (unfinished.length) host("log", '"warn"', `${what} ended before ${unfinished.length} of its timers, whose work is dropped: ${advice}`);
 }
 
-/** Waits for the next reply or timer, and runs its callback. */
+/**
+ * Resolves after all promise callbacks and the timers that are due, like a timer of 0 ms.
+ * @returns {Promise<void>}
+ */
+export function afterJobs() {
+  return new Promise((resolve) => (onIdle || timers.size || waiting.size ? setTimeout(resolve) : (onIdle = resolve)));
+}
+
+/** Resolves the promise of `afterJobs`, and returns whether there was one. */
+export function endIdleWait() {
+  if (!onIdle) return false;
+  onIdle();
+  onIdle = undefined;
+  return true;
+}
+
+/** Runs a timer that is due, or else asks the host to wait once `step` has returned, and then to call `resume`. */
 export function advance() {
-  let next;
-  for (const one of timers.values()) if (!next || one.due < next.due) next = one;
-  const ms = next ? Math.max(next.due - elapsed(), 0) : null;
+  nextTimer = undefined;
+  if (timers.size) for (const one of timers.values()) if (!nextTimer || one.due < nextTimer.due) nextTimer = one;
+  const ms = nextTimer ? Math.max(nextTimer.due - elapsed(), 0) : null;
   // Timers and replies take turns, so that a busy stream does not hold up a timeout.
-  const text = ms === 0 && !wasTimerLast ? undefined : host("wait", JSON.stringify(ms));
-  waits++;
-  wasTimerLast = text === undefined;
-  if (text === undefined) return next?.run();
-  deliver(text);
+  if (ms === 0 && !wasTimerLast) resume();
+  else host("wait", ms === Infinity ? "null" : `${ms}`);
 }
 
-/** Blocks until the next reply has arrived. No timer or promise callback runs meanwhile. */
-export function receive() {
-  const text = host("wait", "null");
+/** Runs the callback of a reply, or without one, that of the next timer. @param {string} [head] @param {ArrayBuffer} [body] */
+export function resume(head, body) {
+  wasTimerLast = head === undefined;
+  if (head !== undefined) return deliver(head, body);
   waits++;
-  deliver(text);
+  nextTimer?.run();
 }
 
-/** @param {string} text */
-function deliver(text) {
-  const reply = JSON.parse(text);
+/** Blocks until the host has passed the next reply to `deliver`. No timer or promise callback runs meanwhile. */
+export const receive = () => void host("receive");
+
+/** @param {string} head @param {ArrayBuffer} [body] */
+export function deliver(head, body) {
+  waits++;
+  const reply = JSON.parse(head);
   const resolve = waiting.get(reply.ticket);
   waiting.delete(reply.ticket);
-  resolve?.({ ...reply, body: host("body") });
+  reply.body = body;
+  resolve?.(reply);
 }

@@ -14,26 +14,32 @@ import { addServices } from "./client.js";
 import { console, describe } from "./console.js";
 import { decode, wellFormed } from "./encoding.js";
 import { ServerResponse, makeRequest } from "./express.js";
-import { Response, abortRequest, receivedRequest } from "./fetch.js";
+import { Response, abortRequest, newResponse, receivedRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTimers, host } from "./host.js";
-import { reportTimers, scriptTimers, unhandled } from "./host.js";
+import { endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, runTest } from "./test.js";
 import { Delivery, departure, requestBody } from "./visitor.js";
 import { WORKFLOW_ENTRYPOINT, answerWorkflowRequest, resumeReplay } from "./workflow.js";
 
+export { deliver, resume } from "./host.js";
 export { describe };
 
 /** @typedef {import("./express.js").Head} Head */
 /** @typedef {import("./visitor.js").Visitor} Visitor */
-/** @typedef {{ request: Head | null, entrypoint: string, visitor: Visitor | null, isTested: boolean }} Invocation */
+/**
+ * @typedef {Head & { entrypoint: string, visitor: Visitor | null, isTested: boolean }} Invocation Its `method` is null
+ *   if a deploy only checks the script.
+ */
 
 /** @type {Record<string, string> | undefined} */
 let env;
 /** @type {() => Record<string, string>} */
 const environment = () => (env ??= JSON.parse(host("env")));
+/** @type {() => [string, string][]} */
+const requestHeaders = () => JSON.parse(host("headers"));
 
 /** @type {Promise<{ exports: any }>} */
 let exported;
@@ -41,11 +47,13 @@ let exported;
 let visitor = null;
 /** @type {import("./fetch.js").Request | undefined} */
 let received;
-/** @type {Response | undefined} */
+/** @type {import("./fetch.js").Sent | undefined} */
 let response;
 /** @type {Delivery | undefined} */
 let delivery;
 let isHandling = true;
+/** Whether the host must be asked, before the first wait, to report that the visitor has left. */
+let needsWatch = false;
 let reportsTimers = false;
 /** How many promises of `waitUntil` have not settled. */
 let extensions = 0;
@@ -112,36 +120,32 @@ export function load(evaluated) {
 /** @param {unknown} reason */
 const abortUnlessDone = (reason) => received && !delivery?.isDone && abortRequest(received, reason);
 
-/** @param {Invocation} invocation */
-async function invoke({ request: head, entrypoint, isTested }) {
-  // The body is taken first, because the reply to a call of the top level would replace it.
-  /** @type {ArrayBuffer} */
-  let body = host("body");
+/** @type {(text: string | null) => void} */
+const answer = (text) => void (response = newResponse(text, {}));
+
+/** @param {Invocation} head @param {ArrayBuffer} body */
+async function invoke(head, body) {
+  const { entrypoint, isTested } = head;
   const module = await exported;
-  if (entrypoint === WORKFLOW_ENTRYPOINT) {
-    return void (response = new Response(await answerWorkflowRequest(module.exports, decode(body))));
-  }
-  if (entrypoint === ACTOR_ENTRYPOINT) {
-    return void (response = new Response(await answerActorRequest(module.exports, decode(body), environment())));
-  }
-  if (isTested && entrypoint === TEST_ENTRYPOINT) {
-    return void (response = new Response(await runTest(module.exports, decode(body))));
-  }
+  if (entrypoint === WORKFLOW_ENTRYPOINT) return answer(await answerWorkflowRequest(module.exports, decode(body)));
+  if (entrypoint === ACTOR_ENTRYPOINT) return answer(await answerActorRequest(module.exports, decode(body), environment()));
+  if (isTested && entrypoint === TEST_ENTRYPOINT) return answer(await runTest(module.exports, decode(body)));
   const handler = findHandler(module.exports, entrypoint);
-  if (!head) return void (response = new Response());
+  if (head.method === null) return answer(null);
   if (typeof handler.fetch === "function") {
     const context = { waitUntil };
-    received = receivedRequest(head, visitor?.hasMore ? requestBody(body, head.headers) : body.byteLength ? body : null);
-    if (visitor) departure().then(abortUnlessDone);
+    const content = visitor?.has_more ? requestBody(body, requestHeaders()) : body.byteLength ? body : null;
+    received = receivedRequest(head, requestHeaders, content);
+    needsWatch = visitor !== null;
     const returned = await handler.fetch(received, environment(), context);
     if (!(returned instanceof Response)) throw new TypeError("the fetch handler must return a Response");
     return void (response = returned);
   }
-  if (visitor?.hasMore) body = host("read_rest", "", body);
+  if (visitor?.has_more) body = host("read_rest", "", body);
   const res = new ServerResponse((sent) => (response = sent));
   let req;
   try {
-    req = makeRequest(head, body);
+    req = makeRequest(head, requestHeaders(), body);
   } catch (error) {
     return void res.status(400).json({ error: `the body is not valid JSON: ${error}` });
   }
@@ -152,12 +156,13 @@ async function invoke({ request: head, entrypoint, isTested }) {
   else if (handler.length < 2 || (returned !== undefined && !hasTimers() && !hasCalls())) res.send(returned);
 }
 
-export function start() {
+/** @param {string} head @param {ArrayBuffer} body */
+export function start(head, body) {
   /** @type {Invocation} */
-  const invocation = JSON.parse(host("invocation"));
+  const invocation = JSON.parse(head);
   visitor = invocation.visitor;
   reportsTimers = invocation.entrypoint !== TEST_ENTRYPOINT;
-  invoke(invocation).then(() => (isHandling = false), fail);
+  invoke(invocation, body).then(() => (isHandling = false), fail);
 }
 
 /**
@@ -170,7 +175,7 @@ export function rejected(promise, ...reason) {
 }
 
 export function step() {
-  if (resumeReplay()) return;
+  if (resumeReplay() || endIdleWait()) return;
   if (response && !delivery) {
     delivery = new Delivery(response, visitor, fail, abortUnlessDone);
     // The promise callbacks of a stream must run before the next wait.
@@ -179,6 +184,8 @@ export function step() {
   // The code that fed a cancelled stream may be waiting for a timer, with more work to do afterwards.
   const isAwaited = isHandling || hasReads() || (delivery?.hasLeft ? hasScriptTimeouts() : !delivery?.isDone);
   if (delivery && !isAwaited && extensions === 0 && !hasCalls()) return finish(delivery);
+  if (needsWatch) departure().then(abortUnlessDone);
+  needsWatch = false;
   delivery?.sendEarly();
   freeStream();
   // A stream that never ends stays open until its visitor leaves.
@@ -191,9 +198,9 @@ export function step() {
 
 /** @param {Delivery} finished */
 function finish(finished) {
-  for (const [promise, reason] of unhandled) {
+  unhandled.forEach((reason, promise) => {
     if (!rejectionIsHandled(promise, reason)) console.error("Unhandled rejection:", reason);
-  }
+  });
   if (reportsTimers) reportTimers("the call", "await them, or clear them");
   finished.respond();
 }

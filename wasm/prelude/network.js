@@ -183,7 +183,8 @@ export const jsonOf = (body) => JSON.stringify(body, (_, value) => (typeof value
  */
 function parseReply(service, endpoint, reply) {
   const parsed = JSON.parse(decode(reply.body));
-  for (const warning of (service === "db" && parsed.warnings) || []) {
+  if (service !== "db" || !parsed.warnings?.length) return parsed;
+  for (const warning of parsed.warnings) {
     if (logged.has(warning) || logged.size >= WARNINGS_MAX) continue;
     logged.add(warning);
     host("log", '"warn"', `db.${endpoint}: ${warning}`);
@@ -194,7 +195,7 @@ function parseReply(service, endpoint, reply) {
 /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
 export async function call(service, endpoint, body = {}, options = {}) {
   const failure = failureOf(service, endpoint);
-  const reply = await request("call", [service, endpoint, options.key ?? ""].map(wellFormed), jsonOf(body));
+  const reply = await request("call", [wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], jsonOf(body));
   if (reply.error) throw failure(reply.error);
   return parseReply(service, endpoint, reply);
 }

@@ -10,8 +10,8 @@ const VISITOR = 0;
 
 /**
  * @typedef {object} Visitor
- * @property {boolean} hasMore Whether the request's body is streamed.
- * @property {boolean} isEarly Whether a whole response leaves before the invocation has ended.
+ * @property {boolean} has_more Whether the request's body is streamed.
+ * @property {boolean} is_early Whether a whole response leaves before the invocation has ended.
  */
 
 /**
@@ -34,7 +34,7 @@ const hasLeft = () => new DOMException("The visitor has left", "AbortError");
 /** @type {Promise<DOMException> | undefined} */
 let watching;
 /** Resolves when the visitor has left, to the reason with which signals abort. */
-export const departure = () => (watching ??= watch(VISITOR).then(hasLeft));
+export const departure = () => (watching ??= new Promise((resolve) => watch(VISITOR, () => resolve(hasLeft()))));
 
 /** A response on its way to the caller. */
 export class Delivery {
@@ -49,15 +49,20 @@ export class Delivery {
   #isEarly = false;
 
   /**
-   * @param {import("./fetch.js").Response} response @param {Visitor | null} visitor
+   * @param {import("./fetch.js").Sent} response @param {Visitor | null} visitor
    * @param {(error: unknown) => void} fail @param {(reason: unknown) => void} onLeft
    */
   constructor(response, visitor, fail, onLeft) {
     const content = contentOf(response);
     this.#head = [response.status, headersOf(response)];
     this.isStreamed = !isWhole(content);
-    if (isWhole(content)) [this.#whole, this.isDone, this.#isEarly] = [content, true, Boolean(visitor?.isEarly)];
-    else (visitor ? this.#stream(content, onLeft) : this.#collect(content)).then(() => (this.isDone = true), fail);
+    if (isWhole(content)) {
+      this.#whole = content;
+      this.isDone = true;
+      this.#isEarly = visitor?.is_early ?? false;
+    } else {
+      (visitor ? this.#stream(content, onLeft) : this.#collect(content)).then(() => (this.isDone = true), fail);
+    }
   }
 
   /** Sends a whole response now, if it need not wait for the end of the invocation. */

@@ -4,7 +4,7 @@
 //!
 //! ```text
 //! node (supervisor) ──► compiler   one process for each module; its output goes to the node's cache directory
-//!                   ──► worker     one process, started on first use; runs each call on a thread, in a clean instance
+//!                   ──► worker     one process, started on first use; runs each call in a clean instance
 //! ```
 //!
 //! Both get an empty environment and talk to the node only through their standard input and output. `docs/functions.md`

@@ -4,9 +4,9 @@ use super::link::Link;
 use super::scheduler::Running;
 use super::simulated::Simulated;
 use super::tape::Clock;
+use super::task::cpu_time;
 use crate::lock;
 use rand::RngCore;
-use rustix::time::{ClockId, clock_gettime};
 use service_support_guest::engine::{Failure, Limits, MEMORY_IN_USE, STEP_WAIT_MAX};
 use service_support_guest::http::{HEADERS_MAX, Header};
 use std::sync::{Arc, Mutex};
@@ -21,9 +21,11 @@ const HEAD_BYTES_MAX: usize = 32 << 10;
 const FAILURE_CHARS_MAX: usize = 4000;
 /// The maximum number of instances, memories and tables in a component.
 const PARTS_MAX: usize = 64;
+/// How much of the engine's own memory counts towards the limit of all guests. Instances share most of its pages, and
+/// the node's slots assume that a small script needs little more than this.
+const ENGINE_COUNTED_BYTES: usize = 4608 << 10;
 
-/// Tracks the resources that one guest uses. It must stay on the thread that created it, because it counts that
-/// thread's CPU time.
+/// Tracks the resources that one guest uses. It counts the CPU time of the [task](super::task) in which it runs.
 pub struct Call {
     pub link: Arc<Link>,
     pub limits: Limits,
@@ -39,14 +41,14 @@ pub struct Call {
     pub is_step: bool,
     /// The call's registration with the scheduler. It is `None` once the call has ended.
     running: Option<Running>,
-    /// The thread's CPU time at the start and at the last tick.
-    cpu: (Duration, Duration),
+    /// The CPU time at the last tick.
+    cpu: Duration,
     memory_bytes: usize,
 }
 
 impl Call {
     pub fn new(link: Arc<Link>, limits: Limits, running: Running) -> Call {
-        let (log, cpu) = (Log(Arc::new(Mutex::new(Lines { left: limits.log_bytes, ..Lines::default() }))), cpu_time());
+        let log = Log(Arc::new(Mutex::new(Lines { left: limits.log_bytes, ..Lines::default() })));
         Call {
             link,
             limits,
@@ -57,7 +59,7 @@ impl Call {
             engine_bytes: 0,
             is_step: false,
             running: Some(running),
-            cpu: (cpu, cpu),
+            cpu: Duration::ZERO,
             memory_bytes: 0,
         }
     }
@@ -107,10 +109,10 @@ impl Call {
 
     fn tick(&mut self) -> Result<(), Failure> {
         let now = cpu_time();
-        if now - self.cpu.0 > self.limits.cpu {
+        if now > self.limits.cpu {
             return Err(Failure::Time(format!("the function used more than {:?} of CPU time", self.limits.cpu)));
         }
-        let used = now - std::mem::replace(&mut self.cpu.1, now);
+        let used = now - std::mem::replace(&mut self.cpu, now);
         self.sleep(self.running.as_ref().map_or(Duration::ZERO, |running| running.charge(used, Instant::now())))?;
         self.time_left().map(drop)
     }
@@ -127,7 +129,8 @@ impl Call {
             let mib = self.limits.memory_bytes >> 20;
             return Err(Failure::Limit(format!("the function needs more than its {mib} MiB of memory")).into());
         }
-        let (bytes, max) = (bytes as u64, self.shared_memory_bytes);
+        let counted = self.memory_bytes.saturating_sub(self.engine_bytes.saturating_sub(ENGINE_COUNTED_BYTES));
+        let (bytes, max) = (bytes.min(counted) as u64, self.shared_memory_bytes);
         if self.memory_bytes as u64 > max / 2 {
             let why = "the function needs more memory than this node has for the functions of one account";
             return Err(Failure::Limit(why.into()).into());
@@ -220,10 +223,6 @@ pub fn failure(error: Error) -> Failure {
         (_, Some(Trap::StackOverflow)) => Failure::Limit("the function overflowed its stack".into()),
         _ => Failure::Threw(cut(&error.root_cause().to_string())),
     }
-}
-
-fn cpu_time() -> Duration {
-    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }
 
 /// What a guest has logged.

@@ -3,7 +3,7 @@
 use super::tape::{Clock, Tape};
 use crate::lock;
 use crate::protocol::{FromWorker, Reply, Request, frame};
-use service_support_guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX, slots::IDLE_AFTER};
+use service_support_guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX};
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
@@ -42,9 +42,9 @@ impl Link {
         (waits.for_connections + waits.for_memory).min(STEP_WAIT_MAX)
     }
 
-    /// Lets the node give the guest's running slot to another one, if `time` is long.
-    pub fn note_idle(&self, time: Duration) {
-        if time >= IDLE_AFTER && !self.has_idled.swap(true, Ordering::Relaxed) {
+    /// Lets the node give the guest's running slot to another one.
+    pub fn note_idle(&self) {
+        if !self.has_idled.swap(true, Ordering::Relaxed) {
             self.send(&FromWorker::Idle { id: self.id });
         }
     }

@@ -11,6 +11,7 @@ mod scheduler;
 mod script;
 mod simulated;
 mod tape;
+mod task;
 mod upload;
 mod wasi;
 pub mod worker;
@@ -19,7 +20,7 @@ use wasmtime::{Config, Engine, Result};
 use wire::failed_at::FailedAt;
 
 /// The native stack that a guest may use. QuickJS reaches its own limit first, and then throws a `RangeError`.
-const GUEST_STACK_BYTES: usize = 4 << 20;
+const GUEST_STACK_BYTES: usize = 6 << 20;
 /// The stack of a thread or fiber that runs a guest and its host calls.
 const STACK_BYTES: usize = 8 << 20;
 

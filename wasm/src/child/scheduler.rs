@@ -54,7 +54,11 @@ impl Scheduler {
     }
 
     pub fn enter(self: &Arc<Scheduler>, account: String) -> Running {
-        lock(&self.accounts)
+        let mut accounts = lock(&self.accounts);
+        if accounts.is_empty() {
+            self.started.notify_one();
+        }
+        accounts
             .entry(account.clone())
             .or_insert(Usage {
                 guests: 0,
@@ -64,7 +68,6 @@ impl Scheduler {
                 covered_at: Instant::now(),
             })
             .guests += 1;
-        self.started.notify_one();
         Running { scheduler: self.clone(), account, memory_bytes: 0, step: None }
     }
 }

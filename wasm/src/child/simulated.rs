@@ -1,9 +1,10 @@
 //! The clock and the randomness of a script that runs in [lockstep](service_support_guest::engine::lockstep).
 
+use crate::lock;
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
 use service_support_guest::engine::lockstep::Start;
-use std::cell::Cell;
+use std::sync::Mutex;
 use std::time::Duration;
 
 /// Each read of the clock advances it by this much, so that a loop that polls the clock eventually ends.
@@ -12,17 +13,19 @@ const READING: Duration = Duration::from_micros(1);
 pub struct Simulated {
     /// `started` and `now` are measured from the Unix epoch.
     started: Duration,
-    now: Cell<Duration>,
+    now: Mutex<Duration>,
     random: StdRng,
 }
 
 impl Simulated {
     pub fn new(Start { now, seed }: Start) -> Simulated {
-        Simulated { started: now, now: Cell::new(now), random: StdRng::from_seed(seed) }
+        Simulated { started: now, now: Mutex::new(now), random: StdRng::from_seed(seed) }
     }
 
     pub fn now(&self) -> Duration {
-        self.now.replace(self.now.get() + READING)
+        let mut now = lock(&self.now);
+        *now += READING;
+        *now - READING
     }
 
     pub fn elapsed(&self) -> Duration {
@@ -31,7 +34,8 @@ impl Simulated {
 
     /// Moves the clock to `now`, unless it is already later.
     pub fn advance_to(&self, now: Duration) {
-        self.now.set(self.now.get().max(now));
+        let mut own = lock(&self.now);
+        *own = now.max(*own);
     }
 
     pub fn fill(&mut self, bytes: &mut [u8]) {

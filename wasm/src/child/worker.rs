@@ -1,4 +1,4 @@
-//! The worker process. Its main thread reads the node's messages, and each load and call runs on a thread of a pool.
+//! The worker process. Its main thread reads the node's messages, and each load and call runs as a [`task`].
 
 use super::call::{self, Call};
 use super::command::Command;
@@ -7,16 +7,17 @@ use super::link::Link;
 use super::scheduler::Scheduler;
 use super::script::{QuickJs, Script};
 use super::simulated::Simulated;
-use super::{STACK_BYTES, upload};
+use super::{STACK_BYTES, task, upload};
 use crate::lock;
 use crate::protocol::{FromWorker, Source, ToWorker};
+use futures::FutureExt;
 use service_support_guest::engine::{Delivery, Failure, Invocation, Limits, Report};
 use service_support_guest::http::HttpResponse;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Read;
 use std::os::fd::AsFd;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -32,7 +33,7 @@ const LOAD_LIMITS: Limits = Limits {
     log_bytes: 0,
 };
 
-/// Each guest has a thread, so this is more than the node has slots.
+/// Each guest may need a thread at the same time, so this is more than the node has slots.
 const THREADS_MAX: usize = 4096;
 
 enum Program {
@@ -94,32 +95,32 @@ impl Worker {
     fn handle(self: &Arc<Worker>, message: ToWorker) {
         let link = |id| lock(&self.requests).get(&id).cloned();
         match message {
-            ToWorker::Load { id, account, source } => self.start(id, account, LOAD_LIMITS, move |worker, call| {
-                let link = call.link.clone();
-                let program = Arc::new(worker.load(source, call)?);
-                // Do not store the program if the node has cancelled the load, because its `Unload` message may have
-                // arrived already.
-                let mut programs = lock(&worker.programs);
-                if !link.is_cancelled() {
-                    programs.insert(id, program);
-                }
-                Ok(HttpResponse::default())
-            }),
+            ToWorker::Load { id, account, source } => {
+                self.start(id, account, LOAD_LIMITS, move |worker, call| async move {
+                    let link = call.link.clone();
+                    let program = Arc::new(worker.load(source, call)?);
+                    // Do not store the program if the node has cancelled the load, because its `Unload` message may have
+                    // arrived already.
+                    let mut programs = lock(&worker.programs);
+                    if !link.is_cancelled() {
+                        programs.insert(id, program);
+                    }
+                    Ok(HttpResponse::default())
+                })
+            }
             ToWorker::Unload { program } => drop(lock(&self.programs).remove(&program)),
             ToWorker::Run { id, account, program, invocation, delivery, lockstep, replay, is_step } => {
                 let program = lock(&self.programs).get(&program).cloned();
                 let limits = Limits { wall: invocation.time, ..invocation.limits };
-                self.start(id, account, limits, move |_, mut call| match program {
-                    Some(program) => {
-                        call.is_step = is_step;
-                        call.simulated = lockstep.map(Simulated::new);
-                        // A WASI command can make no calls, so its retries need no tape.
-                        if let Some(replay) = replay.filter(|_| !matches!(*program, Program::Command(_))) {
-                            call.link.start_tape(replay);
-                        }
-                        program.run(call, invocation, delivery).or_else(upload::refuse_too_large)
+                self.start(id, account, limits, move |_, mut call| async move {
+                    let program = program.ok_or_else(|| Failure::Unavailable("the program is not loaded".into()))?;
+                    call.is_step = is_step;
+                    call.simulated = lockstep.map(Simulated::new);
+                    // A WASI command can make no calls, so its retries need no tape.
+                    if let Some(replay) = replay.filter(|_| !matches!(*program, Program::Command(_))) {
+                        call.link.start_tape(replay);
                     }
-                    None => Err(Failure::Unavailable("the program is not loaded".into()).into()),
+                    program.run(call, invocation, delivery).await.or_else(upload::refuse_too_large)
                 });
             }
             ToWorker::Reply { id, call, reply } => {
@@ -132,20 +133,20 @@ impl Worker {
         }
     }
 
-    /// Runs `work` on a thread, and reports its result to the node.
-    fn start(
+    /// Runs `work` as a task, and reports its result to the node.
+    fn start<F: Future<Output = Result<HttpResponse>> + Send>(
         self: &Arc<Worker>,
         id: u64,
         account: String,
         limits: Limits,
-        work: impl FnOnce(&Worker, Call) -> Result<HttpResponse> + Send + 'static,
+        work: impl FnOnce(Arc<Worker>, Call) -> F + Send + 'static,
     ) {
         let (worker, link) = (self.clone(), Arc::new(Link::new(id, self.output.clone())));
         lock(&self.requests).insert(id, link.clone());
-        tokio::task::spawn_blocking(move || {
+        task::spawn(async move {
             let call = Call::new(link.clone(), limits, worker.scheduler.enter(account));
             let log = call.log.clone();
-            let result = match catch_unwind(AssertUnwindSafe(|| work(&worker, call))) {
+            let result = match AssertUnwindSafe(work(worker.clone(), call)).catch_unwind().await {
                 Ok(result) => result.map_err(call::failure),
                 Err(_) => Err(Failure::Crashed("the engine panicked during this call".into())),
             };
@@ -175,7 +176,9 @@ impl Worker {
         }
         let Compiled::Module(module) = self.read(file)? else { wasmtime::bail!("QuickJS must be a core module") };
         let (quickjs, call) = QuickJs::boot(&module, call)?;
-        Ok((shared.insert(Arc::new(quickjs)).clone(), call))
+        let quickjs = shared.insert(Arc::new(quickjs));
+        tokio::spawn(quickjs.clone().drop_unused_instances());
+        Ok((quickjs.clone(), call))
     }
 
     fn read(&self, file: &Path) -> Result<Compiled, Failure> {
@@ -198,7 +201,12 @@ impl Worker {
 }
 
 impl Program {
-    fn run(&self, mut call: Call, mut invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
+    async fn run(
+        &self,
+        mut call: Call,
+        mut invocation: Invocation,
+        delivery: Option<Delivery>,
+    ) -> Result<HttpResponse> {
         call.shared_memory_bytes = invocation.shared_memory_bytes;
         let limits = call.limits;
         let needs_whole = !matches!(self, Program::Script(_)) && delivery.is_some_and(|delivery| delivery.has_more);
@@ -206,7 +214,7 @@ impl Program {
             upload::read_rest(&call, &request.headers, &mut request.body.0)?;
         }
         let response = match self {
-            Program::Script(script) => script.run(call, invocation, delivery)?,
+            Program::Script(script) => script.run(call, invocation, delivery).await?,
             // An invocation without a request only validates the program. For commands and components, linking has
             // already checked the imports and exports.
             _ if invocation.request.is_none() => HttpResponse::default(),

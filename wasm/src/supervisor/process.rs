@@ -26,6 +26,8 @@ const OVERDUE: Duration = Duration::from_secs(10);
 const OVERDUE_CHECKED_EVERY: Duration = Duration::from_secs(1);
 /// How often the worker is told that a step is waiting for a connection.
 const WAITS_REPORTED_EVERY: Duration = Duration::from_millis(100);
+/// Messages are joined up to about the capacity of a pipe.
+const BATCH_BYTES: usize = 64 << 10;
 
 pub struct Worker {
     outbox: mpsc::UnboundedSender<Vec<u8>>,
@@ -229,8 +231,15 @@ async fn supervise(worker: Weak<Worker>, mut process: Child, messages: mpsc::Unb
 }
 
 async fn write(mut input: ChildStdin, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) -> io::Result<()> {
-    while let Some(message) = messages.recv().await {
-        input.write_all(&message).await?;
+    while let Some(mut batch) = messages.recv().await {
+        // Each write wakes the worker, so the other tasks that are ready get to add their messages first.
+        tokio::task::yield_now().await;
+        while batch.len() < BATCH_BYTES
+            && let Ok(message) = messages.try_recv()
+        {
+            batch.extend(message);
+        }
+        input.write_all(&batch).await?;
     }
     Ok(())
 }

@@ -152,7 +152,8 @@ fn sentiment(dir: &Path) -> Result<()> {
 /// must match the checksums in `wasm/data`. The locales come from the ICU in Node 20.20.2, and take a few minutes.
 fn wasm(dir: &Path) -> Result<()> {
     let data = paths::root().join("wasm/data");
-    npm(dir, "quickjs-wasi@3.7.1", "quickjs")?;
+    pip(dir, &["ziglang==0.15.2"])?;
+    script(dir, "quickjs.py")?;
     let mut bundled = vec![
         "sucrase@3.35.1",
         "lines-and-columns@1.2.4",
@@ -208,7 +209,7 @@ fn wasm(dir: &Path) -> Result<()> {
         tool(dir, &esbuild.to_string_lossy(), &[bundle, &["--bundle", "--minify"]].concat())?;
     }
     tool(dir, "node", &["locales.mjs", "locales.bin"])?;
-    let mut licences = format!("==== quickjs-wasi@3.7.1\n\n{}", fs::read_to_string(dir.join("quickjs/LICENSE"))?);
+    let mut licences = fs::read_to_string(dir.join("LICENSE-quickjs"))?;
     for package in bundled {
         let name = package.rsplit_once('@').map_or(package, |(name, _)| name);
         let read = |file: &str| fs::read_to_string(dir.join("node_modules").join(name).join(file));
@@ -216,7 +217,6 @@ fn wasm(dir: &Path) -> Result<()> {
         licences += &format!("\n==== {package}\n\n{text}");
     }
     fs::write(data.join("LICENSE-packages"), licences)?;
-    fs::copy(dir.join("quickjs/quickjs.wasm"), data.join("quickjs.wasm"))?;
     let made = bundles.into_iter().flatten().filter_map(|option| option.strip_prefix("--outfile="));
     for file in made.chain(["locales.bin"]) {
         fs::copy(dir.join(file), data.join(file))?;

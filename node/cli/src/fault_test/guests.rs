@@ -129,6 +129,9 @@ impl World {
     ) -> Option<(u32, Result<StreamReply, Error>)> {
         let due = timeout.map(|time| self.executor.now().plus(time.max(WAIT_MIN)));
         let timer = due.filter(|due| self.executor.now().until(due.plus(TIME_AFTER_TIMEOUT)) < left());
+        if requests.replies.len() == requests.of_streams.len() && timeout.is_some_and(|time| time >= slots::SLEEP_MIN) {
+            slot.into_iter().for_each(Slot::begin_waiting);
+        }
         let mut next = std::pin::pin!(requests.next());
         let mut next = std::future::poll_fn(|context| {
             let outer = std::mem::replace(&mut *lock(&self.script_timer), timer);

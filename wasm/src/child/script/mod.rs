@@ -2,7 +2,8 @@
 //!
 //! The worker starts QuickJS once, evaluates the *prelude* (`wasm/prelude`, the APIs that scripts expect) and takes a
 //! snapshot of the memory. Every call gets an instance with a copy of that snapshot, and evaluates the script's
-//! bytecode in it. A script whose top level takes long gets a snapshot of its own: see [`snapshot`](mod@snapshot).
+//! bytecode in it. A script that is called often, or whose top level takes long, gets a snapshot of its own: see
+//! [`snapshot`](mod@snapshot). A script waits with an empty stack, so it needs no thread meanwhile.
 
 mod checkpoint;
 mod host;
@@ -17,34 +18,33 @@ mod vm;
 mod web;
 
 use super::call::{self, Call};
+use super::task::cpu_time;
 use super::wasi::{self, Core};
 use crate::SUCRASE;
 use checkpoint::{Checkpoint, Checkpoints, Orders, RunRequest};
-use host::{Entries, Session, State};
+use host::{Entries, Next, Session, State};
 use idle::IdleInstances;
+use serde::Serialize;
 use service_support_guest::engine::{Delivery, Failure, Invocation};
 use service_support_guest::http::HttpResponse;
 use snapshot::{Snapshot, TopLevels};
 use source_map::SourceMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
-use vm::{GLOBAL, MODULE, Vm};
-use wasmtime::{AsContextMut, InstancePre, Memory, Module, Result, Store, ensure, format_err};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use vm::{Exports, GLOBAL, MODULE, UNDEFINED, Vm};
+use wasmtime::{AsContextMut, InstancePre, Memory, Module, Result, Store};
 
 /// How much of its 1 MiB stack QuickJS lets a script use.
-const STACK_BYTES: u32 = 512 << 10;
-const FULFILLED: u32 = 1;
+const STACK_BYTES: u32 = 768 << 10;
 /// How much a call may allocate before QuickJS first collects reference cycles. A collection causes the whole
 /// copy-on-write snapshot to be copied.
 const GC_AFTER_BYTES: u32 = 4 << 20;
-/// The free heap space to include in a snapshot, because an instance can be reused only if its memory has not grown.
-const ROOM_BYTES: u32 = 256 << 10;
-/// A script whose top-level code runs faster than this is not worth a snapshot.
-const SNAPSHOT_FROM: Duration = Duration::from_micros(500);
-/// Replaces [`SNAPSHOT_FROM`] on a script's first run, which page faults slow down. Taking a snapshot takes about this
-/// long.
-const FIRST_SNAPSHOT_FROM: Duration = Duration::from_millis(10);
+/// The memory that a call gets for the prelude's objects, on top of its limit and the prelude's snapshot.
+const ROOM_BYTES: usize = 256 << 10;
+/// A script gets a snapshot once the runs of its top level have together used this much CPU time, which is about what
+/// taking one costs.
+const SNAPSHOT_FROM: Duration = Duration::from_millis(10);
 /// The start of the function in which a CommonJS script is wrapped.
 const WRAPPER: &str = "(function (exports, module, require) {";
 
@@ -53,7 +53,6 @@ pub struct QuickJs {
     linked: InstancePre<State>,
     /// The state of an instance after it has evaluated the prelude.
     prelude: Arc<Snapshot>,
-    scratch: u32,
     entries: Entries,
     top_levels: TopLevels,
     idle: IdleInstances,
@@ -68,7 +67,19 @@ pub struct Script {
     bytecode: Vec<u8>,
     source_map: Option<Arc<SourceMap>>,
     reads_last_match: bool,
-    has_run: AtomicBool,
+    /// How long the top level has run since its last snapshot.
+    top_level_nanos: AtomicU64,
+}
+
+/// What the prelude's `start` learns of an invocation. It asks for the headers when they are needed.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Head<'a> {
+    method: Option<&'a str>,
+    url: Option<&'a str>,
+    entrypoint: &'a str,
+    visitor: Option<Delivery>,
+    is_tested: bool,
 }
 
 impl QuickJs {
@@ -79,65 +90,51 @@ impl QuickJs {
         let (mut store, _) = instantiate(&linked, call)?;
         let vm = &mut Vm::new(store.as_context_mut())?;
         let entries = evaluate_prelude(vm)?;
-        prepare_for_snapshot(vm)?;
-        let (prelude, scratch) = (Arc::new(Snapshot::of(vm.memory().0)?), store.data().extra.scratch);
+        let prelude = Arc::new(Snapshot::of(vm.prepare_snapshot(GC_AFTER_BYTES)?)?);
         let (top_levels, idle, checkpoints) = Default::default();
-        Ok((QuickJs { linked, prelude, scratch, entries, top_levels, idle, checkpoints }, store.into_data().call))
+        Ok((QuickJs { linked, prelude, entries, top_levels, idle, checkpoints }, store.into_data().call))
     }
 
     /// Returns a new instance in the state of a snapshot.
     fn restore(&self, snapshot: &Snapshot, call: Call) -> Result<Store<State>> {
         let (mut store, memory) = instantiate(&self.linked, call)?;
         snapshot.restore(&mut store, memory)?;
-        let session = &mut store.data_mut().extra;
-        (session.scratch, session.entries) = (self.scratch, Some(self.entries));
+        store.data_mut().extra.entries = Some(self.entries);
         Ok(store)
     }
-}
 
-fn prepare_for_snapshot(vm: &mut Vm) -> Result<()> {
-    vm.export::<_, ()>("qjs_run_gc", ())?;
-    let room: u32 = vm.export("wasm_malloc", ROOM_BYTES)?;
-    vm.export::<_, ()>("wasm_free", room)?;
-    let allocated: u32 = vm.export("qjs_get_allocated_size", ())?;
-    vm.export("qjs_set_gc_threshold", allocated + GC_AFTER_BYTES)
+    /// Frees idle instances from time to time. It never returns.
+    pub async fn drop_unused_instances(self: Arc<QuickJs>) {
+        let mut checks = tokio::time::interval(idle::IDLE_TIME);
+        loop {
+            checks.tick().await;
+            self.idle.drop_unused();
+        }
+    }
 }
 
 fn instantiate(linked: &InstancePre<State>, call: Call) -> Result<(Store<State>, Memory)> {
     let mut store = call::store(linked.module().engine(), Core::new(call, Session::default()));
-    let instance = linked.instantiate(&mut store)?;
-    let memory = instance.get_memory(&mut store, "memory").ok_or_else(|| format_err!("QuickJS exports no memory"))?;
-    store.data_mut().extra.instance = Some((instance, memory));
+    let exports = Exports::of(linked.instantiate(&mut store)?, &mut store)?;
+    let memory = store.data_mut().extra.exports.insert(Arc::new(exports)).memory;
     Ok((store, memory))
 }
 
 fn evaluate_prelude(vm: &mut Vm) -> Result<Entries> {
-    vm.export::<_, ()>("_initialize", ())?;
-    ensure!(vm.export::<_, i32>("qjs_init", ())? == 0, "QuickJS did not start");
-    vm.store.data_mut().extra.scratch = vm.allocate(&[0; 4])?;
-    vm.export::<_, ()>("qjs_set_max_stack_size", STACK_BYTES)?;
-    vm.export::<_, ()>("qjs_set_module_loader", 1)?;
-    vm.export::<_, ()>("qjs_set_promise_rejection_handler", 1)?;
-    let (name, global): (u32, u32) = (vm.allocate(b"host")?, vm.export("qjs_get_global", ())?);
-    let function: u32 = vm.export("qjs_new_host_function", (name, 4, 3))?;
-    vm.export::<_, i32>("qjs_set_prop_string", (global, name, function))?;
+    vm.start(STACK_BYTES)?;
     let promise = vm.eval(r#"export * from "./main.js";"#, "commons:entry", MODULE)?;
     vm.run_jobs()?;
-    let exports = vm.export("qjs_promise_result", promise)?;
-    ensure!(
-        vm.export::<_, u32>("qjs_promise_state", promise)? == FULFILLED,
-        "the prelude failed: {}",
-        vm.text(exports)?
-    );
-    let mut entry = |name| vm.property(exports, name);
-    let entries = Entries {
+    let rejected = vm.exported(promise, "rejected")?;
+    vm.track_rejections(rejected)?;
+    let mut entry = |name| vm.exported(promise, name);
+    Ok(Entries {
         load: entry("load")?,
         start: entry("start")?,
         step: entry("step")?,
-        rejected: entry("rejected")?,
+        deliver: entry("deliver")?,
+        resume: entry("resume")?,
         describe: entry("describe")?,
-    };
-    Ok(entries)
+    })
 }
 
 impl Script {
@@ -166,47 +163,46 @@ impl Script {
         // The first call can use this instance, and so avoids most of its page faults.
         quickjs.idle.put(id, &quickjs.prelude, store);
         let reads_last_match = modules::reads_last_match(&source);
-        Ok(Script { id, quickjs, bytecode, source_map, reads_last_match, has_run: AtomicBool::new(false) })
+        Ok(Script { id, quickjs, bytecode, source_map, reads_last_match, top_level_nanos: AtomicU64::new(0) })
     }
 
-    pub fn run(&self, mut call: Call, invocation: Invocation, delivery: Option<Delivery>) -> Result<HttpResponse> {
-        call.engine_bytes = self.quickjs.prelude.bytes();
+    pub async fn run(
+        &self,
+        mut call: Call,
+        mut invocation: Invocation,
+        delivery: Option<Delivery>,
+    ) -> Result<HttpResponse> {
+        call.engine_bytes = self.quickjs.prelude.bytes() + ROOM_BYTES;
         // What a test's seed does must not depend on the content of a cache.
         let run = RunRequest::of(&invocation).filter(|_| call.simulated.is_none());
         let (base, checkpoint) =
             run.as_ref().and_then(|run| self.quickjs.checkpoints.get(self.id, run, &invocation.env)).unzip();
         let top_level = base.or_else(|| self.quickjs.top_levels.get(self.id, &invocation.env));
         let snapshot = top_level.as_ref().unwrap_or(&self.quickjs.prelude);
-        let mut store = match self.quickjs.idle.take(self.id, snapshot) {
-            Some(store) => idle::reuse(store, snapshot, call)?,
+        let body = invocation.request.as_mut().map(|request| std::mem::take(&mut request.body.0)).unwrap_or_default();
+        let (method, url) = invocation.request.as_ref().map(|request| (&*request.method, &*request.url)).unzip();
+        let (entrypoint, is_tested) = (&invocation.entrypoint, call.simulated.is_some());
+        let head = serde_json::to_string(&Head { method, url, entrypoint, visitor: delivery, is_tested })?;
+        let mut store = match self.quickjs.idle.take(self.id, snapshot, &call) {
+            Some(idle) => idle.reuse(call)?,
             None => self.quickjs.restore(snapshot, call)?,
         };
-        if let Some((checkpoint, (_, memory))) = checkpoint.zip(store.data().extra.instance) {
-            checkpoint.changes.apply(&mut store, memory)?;
+        if let Some((checkpoint, exports)) = checkpoint.zip(store.data().extra.exports.clone()) {
+            checkpoint.changes.apply(&mut store, exports.memory)?;
         }
         let session = &mut store.data_mut().extra;
-        (session.invocation, session.delivery) = (Some(invocation), delivery);
-        session.source_map = self.source_map.clone();
-        let (vm, entries) = (&mut Vm::new(store.as_context_mut())?, self.quickjs.entries);
-        let mut drive = || {
+        (session.invocation, session.source_map) = (Some(invocation), self.source_map.clone());
+        let running = async {
+            let vm = &mut Vm::new(store.as_context_mut())?;
             if top_level.is_none() {
                 self.run_top_level(vm)?;
             }
             vm.store.data_mut().extra.checkpoints = run.as_ref().map(|_| Orders::default());
-            vm.call(entries.start, entries.start)?;
-            loop {
-                vm.run_jobs()?;
-                if let Some(run) = &run {
-                    self.update_checkpoints(vm, run, snapshot);
-                }
-                let nothing = vm.call(entries.step, entries.step)?;
-                vm.export::<_, ()>("qjs_free_value", nothing)?;
-                if let Some(response) = vm.store.data_mut().extra.response.take() {
-                    return Ok(response);
-                }
-            }
+            vm.pass(self.quickjs.entries.start, &head, &body)?;
+            drop(body);
+            self.run_event_loop(vm, run.as_ref(), snapshot).await
         };
-        let result = drive();
+        let result = running.await;
         if result.is_ok() {
             self.quickjs.idle.put(self.id, snapshot, store);
         }
@@ -215,6 +211,32 @@ impl Script {
             (Some(Failure::Threw(why)), Some(map)) => Err(Failure::Threw(map.apply(why)).into()),
             _ => Err(error),
         })
+    }
+
+    async fn run_event_loop(
+        &self,
+        vm: &mut Vm<'_>,
+        run: Option<&RunRequest>,
+        snapshot: &Arc<Snapshot>,
+    ) -> Result<HttpResponse> {
+        let Entries { step, resume, .. } = self.quickjs.entries;
+        loop {
+            vm.run_jobs()?;
+            if let Some(run) = run {
+                self.update_checkpoints(vm, run, snapshot);
+            }
+            vm.call(step, UNDEFINED, UNDEFINED)?;
+            let state = vm.store.data_mut();
+            let reply = match std::mem::take(&mut state.extra.next) {
+                Next::Continue => continue,
+                Next::Respond(response) => return Ok(response),
+                Next::Wait(ms) => state.extra.requests.wait(&state.call, ms).await?,
+            };
+            match reply {
+                Some((head, body)) => vm.pass(resume, &head, &body)?,
+                None => vm.call(resume, UNDEFINED, UNDEFINED).map(drop)?,
+            }
+        }
     }
 
     /// Takes and drops the checkpoints that the prelude has asked for. No JavaScript is running, so the stack is empty.
@@ -231,28 +253,30 @@ impl Script {
         }
     }
 
-    /// Runs the script's top-level code as far as it gets without waiting, and takes a snapshot if the code is slow and
+    /// Runs the script's top-level code as far as it gets without waiting, and takes a snapshot if that is worthwhile and
     /// its result would be the same each time. The instance has not seen the request yet.
     fn run_top_level(&self, vm: &mut Vm) -> Result<()> {
-        let started = Instant::now();
+        let started = cpu_time();
         if self.reads_last_match {
             vm.eval(modules::RECORD_MATCHES, "commons:matches", MODULE)?;
         }
-        let evaluated = vm.value_from("qjs_eval_bytecode", &self.bytecode)?;
-        let evaluated = vm.checked(evaluated)?;
-        vm.call(self.quickjs.entries.load, evaluated)?;
+        let entrypoint = vm.store.data().extra.invocation.as_ref().map(|one| one.entrypoint.clone());
+        let (evaluated, entrypoint) = (vm.run_bytecode(&self.bytecode)?, vm.new_text(&entrypoint.unwrap_or_default())?);
+        vm.call(self.quickjs.entries.load, evaluated, entrypoint)?;
         vm.run_jobs()?;
-        let slow = if self.has_run.swap(true, Ordering::Relaxed) { SNAPSHOT_FROM } else { FIRST_SNAPSHOT_FROM };
-        let is_worth_it = started.elapsed() >= slow && vm.memory().0.len() <= TopLevels::ONE_BYTES_MAX;
+        let time = cpu_time() - started;
+        let earlier = Duration::from_nanos(self.top_level_nanos.fetch_add(time.as_nanos() as u64, Ordering::Relaxed));
+        let is_worth_it = earlier + time >= SNAPSHOT_FROM && vm.memory().0.len() <= TopLevels::ONE_BYTES_MAX;
         if !is_worth_it || !vm.store.data().is_repeatable || vm.store.data().extra.has_logged {
             return Ok(());
         }
-        prepare_for_snapshot(vm)?;
+        self.top_level_nanos.store(0, Ordering::Relaxed);
         // A failure to take the snapshot is ignored, because it only makes later calls slower.
-        if let Ok(snapshot) = Snapshot::of(vm.memory().0) {
+        if let Ok(snapshot) = Snapshot::of(vm.prepare_snapshot(GC_AFTER_BYTES)?) {
             let session = &vm.store.data().extra;
             let env = session.invocation.as_ref().filter(|_| session.has_read_env).map(|one| one.env.clone());
             self.quickjs.top_levels.put(self.id, env, snapshot);
+            self.quickjs.idle.remove(self.id);
         }
         Ok(())
     }
@@ -271,8 +295,8 @@ fn strip_types(vm: &mut Vm, source: &str) -> Result<String> {
     let options = r#"{ transforms: ["typescript"], disableESTransforms: true }"#;
     let transform =
         vm.eval(&format!("(source) => sucrase.transform(source, {options}).code"), "commons:strip", GLOBAL)?;
-    let source = vm.value_from("qjs_new_string", source.as_bytes())?;
-    match vm.call(transform, source).map_err(call::failure) {
+    let source = vm.new_text(source)?;
+    match vm.call(transform, source, UNDEFINED).map_err(call::failure) {
         Ok(stripped) => vm.text(stripped),
         Err(Failure::Threw(why)) => Err(Failure::Invalid(format!("{why} in function.ts")).into()),
         Err(failure) => Err(failure.into()),

@@ -5,12 +5,13 @@ use crate::child::call::{CANCEL_CHECKED_EVERY, Call, check_size};
 use crate::child::simulated::Simulated;
 use crate::protocol::{REQUESTS_MAX, Reply, Request};
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::json;
 use service_support_guest::engine::lockstep::{self, Pause, Resume};
+use service_support_guest::engine::slots::{IDLE_AFTER, SLEEP_MIN};
 use service_support_guest::engine::{Failure, HostCall, STREAM_BYTES_MAX, StreamCall};
 use service_support_guest::http::{Header, HttpRequest, HttpResponse};
-use std::sync::mpsc;
 use std::time::{Duration, Instant};
+use tokio::sync::mpsc;
 use wasmtime::{Result, bail, ensure};
 use wire::Bytes;
 
@@ -35,23 +36,21 @@ enum Operation {
     Close([u32; 1]),
 }
 
+/// Each reply comes with a ticket: the number by which the prelude identifies the request.
+type Channel = (mpsc::UnboundedSender<(u32, Reply)>, mpsc::UnboundedReceiver<(u32, Reply)>);
+
+#[derive(Default)]
 pub struct Requests {
-    /// Each reply comes with a ticket: the number by which the prelude identifies the request.
-    sender: mpsc::Sender<(u32, Reply)>,
-    replies: mpsc::Receiver<(u32, Reply)>,
+    /// It is created on first use.
+    channel: Option<Channel>,
+    /// The tickets of the calls of the catalogue whose replies the prelude has not yet taken.
+    calls: Vec<u32>,
     /// The number of requests whose replies the prelude has not yet taken.
     in_flight: usize,
     written_bytes: usize,
     /// Under the virtual clock of `commons test`, requests are collected here and sent when the script next pauses.
     unsent: Vec<(u32, lockstep::Request)>,
     order: Order,
-}
-
-impl Default for Requests {
-    fn default() -> Requests {
-        let (sender, replies) = mpsc::channel();
-        Requests { sender, replies, in_flight: 0, written_bytes: 0, unsent: vec![], order: Order::default() }
-    }
 }
 
 impl Requests {
@@ -64,6 +63,7 @@ impl Requests {
         let request = match operation {
             Operation::Call(service, endpoint, key) => {
                 check(&format!("{service}{endpoint}{key}"), &[], &data)?;
+                self.calls.push(ticket);
                 Request::Call(HostCall::Call { service, endpoint, json: text(&data), key })
             }
             Operation::Fetch(stream, method, url, pairs, follows_redirects, has_more) => {
@@ -106,24 +106,34 @@ impl Requests {
         Ok(())
     }
 
+    fn channel(&mut self) -> &mut Channel {
+        self.channel.get_or_insert_with(mpsc::unbounded_channel)
+    }
+
     fn send(&mut self, call: &Call, ticket: u32, request: Request) -> Result<()> {
         ensure!(self.in_flight < REQUESTS_MAX, "too many calls are in flight");
         self.in_flight += 1;
-        let sender = self.sender.clone();
+        let sender = self.channel().0.clone();
         call.link.request(request, move |reply| drop(sender.send((ticket, reply))));
         Ok(())
     }
 
-    fn receive(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
+    async fn receive(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
         let (time, start) = (timeout.unwrap_or(Duration::MAX), Instant::now());
+        let is_sleeping = self.calls.is_empty() && timeout.is_some_and(|time| time >= SLEEP_MIN);
         let numbered = loop {
             let slice = time.saturating_sub(start.elapsed()).min(call.time_left()?).min(CANCEL_CHECKED_EVERY);
-            let received = self.replies.recv_timeout(slice);
-            call.link.note_idle(start.elapsed());
-            match received {
-                Ok(numbered) => break numbered,
-                Err(_) if start.elapsed() >= time => return Ok(None),
-                Err(_) => {}
+            if let Ok(numbered) = self.channel().1.try_recv() {
+                break numbered;
+            }
+            if start.elapsed() >= time {
+                return Ok(None);
+            }
+            if is_sleeping || start.elapsed() >= IDLE_AFTER {
+                call.link.note_idle();
+            }
+            if let Ok(Some(numbered)) = tokio::time::timeout(slice, self.channel().1.recv()).await {
+                break numbered;
             }
         };
         self.in_flight -= 1;
@@ -132,34 +142,42 @@ impl Requests {
 
     /// Works like [`Requests::receive`] for a script under a virtual clock. The script pauses, and the host decides how
     /// much time passes and which reply it gets.
-    fn pause(&mut self, call: &Call, clock: &Simulated, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
+    async fn pause(
+        &mut self,
+        call: &Call,
+        clock: &Simulated,
+        timeout: Option<Duration>,
+    ) -> Result<Option<(u32, Reply)>> {
         let pause = Pause { requests: std::mem::take(&mut self.unsent), timeout, logs: call.log.take() };
         self.send(call, 0, Request::Pause(pause))?;
-        let Some((_, Ok(resumed))) = self.receive(call, None)? else { bail!("the host did not resume the script") };
+        let Some((_, Ok(resumed))) = self.receive(call, None).await? else {
+            bail!("the host did not resume the script")
+        };
         let Resume { now, reply } = wire::endpoint::decode(&resumed.response.body.0)?;
         clock.advance_to(now);
         Ok(reply)
     }
 
-    fn next_arrival(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
+    async fn next_arrival(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
         match &call.simulated {
-            Some(clock) => self.pause(call, clock, timeout),
-            None => self.receive(call, timeout),
+            Some(clock) => self.pause(call, clock, timeout).await,
+            None => self.receive(call, timeout).await,
         }
     }
 
     /// Returns the reply that the script must get next, or `None` if its timer comes first.
-    fn next_in_order(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
+    async fn next_in_order(&mut self, call: &Call, timeout: Option<Duration>) -> Result<Option<(u32, Reply)>> {
         let started = call.running_time();
         loop {
             let next = call.link.tape().map(|mut tape| self.order.next(&mut tape, timeout.is_some()));
             let arrival = match next {
-                None => return self.next_arrival(call, timeout),
+                None => return self.next_arrival(call, timeout).await,
                 Some(Next::Reply(ticket, reply)) => return Ok(Some((ticket, reply))),
                 Some(Next::Timer) => None,
-                Some(Next::Awaited) => self.next_arrival(call, None)?,
+                Some(Next::Awaited) => self.next_arrival(call, None).await?,
                 Some(Next::Any) => {
-                    self.next_arrival(call, timeout.map(|time| time.saturating_sub(call.running_time() - started)))?
+                    self.next_arrival(call, timeout.map(|time| time.saturating_sub(call.running_time() - started)))
+                        .await?
                 }
             };
             let Some(arrival) = arrival else { break };
@@ -173,18 +191,20 @@ impl Requests {
 
     /// Waits for a reply, for at most `ms` if that is given. Returns the reply's metadata as JSON for the prelude, and
     /// its body.
-    pub fn wait(&mut self, call: &Call, ms: Option<f64>) -> Result<Option<(Json, Vec<u8>)>> {
+    pub async fn wait(&mut self, call: &Call, ms: Option<f64>) -> Result<Option<(String, Vec<u8>)>> {
         let timeout = ms.map(|ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
-        let Some((ticket, reply)) = self.next_in_order(call, timeout)? else { return Ok(None) };
+        let Some((ticket, reply)) = self.next_in_order(call, timeout).await? else { return Ok(None) };
+        let is_call = self.calls.extract_if(.., |open| *open == ticket).next().is_some();
         Ok(Some(match reply {
+            Ok(reply) if is_call => (format!(r#"{{"ticket":{ticket}}}"#), reply.response.body.0),
             Ok(reply) => {
                 let (status, headers) = (reply.response.status, pairs(&reply.response.headers));
                 let (url, has_more) = (reply.redirected_to, reply.has_more);
                 let head =
                     json!({ "ticket": ticket, "status": status, "headers": headers, "url": url, "hasMore": has_more });
-                (head, reply.response.body.0)
+                (head.to_string(), reply.response.body.0)
             }
-            Err(error) => (json!({ "ticket": ticket, "error": crate::child::error_json(error) }), vec![]),
+            Err(error) => (json!({ "ticket": ticket, "error": crate::child::error_json(error) }).to_string(), vec![]),
         }))
     }
 }

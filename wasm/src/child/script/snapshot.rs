@@ -11,11 +11,16 @@ use lru::LruCache;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use wasmtime::{Memory, Result, Store};
+use wasmtime::{Memory, Result, Store, ensure};
 
 /// QuickJS's stack is at the start of the memory, and holds nothing between calls.
 pub const STACK_END: usize = 1 << 20;
 const WASM_PAGE_BYTES: usize = 64 << 10;
+/// A memory that has grown by more than this is not reused, because all of it counts as used by the next call.
+const GROWTH_BYTES_MAX: usize = 8 << 20;
+/// Nor is one whose last call has left this many of the added pages unused, and more than it has changed.
+const UNUSED_PAGES_MAX: usize = 256;
+static ZEROS: [u8; PAGE_BYTES] = [0; PAGE_BYTES];
 
 /// A copy of an instance's memory, without the stack at its start.
 pub struct Snapshot {
@@ -27,6 +32,7 @@ pub struct Snapshot {
 
 impl Snapshot {
     pub fn of(memory: &[u8]) -> Result<Snapshot> {
+        ensure!(memory.len() >= STACK_END && memory.len().is_multiple_of(WASM_PAGE_BYTES), "not a whole memory");
         let content = memory[STACK_END..].to_vec();
         Ok(Snapshot {
             #[cfg(target_os = "linux")]
@@ -51,37 +57,36 @@ impl Snapshot {
         self.fill(&mut memory.data_mut(store)[STACK_END..self.bytes()])
     }
 
-    /// Undoes every change to a memory that was restored from this snapshot, and clears its stack. Returns false if that
-    /// is impossible, because the memory has grown.
-    pub fn reset(&self, memory: &mut [u8]) -> bool {
-        if memory.len() != self.bytes() {
-            return false;
+    /// Returns the page at an address. The stack and whatever a call has added to the memory begin as zeros.
+    fn page(&self, at: usize) -> &[u8] {
+        at.checked_sub(STACK_END).and_then(|at| self.content.get(at..at + PAGE_BYTES)).unwrap_or(&ZEROS)
+    }
+
+    /// Undoes every change to a memory that was restored from this snapshot, and returns how many of its bytes are not
+    /// shared with the snapshot. Returns `None` if the memory must not be used again.
+    pub fn reset(&self, memory: &mut [u8]) -> Option<u64> {
+        if memory.len() > self.bytes() + GROWTH_BYTES_MAX {
+            return None;
         }
-        let stack = std::iter::repeat_n(&[0_u8; PAGE_BYTES][..], STACK_END / PAGE_BYTES);
-        let originals = stack.chain(self.content.chunks(PAGE_BYTES));
-        // Ask the kernel which pages are unwritten. Comparing every page would take longer than a short call, and would
-        // empty the processor's caches.
-        let unwritten = [vec![false; STACK_END / PAGE_BYTES], page_map::unwritten(&memory[STACK_END..])].concat();
-        for ((page, original), is_unwritten) in memory.chunks_mut(PAGE_BYTES).zip(originals).zip(unwritten) {
-            // Write only to pages that differ, so that the others stay shared with the snapshot's file.
-            if !is_unwritten && *page != *original {
+        let (mut own_bytes, mut changed, mut unused) = (0, 0, 0);
+        for at in written(memory) {
+            let (page, original) = (&mut memory[at..at + PAGE_BYTES], self.page(at));
+            own_bytes += PAGE_BYTES as u64;
+            if *page != *original {
                 page.copy_from_slice(original);
+                changed += 1;
+            } else if at >= self.bytes() {
+                unused += 1;
             }
         }
-        true
+        (unused <= UNUSED_PAGES_MAX.max(changed)).then_some(own_bytes)
     }
 
     /// Returns what has changed in a memory that was restored from this snapshot.
     pub fn changes(&self, memory: &[u8]) -> Changes {
-        let heap = &memory[STACK_END..];
-        let originals = self.content.chunks(PAGE_BYTES).chain(std::iter::repeat(&[0_u8; PAGE_BYTES][..]));
-        let (unwritten, mut pages) = (page_map::unwritten(&heap[..self.content.len()]), vec![]);
-        for (n, (page, original)) in heap.chunks(PAGE_BYTES).zip(originals).enumerate() {
-            if unwritten.get(n) != Some(&true) && page != original {
-                pages.push((STACK_END + n * PAGE_BYTES, page.to_vec()));
-            }
-        }
-        Changes { memory_bytes: memory.len(), pages }
+        let pages = written(memory).map(|at| (at, &memory[at..at + PAGE_BYTES]));
+        let changed = pages.filter(|&(at, page)| at >= STACK_END && page != self.page(at));
+        Changes { memory_bytes: memory.len(), pages: changed.map(|(at, page)| (at, page.to_vec())).collect() }
     }
 
     #[cfg(target_os = "linux")]
@@ -103,6 +108,13 @@ impl Snapshot {
     }
 }
 
+/// Returns the addresses of the pages that may have been written to. Comparing every page would take longer than a
+/// short call, and would empty the processor's caches.
+fn written(memory: &[u8]) -> impl Iterator<Item = usize> + use<> {
+    let pages = page_map::unwritten(memory).into_iter().enumerate();
+    pages.filter(|(_, is_unwritten)| !is_unwritten).map(|(number, _)| number * PAGE_BYTES)
+}
+
 /// The pages in which a memory differs from its snapshot, with their addresses.
 pub struct Changes {
     memory_bytes: usize,
@@ -116,7 +128,7 @@ impl Changes {
 
     /// Repeats the changes in a memory that is in the state of the same snapshot.
     pub fn apply<T>(&self, store: &mut Store<T>, memory: Memory) -> Result<()> {
-        let missing = (self.memory_bytes - memory.data_size(&*store)) / WASM_PAGE_BYTES;
+        let missing = self.memory_bytes.saturating_sub(memory.data_size(&*store)) / WASM_PAGE_BYTES;
         memory.grow(&mut *store, missing as u64)?;
         let bytes = memory.data_mut(store);
         for (at, page) in &self.pages {
@@ -186,9 +198,13 @@ mod tests {
         for at in [0, STACK_END - 1, STACK_END, original.len() - 1] {
             memory[at] = 9;
         }
-        assert!(snapshot.reset(&mut memory) && memory == original);
+        assert!(snapshot.reset(&mut memory).is_some() && memory == original);
+        memory.resize(original.len() + GROWTH_BYTES_MAX, 9);
+        assert!(snapshot.reset(&mut memory).is_some() && memory == [original, vec![0; GROWTH_BYTES_MAX]].concat());
+        assert_eq!(snapshot.reset(&mut memory), None, "the last call did not need the added pages");
         memory.extend([0; WASM_PAGE_BYTES]);
-        assert!(!snapshot.reset(&mut memory));
+        memory.fill(9);
+        assert_eq!(snapshot.reset(&mut memory), None, "the memory has grown too much");
     }
 
     #[test]
@@ -201,7 +217,7 @@ mod tests {
         let memory = memory.data_mut(&mut store);
         for pages in [[0, 3], [3, 15], [1, 2]] {
             pages.iter().for_each(|page| memory[STACK_END + page * PAGE_BYTES + 5] = 9);
-            assert!(snapshot.reset(memory) && *memory == *original);
+            assert!(snapshot.reset(memory).is_some() && *memory == *original);
         }
         let unwritten = page_map::unwritten(&memory[STACK_END..]);
         assert!([0, 1, 2, 3, 15].iter().all(|&page| !unwritten[page]), "{unwritten:?}");

@@ -1,140 +1,185 @@
-//! Wraps the calls to QuickJS's C interface for one instance.
+//! Wraps the functions of `wasm/quickjs/interface.c` for one instance.
 
 use super::host::State;
 use crate::child::wasi::Memory;
 use service_support_guest::engine::Failure;
-use wasmtime::{Instance, Result, StoreContextMut, WasmParams, WasmResults, ensure, format_err};
+use std::sync::Arc;
+use wasmtime::{Global, Instance, Result, Store, StoreContextMut, TypedFunc, ensure, format_err};
 
-/// The address of a JavaScript value in the instance's memory. Most are never freed, because the instance is dropped
-/// after one call.
-pub type Value = u32;
+/// A JavaScript value. Most are never freed, because the instance is reset after one call.
+pub type Value = u64;
+/// Bytes in the instance's memory, with their address in the low half and their length in the high half.
+pub type Span = u64;
+
+pub const UNDEFINED: Value = 3 << 32;
+const EXCEPTION: Value = 6 << 32;
 
 /// The flags of `JS_Eval`.
 pub const GLOBAL: u32 = 0;
 pub const MODULE: u32 = 1;
 
+macro_rules! exports {
+    ($($name:ident: $params:ty => $result:ty,)*) => {
+        /// The exports of an instance, which are looked up once.
+        pub struct Exports {
+            pub memory: wasmtime::Memory,
+            pub stack_pointer: Global,
+            $($name: TypedFunc<$params, $result>,)*
+        }
+
+        impl Exports {
+            pub fn of(instance: Instance, store: &mut Store<State>) -> Result<Exports> {
+                let missing = || format_err!("QuickJS must export its memory and its stack pointer");
+                Ok(Exports {
+                    memory: instance.get_memory(&mut *store, "memory").ok_or_else(missing)?,
+                    stack_pointer: instance.get_global(&mut *store, "__stack_pointer").ok_or_else(missing)?,
+                    $($name: instance.get_typed_func(&mut *store, stringify!($name))?,)*
+                })
+            }
+        }
+    };
+}
+
+exports! {
+    allocate: u32 => u32,
+    new_text: Span => Value,
+    new_buffer: Span => Value,
+    bytes_of: Value => Span,
+    start: u32 => (),
+    evaluate: (Span, Span, u32) => Value,
+    compile: (Span, Span, u32) => Value,
+    run_bytecode: Span => Value,
+    exported: (Value, Span) => Value,
+    call: (Value, Value, Value) => Value,
+    run_jobs: () => Value,
+    take_exception: () => Value,
+    track_rejections: Value => (),
+    prepare_snapshot: u32 => u32,
+}
+
 pub struct Vm<'a> {
     pub store: StoreContextMut<'a, State>,
-    instance: Instance,
-    memory: wasmtime::Memory,
+    exports: Arc<Exports>,
 }
 
 impl<'a> Vm<'a> {
     pub fn new(store: StoreContextMut<'a, State>) -> Result<Vm<'a>> {
-        let (instance, memory) = store.data().extra.instance.ok_or_else(|| format_err!("QuickJS has not started"))?;
-        Ok(Vm { store, instance, memory })
+        let exports = store.data().extra.exports.clone().ok_or_else(|| format_err!("QuickJS has not started"))?;
+        Ok(Vm { store, exports })
     }
 
-    pub fn export<P: WasmParams, R: WasmResults>(&mut self, name: &str, params: P) -> Result<R> {
-        self.instance.get_typed_func(&mut self.store, name)?.call(&mut self.store, params)
+    pub fn start(&mut self, stack_bytes: u32) -> Result<()> {
+        self.exports.start.call(&mut self.store, stack_bytes)
     }
 
     pub fn memory(&mut self) -> Memory<'_> {
-        Memory(self.memory.data_mut(&mut self.store))
+        Memory(self.exports.memory.data_mut(&mut self.store))
     }
 
     /// Copies bytes and a final NUL into a new allocation.
-    pub fn allocate(&mut self, bytes: &[u8]) -> Result<u32> {
-        let at: u32 = self.export("wasm_malloc", bytes.len() as u32 + 1)?;
+    pub fn write(&mut self, bytes: &[u8]) -> Result<Span> {
+        let at = self.exports.allocate.call(&mut self.store, bytes.len() as u32 + 1)?;
         ensure!(at != 0, "out of memory");
         self.memory().put(at, bytes)?;
         self.memory().put(at + bytes.len() as u32, &[0])?;
-        Ok(at)
+        Ok(((bytes.len() as u64) << 32) | u64::from(at))
     }
 
-    /// Calls an export that takes an address and a length, and returns a value.
-    pub fn value_from(&mut self, export: &str, bytes: &[u8]) -> Result<Value> {
-        let at = self.allocate(bytes)?;
-        let value = self.export(export, (at, bytes.len() as u32))?;
-        self.export::<_, ()>("wasm_free", at)?;
-        Ok(value)
+    pub fn read(&mut self, span: Span) -> Result<Vec<u8>> {
+        ensure!(span as u32 != 0, "cannot read the bytes of a JavaScript value");
+        Ok(self.memory().slice(span as u32, (span >> 32) as usize)?.to_vec())
     }
 
-    pub fn c_string(&mut self, at: u32) -> Result<String> {
-        let memory = self.memory();
-        let text = std::ffi::CStr::from_bytes_until_nul(memory.0.get(at as usize..).unwrap_or_default())?;
-        Ok(text.to_string_lossy().into_owned())
+    pub fn read_text(&mut self, span: Span) -> Result<String> {
+        Ok(String::from_utf8_lossy(&self.read(span)?).into_owned())
     }
 
-    /// Returns the content of an `ArrayBuffer`, or any other value as UTF-8 text.
-    pub fn bytes(&mut self, value: Value) -> Result<Vec<u8>> {
-        let length_at = self.store.data().extra.scratch;
-        let is_buffer = self.export::<_, u32>("qjs_is_array_buffer", value)? != 0;
-        let at =
-            self.export(if is_buffer { "qjs_get_array_buffer" } else { "qjs_get_string_len" }, (value, length_at))?;
-        ensure!(at != 0, "cannot read the bytes of a JavaScript value");
-        let length = self.memory().u32(length_at)?;
-        let bytes = self.memory().slice(at, length as usize)?.to_vec();
-        if !is_buffer {
-            self.export::<_, ()>("qjs_free_cstring", at)?;
-        }
-        Ok(bytes)
+    pub fn new_text(&mut self, text: &str) -> Result<Value> {
+        let text = self.write(text.as_bytes())?;
+        self.exports.new_text.call(&mut self.store, text)
+    }
+
+    pub fn new_buffer(&mut self, bytes: &[u8]) -> Result<Value> {
+        let bytes = self.write(bytes)?;
+        self.exports.new_buffer.call(&mut self.store, bytes)
     }
 
     pub fn text(&mut self, value: Value) -> Result<String> {
-        Ok(String::from_utf8_lossy(&self.bytes(value)?).into_owned())
+        let span = self.exports.bytes_of.call(&mut self.store, value)?;
+        self.read_text(span)
     }
 
-    pub fn property(&mut self, object: Value, name: &str) -> Result<Value> {
-        let name = self.allocate(name.as_bytes())?;
-        self.export("qjs_get_prop_string", (object, name))
-    }
-
+    /// Returns the value of a script, or the promise of a module's exports.
     pub fn eval(&mut self, source: &str, file: &str, flags: u32) -> Result<Value> {
-        let (at, file) = (self.allocate(source.as_bytes())?, self.allocate(file.as_bytes())?);
-        let value = self.export("qjs_eval", (at, source.len() as u32, file, flags))?;
-        self.export::<_, ()>("wasm_free", at)?;
+        let arguments = (self.write(source.as_bytes())?, self.write(file.as_bytes())?, flags);
+        let value = self.exports.evaluate.call(&mut self.store, arguments)?;
         self.checked(value)
     }
 
     /// Returns the bytecode of `source`, or the text of its syntax error.
     pub fn compile(&mut self, source: &str, file: &str, flags: u32) -> Result<Result<Vec<u8>, String>> {
-        let (at, file) = (self.allocate(source.as_bytes())?, self.allocate(file.as_bytes())?);
-        let length_at = self.store.data().extra.scratch;
-        let bytecode: u32 = self.export("qjs_compile", (at, source.len() as u32, file, flags, 0, length_at))?;
-        if bytecode == 0 {
+        let arguments = (self.write(source.as_bytes())?, self.write(file.as_bytes())?, flags);
+        let bytecode = self.exports.compile.call(&mut self.store, arguments)?;
+        if bytecode == EXCEPTION {
             return self.exception().map(Err);
         }
-        let length = self.memory().u32(length_at)?;
-        Ok(Ok(self.memory().slice(bytecode, length as usize)?.to_vec()))
+        let span = self.exports.bytes_of.call(&mut self.store, bytecode)?;
+        self.read(span).map(Ok)
     }
 
-    /// Calls a function with one argument, which is also its `this`.
-    pub fn call(&mut self, function: Value, argument: Value) -> Result<Value> {
-        let arguments = self.store.data().extra.scratch;
-        self.memory().put(arguments, &argument.to_le_bytes())?;
-        let value = self.export("qjs_call", (function, argument, 1, arguments))?;
+    /// Like [`Vm::eval`], for the result of [`Vm::compile`].
+    pub fn run_bytecode(&mut self, bytecode: &[u8]) -> Result<Value> {
+        let bytecode = self.write(bytecode)?;
+        let value = self.exports.run_bytecode.call(&mut self.store, bytecode)?;
         self.checked(value)
+    }
+
+    /// Returns an export of the module whose promise has settled.
+    pub fn exported(&mut self, promise: Value, name: &str) -> Result<Value> {
+        let name = self.write(name.as_bytes())?;
+        let value = self.exports.exported.call(&mut self.store, (promise, name))?;
+        self.checked(value)
+    }
+
+    /// Calls a function, and frees its arguments.
+    pub fn call(&mut self, function: Value, first: Value, second: Value) -> Result<Value> {
+        let value = self.exports.call.call(&mut self.store, (function, first, second))?;
+        self.checked(value)
+    }
+
+    /// Calls a function with the head of a message as JSON, and its body.
+    pub fn pass(&mut self, function: Value, head: &str, body: &[u8]) -> Result<()> {
+        let (head, body) = (self.new_text(head)?, self.new_buffer(body)?);
+        self.call(function, head, body).map(drop)
     }
 
     /// Runs promise callbacks until none is left.
     pub fn run_jobs(&mut self) -> Result<()> {
-        let run = self.instance.get_typed_func::<(), i32>(&mut self.store, "qjs_execute_pending_job")?;
-        loop {
-            match run.call(&mut self.store, ())? {
-                0 => return Ok(()),
-                1.. => {}
-                _ => return Err(Failure::Threw(self.exception()?).into()),
-            }
-        }
+        let value = self.exports.run_jobs.call(&mut self.store, ())?;
+        self.checked(value).map(drop)
+    }
+
+    pub fn track_rejections(&mut self, function: Value) -> Result<()> {
+        self.exports.track_rejections.call(&mut self.store, function)
+    }
+
+    /// Collects garbage, and returns the part of the memory that is in use.
+    pub fn prepare_snapshot(&mut self, gc_after_bytes: u32) -> Result<&[u8]> {
+        let end = self.exports.prepare_snapshot.call(&mut self.store, gc_after_bytes)?;
+        self.memory().0.get(..end as usize).ok_or_else(|| format_err!("the heap ends outside the memory"))
     }
 
     /// Turns a thrown exception into an error.
-    pub fn checked(&mut self, value: Value) -> Result<Value> {
-        match self.export::<_, u32>("qjs_is_exception", value)? {
-            0 => Ok(value),
-            _ => Err(Failure::Threw(self.exception()?).into()),
-        }
+    fn checked(&mut self, value: Value) -> Result<Value> {
+        if value == EXCEPTION { Err(Failure::Threw(self.exception()?).into()) } else { Ok(value) }
     }
 
     /// Takes the pending exception, and returns its message and stack.
     fn exception(&mut self) -> Result<String> {
-        let exception = self.export("qjs_get_exception", ())?;
-        let Some(describe) = self.store.data().extra.entries.map(|entries| entries.describe) else {
-            return self.text(exception);
-        };
-        let arguments = self.allocate(&Value::to_le_bytes(exception))?;
-        let text = self.export("qjs_call", (describe, exception, 1, arguments))?;
-        self.text(text)
+        let mut value = self.exports.take_exception.call(&mut self.store, ())?;
+        if let Some(entries) = self.store.data().extra.entries {
+            value = self.exports.call.call(&mut self.store, (entries.describe, value, UNDEFINED))?;
+        }
+        self.text(value)
     }
 }

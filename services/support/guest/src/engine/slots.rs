@@ -16,6 +16,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 pub const WAIT: Duration = Duration::from_secs(2);
 /// A guest that has been idle for this long moves to a waiting slot.
 pub const IDLE_AFTER: Duration = Duration::from_secs(1);
+/// A guest that has no call in flight moves there at once if its next timer is at least this far away.
+pub const SLEEP_MIN: Duration = Duration::from_millis(10);
 
 const RUNNING_MAX: usize = 32;
 const NODE_RUNNING_MAX: usize = 256;
