@@ -13,7 +13,7 @@ const COUNTS: &str = "let calls = 0;
     }";
 
 /// Returns the processes that the node has started and that still run.
-fn children(node: &Node) -> Result<Vec<u32>> {
+pub(super) fn children(node: &Node) -> Result<Vec<u32>> {
     let mut all = String::new();
     for thread in std::fs::read_dir(format!("/proc/{}/task", node.pid()))? {
         all += &std::fs::read_to_string(thread?.path().join("children")).unwrap_or_default();

@@ -5,6 +5,7 @@ mod client;
 mod composition;
 mod end_users;
 mod imports;
+mod instances;
 mod interruptions;
 mod isolation;
 mod journal;
