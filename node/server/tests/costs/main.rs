@@ -6,6 +6,7 @@
 //! of a call is therefore the minimum over many calls. Run the test with `--nocapture` to see the costs.
 
 mod connection;
+mod functions;
 mod node;
 mod watchers;
 
@@ -123,6 +124,8 @@ fn common_calls_stay_within_their_documented_costs() {
     watchers::check(http, &token);
     stopper.stop();
     serving.join().unwrap();
+
+    functions::check();
 
     let mut changed = vec![];
     for (name, costs) in [

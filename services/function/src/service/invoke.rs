@@ -54,12 +54,11 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     // The code that makes this call may be serving a visitor.
     let may_be_for_visitor = context.depth > 0 && context.invoker().0 == Invoker::Caller;
     let invocation = if may_be_for_visitor { invocation.for_end_user() } else { invocation };
-    invocation.announce().await?;
     let attempt = |effects| async move {
-        let loaded = inner::call(cx, LoadRequest::default().name(name)).await?;
+        let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await?;
         run(cx, &context, &loaded, post(cx, request), effects).await
     };
-    reply(cx, invocation.run(attempt).await?, any_status)
+    reply(cx, invocation.announce_and_run(attempt).await?, any_status)
 }
 
 /// Turns the function's response into the reply of `Call`.

@@ -1,5 +1,6 @@
 //! One attempt of an invocation: its running pass, and the journal to which it appends.
 
+use crate::announcement::Announcement;
 use crate::http::HttpResponse;
 use crate::journal::entry::{Caller, Changed, Entry, Write};
 use crate::journal::mutants::Mutant;
@@ -8,7 +9,7 @@ use crate::journal::rows::{Loaded, Revision, Store};
 use crate::reasons::FAILED;
 use crate::visitors;
 use futures::FutureExt;
-use futures::future::{BoxFuture, Shared};
+use futures::future::{BoxFuture, Shared, join};
 use sdk::{Error, Result};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -26,6 +27,7 @@ pub struct Effects {
     pub(crate) store: Option<Store>,
     pub(crate) caller: Caller,
     pub(crate) older: OlderAttempts,
+    pub(crate) announcement: Announcement,
     pub(crate) state: Mutex<State>,
 }
 
@@ -95,7 +97,7 @@ pub(crate) enum Stop {
     Overtaken,
     /// The pass had to repeat the journalled writes, and did not.
     Diverged,
-    /// The account is suspended or over its quota.
+    /// The account is suspended or over its quota, or the announcement has failed.
     Blocked(Error),
 }
 
@@ -294,6 +296,16 @@ impl Effects {
         std::future::pending().boxed()
     }
 
+    /// Holds a request of the guest back until the invocation has been announced, and stops the pass if that fails.
+    pub(crate) fn once_announced<'a, T: 'static>(&'a self, request: BoxFuture<'a, T>) -> BoxFuture<'a, T> {
+        Box::pin(async move {
+            match self.announcement.make().await {
+                Ok(()) => request.await,
+                Err(error) => self.stop(Stop::Blocked(error)).await,
+            }
+        })
+    }
+
     pub(crate) fn stopped(&self) -> impl Future<Output = Stop> {
         std::future::poll_fn(|context| {
             let mut state = self.lock();
@@ -380,7 +392,8 @@ impl Effects {
         if !changed.parts.is_empty() && matches!(self.policy.success, Success::Response) {
             entries.insert(1, Entry::Wrote(changed));
         }
-        match store.append(revision, &entries, false).await {
+        // If the announcement fails, the attempt has had no effect, and its caller gets that error.
+        match join(self.announcement.make(), store.append(revision, &entries, false)).await.1 {
             Ok(Some(_)) => self.lock().is_closed = true,
             Ok(None) => return Err(Stop::Overtaken),
             // A guest that only reads or deletes must keep working on a full disk.

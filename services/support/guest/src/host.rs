@@ -80,13 +80,19 @@ impl Host for GuestHost<'_, '_> {
     }
 
     fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply> {
+        let must_announce = self.effects.announcement.is_needed() && !self.only_reads_rows(&call);
         let started = self.count().and_then(|()| match call {
             HostCall::Fetch(request) => self.fetch(None, request, true),
             HostCall::Call { service, endpoint, json, key } => {
                 self.start_call(self.call_of(&service, &endpoint, json), key)
             }
         });
-        async { Ok(started?.await?.response) }.boxed()
+        Box::pin(async move {
+            // A read must not overtake a write that is being held back.
+            let is_held = must_announce || self.effects.announcement.is_awaited();
+            let reply = if is_held { self.effects.once_announced(started?) } else { started? };
+            Ok(reply.await?.response)
+        })
     }
 
     fn delivery(&self) -> Option<Delivery> {
@@ -116,7 +122,7 @@ impl Host for GuestHost<'_, '_> {
     }
 
     fn stream(&self, stream: u32, call: StreamCall) -> BoxFuture<'_, Result<StreamReply>> {
-        self.start(stream, call).unwrap_or_else(|error| async { Err(error) }.boxed())
+        self.effects.once_announced(self.start(stream, call).unwrap_or_else(|error| async { Err(error) }.boxed()))
     }
 }
 
@@ -132,6 +138,12 @@ impl GuestHost<'_, '_> {
             return Ok(());
         }
         Err(LIMIT_EXCEEDED.because(format!("one invocation may make at most {CALLS_MAX} calls and fetches")))
+    }
+
+    /// Returns whether a call certainly has no effect. The reads of other services may reach a provider.
+    fn only_reads_rows(&self, call: &HostCall) -> bool {
+        let HostCall::Call { service, endpoint, .. } = call else { return false };
+        matches!(&**service, "db" | "cache") && gateway(self.cx).is_ok_and(|gateway| !gateway.writes(service, endpoint))
     }
 
     fn key_of(&self, request: &impl Serialize) -> RequestKey {

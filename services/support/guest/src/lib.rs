@@ -15,6 +15,7 @@
 //! | [`site`] | the host names of apps, and the limits of their archives |
 //! | [`testing`] | an engine and a gateway for `Sandbox` tests |
 
+mod announcement;
 mod attempts;
 pub mod code;
 pub mod deployments;

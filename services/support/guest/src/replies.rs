@@ -6,6 +6,7 @@
 pub use crate::attempts::{Attempts, GuestService};
 pub use crate::visitors::is_unguessable;
 
+use crate::announcement::Announcement;
 use crate::attempts::{self, ATTEMPTS, OVERFLOW, Recall, Record, Start, without_id};
 use crate::effects::{Effects, OlderAttempts, Policy, Success, has_run, not_stored};
 use crate::gateway::{Context, Invoker};
@@ -62,6 +63,7 @@ pub struct Retriable<'a, S> {
     is_visitor: bool,
     policy: Policy,
     step: Step,
+    announcement: Announcement,
     service: PhantomData<S>,
 }
 
@@ -76,8 +78,20 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         let (invoker, id) = context.invoker();
         let entity = (!id.is_empty() && cx.is_active(Format::V5)).then(|| entity_of(label, id));
         let caller = Caller { id: id.into(), ..Caller::default() };
-        let (stable_entity, request, is_visitor, policy, step, service) = Default::default();
-        Retriable { cx, invoker, entity, stable_entity, caller, request, is_visitor, policy, step, service }
+        let (stable_entity, request, is_visitor, policy, step, announcement, service) = Default::default();
+        Retriable {
+            cx,
+            invoker,
+            entity,
+            stable_entity,
+            caller,
+            request,
+            is_visitor,
+            policy,
+            step,
+            announcement,
+            service,
+        }
     }
 
     /// Identifies the invocation for a request to a public URL. Its response is returned only to a request with the
@@ -129,8 +143,27 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// client could neither look up the invocation's outcome by that id, nor stop the invocation by fencing the id
     /// (P6).
     pub async fn announce(&self) -> Result<()> {
-        let Some(invocation) = self.entity.clone().filter(|_| self.invoker == Invoker::Caller) else { return Ok(()) };
-        self.cx.call(Start::<S> { invocation, service: PhantomData }).await.map_err(without_id)
+        self.new_announcement().make().await
+    }
+
+    fn new_announcement(&self) -> Announcement {
+        let invocation = self.entity.clone().filter(|_| self.invoker == Invoker::Caller);
+        invocation.map(|invocation| Announcement::new::<S>(self.cx.clone(), invocation)).unwrap_or_default()
+    }
+
+    /// Combines [`Retriable::announce`] and [`Retriable::run`], but postpones the write until the first effect. The
+    /// handler must make no other call under its own request id, so that the write has the same id in each attempt.
+    #[doc(hidden)]
+    pub async fn announce_and_run<F>(mut self, attempt: impl FnOnce(Arc<Effects>) -> F) -> Result<HttpResponse>
+    where
+        F: Future<Output = Result<HttpResponse>>,
+    {
+        self.announcement = self.new_announcement();
+        if !self.cx.is_active(Format::V6) {
+            self.announcement.make().await?;
+        }
+        let result = self.run(attempt).await;
+        self.announcement.make().await.and(result)
     }
 
     /// Returns the stored response if an earlier attempt succeeded, and otherwise makes an attempt. An attempt has
@@ -180,7 +213,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     fn effects(&self, store: Option<Store>, writes: Vec<String>) -> Arc<Effects> {
         let may_exist = self.step.is_retry || !writes.is_empty();
         let older = OlderAttempts { may_exist, writes, refusals: self.step.refusals.clone() };
-        Arc::new(Effects { policy: self.policy, store, caller: self.caller.clone(), older, state: Default::default() })
+        let (caller, announcement) = (self.caller.clone(), self.announcement.clone());
+        Arc::new(Effects { policy: self.policy, store, caller, older, announcement, state: Default::default() })
     }
 
     async fn run_in_format_5<F: Future<Output = Result<HttpResponse>>>(

@@ -90,6 +90,9 @@ impl<'code> Guest<'code> {
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));
         }
+        if !logged.is_empty() && effects.announcement.make().await.is_err() {
+            logged.clear();
+        }
         match (span, &result) {
             (Some(span), Err(error)) if error.outcome == Outcome::NotRun => span.discard(),
             (Some(span), _) => span.end(result.as_ref().map(|response| response.status), &logged),

@@ -100,7 +100,7 @@ async fn a_fenced_call_has_no_effect_and_no_response() -> Result<()> {
             assert_eq!(error["reason"], "request_id_given_up", "{error}");
         }
     }
-    let log = http.function("Logs", json!({"name": "late", "logs_type": "run"})).await?.done()?;
+    let log = http.function("Logs", json!({"name": "late"})).await?.done()?;
     let cached = http.call("/v1/cache/Get", &json!({"key": "ran"})).await?.done()?;
     assert!(!format!("{log}{cached}").contains("it ran"), "{log} {cached}");
     http.call_with_id("/v1/function/Call", &json!({"name": "late"}), "open").await?.done()?;
