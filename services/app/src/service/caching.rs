@@ -19,6 +19,18 @@ pub fn default_for(path: &str) -> &'static str {
     if HASHED_FOLDERS.iter().any(|folder| path.starts_with(folder)) || has_hash(path) { IMMUTABLE } else { NONE }
 }
 
+/// Returns whether a bundler may have named this file. Some hashes look like words, so this also accepts any eight
+/// characters in the name of bundled code, or of a file that `app.toml` declares immutable.
+pub fn may_have_hash(path: &str, is_declared_immutable: bool) -> bool {
+    let (stem, extension) = path.rsplit_once('.').unwrap_or_default();
+    let is_bundled_code = is_bundled(path) && CODE.contains(&extension);
+    default_for(path) == IMMUTABLE || suffix(stem).is_some() && (is_bundled_code || is_declared_immutable)
+}
+
+fn is_bundled(path: &str) -> bool {
+    path.split('/').rev().skip(1).any(|folder| folder == "assets")
+}
+
 fn has_hash(path: &str) -> bool {
     let Some((stem, extension)) = path.rsplit('/').next().and_then(|name| name.rsplit_once('.')) else { return false };
     let is_code = CODE.contains(&extension);
@@ -32,9 +44,8 @@ fn has_hash(path: &str) -> bool {
         let digits = part.bytes().filter(u8::is_ascii_digit).count();
         part.len() >= HASH_BYTES && letters + digits == part.len() && digits > 0 && letters > usize::from(!is_code)
     };
-    let is_bundled = path.split('/').rev().skip(1).any(|folder| folder == "assets");
     stem.split('.').skip(1).any(is_hexadecimal)
-        || is_bundled && suffix(stem).is_some_and(|last| is_hexadecimal(last) || looks_random(last, is_code))
+        || is_bundled(path) && suffix(stem).is_some_and(|last| is_hexadecimal(last) || looks_random(last, is_code))
 }
 
 /// Returns the last eight characters of a name such as `index-BxK3_a9Z`.

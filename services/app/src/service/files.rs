@@ -1,6 +1,6 @@
 //! Serves static files, with validators, byte ranges and compression, and the redirects of `app.toml`.
 
-use super::{caching, queries, rules};
+use super::{caching, earlier, queries, rules};
 use crate::api::*;
 use percent_encoding::percent_decode_str;
 use sdk::blob::PIECE_BYTES;
@@ -45,7 +45,12 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
         paths.push(NOT_FOUND_PAGE.into());
     }
     let find = FindRequest { name: loaded.app.name.clone(), version: loaded.app.version, paths };
-    let Some(file) = inner::call(cx, find).await?.file else {
+    let found = inner::call(cx, find).await?.file;
+    let (kept, version) = match &found {
+        Some(file) if own.contains(&file.path) => (None, None),
+        _ => Box::pin(earlier::find(cx, loaded, &path)).await?.unzip(),
+    };
+    let Some(file) = kept.or(found) else {
         return Ok((!has_module).then(|| plain(404, "Not found", vec![])));
     };
     if file.path == in_folder {
@@ -66,7 +71,7 @@ pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<
         }
     }
     let is_found = is_own || file.path != NOT_FOUND_PAGE;
-    send(cx, loaded, file, headers, request, is_found).await.map(Some)
+    send(cx, version.as_ref().unwrap_or(loaded), file, headers, request, is_found).await.map(Some)
 }
 
 /// Sends a file. If `is_found` is false, the file is the 404 page, and conditional headers do not apply.

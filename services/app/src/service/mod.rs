@@ -6,6 +6,7 @@ pub mod caching;
 mod deploy;
 mod domain_directory;
 mod domains;
+mod earlier;
 mod files;
 mod ids;
 mod manifest;

@@ -160,3 +160,27 @@ fn a_project_serves_its_build_and_never_its_sources() {
     deploy(&sandbox, &[("package.json", "{\"scripts\": {\"start\": \"serve\"}}"), ("index.html", "plain")]);
     assert_eq!(page(&sandbox, "/", &[]), "200 plain");
 }
+
+#[test]
+fn hashed_files_stay_available_for_as_long_as_their_version_is_kept() {
+    let sandbox = sandbox();
+    let status = |path: &str| get(&sandbox, &format!("/{path}"), &[]).status;
+    let (hashed, others) = (["assets/a-BxK3_a9Z.js", "assets/a-qwhzkfpd.css"], ["old.js", "assets/team-portrait.png"]);
+    let first: Vec<_> = hashed.into_iter().chain(others).chain(["index.html"]).map(|path| (path, path)).collect();
+    deploy(&sandbox, &first);
+    deploy(&sandbox, &[("index.html", "second"), ("404.html", "missing"), ("assets/a-D8b4DHJx.js", "new")]);
+    for path in hashed {
+        assert_eq!(page(&sandbox, &format!("/{path}"), &[]), format!("200 {path}"));
+    }
+    assert!(header(&get(&sandbox, "/assets/a-BxK3_a9Z.js", &[]), "cache-control").contains("immutable"));
+    assert_eq!(others.map(status), [404, 404]);
+
+    sandbox.call(RollbackRequest::default().name(NAME.into())).unwrap();
+    assert_eq!(page(&sandbox, "/assets/a-D8b4DHJx.js", &[]), "200 new");
+    deploy(&sandbox, &[("index.html", "third"), ("app.toml", "cache.\"/assets/a-BxK3_a9Z.js\" = \"no-store\"")]);
+    assert_eq!(hashed.map(status), [404, 200]);
+    for expected in [200, 200, 404] {
+        deploy(&sandbox, &[("index.html", "later")]);
+        assert_eq!(status(hashed[1]), expected);
+    }
+}
