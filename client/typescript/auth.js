@@ -71,6 +71,9 @@ export class Auth {
   #timer;
   /** @type {Set<(user: User | null) => void>} */
   #listeners = new Set();
+  /** @type {Set<() => void>} */
+  #updateListeners = new Set();
+  #hadSession = false;
 
   /**
    * @param {Transport} transport
@@ -89,6 +92,11 @@ export class Auth {
 
   get session() {
     return this.#session;
+  }
+
+  /** The options that tell the transport who makes a call. */
+  get caller() {
+    return { session: this.#session, isForUser: this.#hadSession };
   }
 
   get user() {
@@ -231,6 +239,15 @@ export class Auth {
     return () => void this.#listeners.delete(listener);
   }
 
+  /**
+   * Works like `onChange`, and also reports renewals, which bring the user's current details. The hooks use it.
+   * @param {() => void} listener
+   */
+  onUpdate(listener) {
+    this.#updateListeners.add(listener);
+    return () => void this.#updateListeners.delete(listener);
+  }
+
   get #guestSessionId() {
     return this.user?.email === "" ? this.#session?.stored.session_id : undefined;
   }
@@ -287,6 +304,8 @@ export class Auth {
   #use(stored) {
     clearTimeout(this.#timer);
     if (stored) this.#planRenewal(stored.renewAt - Date.now());
+    this.#hadSession ||= Boolean(stored);
+    for (const listener of this.#updateListeners) queueMicrotask(listener);
     if (stored?.session_id === this.#session?.stored.session_id) {
       if (stored && this.#session) this.#session.stored = stored;
       return;

@@ -37,7 +37,7 @@ export class Client {
         /** @type {Call} */
         const call = async (request, given) => {
           // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
-          const options = { ...given, session: auth.session, isPaid: service === "ai" };
+          const options = { ...given, ...auth.caller, isPaid: service === "ai" };
           if (kind === "stream") return streams.open(`${service}/${name}`, request ?? {}, options);
           const hasBlobs = Object.values(request ?? {}).some(isBinary);
           if (request && hasBlobs) request = await encodeBlobs(request);
@@ -60,7 +60,7 @@ export class Client {
    */
   transaction(database, callback, given) {
     if (given?.idempotencyKey) throw new TypeError("idempotencyKey: each attempt of a transaction gets its own");
-    const options = { ...given, session: this.auth.session };
+    const options = { ...given, ...this.auth.caller };
     /** @type {import("./transaction.js").DbCall} */
     const call = (name, request) => this.#transport[name === "Transact" ? "write" : "read"](`/v1/db/${name}`, request, options);
     return runTransaction(call, database, callback);

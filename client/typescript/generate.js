@@ -7,7 +7,8 @@ import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
 const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
-const COPIED = [...SOURCES, "server.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
+const REACT = ["live.js", "react.js", "react.d.ts", "vite.js", "vite.d.ts"];
+const COPIED = [...SOURCES, ...REACT, "server.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
 

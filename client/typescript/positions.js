@@ -93,6 +93,8 @@ const POSITIONS = {
     const hasStart = Boolean(request.existing || Number(request.after ?? 0));
     return afterLastItem(request, (item) => ({ after: item.version, table_id: item.table_id }), hasStart);
   },
+  // It begins with the current page.
+  "db/WatchPage": (request) => afterLastItem(request, () => ({}), true),
   "event/Consume": consumePosition,
   "file/Download": downloadPosition,
   "function/Tail": (request) => afterLastItem(request, (item) => ({ after: item.number }), true),

@@ -3,6 +3,12 @@
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 2000;
 const WARNINGS_MAX = 100;
+/** In dev mode, a call without a Commons token runs as the operator. Every node refuses this token. */
+const MISSING_TOKEN = "cmn_missing";
+const MISSING_TOKEN_HINT = "Nobody is signed in, and the client's `token` is missing. Create the client with a publishable token.";
+
+/** Whether a token was meant to be there. Outside a page, an unset variable is the usual way to call `commons dev`. */
+const lacksToken = (options) => [null, "null", "undefined"].includes(options.token) || (globalThis.document && "token" in options && !options.token);
 
 export class CommonsError extends Error {
   name = "CommonsError";
@@ -55,14 +61,15 @@ export class Transport {
   #onWarning;
   #current = 0;
 
-  constructor({ url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch, onIgnoredFields, onWarning } = {}) {
+  constructor(options = {}) {
+    const { url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch, onIgnoredFields, onWarning } = options;
     this.#urls = [url].flat().map((one) => one.replace(/\/+$/, ""));
     if (!this.#urls.length || !this.#urls.every((one) => /^https?:\/\/./.test(one))) {
       throw new TypeError("url: must be one or more addresses that begin with http:// or https://");
     }
     // This throws if the token cannot be sent in a header.
     new Headers({ Authorization: `Bearer ${token}` });
-    this.#token = token;
+    this.#token = lacksToken(options) ? MISSING_TOKEN : token;
     this.#timeoutMs = timeoutMs;
     this.#fetch = fetch.bind(globalThis);
     this.#onIgnoredFields = onIgnoredFields ?? warnOnce((fields) => `ignored unknown fields: ${fields.join(", ")}`);
@@ -96,7 +103,7 @@ export class Transport {
     if (endpoint.startsWith("db/")) for (const warning of reply?.warnings ?? []) tellListener(this.#onWarning, warning, endpoint);
   }
 
-  async retry({ idempotencyKey, signal, session, isPaid, timeoutMs = this.#timeoutMs }, run) {
+  async retry({ idempotencyKey, signal, session, isForUser, isPaid, timeoutMs = this.#timeoutMs }, run) {
     const headers = new Headers({ "Content-Type": "application/json" });
     if (idempotencyKey !== undefined) headers.set("Idempotency-Key", idempotencyKey);
     const deadline = performance.now() + timeoutMs;
@@ -107,7 +114,7 @@ export class Transport {
     for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
       const node = this.#current;
       const withinMs = Math.max(1, Math.ceil(Math.min(tryMs, deadline - performance.now())));
-      const token = session?.accessToken ?? this.#token;
+      const token = session?.accessToken ?? (isForUser && !this.#token?.includes("cmn_") ? MISSING_TOKEN : this.#token);
       try {
         return await this.#once({ url: this.#urls[node], token, headers, signal, withinMs }, run);
       } catch (cause) {
@@ -117,6 +124,7 @@ export class Transport {
         // "Not run" speaks of this try only: an earlier one may have.
         if (known !== "ran" && error.outcome !== "not_run") known = error.outcome;
         Object.assign(error, { outcome: known, idempotencyKey });
+        if (token === MISSING_TOKEN && error.code === 401) error.hint = MISSING_TOKEN_HINT;
         if (session && error.code === 401 && !renewed) {
           renewed = true;
           // The renewal also finds out whether the session has ended.

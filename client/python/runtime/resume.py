@@ -51,6 +51,7 @@ RESUMES: dict[str, Resume] = {
     "/v1/chat/Join": _after("message", "id"),
     "/v1/comments/Events": _after("position"),
     "/v1/db/Watch": _watch,
+    "/v1/db/WatchPage": _same,
     "/v1/event/Consume": _consume,
     "/v1/file/Download": _download,
     "/v1/function/Tail": _after("number"),

@@ -35,8 +35,11 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/typescript/auth.js",
     "client/typescript/client.js",
     "client/typescript/generate.js",
+    "client/typescript/live.js",
     "client/typescript/package.json",
     "client/typescript/positions.js",
+    "client/typescript/react.d.ts",
+    "client/typescript/react.js",
     "client/typescript/refine.js",
     "client/typescript/server.d.ts",
     "client/typescript/socket.js",
@@ -47,6 +50,8 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/typescript/transport.d.ts",
     "client/typescript/transport.js",
     "client/typescript/types.d.ts",
+    "client/typescript/vite.d.ts",
+    "client/typescript/vite.js",
     "client/typescript/watcher.js",
     "client/typescript/worker.js",
     "client/typescript/workflow.js",
@@ -72,9 +77,18 @@ pub struct Write {
 
 /// Prints the path of the wheel or the package.
 pub fn run(asked: &Write) -> Result<(), Failure> {
+    write(asked).map(|path| output::line(&path))
+}
+
+/// Writes the npm package to `folder`, and returns its path.
+pub(crate) fn write_package(folder: PathBuf) -> Result<String, Failure> {
+    write(&Write { language: Language::Javascript, folder: Some(folder) })
+}
+
+fn write(asked: &Write) -> Result<String, Failure> {
     let sources = tempfile::tempdir().and_then(|sources| unpack(sources.path()).map(|()| sources));
     let sources = sources.map_err(|why| Failure::Run(format!("cannot write to the temporary folder: {why}")))?;
-    generate(asked, sources.path()).map(|path| output::line(&path))
+    generate(asked, sources.path())
 }
 
 fn unpack(folder: &Path) -> std::io::Result<()> {

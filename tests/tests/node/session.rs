@@ -138,6 +138,15 @@ async fn a_field_is_read_from_a_file() -> Result<()> {
 }
 
 #[tokio::test]
+async fn in_dev_mode_the_javascript_client_of_a_missing_user_is_not_the_operator() -> Result<()> {
+    let node = Setup::new(Verb::Dev)?.start().await?;
+    let script = ["clients/npm/missing_token.mjs".to_string(), format!("http://{}", node.http())];
+    let ran = std::process::Command::new("node").args(script).output()?;
+    assert!(ran.status.success(), "{}", String::from_utf8_lossy(&ran.stderr));
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn dev_mode_can_require_a_token() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.arg("--require-token").start().await?;
     let hints = ["--token=", "--token=cmn_damaged"].map(|token| {

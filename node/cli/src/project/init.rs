@@ -2,11 +2,36 @@
 
 use super::kinds::Files;
 use super::{Result, pull};
-use crate::output;
-use clap::Args;
+use crate::failure::Failure;
+use crate::{clients, output};
+use clap::{Args, ValueEnum};
 use std::path::PathBuf;
+use std::process::Command;
 
-const TEMPLATE: [(&str, &str); 4] = [
+macro_rules! react_files {
+    ($($path:literal),* $(,)?) => { &[$(($path, include_str!(concat!("template/react/", $path, ".txt")))),*] };
+}
+
+const REACT: &[(&str, &str)] = react_files![
+    ".gitignore",
+    "commons.toml",
+    "functions/stats.ts",
+    "index.html",
+    "package.json",
+    "public/app.toml",
+    "src/App.tsx",
+    "src/Form.tsx",
+    "src/Member.tsx",
+    "src/Posts.tsx",
+    "src/Stats.tsx",
+    "src/client.ts",
+    "src/main.tsx",
+    "src/style.css",
+    "tests/posts.test.ts",
+    "tsconfig.json",
+    "vite.config.ts",
+];
+const PLAIN: &[(&str, &str)] = &[
     ("commons.toml", include_str!("template/commons.toml")),
     ("site/index.html", include_str!("template/index.html")),
     ("site/main.js", include_str!("template/main.js.txt")),
@@ -16,26 +41,51 @@ const TEMPLATE: [(&str, &str); 4] = [
 /// a table's name.
 const NAME_CHARS: std::ops::RangeInclusive<usize> = 3..=40;
 
+#[derive(Clone, Copy, PartialEq, ValueEnum)]
+pub enum Template {
+    /// A page in plain JavaScript, which needs no build
+    Plain,
+    /// React, Vite and TypeScript, with a function; needs node
+    React,
+}
+
 #[derive(Args)]
 pub struct Init {
     /// The project's folder; the project is named after it
     #[arg(value_name = "DIR", default_value = ".")]
     folder: PathBuf,
+    /// The kind of project
+    #[arg(long, value_name = "NAME", default_value = "plain")]
+    template: Template,
 }
 
 pub fn run(asked: &Init) -> Result<()> {
     let path = asked.folder.canonicalize().unwrap_or(asked.folder.clone());
-    let files = files(&path.file_name().unwrap_or_default().to_string_lossy());
+    let files = files(&path.file_name().unwrap_or_default().to_string_lossy(), asked.template);
+    if asked.template == Template::React {
+        return write_react(asked, &files);
+    }
     pull::write(&asked.folder, &files, Err("choose another folder"))?;
     output::remark("with `commons dev` running, run `commons push` in the project's folder");
     Ok(())
 }
 
+/// The client is in no registry, so the project gets a copy of it.
+fn write_react(asked: &Init, files: &Files) -> Result<()> {
+    let node = Command::new("node").arg("--version").output();
+    node.map_err(|why| Failure::Usage(format!("cannot run node, which this template needs: {why}")))?;
+    pull::write(&asked.folder, files, Err("choose another folder"))?;
+    output::line(&format!("wrote {}", clients::write_package(asked.folder.join("commons-client"))?));
+    output::remark("with `commons dev` running, run `npm install` and `npm run dev` in the project's folder");
+    Ok(())
+}
+
 /// Returns the project for a folder of this name.
-pub fn files(folder: &str) -> Files {
+pub fn files(folder: &str, template: Template) -> Files {
     let words = folder.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.collect::<Vec<_>>().join("-").to_lowercase();
     let name = if NAME_CHARS.contains(&name.len()) { &name } else { "tasks" };
     let fill = |text: &str| text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"));
-    TEMPLATE.iter().map(|(path, text)| (path.into(), fill(text).into())).collect()
+    let files = if template == Template::React { REACT } else { PLAIN };
+    files.iter().map(|(path, text)| (path.into(), fill(text).into())).collect()
 }

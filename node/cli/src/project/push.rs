@@ -10,7 +10,7 @@ use super::release::lock::Lock;
 use super::release::report::{Report, count};
 use super::release::stages::Rollout;
 use super::release::{access, checkout, drops};
-use super::{Result, environments, rehearsal, survey, watch};
+use super::{Result, build, environments, rehearsal, survey, watch};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::text;
@@ -71,6 +71,7 @@ pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
 
 fn push(api: &Api, file: &File, asked: &Push, format: Format) -> Result<()> {
     let (me, report) = (api.call("account.Whoami", json!({}))?, Report::new(format, asked.dry_run));
+    build::run(file, if asked.watch { build::Apps::Missing } else { build::Apps::All })?;
     push_as(api, file, asked, &me, &report)?;
     let (account, made) = (text(&me, "account"), report.changes.get());
     let changes = count(made, "change");

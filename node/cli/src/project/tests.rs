@@ -127,9 +127,11 @@ fn a_diff_shows_no_private_value() {
 #[test]
 fn a_folder_of_any_name_gives_a_valid_project() {
     for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
-        let text = String::from_utf8(init::files(folder)[Path::new("commons.toml")].clone()).unwrap();
-        let entries = Entries::of(&parse(&text));
-        assert_eq!((entries.project.as_str(), entries.mistakes), (name, vec![]));
+        for template in [init::Template::Plain, init::Template::React] {
+            let text = String::from_utf8(init::files(folder, template)[Path::new("commons.toml")].clone()).unwrap();
+            let entries = Entries::of(&parse(&text));
+            assert_eq!((entries.project.as_str(), entries.mistakes), (name, vec![]));
+        }
     }
 }
 

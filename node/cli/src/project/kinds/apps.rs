@@ -17,7 +17,7 @@ pub static APPS: Kind = Kind {
     id: "app",
     path: &["apps", "*"],
     endpoints: &["app.Run", "app.Update", "app.Upload", "app.Delete"],
-    keys: || [words(&["folder", "scopes", "env", "publishable"]), words(&REPO)].concat(),
+    keys: || [words(&["folder", "build", "scopes", "env", "publishable"]), words(&REPO)].concat(),
     normal: str::to_ascii_lowercase,
     unreadable: &["publishable"],
     private: &["env"],
@@ -45,6 +45,10 @@ fn read(api: &Api, name: &str) -> Result<Option<Live>> {
 
 fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
     let has_token = entry.value.contains_key("publishable");
+    let build = entry.value.shift_remove("build");
+    if build.as_ref().is_some_and(|build| !build.is_string() || !entry.value.contains_key("folder")) {
+        return mistake("build: must be a command, such as \"npm run build\", that writes the app's `folder`");
+    }
     let folder = match (entry.value.shift_remove("folder"), entry.value.contains_key("repo")) {
         (Some(Value::String(folder)), false) => context.folder.join(folder),
         (None, _) if has_token => return mistake("publishable: needs a `folder`, so that the push can add the client"),
@@ -58,6 +62,11 @@ fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
             "folder: this would publish the whole project. Move the site to a folder of its own, and name that here \
              or as `static` in app.toml",
         );
+    }
+    // `commons test` builds nothing, so a site that has not been built is an empty page there.
+    if build.is_some() && context.api.is_simulation() && !folder.exists() {
+        entry.upload = Some(archive::pack(&Files::from([("index.html".into(), b"<!doctype html>".to_vec())]))?);
+        return Ok(());
     }
     if !folder.is_dir() {
         return mistake(format!("folder: {} is not a folder", folder.display()));
