@@ -6,7 +6,12 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from harness import CACHE, PeerTest, apt, free_port, npm, run, until
+from harness import CACHE, PeerTest, apt, fetch, free_port, npm, run, until
+
+
+def is_replicated(node):
+    status = json.loads(fetch(f"{node.url}/status")[1])
+    return all(len(group["voters"]) == 3 for group in status["groups"]) and not node.call("_/Moves")["moves"]
 
 
 class React(PeerTest):
@@ -21,11 +26,11 @@ class React(PeerTest):
 
     def test_its_own_test_passes_without_a_build(self):
         shutil.rmtree(self.project / "dist", ignore_errors=True)
-        run(["commons", "test", "--runs", "3"], cwd=self.project, env=self.env)
+        run(["commons", "test", "--seeds", "3"], cwd=self.project, env=self.env)
 
     def test_tsc_rejects_a_misspelt_table_field_or_endpoint(self):
         mistakes = [
-            ("src/Member.tsx", '/profiles", query', '/profils", query', "profils"),
+            ("src/Member.tsx", '/profiles", id }', '/profils", id }', "profils"),
             ("src/Posts.tsx", "post.text", "post.txet", "txet"),
             ("src/Posts.tsx", "author?.name", "author?.nmae", "nmae"),
             ("src/Posts.tsx", "created desc", "craeted desc", "craeted"),
@@ -52,7 +57,7 @@ class React(PeerTest):
         modules = npm("react", "playwright-core@1.56.1", "axe-core@4.14.1")
         first = self.start_node("--dev")
         nodes = [first, *(self.start_node("--dev", join=first) for _ in range(2))]
-        until(lambda: all(len(group["voters"]) == 3 for group in first.call("_/Groups")["groups"]), "three replicas")
+        until(lambda: is_replicated(first), "three replicas of each group", 120)
         # The pages call the node that is killed first, and the command line calls another.
         urls, config = [node.url for node in reversed(nodes)], self.project / "vite.config.ts"
         config.write_text(config.read_text().replace('"board"', f'"board", urls: {json.dumps(urls)}'))

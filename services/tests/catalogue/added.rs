@@ -560,6 +560,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "db.readrules",
     "db.configuresearch",
     "db.search",
+    "db.watchpage",
     "db.setschema",
     "db.transact",
     "db.describedatabase",

@@ -276,7 +276,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
         let mut before = state(&node).await?;
         // These streams accept an empty request and never end, so only open them.
         let follow = || async { http.follow(&path, &json!({})).await.map(drop) };
-        if matches!(endpoint.name.as_str(), "Events" | "Watch") && follow().await.is_ok() {
+        if matches!(endpoint.name.as_str(), "Events" | "Watch" | "WatchPage") && follow().await.is_ok() {
             ensure!(!wrote(&node, &mut before, follow).await?, "{path} wrote data");
             continue;
         }

@@ -5,6 +5,7 @@ mod databases;
 mod indexes;
 pub(super) mod inner;
 mod live;
+mod pages;
 mod queries;
 mod records;
 mod rules;
@@ -17,6 +18,7 @@ pub use conversions::*;
 pub use databases::*;
 pub use indexes::*;
 pub use live::*;
+pub use pages::*;
 pub use queries::*;
 pub use records::*;
 pub use rules::*;
@@ -69,6 +71,11 @@ endpoints! { db:
     extends(CreateIndexRequest) since(Format::V5) Handler CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse;
     extends(ReadRequest) since(Format::V6) reads Handler ReadV3(ReadV3Request)                -> ReadV3Response;
     extends(CountRequest) since(Format::V6) reads Handler CountV3(CountV3Request)             -> CountV3Response;
+
+    since(Format::V6) {
+        reads Stream WatchPage(WatchPageRequest) -> ReadV3Response;
+        internal Query Expanded(ExpandedRequest) -> Expanded, key(of_table, "table");
+    }
 
     internal Command Open(OpenRequest)     -> Found, key(directory, "the caller's tables");
     internal frees Command Pin(PinRequest) -> Found, key(directory, "the caller's tables");

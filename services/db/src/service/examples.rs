@@ -125,6 +125,11 @@ pub fn of_records(service: Service) -> Service {
                 item("sync").version(5),
             ],
         )
+        .stream_example(
+            "Keep a list of the 20 oldest people current",
+            WatchPageRequest::default().table(table()).order_by("age desc".into()).limit(20).query("age > 40".into()),
+            vec![ReadV3Response::default().records(vec![user("1", "Jane", 43)]).versions(vec![2])],
+        )
 }
 
 pub fn of_tables(service: Service) -> Service {

@@ -14,7 +14,7 @@ pub mod write;
 
 use crate::api::*;
 use database::routing::{self, by_kind};
-use handlers::{earlier, groups, indexes, reads, rules, search, user_writes, writes};
+use handlers::{earlier, groups, indexes, live_page, reads, rules, search, user_writes, writes};
 use index::{arrays, instants, postings};
 use live::{feed, watch};
 use sdk::end_user::NOT_ALLOWED;
@@ -157,6 +157,8 @@ pub fn service() -> Service {
         .handler(indexes::create_index_v2)
         .handler(reads::read_v3)
         .handler(reads::count_v3)
+        .stream(live_page::watch)
+        .query(database::expanded::expanded)
         .command(directory::open)
         .command(directory::pin)
         .query(directory::find)
@@ -211,6 +213,7 @@ pub fn service() -> Service {
         .refuses::<ReadRequest>(READ_ERRORS)
         .refuses::<ReadV2Request>(READ_ERRORS)
         .refuses::<ReadV3Request>(READ_ERRORS)
+        .refuses::<WatchPageRequest>(READ_ERRORS)
         .refuses::<UpdateRequest>(&[
             BAD_RECORD,
             BAD_ID,
@@ -340,4 +343,5 @@ fn open_to_end_users(service: Service) -> Service {
         .handler(earlier::user_count)
         .user_handler(Audience::Anybody, search::user_search)
         .user_stream(Audience::Anybody, watch::user_watch)
+        .user_stream(Audience::Anybody, live_page::user_watch)
 }

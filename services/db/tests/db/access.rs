@@ -29,6 +29,7 @@ fn refusals(s: &Sandbox, table: &str) -> Vec<sdk::Error> {
         as_user::<UpdateRequest>(s, "ann", request.clone()).unwrap_err(),
         as_user::<DeleteRequest>(s, "ann", request.clone()).unwrap_err(),
         as_user::<BatchRequest>(s, "ann", request).unwrap_err(),
+        s.items_as_user(&end_user("ann"), WatchPageRequest::default().table(table.into())).unwrap_err(),
         s.items_as_user(&end_user("ann"), watch.clone()).unwrap_err(),
         s.items_as_user(&end_user("ann"), watch.after(99).table_id("other".into())).unwrap_err(),
     ]
@@ -59,7 +60,19 @@ fn only_the_record_endpoints_are_open_to_end_users() {
     let open: Vec<_> = public.map(|endpoint| endpoint.name).filter(|name| service.user_entry(name).is_some()).collect();
     assert_eq!(
         open,
-        ["Create", "Read", "Update", "Delete", "Count", "Batch", "Aggregate", "Watch", "Search", "Transact"]
+        [
+            "Create",
+            "Read",
+            "Update",
+            "Delete",
+            "Count",
+            "Batch",
+            "Aggregate",
+            "Watch",
+            "Search",
+            "WatchPage",
+            "Transact"
+        ]
     );
     assert!(as_user::<SetRulesRequest>(&owned(0), "ann", json!({"read": "true"})).unwrap_err().is(&CLOSED));
 }

@@ -51,18 +51,21 @@ async fn a_change_of_address_ends_only_the_streams_whose_rule_uses_it() -> Resul
     let operator = node.caller();
     open_notes(&operator).await?;
     let by_address = "to == $user.email";
-    let tables = json!({"own": {"rules": {"read": "owner == $user"}}, "mail": {"rules": {"read": by_address}}});
+    let mail = json!({"rules": {"read": by_address}, "references": {"about": "own"}});
+    let tables = json!({"own": {"rules": {"read": "owner == $user"}}, "mail": mail});
     call(&operator, "db/SetSchema", json!({"database": "app", "tables": tables})).await?;
     let (user, signed) = authenticate(&page(&operator, "", &["user", "db"]).await?.0, "SignUp", "ann").await?;
     let id = &signed["user"]["id"];
     let watch = async |table: &str| user.follow("/v1/db/Watch", &json!({"table": table})).await;
     let (mut notes, mut own, mut mail) = (watch("notes").await?, watch("app/own").await?, watch("app/mail").await?);
+    let mut expanded = user.follow("/v1/db/WatchPage", &json!({"table": "app/own", "expand": ["mail.about"]})).await?;
 
     let request = json!({"email": "ann@example.com", "subject": "Hi", "text_content": "$verification_token"});
     call(&operator, "user/SendVerificationEmail", request).await?;
     let outbox = call(&operator, "user/Outbox", json!({})).await?;
     call(&user, "user/VerifyEmail", json!({"token": outbox["mails"][0]["text"]})).await?;
     assert_eq!(next_with(&mut mail, "reason").await?, "access_token_expired");
+    assert_eq!(next_with(&mut expanded, "reason").await?, "access_token_expired");
     for (table, stream) in [("notes", &mut notes), ("app/own", &mut own)] {
         for name in ["a", "b"] {
             call(&operator, "db/Create", json!({"table": table, "id": name, "record": {"owner": id}})).await?;

@@ -80,3 +80,22 @@ async fn a_module_learns_only_a_verified_user_of_its_own_account() -> Result<()>
     }
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_push_builds_its_site_first_and_changes_nothing_if_that_fails() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "built").await?;
+    let file = |build: &str| format!("[databases.shop.tables.orders]\n[apps.built]\nfolder = 'dist'\nbuild = {build}");
+    project.write("commons.toml", file("['make']"))?;
+    assert_has(&project.refused("push")?, &["build: must be a command"]);
+    project.write("commons.toml", file("'echo $((6 * 7)) mistakes; exit 3'"))?;
+    assert_has(&project.refused("push")?, &["42 mistakes", "commons.toml:4: apps.built: build:", "exit status: 3"]);
+
+    project.write("commons.toml", file("'mkdir -p dist && cp page.html dist/index.html'"))?;
+    project.write("page.html", "first")?;
+    assert_has(&project.done("push")?, &["create databases.shop", "create apps.built"]);
+    assert_eq!(project.done("push")?, "");
+    project.write("page.html", "second")?;
+    assert_has(&project.done("push")?, &["update apps.built"]);
+    node.check_no_panic()
+}

@@ -19,7 +19,7 @@ pub(crate) struct StreamUser {
     inside: Arc<dyn Dispatch>,
     /// The table of a `db.Watch`, whose rules see only the user's id and proved address. Other streams see everything.
     table: Option<String>,
-    /// Whether the watch's query may follow references.
+    /// Whether the watch may follow references.
     has_paths: bool,
     /// Until when the table's rule is known not to use the address.
     unused_until: Instant,
@@ -29,7 +29,9 @@ impl StreamUser {
     pub fn new(user: Arc<EndUser>, call: &Call, inside: Arc<dyn Dispatch>) -> StreamUser {
         let watch = if call.endpoint.service == "db" { (call.endpoint.request_to_json)(&call.body).ok() } else { None };
         let text = |field: &str| Some(watch.as_ref()?[field].as_str()?.to_string());
-        let (table, has_paths) = (text("table"), text("query").is_some_and(|query| query.contains('.')));
+        let expands = watch.as_ref().is_some_and(|watch| watch["expand"].get(0).is_some());
+        let has_path = |field: &str| text(field).is_some_and(|text| text.contains('.'));
+        let (table, has_paths) = (text("table"), expands || has_path("query") || has_path("orderBy"));
         StreamUser { user, account: call.account.clone(), inside, table, has_paths, unused_until: Instant::now() }
     }
 

@@ -8,6 +8,7 @@
 mod databases;
 mod format4;
 mod losses;
+mod pages;
 mod restore;
 mod sql;
 mod survey;
@@ -16,6 +17,7 @@ mod watchers;
 pub use databases::*;
 pub use format4::*;
 pub use losses::*;
+pub use pages::*;
 pub use restore::*;
 pub use sql::*;
 pub use survey::*;

@@ -16,19 +16,19 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The most referring records that one name in `expand` adds to a record.
-const CHILDREN_MAX: i32 = 100;
-const BUDGET: Budget = Budget { rows: 10_000, bytes: 4 << 20 };
+pub const CHILDREN_MAX: i32 = 100;
+pub const BUDGET: Budget = Budget { rows: 10_000, bytes: 4 << 20 };
 /// The entry of `_expand` that names the lists which lack records.
 const TRUNCATED: &str = "_truncated";
 
 /// One reference to follow, and what to follow from the records that it leads to.
 pub struct Expansion {
     name: String,
-    link: Link,
-    is_backwards: bool,
+    pub link: Link,
+    pub is_backwards: bool,
     /// The declarations of the table that the link leads to.
     declared: Declared,
-    nested: Vec<Expansion>,
+    pub nested: Vec<Expansion>,
 }
 
 /// Resolves the paths of a request's `expand`. Paths with the same start share an expansion.

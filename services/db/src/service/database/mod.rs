@@ -33,6 +33,7 @@ pub mod deletion;
 pub mod events;
 mod examples;
 pub mod expand;
+pub mod expanded;
 pub mod fields;
 mod marks;
 pub mod misfits;

@@ -5,6 +5,7 @@ pub mod earlier;
 mod formats;
 pub mod groups;
 pub mod indexes;
+pub mod live_page;
 pub mod reads;
 pub mod rules;
 pub mod search;

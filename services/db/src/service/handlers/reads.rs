@@ -57,7 +57,7 @@ pub async fn user_read(cx: Cx, user: EndUser, req: ReadV3Request) -> Result<Read
     read_as(&cx, Some(&user), req).await
 }
 
-async fn read_as(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<ReadV3Response> {
+pub async fn read_as(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<ReadV3Response> {
     let (order_by, direction, expands) = (req.order_by.clone(), Direction::named(&req.order)?, !req.expand.is_empty());
     let found = Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default();
     let mut reply = ReadV3Response::from(shown(&found, &order_by, direction)?).warnings(found.warnings);

@@ -7,6 +7,7 @@ mod conversions;
 mod declared;
 mod declared_model;
 mod json_schema;
+mod live_pages;
 mod model;
 mod path_model;
 mod paths;

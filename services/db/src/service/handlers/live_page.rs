@@ -1,0 +1,184 @@
+//! Live pages. The stream runs an ordinary read, sleeps until a change may concern its result, and runs it again. What
+//! it sends is therefore always something that `Read` would have returned to its caller.
+//!
+//! No change is missed, because the stream sleeps only after a read whose records, including the expanded ones, were
+//! all covered by its [`Subscription`] before the read began.
+
+use super::reads;
+use crate::api::{inner::*, *};
+use crate::service::access::rules;
+use crate::service::live::subscription::Subscription;
+use crate::service::query::order;
+use crate::service::table::kind::{Kind, Target};
+use sdk::EndUser;
+use sdk::end_user::NOT_ALLOWED;
+use sdk::prelude::*;
+use service_support_common::inner::{as_own, call};
+use sha2::{Digest, Sha256};
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
+use std::time::Duration;
+
+/// After a read, a page pauses for as long as the read took, within these limits. A busy node thus sends fewer items.
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+struct Page {
+    cx: Cx,
+    out: Sink<ReadV3Response>,
+    user: Option<EndUser>,
+    read: ReadV3Request,
+    target: Target,
+    /// The digest of the last item.
+    sent: Option<Vec<u8>>,
+}
+
+pub async fn watch(cx: Cx, req: WatchPageRequest, out: Sink<ReadV3Response>) -> Result<()> {
+    watch_as(cx, None, req, out).await
+}
+
+pub async fn user_watch(cx: Cx, user: EndUser, req: WatchPageRequest, out: Sink<ReadV3Response>) -> Result<()> {
+    watch_as(cx, Some(user), req, out).await
+}
+
+async fn watch_as(cx: Cx, user: Option<EndUser>, req: WatchPageRequest, out: Sink<ReadV3Response>) -> Result<()> {
+    let WatchPageRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand } = req;
+    let target = Target::resolve(&cx, table.clone())?;
+    let read = ReadV3Request { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand };
+    let mut page = Page { cx, out, user, read, target, sent: None };
+    // The first read comes before all else, so that a request is refused exactly as by `Read`.
+    let first = Box::pin(reads::read_as(&page.cx, page.user.as_ref(), page.read.clone())).await?;
+    if page.send(first).await? { page.run().await } else { Ok(()) }
+}
+
+/// The methods that return a `bool` say whether the client is still there.
+impl Page {
+    async fn run(&mut self) -> Result<()> {
+        loop {
+            let pause = match self.follow().await {
+                Ok(false) => return Ok(()),
+                Ok(true) => PAUSE_MIN,
+                Err(error) if error.is(&RULES_CHANGED) || error.is(&INDEX_DROPPED) => PAUSE_MIN,
+                Err(error) if error.is(&NO_TABLE) && self.target.kind == Kind::Standalone => PAUSE_MAX,
+                Err(error) if error.is(&MIGRATING) || error.is(&RESTORING) => PAUSE_MAX,
+                Err(error) => {
+                    if error.is(&NOT_ALLOWED) || error.is(&NO_TABLE) || error.is(&NO_DATABASE) {
+                        self.send(ReadV3Response::default()).await?;
+                    }
+                    return Err(error);
+                }
+            };
+            if !self.pause(pause).await {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Keeps the page current for as long as its name stands for the same table, or for none.
+    async fn follow(&mut self) -> Result<bool> {
+        let table = self.target.kind.if_there(self.target.clone().find(&self.cx).await)?.unwrap_or_default();
+        let (cx, target) = (self.cx.clone(), self.target.clone());
+        let mut subscription = Subscription::new(&cx, &table);
+        let own = if table.is_empty() { vec![] } else { vec![self.own_query(&table)?] };
+        let mut covered = own.clone();
+        loop {
+            // The queries for expanded records may not fit a new schema.
+            if !own.is_empty() && subscription.cover(&covered).await.is_err() {
+                covered.clone_from(&own);
+                subscription.cover(&covered).await?;
+            }
+            let began = cx.node_context().now();
+            let page = Box::pin(reads::read_as(&cx, self.user.as_ref(), self.read.clone())).await?;
+            let wanted = [own.clone(), self.expanded(&table, &page).await?].concat();
+            let took = Duration::from_nanos(cx.node_context().now().0.abs_diff(began.0));
+            if !self.send(page).await? || !self.pause(took.clamp(PAUSE_MIN, PAUSE_MAX)).await {
+                return Ok(false);
+            }
+            if wanted != covered {
+                subscription.cover(&wanted).await?;
+                covered = wanted;
+                continue;
+            }
+            let Ok(wake) = self.out.unless_closed(wake(&cx, &target, &table, &subscription)).await else {
+                return Ok(false);
+            };
+            if wake? == Wake::OtherTable {
+                return Ok(true);
+            }
+        }
+    }
+
+    fn bindings(&self) -> Bindings {
+        Bindings::default().reader(self.user.as_ref().map(rules::database_reader))
+    }
+
+    fn own_query(&self, table: &str) -> Result<InterestsRequest> {
+        let ReadV3Request { id, query, params, order_by, order, .. } = &self.read;
+        let mut filter = Filter::default().bindings(self.bindings());
+        if id.is_empty() {
+            (filter.query, filter.bindings.params) = (query.clone(), params.clone());
+        } else {
+            filter.query = "id == $id".into();
+            filter.bindings.params.0.insert("id".into(), id.as_str().into());
+        }
+        Ok(InterestsRequest::default()
+            .table(table.into())
+            .filter(filter)
+            .order_by(order::requested(order_by, order)?.0))
+    }
+
+    async fn expanded(&mut self, table: &str, page: &ReadV3Response) -> Result<Vec<InterestsRequest>> {
+        if self.read.expand.is_empty() {
+            return Ok(vec![]);
+        }
+        let request = ExpandedRequest::default().table(table.into()).ids(possible_ids(page));
+        let request = request.bindings(self.bindings().expand(self.read.expand.clone()));
+        Ok(call(&self.cx, request).await?.queries)
+    }
+
+    /// Sends the page unless the client has it.
+    async fn send(&mut self, page: ReadV3Response) -> Result<bool> {
+        let digest = Sha256::digest(wire::endpoint::encode(&page)?).to_vec();
+        let is_known = self.sent.replace(digest) == self.sent;
+        Ok(is_known || self.out.send(page).await.is_ok())
+    }
+
+    async fn pause(&mut self, time: Duration) -> bool {
+        // tidy: sleep because a page of a busy table would otherwise be read without a break
+        self.out.unless_closed(self.cx.sleep(time)).await.is_ok()
+    }
+}
+
+/// A record shows its id in `id` or in `_id`, and the other of the two may be its own data.
+fn possible_ids(page: &ReadV3Response) -> Vec<String> {
+    let shown = page.records.iter().flat_map(|record| [record.0.get("id"), record.0.get("_id")]);
+    shown.filter_map(|id| id?.as_str()).filter(|id| id.len() <= ID_BYTES_MAX).map(String::from).collect()
+}
+
+#[derive(PartialEq)]
+enum Wake {
+    Changed,
+    /// A standalone table has got or lost the page's name.
+    OtherTable,
+}
+
+/// Waits until the page must be read again. `table` is empty while no table has its name.
+async fn wake(cx: &Cx, target: &Target, table: &str, subscription: &Subscription) -> Result<Wake> {
+    let (name, known) = (AwaitRequest { table: target.name.clone() }, Found { table: table.into() });
+    let (mut changed, mut renamed) = (pin!(subscription.changed()), pin!(cx.follow(name, &known)));
+    poll_fn(|task| {
+        if !table.is_empty()
+            && let Poll::Ready(result) = changed.as_mut().poll(task)
+        {
+            return Poll::Ready(result.map(|()| Wake::Changed));
+        }
+        match target.kind {
+            Kind::Standalone => {
+                renamed.as_mut().poll(task).map(|found| found.map(|_| Wake::OtherTable).map_err(as_own))
+            }
+            Kind::Database => Poll::Pending,
+        }
+    })
+    .await
+}
