@@ -2,8 +2,10 @@
 //!
 //! A read starts on its caller's async thread with a budget of rows and bytes. If it exceeds that, its result is
 //! discarded and it runs again, on a new snapshot, as a *scan* in the pool. Reads have no effects, so that is safe.
+//! A reader that [announces](Rows::expect_rows) its rows gets a larger budget, or moves before it has read them.
 
 use super::SlowRuns;
+use crate::clock::monotonic_now;
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Order, Rows};
@@ -16,6 +18,8 @@ use wire::error::reasons;
 
 /// The most rows that a read may look at outside the pool.
 pub(crate) const BUDGET_ROWS: usize = 64;
+/// The budget of a read that announces its rows. It is enough for a page of 100 records from an index.
+const ANNOUNCED_ROWS: usize = 320;
 /// A large row counts against the budget as several rows of this size.
 const BYTES_AS_A_ROW: usize = 4096;
 /// No row counts as more bytes than this, so that a read of two large rows and a few small ones stays within the
@@ -56,11 +60,10 @@ impl ReadPool {
     /// not wait for scans.
     pub(crate) async fn slow_read<T: Send + 'static>(
         &self,
-        runs: Arc<SlowRuns>,
         deadline: Instant,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
-        run(&[&self.disk_threads], deadline, move || runs.timed(read)).await
+        run(&[&self.disk_threads], deadline, read).await
     }
 
     /// Runs a scan. If the future is dropped while it waits, the scan never runs.
@@ -97,31 +100,49 @@ async fn run<T: Send + 'static>(
 /// A wrapper around [`Rows`] that fails every read once the budget is spent.
 pub(crate) struct Budgeted<'a> {
     rows: &'a dyn Rows,
+    budget: Cell<usize>,
     spent: Cell<usize>,
 }
 
 impl Budgeted<'_> {
     /// Runs `reader` within the budget. Returns `None` if the reader exceeded the budget, even if it ignored the
-    /// resulting error.
-    pub(crate) fn run<T>(rows: &dyn Rows, reader: impl FnOnce(&dyn Rows) -> T) -> Option<T> {
-        let budgeted = Budgeted { rows, spent: Cell::new(0) };
+    /// resulting error. The time that it took for each [`BUDGET_ROWS`] goes to `runs`.
+    pub(crate) fn run<T>(rows: &dyn Rows, runs: &SlowRuns, reader: impl FnOnce(&dyn Rows) -> T) -> Option<T> {
+        let (budgeted, start) =
+            (Budgeted { rows, budget: Cell::new(BUDGET_ROWS), spent: Cell::new(0) }, monotonic_now());
         let result = reader(&budgeted);
+        runs.record((monotonic_now() - start) / budgeted.spent.get().div_ceil(BUDGET_ROWS).max(1) as u32);
         budgeted.remaining().ok().map(|_| result)
     }
 
     fn remaining(&self) -> Result<usize, Error> {
-        BUDGET_ROWS.checked_sub(self.spent.get()).ok_or_else(|| reasons::OVERLOADED.refuse("the read is too long"))
+        self.budget
+            .get()
+            .checked_sub(self.spent.get())
+            .ok_or_else(|| reasons::OVERLOADED.refuse("the read is too long"))
     }
 
     fn spend<'r>(&self, rows: impl ExactSizeIterator<Item = &'r Bytes>) -> Result<(), Error> {
         let count = rows.len().max(1);
         let bytes: usize = rows.map(|row| row.len().min(ROW_BYTES_MAX)).sum();
-        self.spent.set(self.spent.get() + count + bytes / BYTES_AS_A_ROW);
+        // A larger budget allows more rows, but no more bytes.
+        let weight = self.budget.get() / BUDGET_ROWS;
+        self.spent.set(self.spent.get() + count + weight * (bytes / BYTES_AS_A_ROW));
         self.remaining().map(drop)
     }
 }
 
 impl Rows for Budgeted<'_> {
+    fn expect_rows(&self, count: usize) -> Result<(), Error> {
+        // A reader that has ignored an error must not get within its budget again.
+        self.remaining()?;
+        self.budget.set(ANNOUNCED_ROWS);
+        if count > self.remaining()? {
+            self.spent.set(ANNOUNCED_ROWS + 1);
+        }
+        self.remaining().map(drop)
+    }
+
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.remaining()?;
         let row = self.rows.get(key)?;
@@ -158,20 +179,36 @@ mod tests {
         }
     }
 
+    fn run<T>(table: &Table, reader: impl FnOnce(&dyn Rows) -> T) -> Option<T> {
+        Budgeted::run(table, &SlowRuns::default(), reader)
+    }
+
+    #[test]
+    fn an_announced_read_either_finishes_in_place_or_reads_nothing_there() {
+        for (count, expected) in [(ANNOUNCED_ROWS, (true, ANNOUNCED_ROWS)), (ANNOUNCED_ROWS + 1, (false, 0))] {
+            let mut read = 0;
+            let finished = run(&Table(1, 10), |rows| {
+                let _ = rows.expect_rows(count);
+                read = (0..count).filter(|_| rows.get(b"a").is_ok()).count();
+                let _ = rows.expect_rows(0);
+            });
+            assert_eq!((finished.is_some(), read), expected);
+        }
+    }
+
     fn later() -> Instant {
         crate::clock::monotonic_now() + Duration::from_secs(60)
     }
 
     #[test]
     fn a_read_within_the_budget_is_complete_and_one_over_it_is_discarded() {
-        let scan = |table: Table| {
-            Budgeted::run(&table, |rows| rows.scan(b"a", b"z", Order::Ascending, 1000).unwrap_or_default().len())
-        };
+        let scan =
+            |table: Table| run(&table, |rows| rows.scan(b"a", b"z", Order::Ascending, 1000).unwrap_or_default().len());
         assert_eq!(scan(Table(BUDGET_ROWS, 10)), Some(BUDGET_ROWS));
         assert_eq!(scan(Table(BUDGET_ROWS + 1, 10)), None);
         assert_eq!(scan(Table(2, 1 << 20)), Some(2));
         assert_eq!(scan(Table(3, 1 << 20)), None);
-        let gets = |count| Budgeted::run(&Table(1, 10), |rows| (0..count).filter(|_| rows.get(b"a").is_ok()).count());
+        let gets = |count| run(&Table(1, 10), |rows| (0..count).filter(|_| rows.get(b"a").is_ok()).count());
         assert_eq!((gets(BUDGET_ROWS), gets(BUDGET_ROWS + 1)), (Some(BUDGET_ROWS), None));
     }
 
@@ -186,7 +223,7 @@ mod tests {
         };
         let held: Vec<_> = (0..10).map(hold).collect();
         assert_eq!(pool.scan("modest", later(), || 1).await.unwrap(), 1);
-        assert_eq!(pool.slow_read(Arc::default(), later(), || 2).await.unwrap(), 2);
+        assert_eq!(pool.slow_read(later(), || 2).await.unwrap(), 2);
         let expired = pool.scan("busy", crate::clock::monotonic_now(), || 3).await;
         assert!(expired.unwrap_err().is(&reasons::DEADLINE));
         for (release, scan) in held {

@@ -166,14 +166,15 @@ impl LocalGroups {
         let read = |store: ReplicaStore, now| async move {
             let Some(pool) = &self.pool else { return read_snapshot(&store, call, now, new_reader()) };
             if mode == Mode::Short {
-                let reader = new_reader();
-                let short = |rows: &dyn Rows, now| Budgeted::run(rows, |rows| reader(rows, now)).transpose();
+                let (reader, runs) = (new_reader(), self.slow_reads.clone());
+                let short =
+                    move |rows: &dyn Rows, now| Budgeted::run(rows, &runs, |rows| reader(rows, now)).transpose();
                 let found = if self.slow_reads.begin() {
                     let (store, owned) = (store.clone(), call.clone());
                     let read = move || read_snapshot(&store, &owned, now, short);
-                    boxed(|| pool.slow_read(self.slow_reads.clone(), call.deadline, read)).await?
+                    boxed(|| pool.slow_read(call.deadline, read)).await?
                 } else {
-                    self.slow_reads.timed(|| read_snapshot(&store, call, now, short))
+                    read_snapshot(&store, call, now, short)
                 };
                 if let Some(found) = found? {
                     return Ok(found);

@@ -21,6 +21,7 @@
 //! | Folder | Job |
 //! |---|---|
 //! | `record` | The stored form, document, fields and words of one record. |
+//! | `unparsed` | Requests and replies that keep their records as text. |
 //! | `index` | Secondary indexes and the search index. |
 //! | `table` | The two kinds of table, and the entities that store a table. |
 //! | `query` | The query language, its planner and its execution. |

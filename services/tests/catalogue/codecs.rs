@@ -5,6 +5,7 @@ use super::schema::{sample, zero};
 use super::{catalogue, endpoints};
 use sdk::{Endpoint, Result};
 use serde_json::{Value, json};
+use wire::coerce::{Coercer, Origin};
 
 type Encode = fn(Value) -> Result<Vec<u8>>;
 type Decode = fn(&[u8]) -> Result<Value>;
@@ -67,4 +68,44 @@ fn an_empty_request_has_its_zero_values_and_unknown_fields_are_ignored() {
         }
         request(&endpoint, shown);
     }
+}
+
+/// A service may register other types than its table declares, and may convert JSON text by itself.
+#[test]
+fn registered_endpoints_have_the_schemas_bytes_and_replies_of_the_declared_ones() {
+    let (mut read, mut printed) = (0, 0);
+    for (service, table) in catalogue() {
+        for declared in &table {
+            let (own, name) = (&service.run(declared.name).unwrap().0, declared.name);
+            let (asked, answered) = ((declared.request)(), (declared.response)());
+            assert!((own.request)() == asked && (own.response)() == answered, "{name}");
+            let examples = || service.examples().iter().filter(|example| example.endpoint == name);
+            for request in examples().map(|example| example.request.clone()).chain([json!({}), sample(&asked, &asked)])
+            {
+                let bytes = (declared.request_from_json)(request.clone()).unwrap();
+                assert_eq!((own.request_from_json)(request.clone()).unwrap(), bytes, "{name}");
+                assert_eq!((own.key_of)(&bytes), (declared.key_of)(&bytes), "{name}");
+                assert_eq!(own.check(&bytes), declared.check(&bytes), "{name}");
+                if let Some(direct) = (own.text.request)(&request.to_string()) {
+                    let strict = Coercer::of(&asked).coerce(request, Origin::Json).unwrap();
+                    assert_eq!(direct, (declared.request_from_json)(strict).unwrap(), "{name}");
+                    read += 1;
+                }
+            }
+            let replies = examples().map(|example| example.response.clone()).filter(Value::is_object);
+            for reply in replies.chain([sample(&answered, &answered)]) {
+                let bytes = (declared.response_from_json)(reply.clone()).unwrap();
+                assert_eq!(
+                    (own.response_to_json)(&bytes).unwrap().to_string(),
+                    (declared.response_to_json)(&bytes).unwrap().to_string()
+                );
+                if let Some(direct) = (own.text.reply)(&bytes) {
+                    let shown = Coercer::of(&answered).render((declared.response_to_json)(&bytes).unwrap());
+                    assert_eq!(direct, wire::exact::print(shown.to_string()), "{name}");
+                    printed += 1;
+                }
+            }
+        }
+    }
+    assert!(read >= 10 && printed >= 10, "{read} requests and {printed} replies were converted directly");
 }

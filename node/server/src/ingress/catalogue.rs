@@ -7,6 +7,7 @@ use bytes::Bytes;
 use sdk::Service;
 use sdk::describe::{Described, describe};
 use sdk::end_user::UserEntry;
+use sdk::shortcut::Shortcut;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -32,6 +33,8 @@ pub struct Catalogue {
     user_entries: BTreeMap<(&'static str, &'static str), Arc<UserEntry>>,
     /// For each endpoint whose calls may belong in the audit log, the position of its service in `definitions`.
     audited: BTreeMap<(&'static str, &'static str), usize>,
+    /// The shortcuts, by the service and the name of their handler.
+    shortcuts: BTreeMap<(&'static str, &'static str), Arc<Shortcut>>,
     definitions: Vec<Service>,
     /// The descriptions of the services. They are built on first use, because building them would take a third of a
     /// node's startup time.
@@ -70,6 +73,11 @@ impl ResolvedEndpoint {
         (self.endpoint.request_from_json)(strict).map(Bytes::from).map_err(|error| error.at(&self.id))
     }
 
+    /// Returns the text of [`ResolvedEndpoint::shown`].
+    pub(crate) fn printed(&self, reply: &[u8]) -> Result<String, Error> {
+        (self.endpoint.text.reply)(reply).map_or_else(|| Ok(super::json::print(&self.shown(reply)?)), Ok)
+    }
+
     /// Converts a service's binary reply into the JSON that callers receive.
     pub fn shown(&self, reply: &[u8]) -> Result<Value, Error> {
         let strict = (self.endpoint.response_to_json)(reply).map_err(|error| {
@@ -98,13 +106,21 @@ impl Catalogue {
         let audited = (services.iter().enumerate())
             .flat_map(|(at, service)| service.audited_endpoints().map(move |name| ((service.name(), name), at)))
             .collect();
+        let shortcuts = (services.iter().flat_map(Service::shortcuts))
+            .map(|own| Shortcut { query: crate::accounts::callable(own.query.clone()), ..own.clone() })
+            .map(|own| ((own.query.service, own.handler), Arc::new(own)))
+            .collect();
         let definitions = services.to_vec();
-        Catalogue { services: by_name, user_entries, audited, definitions, described: OnceLock::new() }
+        Catalogue { services: by_name, user_entries, audited, shortcuts, definitions, described: OnceLock::new() }
     }
 
     /// Returns the collection that a call would destroy, such as a table or a topic, if there is one.
     pub(crate) fn audit_target(&self, endpoint: &Endpoint, body: &[u8]) -> Option<String> {
         self.definitions[*self.audited.get(&(endpoint.service, endpoint.name))?].audit_target(endpoint.name, body)
+    }
+
+    pub(super) fn shortcut(&self, endpoint: &Endpoint, active: Format) -> Option<Arc<Shortcut>> {
+        self.shortcuts.get(&(endpoint.service, endpoint.name)).filter(|own| active >= own.query.since).cloned()
     }
 
     /// Returns the entry through which end users can call an endpoint, or `None` if the endpoint is closed to them.

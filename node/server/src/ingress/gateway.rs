@@ -57,9 +57,7 @@ impl Gateway for IngressGateway {
                 Err(error) => Err(error),
             };
             let reply = entered.and_then(|entered| match entered {
-                (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => {
-                    Ok(json::print(&resolved.shown(&reply)?))
-                }
+                (resolved, IngressResponse::Reply(reply) | IngressResponse::Stale(reply)) => resolved.printed(&reply),
                 (_, IngressResponse::Items(_)) => {
                     Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"))
                 }
@@ -179,10 +177,15 @@ async fn enter(
         return Err(reasons::BAD_BODY.refuse(why).at(&found.id));
     }
     let (operation, active) = (ingress.catalogue.operation(found), ingress.status.active_format());
-    let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
-    operation.restrict_integers(&mut request, active);
-    *ignored = operation.unknown_fields(&request, Strictness::Lenient)?;
-    let (resolved, body) = operation.select(request, active, false)?;
+    let (resolved, body) = match operation.select_text(&call.json, active) {
+        Some(selected) => selected,
+        None => {
+            let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
+            operation.restrict_integers(&mut request, active);
+            *ignored = operation.unknown_fields(&request, Strictness::Lenient)?;
+            operation.select(request, active, false)?
+        }
+    };
     let request_id = match Invoker::split(&call.request_id) {
         (_, "") => RequestId::None,
         (invoker, id) => CallId::guest(id, origin(invoker, active)).into(),
@@ -196,7 +199,7 @@ fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, Items, u64)| async move {
         items.taker().took(taken);
         let Some(item) = items.recv().await.transpose()? else { return Ok(None) };
-        Ok(Some((json::print(&resolved.shown(&item)?).into_bytes(), (resolved, items, 1))))
+        Ok(Some((resolved.printed(&item)?.into_bytes(), (resolved, items, 1))))
     };
     Box::pin(futures::stream::try_unfold((resolved, items, 0), next))
 }

@@ -23,7 +23,7 @@ pub fn print(value: &Value) -> String {
 
 /// Parses JSON, keeping the digits of integers beyond 64 bits. The error says where the text is broken.
 pub fn parse(text: &str) -> Result<Value, Error> {
-    if text.len() >= VALUES_MAX && values(text) > VALUES_MAX {
+    if has_too_many_values(text) {
         return Err(reasons::TOO_LARGE.refuse(format!("a request may have at most {VALUES_MAX} JSON values")));
     }
     wire::exact::parse(text).map_err(|broken| {
@@ -32,6 +32,10 @@ pub fn parse(text: &str) -> Result<Value, Error> {
         let what = what.split(" at line ").next().unwrap_or_default();
         reasons::BAD_BODY.refuse(format!("broken JSON at line {line}, column {column}: {what}"))
     })
+}
+
+pub(super) fn has_too_many_values(text: &str) -> bool {
+    text.len() >= VALUES_MAX && values(text) > VALUES_MAX
 }
 
 /// Returns an upper bound on the values in a text: one, plus one for each comma and opening bracket outside strings.

@@ -31,8 +31,8 @@ use crate::system;
 use crate::telemetry::Observed;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
-use futures::FutureExt;
 use futures::future::Either;
+use futures::{FutureExt, TryFutureExt};
 use sdk::end_user::{self, Audience, UserEntry};
 use sdk::runtime::{RawItems, Taker};
 use std::future::poll_fn;
@@ -42,7 +42,7 @@ use std::time::Duration;
 use wire::error::reasons;
 use wire::failed_at::FailedAt;
 use wire::ids::{ClusterId, NodeId};
-use wire::rpc::REQUEST_ID_BYTES_MAX;
+use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
 use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Reason};
 
 /// The size limit of a request as text, unless its endpoint allows more. JSON is larger than the binary encoding of the
@@ -193,12 +193,18 @@ impl IngressState {
         });
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
         let target = admitted.as_ref().ok().and_then(|_| self.catalogue.audit_target(&endpoint, &body));
+        let shortcut = self.catalogue.shortcut(&endpoint, active);
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, dispatcher, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
         async move {
             let at_endpoint = |error: Error| error.at(&resolved.id);
             let (user_entry, key, mut permit) = admitted.map_err(at_endpoint)?;
+            let query = shortcut.and_then(|shortcut| {
+                let user = user_entry.as_ref().map(|_| caller.end_user());
+                (shortcut.rewrite)(user.as_deref(), &call.body).map(|(key, body)| (shortcut.query.clone(), key, body))
+            });
             let runs_as = user_entry.as_ref().map_or(call.endpoint.kind, |entry| entry.internal.kind);
+            let runs_as = if query.is_some() { Kind::Query } else { runs_as };
             let mut share = caller.admit(&call, runs_as).await?;
             if let Some(detail) = system::audit_detail(&call).map_err(at_endpoint)? {
                 interceptor::record(&dispatcher, &caller, active, &call, &detail);
@@ -212,7 +218,17 @@ impl IngressState {
             };
             let user = (runs_as == Kind::Stream && caller.is_end_user())
                 .then(|| Box::new(StreamUser::new(caller.end_user(), &call, dispatcher.clone())));
-            let pending = interceptor::dispatch(&dispatcher, &meter, &caller, active, user_entry, call, key);
+            let pending = match query {
+                Some((endpoint, key, body)) => {
+                    let call =
+                        Call { endpoint, body: body.into(), request_id: RequestId::None, stale_ok: false, ..call };
+                    let answer = dispatcher.call_with_key(call, key);
+                    answer.map_err(|error| Error { id: String::new(), ..error }).left_future()
+                }
+                None => {
+                    interceptor::dispatch(&dispatcher, &meter, &caller, active, user_entry, call, key).right_future()
+                }
+            };
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
             Ok(match answer.map_err(at_endpoint)? {

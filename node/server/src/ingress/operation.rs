@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::sync::Arc;
 use wire::extension::Versions;
 use wire::unknown::Strictness;
-use wire::{Endpoint, Error, Format};
+use wire::{Endpoint, Error, Format, Kind};
 
 /// The versions of one endpoint, compiled for calling.
 pub(crate) struct Operation {
@@ -49,6 +49,18 @@ impl Operation {
     /// Applies the unknown-field policy to a request as it was sent, and returns the fields that are ignored.
     pub fn unknown_fields(&self, request: &Value, strictness: Strictness) -> Result<Vec<String>, Error> {
         self.versions.unknown_fields(request, strictness)
+    }
+
+    /// Does the work of all other methods for the JSON text of a request, if the version that would be chosen for any
+    /// request has a [`TextCodec`](wire::endpoint::TextCodec) that understands this one.
+    pub fn select_text(&self, text: &str, active: Format) -> Option<(Arc<ResolvedEndpoint>, Bytes)> {
+        let (released, newest) = (&self.released.endpoint, self.extensions.last().unwrap_or(&self.released));
+        let is_always_chosen = self.extensions.is_empty() || (released.reads && released.kind == Kind::Handler);
+        if !is_always_chosen || active < newest.endpoint.since.max(Format::V4) || super::json::has_too_many_values(text)
+        {
+            return None;
+        }
+        (newest.endpoint.text.request)(text).map(|body| (newest.clone(), body.into()))
     }
 
     /// Chooses the version that serves a JSON request, and returns it with the request in its binary encoding.

@@ -46,7 +46,7 @@ pub fn guest_request_id(request_id: &str) -> RequestId {
 /// Makes a call, and returns the JSON of its reply.
 pub async fn call(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Request) -> Result<String, Error> {
     match enter(catalogue, dispatcher, request, false).await? {
-        (resolved, Answer::Reply(reply) | Answer::Stale(reply)) => Ok(json::print(&resolved.shown(&reply)?)),
+        (resolved, Answer::Reply(reply) | Answer::Stale(reply)) => resolved.printed(&reply),
         (_, Answer::Items(_)) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }
 }

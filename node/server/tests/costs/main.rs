@@ -9,6 +9,7 @@ mod connection;
 mod functions;
 mod node;
 mod watchers;
+mod records;
 
 use connection::{Connection, call, post};
 use node::{COMMITS, OPERATOR_TOKEN, READS, WRITES};
@@ -122,6 +123,7 @@ fn common_calls_stay_within_their_documented_costs() {
         post("db/Create", &access_token, &format!("Idempotency-Key: {n}\r\n"), request)
     });
     watchers::check(http, &token);
+    records::check(http, &token);
     stopper.stop();
     serving.join().unwrap();
 

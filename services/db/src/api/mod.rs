@@ -155,6 +155,7 @@ endpoints! { db:
 
     since(Format::V6) {
         internal Query CheckedStep(CheckedStepRequest)         -> CheckedStep, key(of_table, "the step's table");
+        internal Query ReadOne(ReadOneRequest)                 -> ReadV3Response, key(of_table, "table");
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
         internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
         internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");

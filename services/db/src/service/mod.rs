@@ -10,6 +10,7 @@ pub mod query;
 pub mod record;
 pub mod sql;
 pub mod table;
+pub mod unparsed;
 pub mod write;
 
 use crate::api::*;

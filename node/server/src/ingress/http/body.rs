@@ -2,12 +2,14 @@
 
 use super::encoding::Decoder;
 use super::{multipart, query};
-use crate::ingress::{TOO_SLOW, json, text_bytes_max, too_large};
+use crate::ingress::{ResolvedEndpoint, TOO_SLOW, json, text_bytes_max, too_large};
 use crate::limiter::Permit;
 use axum::body::Body;
 use axum::http::{HeaderMap, header};
+use bytes::Bytes;
 use http_body_util::BodyExt;
 use serde_json::Value;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 use wire::{Endpoint, Error, error::reasons};
@@ -16,21 +18,25 @@ use wire::{Endpoint, Error, error::reasons};
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The parsed body of a request.
-#[derive(Debug)]
 pub enum ParsedBody {
     Nothing,
     Json(Value),
     /// A form, in which every value is a string.
     Form(Value),
+    /// A whole request that has been encoded for this version of its endpoint already.
+    Encoded(Arc<ResolvedEndpoint>, Bytes),
 }
 
-/// Reads and parses the body of a call to `endpoint`. The buffered bytes are counted against `permit`.
+/// Reads and parses the body of a call to `endpoint`. The buffered bytes are counted against `permit`. JSON is
+/// parsed only if `encode` does not understand it.
 pub async fn read(
     headers: &HeaderMap,
     body: Body,
     endpoint: &Endpoint,
     permit: &mut Permit,
+    encode: impl Fn(&str) -> Option<ParsedBody>,
 ) -> Result<ParsedBody, Error> {
+    let parse = move |text: &str| encode(text).map_or_else(|| parse(text), Ok);
     let media = media(headers);
     let bytes_max = match media {
         Media::Multipart => text_bytes_max(endpoint).max(multipart::BYTES_MAX),

@@ -105,7 +105,7 @@ pub(super) async fn plain(
     let newest = admitted.operation.newest();
     let mut parsed = match parts.method {
         Method::GET => ParsedBody::Nothing,
-        _ => body::read(&parts.headers, raw_body, &newest.endpoint, &mut arriving)
+        _ => body::read(&parts.headers, raw_body, &newest.endpoint, &mut arriving, |text| admitted.encode(text))
             .await
             .map_err(|error| error.at(&newest.id))?,
     };
@@ -135,9 +135,9 @@ fn respond(
     guard: Option<&ConnectionGuard>,
 ) -> Result<Response, Error> {
     let mut response = match answer {
-        IngressResponse::Reply(bytes) => reply::json(StatusCode::OK, &resolved.shown(&bytes)?),
+        IngressResponse::Reply(bytes) => reply::printed(StatusCode::OK, resolved.printed(&bytes)?),
         IngressResponse::Stale(bytes) => {
-            let mut response = reply::json(StatusCode::OK, &resolved.shown(&bytes)?);
+            let mut response = reply::printed(StatusCode::OK, resolved.printed(&bytes)?);
             headers::set_stale(response.headers_mut());
             response
         }
@@ -229,6 +229,11 @@ impl Admitted {
         admit().map_err(|error: Error| error.at(&resolved.id))
     }
 
+    fn encode(&self, text: &str) -> Option<ParsedBody> {
+        let (resolved, body) = self.query.is_none().then(|| self.operation.select_text(text, self.active))??;
+        Some(ParsedBody::Encoded(resolved, body))
+    }
+
     /// Checks the query and the body together for unknown fields, and returns those that are ignored instead of
     /// refused. It first rounds integers beyond 64 bits where the request does not support them, so call it before
     /// [`Admitted::prepare`].
@@ -238,7 +243,7 @@ impl Admitted {
         }
         let check = |request: &Value| self.operation.unknown_fields(request, self.strictness);
         match (&self.query, &*parsed) {
-            (None, ParsedBody::Nothing) => Ok(vec![]),
+            (None, ParsedBody::Nothing) | (_, ParsedBody::Encoded(..)) => Ok(vec![]),
             (Some(only), ParsedBody::Nothing) | (None, ParsedBody::Json(only) | ParsedBody::Form(only)) => check(only),
             (Some(query), ParsedBody::Json(body) | ParsedBody::Form(body)) => {
                 check(&merge(query.clone(), body.clone()))
@@ -250,8 +255,14 @@ impl Admitted {
     pub fn prepare(self, parsed: ParsedBody, arrived: Instant) -> Result<Prepared, Error> {
         let Admitted { operation, caller, request_id, time, trace, stale_ok, query, active, .. } = self;
         let newest = operation.newest();
-        let request = compose(&newest.request, query, parsed).map_err(|error| Error::from(error).at(&newest.id))?;
-        let (resolved, body) = operation.select(request, active, stale_ok)?;
+        let (resolved, body) = match parsed {
+            ParsedBody::Encoded(resolved, body) => (resolved, body),
+            parsed => {
+                let request =
+                    compose(&newest.request, query, parsed).map_err(|error| Error::from(error).at(&newest.id))?;
+                operation.select(request, active, stale_ok)?
+            }
+        };
         Ok((resolved, IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok }))
     }
 }
@@ -260,7 +271,7 @@ impl Admitted {
 fn compose(schema: &Coercer, query: Option<Value>, parsed: ParsedBody) -> Result<Value, CoercionError> {
     let query = query.map(|query| schema.coerce_partial(query, Origin::Text)).transpose()?;
     let body = match parsed {
-        ParsedBody::Nothing => json!({}),
+        ParsedBody::Nothing | ParsedBody::Encoded(..) => json!({}),
         ParsedBody::Json(body) if query.is_none() => body,
         ParsedBody::Json(body) => schema.coerce_partial(body, Origin::Json)?,
         ParsedBody::Form(body) => schema.coerce_partial(body, Origin::Text)?,

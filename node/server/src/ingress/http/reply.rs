@@ -15,7 +15,11 @@ pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
 const HEADERS_USUAL: usize = 12;
 
 pub fn json(status: StatusCode, value: &Value) -> Response {
-    let mut response = Response::new(Body::from(crate::ingress::json::print(value)));
+    printed(status, crate::ingress::json::print(value))
+}
+
+pub(super) fn printed(status: StatusCode, json: String) -> Response {
+    let mut response = Response::new(Body::from(json));
     *response.status_mut() = status;
     response.headers_mut().reserve(HEADERS_USUAL);
     response.headers_mut().insert(header::CONTENT_TYPE, JSON);

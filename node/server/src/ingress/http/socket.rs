@@ -98,7 +98,7 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
     permit.shrink();
     let mut items = match session.during(call::run(ingress, &resolved, ingress_request)).await?? {
         IngressResponse::Reply(bytes) | IngressResponse::Stale(bytes) => {
-            return session.send_json(&resolved.shown(&bytes)?).await;
+            return session.send(Message::text(resolved.printed(&bytes)?)).await;
         }
         IngressResponse::Items(items) => items,
     };
@@ -115,7 +115,7 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
         };
         match item {
             Some(Some(item)) => {
-                session.send_json(&resolved.shown(&item.map_err(at_endpoint)?)?).await?;
+                session.send(Message::text(resolved.printed(&item.map_err(at_endpoint)?)?)).await?;
                 taker.took(1);
             }
             Some(None) => return Ok(()),

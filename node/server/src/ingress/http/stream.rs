@@ -113,10 +113,11 @@ impl Pump {
         let (mut lines, mut count) = (vec![], 0);
         let mut next = first;
         loop {
-            match next.map(|item| item.and_then(|item| self.resolved.shown(&item))) {
+            match next.map(|item| item.and_then(|item| self.resolved.printed(&item))) {
                 None => return (lines, count, true),
-                Some(Ok(value)) => {
-                    lines.extend_from_slice(&line(&value));
+                Some(Ok(text)) => {
+                    lines.extend_from_slice(text.as_bytes());
+                    lines.push(b'\n');
                     count += 1;
                 }
                 Some(Err(error)) => {

@@ -421,7 +421,7 @@ impl Connection {
 fn reply(live: &Live, bytes: Bytes, stale: bool) -> Result<Reply, Error> {
     let body = match live.codec {
         Codec::Binary => Body::Binary { schema: live.resolved.schema, bytes: wire::Bytes(bytes.into()) },
-        Codec::Json => json_body(&live.resolved.shown(&bytes)?),
+        Codec::Json => Body::Json(wire::Bytes(live.resolved.printed(&bytes)?.into_bytes())),
     };
     Ok(Reply { body, stale })
 }

@@ -52,6 +52,18 @@ api_types! {
         pub bindings: Bindings,
     }
 
+    /// Answers a `Read` that names only a table of a database and an id.
+    pub struct ReadOneRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+        /// The id of the record.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The end user who reads. It is absent for an ordinary token.
+        pub reader: Option<Reader>,
+    }
+
     /// The result of a step, with the warnings for its request.
     pub struct CheckedStep {
         /// The result of the step.
@@ -155,6 +167,7 @@ addressed! {
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
     table: InterestsRequest FingerprintsRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
+    table: ReadOneRequest;
     step.part: BoundStepRequest CheckedStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;

@@ -5,7 +5,8 @@
 //! [`guard`](super::guard) applies the rules to writes.
 
 use crate::api::{inner::*, *};
-use crate::service::query::{self, ALWAYS, Query, terms};
+use crate::service::query::{self, ALWAYS, Query, cache, terms};
+use crate::service::record::stored;
 use crate::service::table::head::TableState;
 use crate::service::table::kind::Kind;
 use crate::service::table::rules::{RULE_CHANGE, RULES, StoredRules};
@@ -27,18 +28,25 @@ pub fn hide_table(error: Error) -> Error {
 
 /// Parses a rule for one user. An empty rule matches nothing.
 pub fn parse(rule: &str, user: &str) -> Result<Query> {
-    if rule.is_empty() { Ok(query::NEVER) } else { query::parse_as(user, rule, &Params::new()) }
+    if rule.is_empty() {
+        return Ok(query::NEVER);
+    }
+    cache::parsed(["standalone rule", user, rule], || query::parse_as(user, rule, &Params::new()))
 }
 
 /// Parses the condition of a request, without adding the read rule or simplifying the result. `user` is absent for an
 /// ordinary token.
 pub fn parse_asked(kind: Kind, id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
-    match user {
-        _ if !id.is_empty() || query.trim().is_empty() => query::parse(id, query, params),
+    if !id.is_empty() || query.trim().is_empty() {
+        return query::parse(id, query, params);
+    }
+    let grammar = if kind == Kind::Database { "query" } else { "standalone query" };
+    let values = if params.is_empty() { String::new() } else { stored::printed(params) };
+    cache::parsed([grammar, query, &values].into_iter().chain(user), || match user {
         _ if kind == Kind::Database => terms::parse_query(query, params, user),
         Some(user) => query::parse_unsimplified(user, query, params),
         None => query::parse(id, query, params),
-    }
+    })
 }
 
 /// Refuses the condition of a request if it is invalid, or if some node of the cluster could not parse it.

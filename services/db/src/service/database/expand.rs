@@ -137,9 +137,9 @@ fn shown(relations: &Relations, Expansion { declared, nested, .. }: &Expansion, 
 }
 
 /// Returns a warning for each expansion that lacks records somewhere on a page.
-pub fn warnings(records: &[JsonObject]) -> Vec<String> {
-    fn collect<'a>(expanded: &'a Value, names: &mut BTreeSet<&'a str>) {
-        names.extend(expanded[TRUNCATED].as_array().into_iter().flatten().filter_map(Value::as_str));
+pub fn warnings(records: &[String]) -> Result<Vec<String>> {
+    fn collect(expanded: &Value, names: &mut BTreeSet<String>) {
+        names.extend(expanded[TRUNCATED].as_array().into_iter().flatten().filter_map(Value::as_str).map(String::from));
         for related in expanded.as_object().into_iter().flat_map(Map::values) {
             for record in related.as_array().map_or(std::slice::from_ref(related), Vec::as_slice) {
                 collect(&record["_expand"], names);
@@ -147,7 +147,9 @@ pub fn warnings(records: &[JsonObject]) -> Vec<String> {
         }
     }
     let mut names = BTreeSet::new();
-    records.iter().filter_map(|record| record.0.get("_expand")).for_each(|expanded| collect(expanded, &mut names));
+    for record in records.iter().filter(|record| record.contains(TRUNCATED)) {
+        collect(stored::object(record)?.get("_expand").unwrap_or(&Value::Null), &mut names);
+    }
     let warning = |name| format!("expand: {name} has only its first {CHILDREN_MAX} records. Read its table for all");
-    names.into_iter().map(warning).collect()
+    Ok(names.into_iter().map(warning).collect())
 }

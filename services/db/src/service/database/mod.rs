@@ -11,10 +11,10 @@
 //! | [`catalog`] | Stores the schema, and brings the tables in line with it. |
 //! | [`declared`], [`old_names`], [`alteration`] | Rename, backfill and drop fields. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
-//! | [`transaction`] | Decides and makes writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
+//! | [`submit`], [`transaction`] | Make writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
 //! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
-//! | [`reads`], [`expand`] | Run queries under the read rule, and add related records. |
 //! | [`watchers`] | Tells which changes concern a watcher. |
+//! | [`reads`], [`by_id`], [`expand`] | Run queries under the read rule, and add related records. |
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
@@ -23,6 +23,7 @@
 pub mod address_use;
 pub mod admin;
 mod alteration;
+mod by_id;
 mod cascade;
 pub mod catalog;
 pub mod checks;
@@ -47,6 +48,7 @@ mod review;
 pub mod routing;
 pub mod schema;
 mod shape;
+pub mod submit;
 mod tombstones;
 pub mod transaction;
 mod trial;
@@ -113,8 +115,8 @@ pub fn register(service: Service) -> Service {
         .command(admin::drop_database)
         .command(transaction::apply)
         .command(transaction::apply_erasure)
-        .ignore_in_retries(clear_address)
-        .ignore_in_retries(|erasure: &mut inner::ApplyErasureRequest| clear_address(&mut erasure.apply))
+        .ignore_in_retries(|apply: &mut super::unparsed::Apply| clear_address(&mut apply.body.user))
+        .ignore_in_retries(|erasure: &mut inner::ApplyErasureRequest| clear_address(&mut erasure.apply.user))
         .command(catalog::edit_table)
         .query(reads::access)
         .handler(address_use::of_table)
@@ -125,12 +127,14 @@ pub fn register(service: Service) -> Service {
         .command(admin::begin_restore)
         .command(admin::finish_restore)
         .query(reads::checked_step)
+        .query(by_id::read)
+        .shortcut(by_id::shortcut)
         .query(address_use::of_rule)
         .query(cascade::outcome)
         .command(tombstones::note_files)
         .query(|view, req| routing::by_kind(view, req, interests::interests, watchers::interests))
         .query(|view, req| routing::by_kind(view, req, interests::fingerprints, watchers::fingerprints))
-        .user_handler(Audience::Anybody, transaction::user_transact)
+        .user_handler(Audience::Anybody, submit::user_transact)
         .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)
         .refuses::<DescribeDatabaseRequest>(MISSING)
@@ -165,8 +169,8 @@ pub fn register(service: Service) -> Service {
 }
 
 /// A user may prove or change their address between two attempts of a write.
-fn clear_address(apply: &mut inner::ApplyRequest) {
-    if let Some(user) = &mut apply.user {
+fn clear_address(user: &mut Option<inner::Reader>) {
+    if let Some(user) = user {
         user.email.clear();
     }
 }

@@ -11,7 +11,7 @@ use crate::service::query::lookup as lookups;
 use crate::service::query::related::Relations;
 use crate::service::query::rule::{self, Keys, User};
 use crate::service::query::{ALWAYS, NEVER, Query};
-use crate::service::record::document::Document;
+use crate::service::record::document::Object;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::syntax::Expr;
@@ -30,14 +30,14 @@ pub fn parse(schema: &Schema, text: &str, user: &User) -> Result<Query> {
     rule::parse(text, user, &schema.lookups.keys().map(String::as_str).collect::<Vec<_>>())
 }
 
-/// Returns whether the rule `text` of `table` admits `document`. Each value is tested with one probe of its lookup's
+/// Returns whether the rule `text` of `table` admits `record`. Each value is tested with one probe of its lookup's
 /// index. The rule sees all related records, whatever their own rules say.
 pub fn allows(
     rows: &impl Read,
     schema: &Schema,
     user: &User,
     (table, text): (&str, &str),
-    document: &Document,
+    record: Object,
     budget: &mut Budget,
 ) -> Result<bool> {
     guard::check_rule(rows, schema, table, text)?;
@@ -47,7 +47,7 @@ pub fn allows(
         Ok(lookup.answer(value, Relations::within(rows, budget, |relations| lookup.has(relations, value))?))
     })?;
     let rule = resolver.query(table, rule)?;
-    Relations::within(rows, budget, |relations| relations.matches(&rule, document))
+    Relations::within(rows, budget, |relations| relations.matches_object(&rule, record))
 }
 
 /// The read rules as they apply to one caller. This type caches the values of lookups, so it must not be used across

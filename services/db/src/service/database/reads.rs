@@ -149,6 +149,10 @@ pub fn checked_step(
     }
     let section = view.read_section(&table);
     let state = TableState::load(&section)?;
+    if !expansions.is_empty() && req.id.is_empty() {
+        // A record takes five rows, and each reference that is followed from it at least three.
+        section.expect_rows(state.own.count.min(req.want.into()) as usize * (5 + 3 * expansions.len()))?;
+    }
     let mut stepped = step::execute(&section, &state.own, &req, (&query, &derived), &bindings.text)?;
     stepped.scan_rows = state.head.scan_rows;
     if req.want > 0 && !declared.renamed.is_empty() {

@@ -12,24 +12,22 @@ use super::references::{self, Plan};
 use super::schema::{Schema, Setter, TableSchema};
 use super::{catalog, checks, marks, permissions, tombstones};
 use crate::api::{inner::*, *};
-use crate::service::access::rules::{self, hide_table, not_allowed};
+use crate::service::access::rules::{hide_table, not_allowed};
 use crate::service::query::find::Budget;
 use crate::service::query::rule::User;
-use crate::service::record::document::Document;
+use crate::service::record::document::Object;
 use crate::service::record::stored::{self, Record};
 use crate::service::table::head::TableState;
 use crate::service::table::history::{self, Recorder};
 use crate::service::table::part;
+use crate::service::unparsed::{self, bodies};
 use crate::service::write::commit::not_found;
 use crate::service::write::positions::{Positions, of_check};
 use crate::service::write::validation;
-use sdk::EndUser;
 use sdk::prelude::*;
 use serde_json::Value;
-use service_support_common::inner::{as_own, call};
 use service_support_common::versions;
 use std::collections::BTreeMap;
-use wire::exact;
 use wire::failed_at::{BadField, FailedAt};
 
 /// The most records that a transaction changes, including those changed by `cascade` and `unset` references.
@@ -38,6 +36,8 @@ pub const RECORDS_MAX: usize = 500;
 const BYTES_MAX: usize = 1 << 20;
 /// A single deletion goes on in steps if the index entries of its cascade are larger than this.
 const ENTRIES_BYTES_MAX: usize = 2 << 20;
+/// A larger record is parsed again when its turn comes, so that a transaction holds only one such record in parsed form.
+const KEPT_BYTES_MAX: usize = 2048;
 /// What a transaction may read for its checks, rules and references.
 pub const READ_BUDGET: Budget = Budget { rows: 2000, bytes: 4 << 20 };
 
@@ -74,82 +74,38 @@ pub fn explained(error: Error, is_end_user: bool) -> Error {
     }
 }
 
-pub async fn user_transact(cx: Cx, user: EndUser, req: TransactRequest) -> Result<TransactResponse> {
-    send(&cx, Some(&user), req).await
-}
-
-/// Runs the writes of `Create`, `Update`, `Delete` or `Batch` on the table with this id.
-pub async fn batch(cx: &Cx, user: Option<&EndUser>, table: &str, writes: Vec<Write>) -> Result<BatchResponse> {
-    let (database, table) = table.split_once('/').unwrap_or_default();
-    let write = |Write { op, id, record, unset, if_version }| TableWrite {
-        op,
-        table: table.into(),
-        id,
-        record,
-        unset,
-        if_version,
-        ..Default::default()
-    };
-    let request = TransactRequest::default().database(database.into()).writes(writes.into_iter().map(write).collect());
-    let TransactResponse { ids, versions } = send(cx, user, request).await?;
-    Ok(BatchResponse { ids, versions })
-}
-
-async fn send(cx: &Cx, user: Option<&EndUser>, transaction: TransactRequest) -> Result<TransactResponse> {
-    let only_deletes = transaction.writes.iter().all(|write| write.op == Op::Delete);
-    let apply = ApplyRequest { transaction, user: user.map(rules::database_reader) };
-    if !only_deletes {
-        return call(cx, apply).await;
-    }
-    let database = apply.transaction.database.clone();
-    let mut reply = call(cx, ApplyErasureRequest { apply }).await?;
-    if reply.versions.is_empty()
-        && let Some(id) = reply.ids.pop()
-    {
-        let version = await_cascade(cx, AwaitCascadeRequest { database, id }).await;
-        reply.versions.push(version.map_err(|error| explained(error, user.is_some()))?);
-    }
-    Ok(reply)
-}
-
-/// Waits until a large cascade has ended, and returns the version at which its root was deleted.
-async fn await_cascade(cx: &Cx, request: AwaitCascadeRequest) -> Result<i64> {
-    // The cascade goes on whatever happens to this query.
-    let interrupted =
-        |error: Error| if error.is_refusal() { error } else { error.with_outcome(wire::Outcome::Unknown) };
-    let outcome = cx.follow(request, &CascadeOutcome::default()).await.map_err(as_own).map_err(interrupted)?;
-    if outcome.reason.is_empty() {
-        return Ok(outcome.version);
-    }
-    let reason = [INVALID_RECORD, NO_TABLE].into_iter().find(|reason| reason.word == outcome.reason);
-    Err(reason.unwrap_or(STILL_REFERENCED).because(outcome.detail))
-}
-
-pub fn transact(tx: &mut Tx, transaction: TransactRequest) -> Result<TransactResponse> {
-    apply(tx, ApplyRequest { transaction, user: None })
+pub fn transact(tx: &mut Tx, req: unparsed::Transact) -> Result<TransactResponse> {
+    run(tx, bodies::Apply { transaction: req.body, user: None }, false)
 }
 
 /// A deletion that is alone in its transaction may go on in steps, because its handler waits for them.
 pub fn apply_erasure(tx: &mut Tx, req: ApplyErasureRequest) -> Result<TransactResponse> {
     let TransactRequest { writes, checks, .. } = &req.apply.transaction;
     let may_take_steps = writes.len() == 1 && checks.is_empty() && tx.is_active(sdk::Format::V6);
-    run(tx, req.apply, may_take_steps)
+    run(tx, unparsed::recode(&req.apply)?, may_take_steps)
 }
 
-pub fn apply(tx: &mut Tx, req: ApplyRequest) -> Result<TransactResponse> {
-    run(tx, req, false)
+pub fn apply(tx: &mut Tx, req: unparsed::Apply) -> Result<TransactResponse> {
+    run(tx, req.body, false)
 }
 
 fn run(
     tx: &mut Tx,
-    ApplyRequest { transaction, user }: ApplyRequest,
+    bodies::Apply { transaction, user }: bodies::Apply,
     may_take_steps: bool,
 ) -> Result<TransactResponse> {
-    let TransactRequest { mut writes, checks, migration, .. } = transaction;
+    let bodies::Transact { writes, checks, migration, .. } = transaction;
     let (positions, is_end_user) = (Positions::in_command(tx, writes.len()), user.is_some());
     let of_write = |error, at: usize| positions.write(explained(error, is_end_user), at);
-    for (at, write) in writes.iter_mut().enumerate() {
-        check(write).map_err(|error| of_write(error, at))?;
+    let mut checked = Vec::with_capacity(writes.len());
+    for (at, write) in writes.into_iter().enumerate() {
+        let large = (write.record.0.len() > KEPT_BYTES_MAX).then(|| write.record.clone());
+        let mut write = write.parsed()?;
+        check(&mut write).map_err(|error| of_write(error, at))?;
+        if large.is_some() {
+            write.record = JsonObject::default();
+        }
+        checked.push((write, large));
     }
     // To an end user, a database that does not exist must look like one whose rules refuse the first check or write.
     let schema = catalog::load(tx).map_err(|error| match (is_end_user, checks.is_empty()) {
@@ -162,7 +118,11 @@ fn run(
     transaction.is_of_migration = migration && !is_end_user;
     checks::run(tx, &schema, user.as_ref(), &checks, &mut transaction.budget)?;
     let mut reply = TransactResponse::default();
-    for (at, mut write) in writes.into_iter().enumerate() {
+    for (at, (mut write, large)) in checked.into_iter().enumerate() {
+        if let Some(record) = large {
+            write.record = record.parsed()?;
+        }
+        transaction.has_random_id = write.id.is_empty();
         if write.id.is_empty() {
             write.id = tx.new_id();
             write.record.0.insert("id".into(), write.id.as_str().into());
@@ -212,6 +172,8 @@ pub struct Transaction<'a> {
     may_take_steps: bool,
     cascade: Option<String>,
     is_of_migration: bool,
+    /// Whether the id of the current write has just been generated, so that no deleted record can have had it.
+    has_random_id: bool,
 }
 
 impl<'a> Transaction<'a> {
@@ -230,6 +192,7 @@ impl<'a> Transaction<'a> {
             may_take_steps: false,
             cascade: None,
             is_of_migration: false,
+            has_random_id: false,
         }
     }
 
@@ -243,8 +206,8 @@ impl<'a> Transaction<'a> {
     /// Returns whether the caller passes `rule` for a record.
     fn allows(&mut self, tx: &Tx, table: &TableSchema, rule: &str, id: &str, data: &Data) -> Result<bool> {
         let Some(user) = &self.user else { return Ok(true) };
-        let document = Document { id: id.into(), data: data.clone() };
-        permissions::allows(tx, self.schema, user, (&table.name, rule), &document, &mut self.budget)
+        let id = Value::from(id);
+        permissions::allows(tx, self.schema, user, (&table.name, rule), Object::of_record(&id, data), &mut self.budget)
     }
 
     fn need(&mut self, tx: &Tx, table: &TableSchema, rule: &str, id: &str, data: &Data) -> Result<()> {
@@ -254,7 +217,7 @@ impl<'a> Transaction<'a> {
     /// Returns the write's version.
     fn write(&mut self, tx: &mut Tx, write: &TableWrite) -> Result<i64> {
         let table = catalog::defined(tx, self.schema, &write.table)?;
-        guard::check_write(tx, &table.name, self.is_of_migration)?;
+        let is_converting = guard::check_write(tx, &table.name, self.is_of_migration)?;
         let held = part::record(&tx.read_section(&table.name), &write.id)?;
         match (write.op, held) {
             (Op::Update | Op::Delete, None) if self.user.is_some() => Err(not_allowed()),
@@ -266,7 +229,7 @@ impl<'a> Transaction<'a> {
                 self.check_version(Some(&held), write)?;
                 self.delete(tx, table, held)
             }
-            (_, held) => self.put(tx, table, held, write),
+            (_, held) => self.put(tx, table, held, write, is_converting),
         }
     }
 
@@ -299,7 +262,14 @@ impl<'a> Transaction<'a> {
     }
 
     /// Creates or updates a record.
-    fn put(&mut self, tx: &mut Tx, table: &'a TableSchema, held: Option<Record>, write: &TableWrite) -> Result<i64> {
+    fn put(
+        &mut self,
+        tx: &mut Tx,
+        table: &'a TableSchema,
+        held: Option<Record>,
+        write: &TableWrite,
+        is_converting: bool,
+    ) -> Result<i64> {
         let id = &write.id;
         // A create is checked as if its id were unused, so only a user who may create the record learns that the id is
         // taken.
@@ -319,15 +289,15 @@ impl<'a> Transaction<'a> {
         let mut readable = |old| Ok(self.allows(tx, table, &table.rules.read, id, old)?.then_some(old));
         let write = table.declared.write(write, || old.as_ref().map_or(Ok(None), &mut readable));
         let write = &*write.map_err(|error| if is_closed { not_allowed() } else { error })?;
-        let requested = match fields::requested(table, old.as_ref(), write) {
+        let mut new = match fields::requested(table, old.as_ref(), write) {
             Err(_) if old.is_none() && self.user.is_some() => return Err(not_allowed()),
             requested => requested?,
         };
-        let mut new = requested.clone();
+        let requested = (self.user.is_some() && !table.fields.is_empty()).then(|| new.clone());
         fields::stamp(table, old.as_ref(), &write.record.0, &mut new, self.user.as_ref(), tx.now());
         self.need(tx, table, rule, id, &new)?;
         self.check_version(held.as_ref(), write)?;
-        if self.user.is_some() {
+        if let Some(requested) = requested {
             self.check_fields(tx, table, write, old.as_ref(), &requested, &new)?;
         }
         if let Some(problem) = table.problem(id, &new)? {
@@ -342,13 +312,16 @@ impl<'a> Transaction<'a> {
             return Err(FailedAt::attach(error, tx.is_active(sdk::Format::V6), |failed_at| failed_at.fields = bad));
         }
         marks::check_write(tx, table, id, old.as_ref(), &new)?;
-        if old.is_none() {
+        if old.is_none() && !self.has_random_id {
             tombstones::claim(tx, self.schema, &table.name, id, self.user.as_ref())?;
         }
         let (created, is_of_migration) = (held.as_ref().map(|held| held.created), self.is_of_migration);
         let version = self.store(tx, table, id, held, &new)?;
         let (position, given) = (created.unwrap_or(version), &write.record.0);
-        guard::follow(tx, table, &Written { position, version, old: old.as_ref(), new: &new, given, is_of_migration })?;
+        if is_converting {
+            let written = Written { position, version, old: old.as_ref(), new: &new, given, is_of_migration };
+            guard::follow(tx, table, &written)?;
+        }
         match references::dangling(tx, table, old.as_ref(), &new)? {
             Some(problem) => Err(MISSING_REFERENCE.because(problem)),
             None => Ok(version),
@@ -432,7 +405,7 @@ impl<'a> Transaction<'a> {
         old: Option<Record>,
         data: &Data,
     ) -> Result<i64> {
-        let json = exact::print(Value::Object(data.clone()).to_string());
+        let json = stored::printed(data);
         // An object whose only key is `$commons:integer` is printed as a number, which no later read could parse as a
         // record.
         if !json.starts_with('{') {

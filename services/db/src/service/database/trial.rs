@@ -40,7 +40,7 @@ fn with_schema(view: &View, req: &TryRuleRequest) -> Result<TryRuleResponse> {
             data = fields::requested(table, None, &write)?;
             fields::stamp(table, None, &write.record.0, &mut data, Some(&user), view.now());
         }
-        permissions::allows(view, &schema, &user, (&table.name, &req.rule), &document(data), &mut budget)
+        permissions::allows(view, &schema, &user, (&table.name, &req.rule), document(data).object(), &mut budget)
     };
     Ok(TryRuleResponse { allowed: req.records.iter().map(judge).collect::<Result<_>>()?, warnings })
 }

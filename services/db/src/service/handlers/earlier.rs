@@ -4,6 +4,7 @@
 
 use super::reads;
 use crate::api::*;
+use crate::service::unparsed;
 use sdk::EndUser;
 use sdk::prelude::*;
 use wire::endpoint::{Request, kind};
@@ -34,6 +35,6 @@ macro_rules! forwarded {
 forwarded! {
     "AggregateV2~User": user_aggregate(UserAggregateRequest, AggregateV2Request) -> AggregateResponse
         = reads::aggregate_as;
-    "ReadV2~User": user_read(UserReadRequest, ReadV2Request) -> ReadResponse = reads::read_v2_as;
+    "ReadV2~User": user_read(UserReadRequest, ReadV2Request) -> unparsed::Page = reads::read_v2_as;
     "CountV2~User": user_count(UserCountRequest, CountV2Request) -> CountResponse = reads::count_v2_as;
 }

@@ -10,8 +10,8 @@ use crate::service::query::merge::{self, Merged};
 use crate::service::query::page::page_size;
 use crate::service::query::{groups, order};
 use crate::service::record::field;
-use crate::service::record::stored;
 use crate::service::table::kind::{Kind, Target};
+use crate::service::unparsed::{self, bodies};
 use sdk::prelude::*;
 use sdk::{EndUser, Format};
 use service_support_common::inner::{as_own, call};
@@ -32,54 +32,61 @@ pub async fn bind(cx: &Cx, user: Option<&EndUser>, table: Target, params: JsonOb
     Ok((table, bindings.reader(rules::reader(user, inspected.rules)?)))
 }
 
-pub async fn read(cx: Cx, req: ReadRequest) -> Result<ReadResponse> {
-    let ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields } = req;
+pub async fn read(cx: Cx, req: unparsed::ReadV1) -> Result<unparsed::Page> {
+    let ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields } = req.body;
     let req = ReadV2Request { table, id, query, offset, limit, order_by, order, cursor, fields, ..Default::default() };
-    read_v2(cx, req).await
-}
-
-pub async fn read_v2(cx: Cx, req: ReadV2Request) -> Result<ReadResponse> {
     read_v2_as(&cx, None, req).await
 }
 
-pub async fn read_v2_as(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<ReadResponse> {
+pub async fn read_v2(cx: Cx, req: unparsed::ReadV2) -> Result<unparsed::Page> {
+    read_v2_as(&cx, None, req.body).await
+}
+
+pub async fn read_v2_as(cx: &Cx, user: Option<&EndUser>, req: ReadV2Request) -> Result<unparsed::Page> {
     let ReadV2Request { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand } = req;
     let req = ReadV3Request { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand };
-    let ReadV3Response { records, versions, cursor, .. } = read_as(cx, user, req).await?;
-    Ok(ReadResponse { records, versions, cursor })
+    let bodies::Page { records, versions, cursor, .. } = read_text(cx, user, req).await?;
+    Ok((records, versions, cursor).into())
 }
 
-pub async fn read_v3(cx: Cx, req: ReadV3Request) -> Result<ReadV3Response> {
-    read_as(&cx, None, req).await
+pub async fn read_v3(cx: Cx, req: unparsed::ReadV3) -> Result<unparsed::PageV3> {
+    Ok(read_text(&cx, None, req.body).await?.into())
 }
 
-pub async fn user_read(cx: Cx, user: EndUser, req: ReadV3Request) -> Result<ReadV3Response> {
-    read_as(&cx, Some(&user), req).await
+pub async fn user_read(cx: Cx, user: EndUser, req: unparsed::ReadV3) -> Result<unparsed::PageV3> {
+    Ok(read_text(&cx, Some(&user), req.body).await?.into())
 }
 
 pub async fn read_as(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<ReadV3Response> {
+    unparsed::recode(&read_text(cx, user, req).await?)
+}
+
+pub async fn read_text(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<bodies::Page> {
     let (order_by, direction, expands) = (req.order_by.clone(), Direction::named(&req.order)?, !req.expand.is_empty());
     let found = Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default();
-    let mut reply = ReadV3Response::from(shown(&found, &order_by, direction)?).warnings(found.warnings);
+    let mut reply = shown(found, &order_by, direction);
     if expands {
-        reply.warnings.extend(expand::warnings(&reply.records));
+        reply.warnings.extend(expand::warnings(&reply.records)?);
     }
     Ok(reply)
 }
 
 /// Converts a page to the form that callers receive. Its cursor is valid only for this sort order.
-pub fn shown(found: &Merged, order_by: &str, direction: Direction) -> Result<ReadResponse> {
-    let mut reply = ReadResponse::default();
+pub fn shown(found: Merged, order_by: &str, direction: Direction) -> bodies::Page {
+    let (records, versions) = (Vec::with_capacity(found.hits.len()), Vec::with_capacity(found.hits.len()));
+    let mut reply = bodies::Page { records, versions, cursor: String::new(), warnings: found.warnings };
     if let (Some((last, _)), Some(_)) = (found.hits.last_key_value(), &found.beyond) {
         reply.cursor = SortKey(last.0.clone()).cursor(order_by, direction);
     }
-    // A record that moved in the sort order while the query ran can appear twice, so duplicates are removed.
+    // A record that moved in the sort order between two steps can appear twice, so duplicates are removed.
     let mut seen = BTreeSet::new();
-    for hit in found.hits.values().filter(|hit| seen.insert(&hit.id)) {
-        reply.records.push(JsonObject(stored::object(&hit.json)?));
-        reply.versions.push(hit.version);
+    for hit in found.hits.into_values() {
+        if found.steps == 1 || seen.insert(hit.id) {
+            reply.records.push(wire::exact::print(hit.json));
+            reply.versions.push(hit.version);
+        }
     }
-    Ok(reply)
+    reply
 }
 
 pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {

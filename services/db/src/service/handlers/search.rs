@@ -11,6 +11,7 @@ use crate::service::query::page::page_size;
 use crate::service::record::field;
 use crate::service::record::text::Wanted;
 use crate::service::table::kind::{Kind, Target};
+use crate::service::unparsed::{self, SearchPage, bodies};
 use sdk::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner::call;
@@ -32,16 +33,16 @@ pub async fn configure_search(cx: Cx, req: ConfigureSearchRequest) -> Result<Con
     Ok(ConfigureSearchResponse {})
 }
 
-pub async fn search(cx: Cx, req: SearchRequest) -> Result<SearchResponse> {
+pub async fn search(cx: Cx, req: unparsed::Search) -> Result<SearchPage> {
     search_as(&cx, None, req).await
 }
 
-pub async fn user_search(cx: Cx, user: EndUser, req: SearchRequest) -> Result<SearchResponse> {
+pub async fn user_search(cx: Cx, user: EndUser, req: unparsed::Search) -> Result<SearchPage> {
     search_as(&cx, Some(&user), req).await.map_err(hide_table)
 }
 
-async fn search_as(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Result<SearchResponse> {
-    let SearchRequest { table, text, query, params, limit, cursor, fields } = req;
+async fn search_as(cx: &Cx, user: Option<&EndUser>, req: unparsed::Search) -> Result<SearchPage> {
+    let SearchRequest { table, text, query, params, limit, cursor, fields } = req.body;
     let (limit, fields) = (page_size(0, limit)?, field::outermost_paths(&fields)?);
     rules::check_asked(cx, &table, "", &query, &params.0, user)?;
     let after = Bytes(SortKey::from_cursor(&cursor, &text, Direction::Descending)?.0);
@@ -57,11 +58,13 @@ async fn search_as(cx: &Cx, user: Option<&EndUser>, req: SearchRequest) -> Resul
         return Err(NO_SEARCH.because("the table has no search index: choose its fields with ConfigureSearch"));
     }
     if Wanted::parse(&bindings.text).terms().next().is_none() {
-        return Ok(SearchResponse::default());
+        return Ok(SearchPage::default());
     }
     let order = "desc".into();
     let first = StepRequest { part, query, order_by: search, order, fields, after, ..Default::default() };
     let found = formats::run(cx, first, &bindings, limit).await?;
-    let ReadResponse { records, versions, cursor } = reads::shown(&found, &bindings.text, Direction::Descending)?;
-    Ok(SearchResponse { records, versions, total: found.totals.count, cursor, warnings: found.warnings })
+    let total = found.totals.count;
+    let bodies::Page { records, versions, cursor, warnings } =
+        reads::shown(found, &bindings.text, Direction::Descending);
+    Ok(bodies::SearchPage { records, versions, total, cursor, warnings }.into())
 }

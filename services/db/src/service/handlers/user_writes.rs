@@ -5,8 +5,9 @@
 use super::writes;
 use crate::api::{inner::*, *};
 use crate::service::access::rules::hide_table;
-use crate::service::database::transaction;
+use crate::service::database::submit;
 use crate::service::table::kind::{Kind, Target};
+use crate::service::unparsed::{self, bodies, bodies::Write};
 use crate::service::write::positions::Positions;
 use sdk::EndUser;
 use sdk::prelude::*;
@@ -16,25 +17,26 @@ use std::time::Duration;
 /// The maximum number of attempts to commit the writes before the caller gets an error and must retry.
 const ROUNDS_MAX: u32 = 10;
 
-pub async fn create(cx: Cx, user: EndUser, req: CreateRequest) -> Result<CreateResponse> {
+pub async fn create(cx: Cx, user: EndUser, req: unparsed::Create) -> Result<CreateResponse> {
     let mut done = batch(cx, user, writes::of_create(req)).await?;
     Ok(CreateResponse { id: done.ids.remove(0), version: done.versions[0] })
 }
 
-pub async fn update(cx: Cx, user: EndUser, req: UpdateRequest) -> Result<UpdateResponse> {
+pub async fn update(cx: Cx, user: EndUser, req: unparsed::Update) -> Result<UpdateResponse> {
     Ok(UpdateResponse { version: batch(cx, user, writes::of_update(req)).await?.versions[0] })
 }
 
 pub async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<DeleteResponse> {
     let writes = vec![Write { op: Op::Delete, id: req.id, if_version: req.if_version, ..Default::default() }];
-    batch(cx, user, BatchRequest { table: req.table, writes }).await.map(|_| DeleteResponse {})
+    batch(cx, user, bodies::Batch { table: req.table, writes }.into()).await.map(|_| DeleteResponse {})
 }
 
-pub async fn batch(cx: Cx, user: EndUser, BatchRequest { table, mut writes }: BatchRequest) -> Result<BatchResponse> {
+pub async fn batch(cx: Cx, user: EndUser, req: unparsed::Batch) -> Result<BatchResponse> {
+    let bodies::Batch { table, mut writes } = req.body;
     writes::check_all(&cx, &mut writes)?;
     let table = Target::resolve(&cx, table)?;
     if table.kind == Kind::Database {
-        return transaction::batch(&cx, Some(&user), &table.name, writes).await;
+        return submit::batch(&cx, Some(&user), &table.name, writes).await;
     }
     let positions = Positions::in_handler(&cx, writes.len());
     for (at, write) in writes.iter().enumerate() {
@@ -42,7 +44,7 @@ pub async fn batch(cx: Cx, user: EndUser, BatchRequest { table, mut writes }: Ba
     }
     let commit = async {
         let table = table.pin(&cx).await?;
-        commit_judged(&cx, UserCommitRequest { table, user: user.id, writes, ..Default::default() }).await
+        commit_judged(&cx, bodies::UserCommit { table, user: user.id, writes, ..Default::default() }).await
     };
     // A table without rules rejects the first write, and a table that does not exist must give the same error.
     commit.await.map_err(|error| if error.is(&NO_TABLE) { positions.write(hide_table(error), 0) } else { error })
@@ -51,7 +53,11 @@ pub async fn batch(cx: Cx, user: EndUser, BatchRequest { table, mut writes }: Ba
 /// Refuses a write whose `id` or `_id` field could make the record pass for another one. Readers take a record's id
 /// from these fields.
 fn check_id(write: &Write) -> Result<()> {
-    let record = &write.record.0;
+    // The text was printed by `check_all`, so it has these names without escapes.
+    if !write.record.0.contains(r#"id":"#) {
+        return Ok(());
+    }
+    let record = write.record.parsed()?.0;
     if record.contains_key("_id") || record.get("id").is_some_and(|id| id.as_str() != Some(&write.id)) {
         return Err(
             BAD_ID.because("record: an end user cannot set `_id`, or an `id` that differs from the record's id")
@@ -60,12 +66,12 @@ fn check_id(write: &Write) -> Result<()> {
     Ok(())
 }
 
-async fn commit_judged(cx: &Cx, mut commit: UserCommitRequest) -> Result<BatchResponse> {
+async fn commit_judged(cx: &Cx, mut commit: bodies::UserCommit) -> Result<BatchResponse> {
     let only_deletes = commit.writes.iter().all(|write| write.op == Op::Delete);
     for round in 0..ROUNDS_MAX {
         let UserCommitted { done, remote, rules } = match only_deletes {
-            true => call(cx, UserEraseRequest { commit: commit.clone() }).await?,
-            false => call(cx, commit.clone()).await?,
+            true => call(cx, UserEraseRequest { commit: unparsed::recode(&commit)? }).await?,
+            false => call(cx, unparsed::UserCommit::from(commit.clone())).await?,
         };
         if remote.is_empty() {
             return Ok(done);
@@ -75,10 +81,11 @@ async fn commit_judged(cx: &Cx, mut commit: UserCommitRequest) -> Result<BatchRe
             cx.sleep(Duration::from_millis(1 << round)).await;
         }
         let request = |RemoteRecords { part, ids }| {
-            let writes = commit.writes.iter().filter(|write| ids.contains(&write.id)).cloned().collect();
-            JudgeRequest { part, user: commit.user.clone(), rules: rules.clone(), writes }
+            let writes = commit.writes.iter().filter(|write| ids.contains(&write.id)).cloned();
+            let writes = writes.map(Write::parsed).collect::<Result<_>>()?;
+            Ok(JudgeRequest { part, user: commit.user.clone(), rules: rules.clone(), writes })
         };
-        let requests: Vec<_> = remote.into_iter().map(request).collect();
+        let requests: Vec<_> = remote.into_iter().map(request).collect::<Result<_>>()?;
         commit.verdicts.clear();
         for judged in cx.call_all(&requests).await {
             commit.verdicts.extend(judged.map_err(as_own)?.verdicts);

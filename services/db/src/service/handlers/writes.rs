@@ -6,33 +6,37 @@
 
 use super::formats::need_format_4;
 use crate::api::{inner::*, *};
-use crate::service::database::transaction;
+use crate::service::database::submit;
+use crate::service::record::stored;
 use crate::service::table::kind::{Kind, Target};
+use crate::service::unparsed::{self, bodies, bodies::Write};
 use crate::service::write::commit::not_found;
 use crate::service::write::positions::Positions;
 use crate::service::write::validation::{check_depth, complete_id};
 use sdk::prelude::*;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use service_support_common::inner::call;
 use service_support_common::versions;
 use std::collections::BTreeSet;
 use wire::exact;
 
-pub fn of_create(CreateRequest { table, record, id }: CreateRequest) -> BatchRequest {
-    BatchRequest { table, writes: vec![Write { op: Op::Create, id, record, ..Default::default() }] }
+pub fn of_create(req: unparsed::Create) -> unparsed::Batch {
+    let bodies::Create { table, record, id } = req.body;
+    bodies::Batch { table, writes: vec![Write { op: Op::Create, id, record, unset: vec![], if_version: 0 }] }.into()
 }
 
-pub fn of_update(UpdateRequest { table, id, record, unset, upsert, if_version }: UpdateRequest) -> BatchRequest {
+pub fn of_update(req: unparsed::Update) -> unparsed::Batch {
+    let bodies::Update { table, id, record, unset, upsert, if_version } = req.body;
     let op = if upsert { Op::Upsert } else { Op::Update };
-    BatchRequest { table, writes: vec![Write { op, id, record, unset, if_version }] }
+    bodies::Batch { table, writes: vec![Write { op, id, record, unset, if_version }] }.into()
 }
 
-pub async fn create(cx: Cx, req: CreateRequest) -> Result<CreateResponse> {
+pub async fn create(cx: Cx, req: unparsed::Create) -> Result<CreateResponse> {
     let mut done = batch(cx, of_create(req)).await?;
     Ok(CreateResponse { id: done.ids.remove(0), version: done.versions[0] })
 }
 
-pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
+pub async fn update(cx: Cx, req: unparsed::Update) -> Result<UpdateResponse> {
     Ok(UpdateResponse { version: batch(cx, of_update(req)).await?.versions[0] })
 }
 
@@ -40,7 +44,7 @@ pub async fn delete(cx: Cx, DeleteRequest { table, id, if_version }: DeleteReque
     let table = Target::resolve(&cx, table)?;
     if table.kind == Kind::Database {
         let write = Write { op: Op::Delete, id, if_version, ..Default::default() };
-        return transaction::batch(&cx, None, &table.name, vec![write]).await.map(|_| DeleteResponse {});
+        return submit::batch(&cx, None, &table.name, vec![write]).await.map(|_| DeleteResponse {});
     }
     let erase = async { call(&cx, EraseRequest { table: table.pin(&cx).await?, id, if_version }).await };
     if Kind::Standalone.if_there(erase.await)?.is_none() {
@@ -53,9 +57,12 @@ pub async fn delete(cx: Cx, DeleteRequest { table, id, if_version }: DeleteReque
 pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
     let (mut ids, positions) = (BTreeSet::new(), Positions::in_handler(cx, writes.len()));
     for (at, write) in writes.iter_mut().enumerate() {
-        check(write).map_err(|error| positions.write(error, at))?;
+        let record = write.record.parsed()?.0;
+        // The payload hash of the command must not depend on how the caller has laid out its JSON.
+        write.record.0 = stored::printed(&record);
+        check(write, &record).map_err(|error| positions.write(error, at))?;
         // An older node would index a big integer as an object.
-        if write.record.0.values().any(has_big_integer) {
+        if record.values().any(has_big_integer) {
             need_format_4(cx, "an integer beyond 64 bits")?;
         }
         if !write.id.is_empty() && !ids.insert(write.id.clone()) {
@@ -65,11 +72,12 @@ pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
     Ok(())
 }
 
-pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> Result<BatchResponse> {
+pub async fn batch(cx: Cx, req: unparsed::Batch) -> Result<BatchResponse> {
+    let bodies::Batch { table, mut writes } = req.body;
     check_all(&cx, &mut writes)?;
     let table = Target::resolve(&cx, table)?;
     if table.kind == Kind::Database {
-        return transaction::batch(&cx, None, &table.name, writes).await;
+        return submit::batch(&cx, None, &table.name, writes).await;
     }
     // The loop repeats only if the table is dropped between the lookup and the commit.
     loop {
@@ -80,9 +88,8 @@ pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> 
                 None => return answer,
             },
         };
-        if let Some(done) =
-            Kind::Standalone.if_there(call(&cx, CommitRequest { table, writes: writes.clone() }).await)?
-        {
+        let commit = unparsed::Commit::from(bodies::Batch { table, writes: writes.clone() });
+        if let Some(done) = Kind::Standalone.if_there(call(&cx, commit).await)? {
             return Ok(done);
         }
     }
@@ -102,8 +109,7 @@ fn without_table(cx: &Cx, writes: &[Write]) -> Option<Result<BatchResponse>> {
 }
 
 /// Makes the checks that need no stored rows, and takes the id from the record if the write has none.
-fn check(write: &mut Write) -> Result<()> {
-    let record = &write.record.0;
+fn check(write: &mut Write, record: &Map<String, Value>) -> Result<()> {
     let needs_none = write.op == Op::Delete || (write.op == Op::Update && !write.unset.is_empty());
     if record.is_empty() && !needs_none {
         return Err(BAD_RECORD.because("missing record"));

@@ -12,7 +12,9 @@ use sdk::Result;
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
 use service_support_query::syntax::is_scalar;
-use std::collections::BTreeSet;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 /// The longest name of an index. It equals the limit on a field name in the messages between the parts of a table.
 const NAME_BYTES_MAX: usize = 256;
@@ -22,6 +24,7 @@ const RECORD_ENTRIES_BYTES: usize = 64 << 10;
 const ENTRY_BYTES: usize = 100;
 /// The maximum total size of one record's entries in an index of one field.
 const FIELD_ENTRIES_BYTES: usize = 1400;
+const LAYOUTS_CACHED: usize = 256;
 
 /// Validates the fields of an index, and returns its name.
 pub fn name(fields: &[String], unique: bool) -> Result<String> {
@@ -66,10 +69,21 @@ pub fn leads_with(name: &str, field: &str) -> bool {
 }
 
 /// Returns the keys of an index, in the directions in which they are stored. A search index has none.
-pub fn layout(name: &str) -> Vec<Key> {
-    let mut list = if field::is_search(name) { vec![] } else { keys::of(name) };
-    keys::end_ascending(&mut list);
-    list
+pub fn layout(name: &str) -> Rc<[Key]> {
+    thread_local! {
+        static PARSED: RefCell<BTreeMap<String, Rc<[Key]>>> = const { RefCell::new(BTreeMap::new()) };
+    }
+    PARSED.with_borrow_mut(|parsed| {
+        if let Some(known) = parsed.get(name) {
+            return known.clone();
+        }
+        if parsed.len() == LAYOUTS_CACHED {
+            parsed.clear();
+        }
+        let mut list = if field::is_search(name) { vec![] } else { keys::of(name) };
+        keys::end_ascending(&mut list);
+        parsed.entry(name.into()).or_insert(list.into()).clone()
+    })
 }
 
 /// The additional value under which `items()` indexes a record whose field is a string. It is needed because `contains`
@@ -80,19 +94,25 @@ pub fn any_string() -> SortKey {
 
 /// Returns the values under which a record is indexed, or `None` if it goes into a compound index's separate list.
 pub fn values(layout: &[Key], document: &Document, id: &str) -> Option<BTreeSet<SortKey>> {
-    let mut values = BTreeSet::from([SortKey::default()]);
+    let mut values = vec![SortKey(Vec::with_capacity(64))];
     for key in layout {
-        let own = match key.has_items {
-            true => items(document, &key.field),
-            false if keys::is_compound(layout) && document.passes_through_array(&key.field) => return None,
-            false => BTreeSet::from([document.key(&key.field)]),
-        };
+        if !key.has_items {
+            let value = document.value(&key.field);
+            if value.is_none() && keys::is_compound(layout) && document.passes_through_array(&key.field) {
+                return None;
+            }
+            let own = SortKey::of(value.as_deref()).directed(key.direction());
+            values.iter_mut().for_each(|start| start.0.extend_from_slice(&own.0));
+            continue;
+        }
+        let own = items(document, &key.field);
         if own.len() * ENTRY_BYTES > RECORD_ENTRIES_BYTES {
             return None;
         }
         let own: Vec<_> = own.into_iter().map(|value| value.directed(key.direction())).collect();
         values = values.iter().flat_map(|start| own.iter().map(|value| start.then(value))).collect();
     }
+    let values = BTreeSet::from_iter(values);
     (entries_bytes(&values, id) <= RECORD_ENTRIES_BYTES).then_some(values)
 }
 

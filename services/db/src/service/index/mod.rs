@@ -66,7 +66,12 @@ pub fn entry_of_id(id: &str) -> SortKey {
 
 /// Like [`entry_of_id`], for an id that is already encoded as a sort key.
 pub fn entry_of_id_key(id: &SortKey) -> SortKey {
-    FieldIndex::of_ids().by_value().then(id).then(id)
+    entry(0, 0, &id.0, &id.0)
+}
+
+/// Returns a key of the table above.
+fn entry(index: i64, kind: u8, value: &[u8], record: &[u8]) -> SortKey {
+    SortKey([&index.to_be_bytes()[..], &[kind], value, record].concat())
 }
 
 impl FieldIndex {
@@ -96,14 +101,14 @@ impl FieldIndex {
 
     /// Returns whether the index has a record whose first field is `text`.
     pub fn has_first_value(&self, rows: &impl Read, text: &str) -> Result<bool> {
-        let Some(first) = definition::layout(&self.field).into_iter().next() else { return Ok(false) };
+        let Some(first) = definition::layout(&self.field).first().cloned() else { return Ok(false) };
         let value = SortKey::of(Some(&text.into())).directed(first.direction());
         Ok(rows.scan(&ENTRIES).only(&self.by_value().then(&value)).first()?.is_some())
     }
 
     fn entries(&self, value: &SortKey, id: &str, created: i64) -> impl Iterator<Item = SortKey> + use<> {
-        let second = (!self.unique).then(|| self.by_creation().then(value).then(&place(created)));
-        [self.by_value().then(value).then(&SortKey::text(id))].into_iter().chain(second)
+        let second = (!self.unique).then(|| entry(self.number, 1, &value.0, &place(created).0));
+        [entry(self.number, 0, &value.0, &SortKey::text(id).0)].into_iter().chain(second)
     }
 
     fn remove(&self, tx: &mut Tx, value: &SortKey, id: &str, created: i64) -> Result<()> {
@@ -131,7 +136,7 @@ impl FieldIndex {
             std::mem::take(&mut was).iter().try_for_each(|value| self.remove(tx, value, id, created))?;
         }
         was.difference(&is).try_for_each(|value| self.remove(tx, value, id, created))?;
-        let added = &is - &was;
+        let added = if was.is_empty() { is } else { &is - &was };
         for value in &added {
             if self.unique && new.is_some_and(|new| must_be_unique(&layout, new, value)) {
                 let holder = tx.scan(&ENTRIES).only(&self.by_value().then(value)).first()?;
@@ -227,7 +232,14 @@ pub fn update(
     new: Option<&Record>,
 ) -> Result<()> {
     let Some(Record { id, .. }) = old.or(new).filter(|_| !indexes.is_empty()) else { return Ok(()) };
-    let documents = [old.map(Record::document).transpose()?, new.map(Record::document).transpose()?];
+    let parse = |record: &Record| {
+        if record.json.len() <= stored::SMALL_BYTES || indexes.iter().any(|index| field::is_search(&index.field)) {
+            return record.document();
+        }
+        let paths = indexes.iter().flat_map(|index| definition::paths(&index.field));
+        record.document_with(&paths.map(|path| field::first_name(&path)).collect())
+    };
+    let documents = [old.map(parse).transpose()?, new.map(parse).transpose()?];
     for index in indexes.iter().filter(|index| !index.has_failed()) {
         if field::is_search(&index.field) {
             postings::update(tx, index, created, &documents)?;

@@ -30,6 +30,7 @@ pub struct Merged {
     pub groups: Groups,
     pub plan: ExplainResponse,
     pub warnings: Vec<String>,
+    pub steps: usize,
     /// The examined rows that count towards the table's `scan_rows`.
     charged: i64,
     bytes: usize,
@@ -124,6 +125,7 @@ impl Merged {
     /// Merges the result of a step. Returns the part's next step, if that could still add matches, and the first step
     /// through the part's [extra records](crate::service::index::arrays), if it has any.
     fn take(&mut self, asked: StepRequest, step: Stepped, limit: i32) -> Result<Vec<StepRequest>> {
+        self.steps += 1;
         add(&mut self.totals, &step.totals);
         self.plan.examined += step.plan.examined;
         if split_id(asked.way).1 == Extra::Nothing {

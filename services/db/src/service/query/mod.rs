@@ -7,6 +7,7 @@
 //! `any(path, condition)` tests the items of an array one at a time, and the fields of the condition are those of the
 //! item. It is false for an empty array. A value that is not an array, and an item that is not an object, are unknown.
 
+pub mod cache;
 pub mod dependencies;
 pub mod find;
 pub mod fingerprint;
@@ -22,6 +23,7 @@ pub mod related;
 pub mod rule;
 pub mod step;
 pub mod terms;
+pub mod unparsed;
 mod values;
 pub mod walk;
 

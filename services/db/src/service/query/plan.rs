@@ -70,7 +70,8 @@ pub struct Plan {
     /// The indexes that the plan reads, if it can find several entries for one record. They are used to skip
     /// duplicates.
     pub repeats: Vec<FieldIndex>,
-    /// Whether every index entry in the spans is a match, so that a count does not have to read the records.
+    /// Whether every index entry in the spans is a match, so that a count does not have to read the records. It is
+    /// false if an order is requested.
     pub is_exact: bool,
     /// The table's upgrades, which are loaded with the first record.
     pub upgrades: OnceCell<Result<Vec<Upgrade>>>,
@@ -118,8 +119,8 @@ pub fn candidates(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan
     // A query for one id has up to two keys, because an id may look like a number. No other plan can be much better, so
     // the others are not considered.
     let ids = FieldIndex::of_ids();
-    if let Some(ranges) = Ranges::of(&ids, goal.query).filter(|ranges| ranges.points().is_some_and(|count| count <= 2))
-    {
+    let of_ids = values::of_field(goal.query, "id").and_then(|_| Ranges::of(&ids, goal.query));
+    if let Some(ranges) = of_ids.filter(|ranges| ranges.points().is_some_and(|count| count <= 2)) {
         return Ok(vec![Plan { only_entry: ranges.only_value().map(entry_of_id_key), ..sequential(&ranges, goal) }]);
     }
     let mut plans = all(rows, part, goal, 0)?;
@@ -200,10 +201,10 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
             continue;
         }
         let Some(ranges) = Ranges::of(index, goal.query) else { continue };
-        let first = sequential(&ranges, goal);
-        if !first.is_narrow() && !first.is_ordered() {
+        if ranges.reach() == Reach::All && !goal.order.is_some_and(|order| ranges.is_sorted_by(order)) {
             continue;
         }
+        let first = sequential(&ranges, goal);
         let runs = goal.order.filter(|_| !first.is_ordered()).and_then(|order| ranges.runs(order));
         let second = runs.map(|runs| Plan::merged(first.id + MERGE, first.index.clone(), runs, first.reach));
         // A single-field index also stores the `Extra` records under the value "missing", so a plan that reads the
@@ -251,13 +252,16 @@ fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
     let may_repeat = ranges.has_items() && ranges.points() != Some(1);
     Plan {
         repeats: if may_repeat { vec![index.clone()] } else { vec![] },
-        is_exact: !ranges.has_items() && values::are_decided_by(goal.query, &ranges.limited()),
+        is_exact: goal.order.is_none() && !ranges.has_items() && values::are_decided_by(goal.query, &ranges.limited()),
         ..Plan::new(index.number + 2, Some(index.field.clone()), spans, sequence, ranges.reach())
     }
 }
 
 /// Returns the plans that read an index for each alternative of an `or`, with the indexes that they use.
 fn unions<'a>(indexes: &[&'a FieldIndex], goal: &Goal) -> Vec<(Plan, Vec<&'a FieldIndex>)> {
+    if !goal.query.contains(&|part| matches!(part, Expr::Any(_))) {
+        return vec![];
+    }
     let conditions = flattened(goal.query, true);
     let mut plans = vec![];
     for (at, condition) in conditions.iter().enumerate() {

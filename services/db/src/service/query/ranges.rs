@@ -6,6 +6,7 @@ use crate::service::index::{FieldIndex, definition};
 use crate::service::record::keys::Key;
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::collections::BTreeSet;
+use std::rc::Rc;
 
 /// The limit on the number of index ranges. The next key of a compound index is not used to narrow the ranges if its
 /// values would multiply them beyond this limit.
@@ -27,7 +28,7 @@ pub struct Run {
 
 pub struct Ranges<'a> {
     pub index: &'a FieldIndex,
-    pub layout: Vec<Key>,
+    pub layout: Rc<[Key]>,
     /// Every combination of values for the leading keys, which the query restricts to lists of exact values.
     starts: Vec<Vec<SortKey>>,
     /// The number of leading keys that the query restricts to exact values.
@@ -41,14 +42,18 @@ impl<'a> Ranges<'a> {
     /// key.
     pub fn of(index: &'a FieldIndex, query: &Query) -> Option<Ranges<'a>> {
         let layout = definition::layout(&index.field);
-        let (mut starts, mut fixed, mut next) = (vec![vec![]], 0, None);
-        for key in &layout {
+        let (mut starts, mut fixed, mut next) = (vec![Vec::<SortKey>::new()], 0, None);
+        for key in layout.iter() {
             let values = match key.has_items {
                 true => values::of_items(query, &key.field).map(Values::Points),
                 false => values::of_field(query, &key.field),
             };
             let fits = |count: usize| starts.len() <= 1 || starts.len() * count <= RANGES_MAX;
             match values {
+                Some(Values::Points(mut points)) if points.len() == 1 && starts.len() == 1 => {
+                    starts[0].extend(points.pop_first().map(|point| point.directed(key.direction())));
+                    fixed += 1;
+                }
                 Some(Values::Points(points)) if fits(points.len()) => {
                     let points: Vec<_> = points.into_iter().map(|point| point.directed(key.direction())).collect();
                     let longer = |start: &Vec<SortKey>, point| [&start[..], std::slice::from_ref(point)].concat();
@@ -76,7 +81,7 @@ impl<'a> Ranges<'a> {
     /// Returns the index's keys that the query restricts and that therefore narrow the ranges.
     pub fn limited(&self) -> BTreeSet<String> {
         let keys = self.layout.iter().take(self.fixed + usize::from(self.next.is_some()));
-        keys.map(|key| Key { is_descending: false, ..key.clone() }.text()).collect()
+        keys.map(Key::name).collect()
     }
 
     /// The number of value combinations that the ranges cover, if the query restricts every key to exact values.
@@ -103,7 +108,7 @@ impl<'a> Ranges<'a> {
 
     /// Whether [`spans`](Self::spans) are in this order already.
     pub fn is_sorted_by(&self, order: &[Key]) -> bool {
-        self.layout == order
+        *self.layout == *order
     }
 
     /// Splits the ranges into runs that are each sorted in `order`, or returns `None` if the index cannot provide that
@@ -136,8 +141,9 @@ impl<'a> Ranges<'a> {
     }
 }
 
-fn concatenated(first: SortKey, rest: &[SortKey]) -> SortKey {
-    rest.iter().fold(first, |key, next| key.then(next))
+fn concatenated(mut first: SortKey, rest: &[SortKey]) -> SortKey {
+    rest.iter().for_each(|next| first.0.extend_from_slice(&next.0));
+    first
 }
 
 /// Returns the span that holds the same values if their keys are stored in this direction.

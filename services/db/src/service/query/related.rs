@@ -148,9 +148,13 @@ impl<'a> Relations<'a> {
 
     /// A read rule comes first among the conditions, so a caller's query is never evaluated on a hidden record.
     pub fn matches(&self, query: &Query, document: &Document) -> Result<bool> {
-        let Expr::All(parts) = query else { return Ok(self.holds(query, document.object())? == Some(true)) };
+        self.matches_object(query, document.object())
+    }
+
+    pub fn matches_object(&self, query: &Query, record: Object) -> Result<bool> {
+        let Expr::All(parts) = query else { return Ok(self.holds(query, record)? == Some(true)) };
         for part in parts {
-            if !self.matches(part, document)? {
+            if !self.matches_object(part, record)? {
                 return Ok(false);
             }
         }

@@ -42,6 +42,11 @@ pub fn parse(text: &str, user: &User, lookups: &[&str]) -> Result<Query> {
     if text.trim().is_empty() {
         return Ok(NEVER);
     }
+    let inputs = ["rule", &user.id, &user.email, text].into_iter().chain(lookups.iter().copied());
+    query::cache::parsed(inputs, || parse_anew(text, user, lookups))
+}
+
+fn parse_anew(text: &str, user: &User, lookups: &[&str]) -> Result<Query> {
     let known = |text: String| Value::from(if text.is_empty() { NOBODY.into() } else { text });
     let params = Params::from_iter([
         ("user".into(), known(user.id.clone())),

@@ -6,16 +6,17 @@ use super::groups::{Groups, Texts};
 use super::narrow;
 use super::plan::{self, Goal, PROBE_ROWS, Plan};
 use super::related::{Derived, Relations, STEP_BUDGET};
+use super::unparsed::{self, Equalities};
 use super::values::{self, Values};
 use super::walk::{self, Found};
 use crate::api::{inner::*, *};
 use crate::service::index::postings;
-use crate::service::query::{self, NEVER, Query, order};
-use crate::service::record::decimal;
+use crate::service::query::{self, ALWAYS, NEVER, Query, order};
 use crate::service::record::document::Document;
 use crate::service::record::keys::{self, Key};
-use crate::service::record::stored::{Record, place};
+use crate::service::record::stored::{OwnId, Record, place};
 use crate::service::record::text::{Text, Wanted};
+use crate::service::record::{decimal, field, outline};
 use crate::service::table::head::{STUBS, TableState};
 use crate::service::table::part::Part;
 use sdk::prelude::*;
@@ -23,6 +24,7 @@ use serde_json::Value;
 use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::{Direction, SortKey};
 use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use wire::exact;
@@ -51,7 +53,11 @@ struct Task<'a> {
 struct Step<'a> {
     task: &'a Task<'a>,
     plan: &'a Plan,
-    first: BTreeMap<SortKey, (Record, Document)>,
+    /// The query, if it can be tested on a record's text.
+    equalities: Option<Equalities<'a>>,
+    /// The top-level names that the step reads in a record, if they are known.
+    names: OnceCell<Option<BTreeSet<String>>>,
+    first: BTreeMap<SortKey, (Record, OwnId)>,
     groups: Groups,
     bytes: usize,
     out: Stepped,
@@ -90,6 +96,9 @@ pub fn measured(
 ) -> Result<(Stepped, usize)> {
     if *query == NEVER {
         return Ok(Default::default());
+    }
+    if !req.resume.0.is_empty() {
+        rows.expect_rows(STEP_ROWS.get())?;
     }
     // In a search, `order_by` holds the name of the search index whose fields are scored.
     let search = (!text.is_empty()).then(|| (Wanted::parse(text), postings::fields(&req.order_by)));
@@ -148,6 +157,10 @@ impl Task<'_> {
             },
             way => plan::resumed(rows, part, &self.goal(), way)?,
         };
+        if plan.index.is_none() {
+            let is_one_page = plan.is_ordered() && *self.query == ALWAYS;
+            rows.expect_rows(if is_one_page { part.count.min(self.req.want.into()) } else { part.count } as usize)?;
+        }
         let mut step = Step::new(self, &plan);
         step.read(rows, STEP_ROWS.get())?;
         step.finish()
@@ -201,7 +214,8 @@ impl<'a> Step<'a> {
     fn new(task: &'a Task<'a>, plan: &'a Plan) -> Step<'a> {
         let way = plan::join_id(plan.id, plan.extra);
         let out = Stepped { way, resume: task.req.resume.clone(), ..Default::default() };
-        Step { task, plan, first: BTreeMap::new(), groups: Groups::default(), bytes: 0, out }
+        let (equalities, names) = (Equalities::of(&task.query), OnceCell::new());
+        Step { task, plan, equalities, names, first: BTreeMap::new(), groups: Groups::default(), bytes: 0, out }
     }
 
     /// Continues reading where earlier pages and steps ended, until the step has examined `limit` rows.
@@ -242,48 +256,77 @@ impl<'a> Step<'a> {
         key.0 > self.task.req.after.0 && !is_past_page
     }
 
+    /// Parses as much of a record as the step needs.
+    fn document(&self, record: &Record) -> Result<Document> {
+        let Task { req, query, search, order, derived, .. } = self.task;
+        let names = self.names.get_or_init(|| {
+            let is_known = search.is_none() && derived.is_empty() && self.plan.repeats.is_empty();
+            let mut names = unparsed::names(query).filter(|_| is_known)?;
+            let totalled = req.fields.iter().chain([&req.total_of]).filter(|_| req.want == 0).map(String::as_str);
+            names.extend(order.iter().map(order::source).chain(totalled).map(field::first_name));
+            Some(names)
+        });
+        names.as_ref().map_or_else(|| record.document(), |names| record.document_with(names))
+    }
+
     fn visit(&mut self, rows: &impl Read, found: &mut Found) -> Result<()> {
-        let Task { req, query, search, order, direction, relations, .. } = self.task;
+        let Task { req, search, order, direction, .. } = self.task;
         if self.plan.is_exact && req.want == 0 && req.total_of.is_empty() && req.fields.is_empty() {
             self.out.totals.count += 1;
             return Ok(());
         }
         // If the results are sorted by creation, the index entry alone shows whether a record falls outside the page,
         // so the record need not be read.
-        if req.order_by.is_empty() && !self.has_room_for(&place(found.created).directed(*direction)) {
+        let may_be_outside = req.order_by.is_empty() && (self.is_full() || !req.after.0.is_empty());
+        if may_be_outside && !self.has_room_for(&place(found.created).directed(*direction)) {
             return Ok(());
         }
         let Some(record) = found.record(rows, self.plan)? else { return Ok(()) };
-        let document = record.document()?;
-        // Count the cost of evaluating the query too, because a long query takes as much work as a long record.
-        self.bytes += query::cost(query, &document, record.json.len()).max(req.query.len());
-        if !relations.matches(query, &document)? || found.is_repeat(self.plan, &document, &record.id) {
-            return Ok(());
-        }
-        if req.want == 0 {
-            return self.total(&document);
-        }
-        let key = match (search, found.position(self.plan)) {
-            (Some((wanted, fields)), _) => {
-                let text = Text::of(&document, fields);
-                self.bytes += text.tokens().count() * (TOKEN_BYTES + wanted.terms().count());
-                let Some(score) = wanted.score(&text) else { return Ok(()) };
-                self.out.totals.count += 1;
-                SortKey::of(Some(&score.into())).then(&place(record.created))
+        let fields = outline::fields(&record.json);
+        let own_id = fields.as_ref().map_or(OwnId::Unusual, |fields| record.own_id(fields));
+        let position = found.position(self.plan).or_else(|| order.is_empty().then(|| place(record.created)));
+        let needs_values = position.is_none() || req.want == 0 || search.is_some() || !self.plan.repeats.is_empty();
+        let test = |(all, fields): (&Equalities, Vec<_>)| Some((all.matches(&record.id, &fields)?, all.cost));
+        let key = match self.equalities.as_ref().zip(fields).and_then(test) {
+            Some((is_match, cost)) if !is_match || !needs_values => {
+                self.bytes += cost.max(record.json.len()).max(req.query.len());
+                position.filter(|_| is_match)
             }
-            (None, Some(position)) => position,
-            (None, None) if order.is_empty() => place(record.created),
-            (None, None) => order::position(order, &record.id, |field| self.task.value(&document, field))?,
+            _ => self.visit_parsed(found, &record, position)?,
         };
-        let key = key.directed(*direction);
-        if self.has_room_for(&key) {
+        if let Some(key) = key.map(|key| key.directed(*direction)).filter(|key| self.has_room_for(key)) {
             if self.is_full() {
                 self.first.pop_last();
             }
             self.bytes += key.0.len() + record.id.len();
-            self.first.insert(key, (record, document));
+            self.first.insert(key, (record, own_id));
         }
         Ok(())
+    }
+
+    /// Adds a record that matches to the totals, or returns its position, which may be `known` already.
+    fn visit_parsed(&mut self, found: &Found, record: &Record, known: Option<SortKey>) -> Result<Option<SortKey>> {
+        let Task { req, query, search, order, relations, .. } = self.task;
+        let document = self.document(record)?;
+        // Count the cost of evaluating the query too, because a long query takes as much work as a long record.
+        self.bytes += query::cost(query, &document, record.json.len()).max(req.query.len());
+        if !relations.matches(query, &document)? || found.is_repeat(self.plan, &document, &record.id) {
+            return Ok(None);
+        }
+        if req.want == 0 {
+            return self.total(&document).map(|()| None);
+        }
+        Ok(Some(match (search, known) {
+            (Some((wanted, fields)), _) => {
+                let text = Text::of(&document, fields);
+                self.bytes += text.tokens().count() * (TOKEN_BYTES + wanted.terms().count());
+                let Some(score) = wanted.score(&text) else { return Ok(None) };
+                self.out.totals.count += 1;
+                SortKey::of(Some(&score.into())).then(&place(record.created))
+            }
+            (None, Some(position)) => position,
+            (None, None) => order::position(order, &record.id, |field| self.task.value(&document, field))?,
+        }))
     }
 
     fn total(&mut self, document: &Document) -> Result<()> {
@@ -311,9 +354,10 @@ impl<'a> Step<'a> {
     fn finish(mut self) -> Result<(Stepped, usize)> {
         let req = self.task.req;
         self.out.hits = self.groups.into_hits()?;
-        for (key, (Record { id, version, json, .. }, document)) in self.first {
-            let json = if req.keys_only { String::new() } else { document.shown_as_text(json, &req.fields) };
-            self.out.hits.push(Hit { key: Bytes(key.0), id, version, json });
+        self.out.hits.reserve(self.first.len());
+        for (key, (mut record, own_id)) in self.first {
+            let json = if req.keys_only { String::new() } else { record.take_shown(own_id, &req.fields)? };
+            self.out.hits.push(Hit { key: Bytes(key.0), id: record.id, version: record.version, json });
         }
         self.out.plan.index = self.plan.index.clone().unwrap_or_default();
         self.out.plan.sorts = !self.plan.is_ordered();

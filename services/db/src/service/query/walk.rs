@@ -142,13 +142,15 @@ struct Cursor {
     direction: Direction,
     prefix_bytes: usize,
     portion: usize,
+    /// The number of entries that the walk is likely to want.
+    expected: usize,
     entries: VecDeque<(SortKey, i64)>,
 }
 
 impl Cursor {
-    fn new(span: Span, direction: Direction, prefix_bytes: usize, portion: usize) -> Cursor {
-        let portion = portion.clamp(1, ENTRIES_AT_ONCE);
-        Cursor { rest: Some(span), direction, prefix_bytes, portion, entries: VecDeque::new() }
+    fn new(span: Span, direction: Direction, prefix_bytes: usize, expected: usize) -> Cursor {
+        let portion = expected.clamp(1, ENTRIES_AT_ONCE);
+        Cursor { rest: Some(span), direction, prefix_bytes, portion, expected, entries: VecDeque::new() }
     }
 
     fn next(&mut self, rows: &impl Read) -> Result<Option<Found>> {
@@ -157,11 +159,15 @@ impl Cursor {
         {
             let scan = rows.scan(&ENTRIES).from(&span.from).before(&span.to);
             let scan = if self.direction == Direction::Descending { scan.backwards() } else { scan };
+            rows.expect_rows(1)?;
             self.entries = scan.take(self.portion)?.into();
             if let Some((last, _)) = self.entries.get(self.portion - 1) {
                 span.pass(last, self.direction);
                 self.rest = Some(span);
             }
+            // The index shows whether the walk is long before any record has been read.
+            let further = if self.rest.is_some() { self.expected.saturating_sub(self.portion) } else { 0 };
+            rows.expect_rows(further.saturating_mul(2).saturating_add(self.entries.len()))?;
             self.portion = (2 * self.portion).min(ENTRIES_AT_ONCE);
         }
         let Some((mut key, created)) = self.entries.pop_front() else { return Ok(None) };

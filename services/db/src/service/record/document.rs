@@ -65,18 +65,13 @@ impl Document {
         data[name] = self.id;
         data
     }
-
-    /// Returns [`shown`](Self::shown) as JSON text. It reuses `stored`, the record's stored text, where possible.
-    pub fn shown_as_text(self, stored: String, fields: &[String]) -> String {
-        match (fields, self.data.get("id"), stored.strip_suffix('}')) {
-            ([], Some(own), _) if *own == self.id => stored,
-            ([], None, Some(open)) if !self.data.is_empty() => [open, r#","id":"#, &self.id.to_string(), "}"].concat(),
-            _ => self.shown(fields).to_string(),
-        }
-    }
 }
 
 impl<'a> Object<'a> {
+    pub fn of_record(id: &'a Value, data: &'a Map<String, Value>) -> Object<'a> {
+        Object { id: Some(id), data }
+    }
+
     /// Returns an item of an array as an object, or `None` if the item is not an object.
     pub fn of_item(item: &'a Value) -> Option<Object<'a>> {
         item.as_object().filter(|_| !is_scalar(item)).map(|data| Object { id: None, data })

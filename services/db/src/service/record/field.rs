@@ -115,6 +115,11 @@ pub fn split_first(path: &str) -> (Cow<'_, str>, Option<&str>) {
     }
 }
 
+/// Returns the top-level name under which a record has the values of a canonical field.
+pub fn first_name(field: &str) -> String {
+    split_first(path_of(field)).0.into_owned()
+}
+
 /// Returns the path within a canonical `instant(path)`.
 pub fn instant_path(field: &str) -> Option<&str> {
     field.strip_prefix("instant(")?.strip_suffix(')')

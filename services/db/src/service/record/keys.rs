@@ -32,9 +32,13 @@ impl Key {
         Key { field: array.unwrap_or(rest).into(), is_descending, has_items: array.is_some() }
     }
 
+    /// Returns the key's text without its direction.
+    pub fn name(&self) -> String {
+        if self.has_items { format!("items({})", self.field) } else { self.field.clone() }
+    }
+
     pub fn text(&self) -> String {
-        let name = if self.has_items { format!("items({})", self.field) } else { self.field.clone() };
-        if self.is_descending { name + " desc" } else { name }
+        if self.is_descending { self.name() + " desc" } else { self.name() }
     }
 }
 

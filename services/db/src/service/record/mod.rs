@@ -5,6 +5,7 @@ pub mod document;
 pub mod field;
 pub mod keys;
 pub mod mark;
+pub mod outline;
 pub mod stored;
 pub mod text;
 pub mod upgrades;

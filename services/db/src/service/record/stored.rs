@@ -1,16 +1,22 @@
 //! A record as it is stored, and the rows that hold the records of one part of a table.
 
 use super::document::Document;
+use super::field;
+use super::outline::{self, Field};
 use super::upgrades::{self, Upgrade};
 use crate::api::inner::Patch;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_query::sort_key::SortKey;
+use std::collections::BTreeSet;
 use wire::error::reasons::STORAGE;
 use wire::exact;
 
 /// The records, keyed by [`place`]. They must be [upgraded](Record::upgraded) when they are loaded.
 pub static RECORDS: Table<SortKey, Record> = Table::new("records").large();
+
+/// A record of up to this size is parsed as a whole, which costs less than choosing its fields.
+pub const SMALL_BYTES: usize = 256;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Record {
@@ -28,7 +34,7 @@ impl Record {
         data.retain(|name, _| !patch.unset.contains(name));
         data.extend(patch.set.0);
         let created = old.map_or(patch.version, |old| old.created);
-        let json = exact::print(Value::Object(data).to_string());
+        let json = printed(&data);
         Ok(Record { id: patch.id, created, version: patch.version, json })
     }
 
@@ -48,7 +54,7 @@ impl Record {
         }
         let mut data = object(&self.json)?;
         all.iter().filter(|upgrade| needs(&self, upgrade)).for_each(|upgrade| upgrade.change.apply(&mut data));
-        let json = exact::print(Value::Object(data).to_string());
+        let json = printed(&data);
         // If only the reserved field `$commons:integer` remains, the record is printed as a number.
         Ok(Record { json: if json.starts_with('{') { json } else { "{}".into() }, ..self })
     }
@@ -56,6 +62,56 @@ impl Record {
     pub fn document(&self) -> Result<Document> {
         Ok(Document { id: self.id.as_str().into(), data: object(&self.json)? })
     }
+
+    /// Returns a document that has at least those of the record's top-level fields that are in `names`. A parsed value
+    /// can take 80 times the memory of its text, so the others are left out if the record is large.
+    pub fn document_with(&self, names: &BTreeSet<String>) -> Result<Document> {
+        // If only the reserved field `$commons:integer` were kept, the document would look like a number.
+        let is_worthwhile = self.json.len() > SMALL_BYTES && !names.iter().any(|name| name.starts_with('$'));
+        let Some(fields) = is_worthwhile.then(|| outline::fields(&self.json)).flatten() else { return self.document() };
+        let mut kept = String::from("{");
+        for (name, value) in fields.into_iter().filter(|(name, _)| names.contains(*name) || name.contains('\\')) {
+            kept.extend([if kept.len() == 1 { "\"" } else { ",\"" }, name, "\":", value]);
+        }
+        Ok(Document { id: self.id.as_str().into(), data: object(&(kept + "}"))? })
+    }
+
+    /// Says how the text with these top-level `fields` holds the record's id.
+    pub fn own_id(&self, fields: &[Field]) -> OwnId {
+        match outline::get(fields, "id") {
+            Some(own) if outline::plain_string(own) == Some(&self.id) => OwnId::Present,
+            None if !fields.is_empty() && outline::is_plain(&self.id) => OwnId::Absent,
+            _ => OwnId::Unusual,
+        }
+    }
+
+    /// Takes the record's text, in the form of [`Document::shown`].
+    pub fn take_shown(&mut self, own_id: OwnId, fields: &[String]) -> Result<String> {
+        Ok(match (fields, own_id, self.json.strip_suffix('}')) {
+            ([], OwnId::Present, _) => std::mem::take(&mut self.json),
+            ([], OwnId::Absent, Some(open)) => [open, r#","id":""#, &self.id, r#""}"#].concat(),
+            ([], ..) => self.document()?.shown(&[]).to_string(),
+            _ => {
+                let names = fields.iter().map(|field| field::first_name(field)).collect();
+                self.document_with(&names)?.shown(fields).to_string()
+            }
+        })
+    }
+}
+
+/// What it takes to give a record's text its id.
+#[derive(Clone, Copy)]
+pub enum OwnId {
+    Present,
+    /// The id can be appended as it is.
+    Absent,
+    /// The record must be parsed.
+    Unusual,
+}
+
+/// Returns the text under which a record is stored. Replies repeat it, so its form never changes.
+pub fn printed(data: &Map<String, Value>) -> String {
+    exact::print(serde_json::to_string(data).expect("a JSON value has only strings as keys"))
 }
 
 /// Parses the JSON of a stored record.

@@ -32,7 +32,7 @@ fn fields(written: &Value, state: &TableStatus) -> Vec<(String, FieldType)> {
         names.extend(object.as_object().into_iter().flat_map(|object| object.keys().cloned()));
     }
     names.extend(parts.iter().flat_map(|part| texts(&part["required"])).map(String::from));
-    let indexed = state.indexes.iter().flat_map(|index| definition::layout(&index.field)).map(|key| key.field);
+    let indexed = state.indexes.iter().flat_map(|index| definition::layout(&index.field).to_vec()).map(|key| key.field);
     let searched = texts(&written["search"]).filter_map(|path| field::canonical_path(path).ok());
     names.extend(indexed.chain(searched).map(|path| field::split_first(field::path_of(&path)).0.into_owned()));
 

@@ -13,15 +13,17 @@ use crate::service::query::NEVER;
 use crate::service::table::head::{STUBS, TableState};
 use crate::service::table::part::{self, Part};
 use crate::service::table::rules::RULES;
+use crate::service::unparsed::{self, bodies};
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 use std::collections::BTreeMap;
 
-pub fn user_commit(tx: &mut Tx, req: UserCommitRequest) -> Result<UserCommitted> {
+pub fn user_commit(tx: &mut Tx, req: unparsed::UserCommit) -> Result<UserCommitted> {
+    let req = req.body;
     let (state, rules) = (TableState::load(tx)?, tx.get_or_default(&RULES)?.rules);
     let guard = Guard::new(&rules, &req.user, if req.judged_by == rules { req.verdicts } else { vec![] })?;
     let (mut remote, mut is_judged) = (BTreeMap::<u8, Vec<String>>::new(), true);
-    let needs_verdict = |write: &&Write| write.op != Op::Create && *guard.rule_for_existing(write.op) != NEVER;
+    let needs_verdict = |write: &&bodies::Write| write.op != Op::Create && *guard.rule_for_existing(write.op) != NEVER;
     for write in req.writes.iter().filter(|_| state.is_spread()).filter(needs_verdict) {
         if let Some(stub) = tx.get_at(&STUBS, &SortKey::text(&write.id))? {
             is_judged &= guard.verdict(stub.version).is_some();
@@ -36,7 +38,7 @@ pub fn user_commit(tx: &mut Tx, req: UserCommitRequest) -> Result<UserCommitted>
 }
 
 pub fn user_erase(tx: &mut Tx, req: UserEraseRequest) -> Result<UserCommitted> {
-    user_commit(tx, req.commit)
+    user_commit(tx, unparsed::recode(&req.commit)?)
 }
 
 pub fn judge(tx: &mut Tx, req: JudgeRequest) -> Result<Judged> {

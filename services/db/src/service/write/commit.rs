@@ -10,6 +10,7 @@ use crate::service::record::stored::Record;
 use crate::service::table::head::{STUBS, Stub, TableState};
 use crate::service::table::history::Recorder;
 use crate::service::table::part;
+use crate::service::unparsed::{self, bodies};
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_common::versions;
@@ -47,19 +48,25 @@ struct Commit<'a> {
     spill_to: u8,
 }
 
-pub fn commit(tx: &mut Tx, req: CommitRequest) -> Result<BatchResponse> {
+pub fn commit(tx: &mut Tx, req: unparsed::Commit) -> Result<BatchResponse> {
     let state = TableState::load(tx)?;
-    apply(tx, state, req.writes, None)
+    apply(tx, state, req.body.writes, None)
 }
 
 /// Applies all writes atomically, or fails. If there is a `guard`, it must allow each write.
-pub fn apply(tx: &mut Tx, state: TableState, writes: Vec<Write>, guard: Option<&Guard>) -> Result<BatchResponse> {
+pub fn apply(
+    tx: &mut Tx,
+    state: TableState,
+    writes: Vec<bodies::Write>,
+    guard: Option<&Guard>,
+) -> Result<BatchResponse> {
     let spill_to = (1 + tx.random() % PARTS) as u8;
     let recorder = if writes.iter().all(|write| write.op == Op::Create) { None } else { Recorder::if_wanted(tx)? };
     let (replaced, patches, removals) = Default::default();
     let mut commit = Commit { state, guard, recorder, replaced, bytes: 0, patches, removals, spill_to };
     let (mut reply, positions) = (BatchResponse::default(), Positions::in_command(tx, writes.len()));
-    for (at, mut write) in writes.into_iter().enumerate() {
+    for (at, write) in writes.into_iter().enumerate() {
+        let mut write = write.parsed()?;
         if write.id.is_empty() {
             write.id = tx.new_id();
             write.record.0.insert("id".into(), write.id.as_str().into());
@@ -84,8 +91,8 @@ pub fn apply(tx: &mut Tx, state: TableState, writes: Vec<Write>, guard: Option<&
 
 /// Deletes one record. This is a separate endpoint, so that it can be allowed when the disk is full.
 pub fn erase(tx: &mut Tx, EraseRequest { table, id, if_version }: EraseRequest) -> Result<Done> {
-    let writes = vec![Write { op: Op::Delete, id, if_version, ..Default::default() }];
-    commit(tx, CommitRequest { table, writes }).map(|_| Done {})
+    let writes = vec![bodies::Write { op: Op::Delete, id, if_version, ..Default::default() }];
+    commit(tx, bodies::Batch { table, writes }.into()).map(|_| Done {})
 }
 
 pub fn not_found() -> Error {

@@ -17,6 +17,7 @@ pub mod sql;
 mod teams;
 mod transactions;
 mod watchers;
+mod unparsed;
 
 use super::*;
 use sdk::{Reason, Result};

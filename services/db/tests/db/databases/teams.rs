@@ -284,12 +284,14 @@ fn a_retry_returns_its_first_reply_even_after_the_member_is_removed() {
         {"op": "update", "table": "tasks", "id": "1", "increment": {"points": 1}},
         {"op": "create", "table": "tasks", "record": {"team": "a"}},
     ]);
-    let transaction: TransactRequest = serde_json::from_value(json!({"database": "app", "writes": writes})).unwrap();
-    let single: CreateRequest = serde_json::from_value(json!({"table": "app/tasks", "record": {"team": "a"}})).unwrap();
+    let transaction: internals::unparsed::Transact =
+        serde_json::from_value(json!({"database": "app", "writes": writes})).unwrap();
+    let single: internals::unparsed::Create =
+        serde_json::from_value(json!({"table": "app/tasks", "record": {"team": "a"}})).unwrap();
     let attempt = |id: &str| {
         let cx = s.cx().under(id);
         let mut calls = std::pin::pin!(async {
-            let first = database::transaction::user_transact(cx.clone(), person("bob"), transaction.clone()).await?;
+            let first = database::submit::user_transact(cx.clone(), person("bob"), transaction.clone()).await?;
             Ok::<_, sdk::Error>((first, user_writes::create(cx.clone(), person("bob"), single.clone()).await?))
         });
         loop {

@@ -4,7 +4,7 @@ use crate::ingress::http::body::ParsedBody;
 use crate::ingress::http::call::{self, Admitted};
 use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::http::{headers, origin, reply};
-use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json};
+use crate::ingress::{IngressResponse, IngressState, TOO_SLOW};
 use axum::http::{HeaderValue, header, request::Parts};
 use sdk::runtime::Taker;
 use serde_json::Value;
@@ -111,7 +111,7 @@ async fn forward(
         // the token is still valid, and that check should come after most of the wait for a slow client.
         let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(at_endpoint)?;
         let Some(item) = items.recv().await else { break };
-        let json = json::print(&resolved.shown(&item.map_err(at_endpoint)?)?);
+        let json = resolved.printed(&item.map_err(at_endpoint)?)?;
         let rest = json.len().min(WINDOW_BYTES).saturating_sub(share.num_permits());
         share.merge(reserve(&window, rest).await.map_err(at_endpoint)?);
         event = Event::Item { json, share };

@@ -13,16 +13,17 @@ use wire::Outcome;
 /// apart from the conversions because every watch reads it, and they change with each batch.
 pub static CHANGING: Row<BTreeSet<(String, String)>> = Row::new("conversion_fields").large();
 
-/// Refuses a write to a table that is held, unless a later migration makes it.
+/// Refuses a write to a table that is held, unless a later migration makes it. Returns whether any conversion runs.
 ///
 /// The error is not stored, so the new code can run under the same request id. Its source is the service, because
 /// clients repeat the errors of the cluster by themselves, which would deliver values of the old form after the switch.
-pub fn check_write(rows: &impl Read, table: &str, is_of_migration: bool) -> Result<()> {
-    if !is_of_migration && state::running(&rows.read_section(table))?.iter().any(Conversion::holds) {
+pub fn check_write(rows: &impl Read, table: &str, is_of_migration: bool) -> Result<bool> {
+    let running = state::running(&rows.read_section(table))?;
+    if !is_of_migration && running.iter().any(Conversion::holds) {
         let detail = format!("a migration is changing table {table}, which takes no writes until the release is live");
         return Err(MIGRATING.because(detail).with_outcome(Outcome::NotRun));
     }
-    Ok(())
+    Ok(!running.is_empty())
 }
 
 /// A write that has been made.

@@ -1,0 +1,65 @@
+//! The costs of an end user's reads, pages and creates in a database, under the rule `owner == $user`.
+
+use crate::connection::{Connection, post};
+use crate::node::QUERIES;
+use crate::{counters, task};
+use serde_json::{Value, json};
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering::Relaxed;
+
+/// The calls of all cases must fit into the burst of 100 that the rate limit allows.
+const CALLS: usize = 12;
+
+/// Returns the allocations, reads, queries, parses and commits so far.
+fn totals() -> [usize; 5] {
+    let [allocations, reads, _, commits] = counters();
+    [allocations, reads, QUERIES.load(Relaxed), wire::parses::total(), commits]
+}
+
+/// Fills the tables, and returns the id and the access token of their owner.
+fn set_up(connection: &mut Connection, token: &str) -> [String; 2] {
+    let mut ask = |path: &str, body: Value| -> Value {
+        serde_json::from_slice(connection.exchange(&post(path, token, "", body))).unwrap()
+    };
+    let signed_in = ask("user/SignUp", json!({"email": "reader@example.com", "password": "a long password"}));
+    let [user, access_token] =
+        [&signed_in["user"]["id"], &signed_in["access_token"]].map(|text| text.as_str().unwrap());
+    let table = json!({
+        "rules": {"read": "owner == $user", "create": "owner == $user"},
+        "indexes": [{"fields": ["owner"]}, {"fields": ["owner", "status", "score"]}],
+    });
+    ask("db/SetSchema", json!({"database": "records", "tables": {"tasks": table, "lists": table}}));
+    for first in [0, 100, 200] {
+        let writes = (first..first + 100).map(|n| json!({"id": format!("t{n}"), "record": task(user)}));
+        ask("db/Batch", json!({"table": "records/tasks", "writes": Value::from_iter(writes)}));
+    }
+    ask("db/Create", json!({"table": "records/lists", "record": {"owner": user, "list": vec![json!({"v": 1}); 4000]}}));
+    [user.into(), access_token.into()]
+}
+
+pub fn check(http: SocketAddr, token: &str) {
+    let (mut connection, table) = (Connection::http(http), "records/tasks");
+    let [user, access_token] = set_up(&mut connection, token);
+    // The reads show that no record is read twice, and the allocations that a list of 4,000 objects is never parsed.
+    let cases = [
+        ("db/Read", json!({"table": table, "id": "t7"}), [9001, 901, 1, 0, 0]),
+        ("db/Read", json!({"table": table}), [9002, 902, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "query": "status == 'open'", "orderBy": "score"}), [9003, 903, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "limit": 100}), [9004, 904, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "limit": 250}), [9005, 905, 2, 0, 0]),
+        ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [9006, 906, 1, 1, 0]),
+        ("db/Create", json!({"table": table, "record": task(&user)}), [9007, 907, 9, 4, 1]),
+    ];
+    for (path, body, limits) in cases {
+        let mut least = [usize::MAX; 5];
+        for n in 0..CALLS {
+            let header = if path == "db/Create" { format!("Idempotency-Key: {n}\r\n") } else { String::new() };
+            let (request, before) = (post(path, &access_token, &header, body.clone()), totals());
+            connection.exchange(&request);
+            let after = totals();
+            least = std::array::from_fn(|at| least[at].min(after[at] - before[at]));
+        }
+        println!("{path} {body}: at least {least:?}, limits {limits:?}");
+        assert!(least.iter().zip(limits).all(|(cost, limit)| *cost <= limit), "{path} {body} costs more than before");
+    }
+}

@@ -1,0 +1,61 @@
+//! The handlers' side of a [transaction](super::transaction): it sends the command, and waits for a large cascade.
+
+use super::transaction::explained;
+use crate::api::{inner::*, *};
+use crate::service::access::rules;
+use crate::service::unparsed::bodies::{Apply, TableWrite, Transact, Write};
+use crate::service::unparsed::{self, recode};
+use sdk::EndUser;
+use sdk::prelude::*;
+use service_support_common::inner::{as_own, call};
+
+pub async fn user_transact(cx: Cx, user: EndUser, req: unparsed::Transact) -> Result<TransactResponse> {
+    send(&cx, Some(&user), req.body).await
+}
+
+/// Runs the writes of `Create`, `Update`, `Delete` or `Batch` on the table with this id.
+pub async fn batch(cx: &Cx, user: Option<&EndUser>, table: &str, writes: Vec<Write>) -> Result<BatchResponse> {
+    let (database, table) = table.split_once('/').unwrap_or_default();
+    let write = |Write { op, id, record, unset, if_version }| TableWrite {
+        op,
+        table: table.into(),
+        id,
+        record,
+        unset,
+        if_version,
+        ..Default::default()
+    };
+    let request = Transact::default().database(database.into()).writes(writes.into_iter().map(write).collect());
+    let TransactResponse { ids, versions } = send(cx, user, request).await?;
+    Ok(BatchResponse { ids, versions })
+}
+
+async fn send(cx: &Cx, user: Option<&EndUser>, transaction: Transact) -> Result<TransactResponse> {
+    let only_deletes = transaction.writes.iter().all(|write| write.op == Op::Delete);
+    let apply = Apply { transaction, user: user.map(rules::database_reader) };
+    if !only_deletes {
+        return call(cx, unparsed::Apply::from(apply)).await;
+    }
+    let database = apply.transaction.database.clone();
+    let mut reply = call(cx, ApplyErasureRequest { apply: recode(&apply)? }).await?;
+    if reply.versions.is_empty()
+        && let Some(id) = reply.ids.pop()
+    {
+        let version = await_cascade(cx, AwaitCascadeRequest { database, id }).await;
+        reply.versions.push(version.map_err(|error| explained(error, user.is_some()))?);
+    }
+    Ok(reply)
+}
+
+/// Waits until a large cascade has ended, and returns the version at which its root was deleted.
+async fn await_cascade(cx: &Cx, request: AwaitCascadeRequest) -> Result<i64> {
+    // The cascade goes on whatever happens to this query.
+    let interrupted =
+        |error: Error| if error.is_refusal() { error } else { error.with_outcome(wire::Outcome::Unknown) };
+    let outcome = cx.follow(request, &CascadeOutcome::default()).await.map_err(as_own).map_err(interrupted)?;
+    if outcome.reason.is_empty() {
+        return Ok(outcome.version);
+    }
+    let reason = [INVALID_RECORD, NO_TABLE].into_iter().find(|reason| reason.word == outcome.reason);
+    Err(reason.unwrap_or(STILL_REFERENCED).because(outcome.detail))
+}

@@ -1,0 +1,109 @@
+//! Encodes requests straight from their JSON text, with one record parsed at a time.
+//!
+//! Only the plain form of a request is understood here. One with a `null`, another spelling, an unknown field or any
+//! mistake gives `None`, and is left to the general conversion, which also words every error.
+
+use super::bodies::{Batch, Create, ObjectText, TableWrite, Transact, Update, Write};
+use crate::api::{Op, ReadV3Request, WRITES_MAX};
+use crate::service::record::{outline, stored};
+use sdk::JsonObject;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use wire::codec::encode;
+use wire::exact;
+
+/// Reads a struct from the text of an object. Each field is listed with the function that reads its value, and with its
+/// name in JSON if that differs.
+macro_rules! read_struct {
+    ($text:expr, $type:ty { $($field:ident $(or $name:literal)?: $read:expr),+ $(,)? }) => {{
+        let mut value = <$type>::default();
+        for (name, text) in outline::fields($text)? {
+            match name {
+                $(_ if name == [$($name,)? stringify!($field)][0] => value.$field = $read(text)?,)+
+                _ => return None,
+            }
+        }
+        value
+    }};
+}
+
+pub fn read(text: &str) -> Option<Vec<u8>> {
+    let request = read_struct!(text, ReadV3Request {
+        table: plain, id: plain, query: plain, offset: plain, limit: plain, order_by or "orderBy": plain, order: plain,
+        cursor: plain, fields: plain, params: object, expand: plain,
+    });
+    encode(&request).ok()
+}
+
+pub fn create(text: &str) -> Option<Vec<u8>> {
+    let request = read_struct!(text, Create { table: plain, record: printed, id: plain });
+    encode(&request).ok()
+}
+
+pub fn update(text: &str) -> Option<Vec<u8>> {
+    let request = read_struct!(
+        text,
+        Update { table: plain, id: plain, record: printed, unset: plain, upsert: plain, if_version: version }
+    );
+    encode(&request).ok()
+}
+
+pub fn batch(text: &str) -> Option<Vec<u8>> {
+    fn write(text: &str) -> Option<Write> {
+        Some(read_struct!(text, Write { op: operation, id: plain, record: printed, unset: plain, if_version: version }))
+    }
+    let writes_of = |text| list(text, write);
+    let request = read_struct!(text, Batch { table: plain, writes: writes_of });
+    encode(&request).ok()
+}
+
+pub fn transact(text: &str) -> Option<Vec<u8>> {
+    fn write(text: &str) -> Option<TableWrite> {
+        Some(read_struct!(
+            text,
+            TableWrite {
+                op: operation,
+                table: plain,
+                id: plain,
+                record: printed,
+                unset: plain,
+                if_version: version,
+                increment: object,
+                add: object,
+                remove: object
+            }
+        ))
+    }
+    let writes_of = |text| list(text, write);
+    let request = read_struct!(text, Transact { database: plain, writes: writes_of, migration: plain });
+    encode(&request).ok()
+}
+
+fn list<T>(text: &str, read: fn(&str) -> Option<T>) -> Option<Vec<T>> {
+    outline::items(text).filter(|items| items.len() <= WRITES_MAX)?.into_iter().map(read).collect()
+}
+
+fn plain<T: DeserializeOwned>(text: &str) -> Option<T> {
+    serde_json::from_str(text).ok()
+}
+
+/// Callers send a version back as they received it, which is as a string.
+fn version(text: &str) -> Option<i64> {
+    outline::plain_string(text).map_or_else(|| plain(text), |digits| digits.parse().ok())
+}
+
+fn operation(text: &str) -> Option<Op> {
+    outline::plain_string(text).and_then(|_| plain(text))
+}
+
+fn object(text: &str) -> Option<JsonObject> {
+    match exact::parse(text).ok().filter(|value| exact::digits(value).is_none())? {
+        Value::Object(fields) => Some(JsonObject(fields)),
+        _ => None,
+    }
+}
+
+/// A record is printed anew, so that a retry has the same bytes however its JSON is laid out.
+fn printed(text: &str) -> Option<ObjectText> {
+    Some(ObjectText(stored::printed(&object(text)?.0)))
+}
