@@ -9,7 +9,9 @@ use crate::api::{inner::*, *};
 use crate::service::access::rules;
 use crate::service::live::subscription::Subscription;
 use crate::service::query::order;
+use crate::service::record::outline;
 use crate::service::table::kind::{Kind, Target};
+use crate::service::unparsed::{PageV3, WatchPage, bodies};
 use sdk::EndUser;
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
@@ -26,7 +28,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 struct Page {
     cx: Cx,
-    out: Sink<ReadV3Response>,
+    out: Sink<PageV3>,
     user: Option<EndUser>,
     read: ReadV3Request,
     target: Target,
@@ -34,21 +36,22 @@ struct Page {
     sent: Option<Vec<u8>>,
 }
 
-pub async fn watch(cx: Cx, req: WatchPageRequest, out: Sink<ReadV3Response>) -> Result<()> {
+pub async fn watch(cx: Cx, req: WatchPage, out: Sink<PageV3>) -> Result<()> {
     watch_as(cx, None, req, out).await
 }
 
-pub async fn user_watch(cx: Cx, user: EndUser, req: WatchPageRequest, out: Sink<ReadV3Response>) -> Result<()> {
+pub async fn user_watch(cx: Cx, user: EndUser, req: WatchPage, out: Sink<PageV3>) -> Result<()> {
     watch_as(cx, Some(user), req, out).await
 }
 
-async fn watch_as(cx: Cx, user: Option<EndUser>, req: WatchPageRequest, out: Sink<ReadV3Response>) -> Result<()> {
-    let WatchPageRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand } = req;
+async fn watch_as(cx: Cx, user: Option<EndUser>, req: WatchPage, out: Sink<PageV3>) -> Result<()> {
+    let WatchPageRequest { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand } =
+        req.body;
     let target = Target::resolve(&cx, table.clone())?;
     let read = ReadV3Request { table, id, query, offset, limit, order_by, order, cursor, fields, params, expand };
     let mut page = Page { cx, out, user, read, target, sent: None };
     // The first read comes before all else, so that a request is refused exactly as by `Read`.
-    let first = Box::pin(reads::read_as(&page.cx, page.user.as_ref(), page.read.clone())).await?;
+    let first = Box::pin(reads::read_text(&page.cx, page.user.as_ref(), page.read.clone())).await?;
     if page.send(first).await? { page.run().await } else { Ok(()) }
 }
 
@@ -64,7 +67,7 @@ impl Page {
                 Err(error) if error.is(&MIGRATING) || error.is(&RESTORING) => PAUSE_MAX,
                 Err(error) => {
                     if error.is(&NOT_ALLOWED) || error.is(&NO_TABLE) || error.is(&NO_DATABASE) {
-                        self.send(ReadV3Response::default()).await?;
+                        self.send(bodies::Page::default()).await?;
                     }
                     return Err(error);
                 }
@@ -89,7 +92,7 @@ impl Page {
                 subscription.cover(&covered).await?;
             }
             let began = cx.node_context().now();
-            let page = Box::pin(reads::read_as(&cx, self.user.as_ref(), self.read.clone())).await?;
+            let page = Box::pin(reads::read_text(&cx, self.user.as_ref(), self.read.clone())).await?;
             let wanted = [own.clone(), self.expanded(&table, &page).await?].concat();
             let took = Duration::from_nanos(cx.node_context().now().0.abs_diff(began.0));
             if !self.send(page).await? || !self.pause(took.clamp(PAUSE_MIN, PAUSE_MAX)).await {
@@ -128,7 +131,7 @@ impl Page {
             .order_by(order::requested(order_by, order)?.0))
     }
 
-    async fn expanded(&mut self, table: &str, page: &ReadV3Response) -> Result<Vec<InterestsRequest>> {
+    async fn expanded(&mut self, table: &str, page: &bodies::Page) -> Result<Vec<InterestsRequest>> {
         if self.read.expand.is_empty() {
             return Ok(vec![]);
         }
@@ -138,10 +141,10 @@ impl Page {
     }
 
     /// Sends the page unless the client has it.
-    async fn send(&mut self, page: ReadV3Response) -> Result<bool> {
+    async fn send(&mut self, page: bodies::Page) -> Result<bool> {
         let digest = Sha256::digest(wire::endpoint::encode(&page)?).to_vec();
         let is_known = self.sent.replace(digest) == self.sent;
-        Ok(is_known || self.out.send(page).await.is_ok())
+        Ok(is_known || self.out.send(page.into()).await.is_ok())
     }
 
     async fn pause(&mut self, time: Duration) -> bool {
@@ -151,9 +154,10 @@ impl Page {
 }
 
 /// A record shows its id in `id` or in `_id`, and the other of the two may be its own data.
-fn possible_ids(page: &ReadV3Response) -> Vec<String> {
-    let shown = page.records.iter().flat_map(|record| [record.0.get("id"), record.0.get("_id")]);
-    shown.filter_map(|id| id?.as_str()).filter(|id| id.len() <= ID_BYTES_MAX).map(String::from).collect()
+fn possible_ids(page: &bodies::Page) -> Vec<String> {
+    let fields = page.records.iter().flat_map(|record| outline::fields(record).unwrap_or_default());
+    let shown = fields.filter(|(name, _)| ["id", "_id"].contains(name));
+    shown.filter_map(|(_, id)| serde_json::from_str::<String>(id).ok()).filter(|id| id.len() <= ID_BYTES_MAX).collect()
 }
 
 #[derive(PartialEq)]

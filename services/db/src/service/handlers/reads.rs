@@ -57,10 +57,6 @@ pub async fn user_read(cx: Cx, user: EndUser, req: unparsed::ReadV3) -> Result<u
     Ok(read_text(&cx, Some(&user), req.body).await?.into())
 }
 
-pub async fn read_as(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<ReadV3Response> {
-    unparsed::recode(&read_text(cx, user, req).await?)
-}
-
 pub async fn read_text(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<bodies::Page> {
     let (order_by, direction, expands) = (req.order_by.clone(), Direction::named(&req.order)?, !req.expand.is_empty());
     let found = Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default();

@@ -4,7 +4,7 @@
 //! caller then parses that text in full.
 
 /// Deeper values are left to the parser, which has a limit of its own.
-const DEPTH_MAX: usize = 64;
+const DEPTH_MAX: usize = 100;
 
 /// The name of a field as it is written between its quotes, and the text of its value.
 pub type Field<'a> = (&'a str, &'a str);

@@ -115,6 +115,7 @@ same_endpoints! {
     ReadV1(ReadRequest, ReadRequest) -> Page { reply: replies::page };
     ReadV2(ReadV2Request, ReadV2Request) -> Page { reply: replies::page };
     ReadV3(ReadV3Request, ReadV3Request) -> PageV3 { request: requests::read, reply: replies::page_v3 };
+    WatchPage(WatchPageRequest, WatchPageRequest) -> PageV3 { reply: replies::page_v3 };
     Search(SearchRequest, SearchRequest) -> SearchPage { reply: replies::search_page };
     Create(CreateRequest, bodies::Create) -> CreateResponse { request: requests::create, reply: replies::created };
     Update(UpdateRequest, bodies::Update) -> UpdateResponse { request: requests::update };
