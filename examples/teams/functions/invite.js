@@ -1,6 +1,6 @@
 // Mails an invitation. It gets every change of the table `members`, and a retried event sends no second mail.
 
-/** @type {{ commons: { call(service: string, endpoint: string, request: object): Promise<unknown> } }} */
+/** @type {{ commons: { email: { send(mail: object): Promise<unknown> } } }} */
 const { commons } = /** @type {any} */ (globalThis);
 
 export default {

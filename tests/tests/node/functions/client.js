@@ -1,4 +1,5 @@
 // Uses the methods of the global `commons`. The request names the case to run.
+/* global commons */
 
 const failure = (call) => call.catch((error) => error.reason ?? error.message);
 
