@@ -7,7 +7,7 @@ import { live } from "../lib/live.js";
 import { indented, nested, timeline } from "../lib/spans.js";
 import { badge, card, codeBlock, notice, stat, table } from "../lib/widgets.js";
 import { addressBook } from "./addresses.js";
-import { cell, link } from "./grid.js";
+import { link } from "./grid.js";
 
 /** @import { Column, Context, Row } from "./grid.js" */
 
@@ -52,9 +52,9 @@ export function callTree(context, id) {
       warnings.map((text) => text && notice("warn", text, undefined)),
       root && h("div.stats.request",
         stat("Request", nameOf(root), targetName(root.target)),
-        stat("Status", root.code, root.reason || (rows.some(({ code }) => code >= 500) && "Work that it caused has failed")),
+        stat("Status", root.code, root.reason || (rows.some(({ code, kind }) => code >= (["call", "fetch"].includes(kind) ? 500 : 400)) && "Work that it caused has failed")),
         stat("Duration", micros(root.duration_us), moment(root.at)),
-        stat("User", users.show(user), root.token && ["Token ", cell(root.token)]),
+        stat("User", users.show(user), root.token && `Token ${root.token}`),
       ),
       errors,
       waterfall(rows),
@@ -71,7 +71,7 @@ function waterfall(rows) {
     h("strong", nameOf(span)), " ",
     span.code >= 400 && [status(span), " "],
     h("small",
-      span.rule ? rule({ ...span, endpoint: span.name }) : span.table && h("a", { href: href("tables", span.table) }, span.table),
+      span.rule ? rule({ ...span, endpoint: span.name }) : span.table,
       span.rows > 0 && ` · ${plural(span.rows, "row")} examined`,
     ),
     span.logs.map(line),
@@ -133,6 +133,7 @@ function targetLink({ target, key }) {
  * @param {Row} span
  */
 function excerpt({ source, updated, version }, line, span) {
+  if (source.includes("sourceMappingURL=data:")) return null;
   if (Date.parse(updated) > Date.parse(span.at)) return h("p.excerpt.padded.muted", "The code has changed since this request, so it is not shown.");
   const first = Math.max(1, line - LINES_AROUND);
   /** @type {string[]} */

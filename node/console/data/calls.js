@@ -65,7 +65,7 @@ function list(context) {
       ["Token", (row) => cell(row.token || undefined)],
       ["Node", (row) => nodeName(row.node)],
     ],
-    key: (row) => `${row.node} ${row.at} ${row.span}`,
+    key: (row) => `${row.node} ${row.span} ${row.duration_us}`,
     none: "No requests have been recorded yet.",
   });
 }

@@ -9,7 +9,7 @@ use crate::output::{self, Format, by_severity, one_line, show, show_item};
 use actors::system::PAGE_MAX;
 use client::Client;
 use node_server::accounts::api::{ReadTraceRequest, RecentCall, RecentCallsRequest, TraceSpan};
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::{MissedTickBehavior, interval};
 use wire::Rfc3339;
@@ -118,14 +118,16 @@ async fn follow(
     mut unreachable: Vec<u64>,
     format: Format,
 ) -> Result<(), Failure> {
-    let key = |call: &RecentCall| (call.at, call.node, call.span.clone());
-    let (mut seen, mut polls) = (earlier.iter().map(key).collect::<BTreeSet<_>>(), interval(POLL_EVERY));
+    // A node derives `at` from its clock for each reply, so it is not part of the key. Older releases give no span.
+    let key = |call: &RecentCall| (call.node, call.span.clone(), call.duration_us);
+    let mut seen: BTreeMap<_, Rfc3339> = earlier.iter().map(|call| (key(call), call.at)).collect();
+    let mut polls = interval(POLL_EVERY);
     polls.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         polls.tick().await;
         // An old request begins to match `failed` when the work that it caused fails.
         if !request.failed && unreachable.is_empty() {
-            request.since = seen.last().map(|(at, _, _)| Rfc3339(at.0 - OVERLAP_NS));
+            request.since = seen.values().max().map(|at| Rfc3339(at.0 - OVERLAP_NS));
         }
         let reply = match ask(client, &request).await {
             Err(Failure::Call(error)) if is_temporary(&error) => {
@@ -134,7 +136,8 @@ async fn follow(
             }
             reply => reply?,
         };
-        let new: Vec<&RecentCall> = reply.calls.iter().rev().filter(|call| seen.insert(key(call))).collect();
+        let new: Vec<&RecentCall> =
+            reply.calls.iter().rev().filter(|call| seen.insert(key(call), call.at).is_none()).collect();
         if new.len() == PAGE_MAX as usize {
             output::remark("requests arrive too fast to print them all; use a filter");
         }
@@ -143,8 +146,10 @@ async fn follow(
             remark_unreachable(&reply.unreachable);
         }
         unreachable = reply.unreachable;
-        while seen.len() > SEEN_MAX {
-            seen.pop_first();
+        if seen.len() > SEEN_MAX {
+            let mut times: Vec<Rfc3339> = seen.values().copied().collect();
+            times.sort_unstable();
+            seen.retain(|_, at| *at >= times[SEEN_MAX / 2]);
         }
     }
 }
