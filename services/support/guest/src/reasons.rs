@@ -1,6 +1,6 @@
 //! The errors of deploying and running a guest.
 
-use crate::engine::Failure;
+use crate::engine::{Failure, STEP_MISSED};
 use wire::{Error, Outcome, Reason};
 
 /// The name is empty.
@@ -35,6 +35,9 @@ pub const TOO_BUSY: Reason = Reason::too_many("too_many_calls");
 pub const COMPILING: Reason = Reason::unavailable("compiling");
 /// The process that runs guests crashed, or this binary has no guest engine.
 pub const ENGINE_DOWN: Reason = Reason::unavailable("engine_down");
+/// The replay of a workflow ended before the step that it was to run. No caller sees this reason.
+#[doc(hidden)]
+pub const STEP_NOT_REACHED: Reason = Reason::unavailable("step_not_reached");
 
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Error {
@@ -45,6 +48,8 @@ impl From<Failure> for Error {
             Failure::Time(why) => TIME_LIMIT.because(why),
             Failure::Busy(why) => TOO_BUSY.refuse(why).retry_after_ms(100),
             Failure::Compiling => COMPILING.refuse("this node is still compiling the code").retry_after_ms(1000),
+            // The released `Failure` cannot gain a variant.
+            Failure::Unavailable(why) if why == STEP_MISSED => STEP_NOT_REACHED.refuse(why),
             Failure::Unavailable(why) => ENGINE_DOWN.refuse(why).retry_after_ms(200),
             Failure::Crashed(why) => ENGINE_DOWN.refuse(why).with_outcome(Outcome::Unknown),
         }

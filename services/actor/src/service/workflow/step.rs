@@ -20,10 +20,9 @@ use sdk::{Format, JobState, Retry};
 use serde_json::json;
 use service_support_guest::code::digest;
 use service_support_guest::effects::Effects;
-use service_support_guest::engine::STEP_MISSED;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse};
-use service_support_guest::reasons::{TIME_LIMIT, TOO_BUSY};
+use service_support_guest::reasons::{STEP_NOT_REACHED, TIME_LIMIT, TOO_BUSY};
 use service_support_guest::replies::{self, GuestService, Retriable};
 use service_support_guest::run::Guest;
 use std::sync::Arc;
@@ -218,7 +217,7 @@ async fn execute(
     };
     let mut report = match invocation.run(attempt).await {
         Ok(response) => report_of(&response, step.policy.large),
-        Err(error) if error.outcome == wire::Outcome::NotRun && error.detail.contains(STEP_MISSED) => {
+        Err(error) if error.outcome == wire::Outcome::NotRun && error.is(&STEP_NOT_REACHED) => {
             Report { is_missed: true, ..Report::default() }
         }
         Err(error) if error.outcome == wire::Outcome::NotRun => return Err(error),
