@@ -15,7 +15,7 @@ use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use sdk::public::{Links, Site};
-use sdk::runtime::{Caller, RawItems, RawSink, Run, Subscription, Work, pipe};
+use sdk::runtime::{Caller, RawItems, RawSink, Run, Subscription, Task, Work, pipe};
 use sdk::trace::{self, Ended, Flags, Trace};
 use sdk::{Cx, Endpoint, Error, NodeContext};
 use std::panic::AssertUnwindSafe;
@@ -192,6 +192,20 @@ impl HandlerCaller {
         Call { account, endpoint, request_id, deadline, trace: trace::current(), body, stale_ok: false }
     }
 
+    fn with_id(&self, request_id: RequestId) -> HandlerCaller {
+        let HandlerCaller { router, service, account, deadline, .. } = self;
+        HandlerCaller {
+            router: router.clone(),
+            service,
+            account: account.clone(),
+            deadline: *deadline,
+            request_id,
+            calls: AtomicU32::new(0),
+            trusted: TrustedReplicas::default(),
+            turns: self.turns.clone(),
+        }
+    }
+
     fn topic(&self, bus: &str, topic: String) -> Topic {
         Topic { account: self.account.to_string(), bus: bus.into(), topic }
     }
@@ -224,18 +238,21 @@ impl Caller for HandlerCaller {
         self.router.parts.local.tracer.record(&self.account, &span);
     }
 
+    fn spawn(&self, extra: Duration, task: Task) -> Option<Task> {
+        let deadline = self.deadline + extra;
+        let caller = HandlerCaller { deadline, ..self.with_id(RequestId::None) };
+        let running = task(Cx::new(Arc::new(caller), self.router.parts.handlers.context.clone()));
+        tokio::spawn(tokio::time::timeout_at(deadline.into(), trace::within(trace::current(), running)));
+        None
+    }
+
+    fn reuse_last_id(&self) -> bool {
+        self.calls.fetch_sub(1, Ordering::Relaxed);
+        true
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
-        let HandlerCaller { router, service, account, deadline, .. } = self;
-        Arc::new(HandlerCaller {
-            router: router.clone(),
-            service,
-            account: account.clone(),
-            deadline: *deadline,
-            request_id: RequestId::Caller(id.into()),
-            calls: AtomicU32::new(0),
-            trusted: TrustedReplicas::default(),
-            turns: self.turns.clone(),
-        })
+        Arc::new(self.with_id(RequestId::Caller(id.into())))
     }
 
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes, Error>> {

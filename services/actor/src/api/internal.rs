@@ -191,6 +191,24 @@ api_types! {
         /// How long the result is kept, or 0 if nobody waits for it.
         #[schemars(transform = VERSION.on())]
         pub keep_seconds: u32,
+        /// The turn that the caller has begun for the message. Retries may differ in it. It needs format 6.
+        pub begun: Option<BegunTurn>,
+    }
+
+    /// A turn that begins before its only message is stored (P41, P42).
+    #[doc(hidden)]
+    pub struct BegunTurn {
+        /// The message's id if the turn is accepted. It is also the revision under which an unfinished turn goes on.
+        #[schemars(transform = WORD.on())]
+        pub id: String,
+        /// The revision that a script's runner has read, which is empty if the actor did not exist.
+        #[schemars(transform = WORD.on())]
+        pub revision: String,
+        /// The commit of a script's turn that has finished.
+        pub commit: Option<ApplyRequest>,
+        /// How long the turn is reserved for a worker, or 0 if a script runs it.
+        #[schemars(transform = VERSION.on())]
+        pub reserve_seconds: u32,
     }
 
     /// A stored message.
@@ -203,6 +221,8 @@ api_types! {
         pub is_first: bool,
         /// Whether the actor was added to the queue of actors that wait for a worker.
         pub is_offered: bool,
+        /// The message's result or error, if its turn was committed by the same command. It needs format 6.
+        pub outcome: Option<Outcome>,
     }
 
     /// Adds another actor's message to an inbox.
@@ -238,6 +258,8 @@ api_types! {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
+        /// Whether to return a turn without messages if the actor is idle, and nothing otherwise. It needs format 6.
+        pub if_idle: bool,
     }
 
     /// An actor's next turn.
@@ -267,6 +289,8 @@ api_types! {
         pub outcome: Option<Outcome>,
         /// Whether the caller should run the next turn.
         pub is_next: bool,
+        /// With an outcome, the position before which all messages have been handled. It needs format 6.
+        pub handled_before: u64,
     }
 
     /// Commits a turn, unless another turn of the actor was committed first.
@@ -303,6 +327,9 @@ api_types! {
         pub continues: bool,
         /// The additional changes to commit if the actor is a workflow run.
         pub run: Option<RunChanges>,
+        /// How long to reserve the next turn for a worker, or 0 to queue the actor instead. It needs format 6.
+        #[schemars(transform = VERSION.on())]
+        pub reserve_seconds: u32,
     }
 
     /// The result of a commit.
@@ -313,6 +340,8 @@ api_types! {
         pub has_outcomes: bool,
         /// Whether the inbox is now empty.
         pub is_idle: bool,
+        /// The next turn, if it was reserved. It needs format 6.
+        pub next: Option<Reserved>,
     }
 
     /// Offers an actor's messages to workers.
@@ -320,6 +349,9 @@ api_types! {
         /// The actor's entity.
         #[schemars(transform = ENTITY.on())]
         pub entity: String,
+        /// The revision of a reserved turn that no worker has been given, if there is one. It needs format 6.
+        #[schemars(transform = WORD.on())]
+        pub unused: String,
     }
 
     /// Reserves an actor's next turn for a worker.

@@ -55,7 +55,7 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
         None if req.run.is_some() => None,
         None => broken_limit(tx, &record, &req, &messages)?.map(|problem| (problem, messages.len() as u32)),
     };
-    let (has_outcomes, continues) = (failure.is_none(), req.continues);
+    let (has_outcomes, continues, reserve_seconds) = (failure.is_none(), req.continues, req.reserve_seconds);
     (record.code, record.has_workers) = (req.code.clone(), req.by_worker);
     match failure {
         Some((problem, attempted)) => fail(tx, &mut record, attempted, problem)?,
@@ -69,9 +69,35 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
         }
     }
     (record.revision, record.reserved) = (tx.new_id(), 0);
-    inbox::schedule(tx, &mut record, continues)?;
+    let next = if reserve_seconds > 0 && has_outcomes && !record.inbox.is_empty() {
+        inbox::cancel_job(tx)?;
+        let messages = inbox::turn_messages(tx, &record)?.len() as u32;
+        Some(inbox::reserve(tx, &mut record, messages, inbox::reservation(reserve_seconds))?)
+    } else {
+        inbox::schedule(tx, &mut record, continues)?;
+        None
+    };
     record.save(tx)?;
-    Ok(Applied { is_current: true, has_outcomes, is_idle: record.inbox.is_empty() })
+    Ok(Applied { is_current: true, has_outcomes, is_idle: record.inbox.is_empty(), next })
+}
+
+/// Commits the turn of a message that is not in the inbox (P41), and returns its result or error. It does nothing if
+/// the turn breaks a limit. The caller must check the revision and save the record.
+pub fn apply_ahead(tx: &mut Tx, record: &mut Record, req: ApplyRequest, queued: &Queued) -> Result<Option<Outcome>> {
+    let ([outcome], messages) = (req.outcomes.as_slice(), std::slice::from_ref(queued)) else { return Ok(None) };
+    if outcome.id != queued.message.id || broken_limit(tx, record, &req, messages)?.is_some() {
+        return Ok(None);
+    }
+    if has_effects(queued, outcome) {
+        store_state(tx, record, &req)?;
+        apply_effects(tx, record, &queued.chain, outcome, &req.scopes)?;
+    }
+    (record.code, record.revision, record.updated) = (req.code, tx.new_id(), tx.now());
+    Ok(req.outcomes.into_iter().next().map(|outcome| for_caller(outcome.result, outcome.error)))
+}
+
+fn for_caller(result: Json, error: Option<Problem>) -> Outcome {
+    Outcome::default().result(if error.is_none() { result } else { Json::default() }).error(error)
 }
 
 /// Records that a turn with `attempted` messages has failed as a whole. The caller must replace `record.revision`.
@@ -101,14 +127,19 @@ fn has_effects(queued: &Queued, outcome: &Outcome) -> bool {
     (outcome.error.is_none() || Mutant::KeepFailedEffects.is_on()) && queued.message.method != WATCH
 }
 
+fn store_state(tx: &mut Tx, record: &mut Record, req: &ApplyRequest) -> Result<()> {
+    record.state_version = record.state_version.max(req.state_version).max(1);
+    // The states are compared as JSON text, because the order of an object's fields is part of the state.
+    let (old, new) = (tx.get_or_default(&STATE)?.0.to_string(), req.state.0.to_string());
+    if old != new {
+        tx.put(&STATE, &req.state)?;
+    }
+    Ok(())
+}
+
 fn succeed(tx: &mut Tx, record: &mut Record, req: ApplyRequest, messages: Vec<Queued>) -> Result<()> {
     if messages.iter().zip(&req.outcomes).any(|(queued, outcome)| has_effects(queued, outcome)) {
-        record.state_version = record.state_version.max(req.state_version).max(1);
-        // The states are compared as JSON text, because the order of an object's fields is part of the state.
-        let (old, new) = (tx.get_or_default(&STATE)?.0.to_string(), req.state.0.to_string());
-        if old != new {
-            tx.put(&STATE, &req.state)?;
-        }
+        store_state(tx, record, &req)?;
     }
     for (queued, outcome) in messages.into_iter().zip(req.outcomes) {
         if has_effects(&queued, &outcome) {
@@ -125,9 +156,8 @@ fn finish(tx: &mut Tx, record: &mut Record, queued: Queued, result: Json, error:
     (record.inbox.first, record.crashes, record.updated) = (record.inbox.first + 1, 0, tx.now());
     let Queued { message, keep_seconds, .. } = queued;
     if keep_seconds > 0 && !Mutant::ForgetResult.is_on() {
-        let outcome = Outcome::default().result(if error.is_none() { result } else { Json::default() });
         let due = tx.now().plus(Duration::from_secs(keep_seconds.into()));
-        tx.put_at_until(&RESULTS, &message.id, &outcome.error(error.clone()), due)?;
+        tx.put_at_until(&RESULTS, &message.id, &for_caller(result, error.clone()), due)?;
     }
     match error {
         Some(error) if keep_seconds == 0 || error.reason == CRASHED.word => {

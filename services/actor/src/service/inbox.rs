@@ -8,9 +8,8 @@ use super::mutants::Mutant;
 use super::rows::*;
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::{JobState, Retry};
+use sdk::{Format, JobState, Retry};
 use std::time::Duration;
-use wire::error::reasons::BAD_FIELD;
 
 /// Callers are refused while this many messages wait.
 pub const CALLERS_WAITING_MAX: u32 = 1000;
@@ -24,34 +23,18 @@ pub const WAKE_AFTER: Duration = Duration::from_secs(2);
 const WAKE_AFTER_MAX: Duration = Duration::from_secs(300);
 /// The size limit for the batch of messages that one turn handles.
 const TURN_BYTES_MAX: usize = 256 << 10;
+/// Actors whose reservations expire together are queued again at random times within this many milliseconds. Otherwise
+/// a message that crashes a worker would be handed out with the same other actors each time, and their messages would
+/// become dead letters too.
+const SPREAD_MS: u64 = 2000;
+/// How long a turn waits in memory for a worker, and how long a worker is expected back after its `Take` has ended.
+pub const PICKUP: Duration = Duration::from_millis(50);
 const WAKE: &str = "wake";
 const RUN: &str = "run";
 const RUN_RETRIES_MS: [u64; 5] = [50, 150, 400, 800, 1600];
 
 pub fn new_chain() -> Chain {
     Chain { depth: 0, budget: CHAIN_MESSAGES_MAX }
-}
-
-pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
-    if is_too_deep(&req.message.args.0) {
-        return Err(BAD_FIELD.refuse(format!("args: JSON may be nested at most {NESTING_MAX} levels deep")));
-    }
-    let mut record = Record::open(tx)?;
-    if record.inbox.len() >= CALLERS_WAITING_MAX {
-        // This error counts as temporary, so it is not stored under the request id, and a retry can succeed.
-        let detail = format!("the actor has {} messages waiting: try again later", record.inbox.len());
-        return Err(INBOX_FULL.refuse(detail).retry_after_ms(200));
-    }
-    if req.keep_seconds > 0 {
-        // The message's result is stored after this reply and kept for the same duration, so it expires later. A retry
-        // that gets this stored reply therefore also finds the result (P34).
-        tx.keep_reply_until(tx.now().plus(Duration::from_secs(req.keep_seconds.into())));
-    }
-    let (id, is_first) = (tx.new_id(), record.inbox.is_empty());
-    let queued = Queued::default().message(req.message.id(id.clone())).chain(new_chain());
-    let position = push(tx, &mut record, queued.keep_seconds(req.keep_seconds))?;
-    record.save(tx)?;
-    Ok(Posted { id, position, is_first, is_offered: record.has_workers })
 }
 
 pub fn deliver(tx: &mut Tx, req: DeliverRequest) -> Result<Done> {
@@ -123,6 +106,7 @@ pub fn stop(tx: &mut Tx) -> Result<()> {
 }
 
 pub fn wake(tx: &mut Tx, _: WakeRequest) -> Result<Done> {
+    keep_reply_briefly(tx);
     let Some(mut record) = tx.get(&ACTOR)?.filter(|record| !record.inbox.is_empty()) else { return Ok(Done {}) };
     if !Mutant::NeverWake.is_on() && !has_job(tx.job(RUN)?) {
         start_job(tx)?;
@@ -135,6 +119,23 @@ pub fn wake(tx: &mut Tx, _: WakeRequest) -> Result<Done> {
 
 pub fn wake_after(tx: &mut Tx, wait: Duration) -> Result<()> {
     tx.set_timer(WAKE, tx.now().plus(wait), WakeRequest { entity: tx.key().into() })
+}
+
+/// Returns how long a turn is reserved if it has yet to find its worker.
+pub fn reservation(seconds: u32) -> Duration {
+    Duration::from_secs(seconds.into()) + PICKUP
+}
+
+/// Reserves a turn of `messages` under the record's revision, and sets the timer that follows up on its expiry.
+pub fn reserve(tx: &mut Tx, record: &mut Record, messages: u32, time: Duration) -> Result<Reserved> {
+    (record.reserved, record.reserved_until, record.wakes) = (messages, tx.now().plus(time), 0);
+    if messages == 0 {
+        stop(tx)?;
+    } else {
+        let spread = Duration::from_millis(tx.random() % SPREAD_MS);
+        wake_after(tx, time + spread)?;
+    }
+    Ok(Reserved { revision: record.revision.clone(), messages })
 }
 
 /// Adds the actor to the queue of its class's workers.
@@ -150,7 +151,7 @@ fn start_job(tx: &mut Tx) -> Result<()> {
     tx.start(RUN, request, Retry::after(&RUN_RETRIES_MS.map(Duration::from_millis))).map(drop)
 }
 
-fn cancel_job(tx: &mut Tx) -> Result<()> {
+pub fn cancel_job(tx: &mut Tx) -> Result<()> {
     if tx.job(RUN)?.is_some() { tx.cancel_job(RUN) } else { Ok(()) }
 }
 
@@ -161,6 +162,10 @@ fn has_job(state: Option<JobState>) -> bool {
 /// Returns the first waiting messages, up to the limits of one turn.
 pub fn first_messages(rows: &impl Read, record: &Record, limit: usize) -> Result<Vec<Message>> {
     let Span { first, end } = &record.inbox;
+    // A lookup is much cheaper than a scan.
+    if record.inbox.len() == 1 {
+        return Ok(rows.get_at(&INBOX, first)?.into_iter().map(|queued| queued.message).collect());
+    }
     let found = rows.scan(&INBOX).from(first).before(end).within(TURN_BYTES_MAX).take(limit)?;
     Ok(found.into_iter().map(|(_, queued)| queued.message).collect())
 }
@@ -169,15 +174,16 @@ pub fn turn_messages(rows: &impl Read, record: &Record) -> Result<Vec<Message>> 
     first_messages(rows, record, if record.inbox.first < record.alone_before { 1 } else { TURN_MESSAGES_MAX })
 }
 
-pub fn read_turn(view: &View, _: ReadTurnRequest) -> Result<NextTurn> {
-    let Some(record) = view.get(&ACTOR)?.filter(|record| !record.inbox.is_empty()) else {
+pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
+    let record = view.get_or_default(&ACTOR)?;
+    if record.inbox.is_empty() != req.if_idle && !(req.if_idle && Mutant::RunAheadOfInbox.is_on()) {
         return Ok(NextTurn::default());
-    };
+    }
     let (class, key) = split(view.key());
     let turn = Turn {
         class: class.into(),
         key: key.into(),
-        messages: turn_messages(view, &record)?,
+        messages: if req.if_idle { vec![] } else { turn_messages(view, &record)? },
         revision: record.revision,
         state: view.get_or_default(&STATE)?,
         state_version: record.state_version,
@@ -188,7 +194,8 @@ pub fn read_turn(view: &View, _: ReadTurnRequest) -> Result<NextTurn> {
 
 pub fn progress(view: &View, req: AwaitRequest) -> Result<Progress> {
     if let Some(outcome) = view.get_at(&RESULTS, &req.id)? {
-        return Ok(Progress::default().outcome(Some(outcome)));
+        let handled_before = if view.is_active(Format::V6) { view.get_or_default(&ACTOR)?.inbox.first } else { 0 };
+        return Ok(Progress::default().outcome(Some(outcome)).handled_before(handled_before));
     }
     if view.get_at(&INBOX, &req.position)?.is_none_or(|queued| queued.message.id != req.id) {
         return Err(ACTOR_DELETED.because("the actor was deleted before it handled the message"));

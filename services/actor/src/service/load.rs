@@ -1,15 +1,14 @@
 //! Limits on the work that actors do on this node. The limits exist only for fairness, and safety never depends on
 //! them.
 
+use super::rows::within;
 use crate::api::runs::workflow_name;
-use futures::future::{Either, select};
 use sdk::prelude::*;
 use service_support_guest::engine::slots::{Place, Pool};
 use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
 use service_support_guest::reasons::{ENGINE_DOWN, TOO_BUSY};
 use service_support_memory::WorkMemory;
 use std::collections::BTreeMap;
-use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -29,6 +28,8 @@ pub enum Work {
     Run,
     /// A job that calls a service.
     Call,
+    /// A task that goes on if its caller leaves.
+    Caller,
     /// A runner of the actor with this entity key.
     Turn(String),
 }
@@ -90,10 +91,7 @@ pub async fn enter_step(cx: &Cx) -> Option<Place> {
         return Some(place);
     }
     let _waiting = queue.try_take(&account)?;
-    match select(pin!(places.take(&account)), pin!(cx.sleep(STEP_WAIT))).await {
-        Either::Left((place, _)) => Some(place),
-        Either::Right(_) => None,
-    }
+    within(cx, STEP_WAIT, places.take(&account)).await
 }
 
 /// Bounds the memory of the long histories that running steps hold on a node.

@@ -1,5 +1,7 @@
 //! The definition of the `actor` service: its rows, endpoints and errors.
 
+mod ahead;
+mod callers;
 mod calls;
 mod classes;
 pub mod commit;
@@ -7,12 +9,15 @@ mod deploy;
 mod end_users;
 mod events;
 pub mod examples;
+mod finish;
 pub mod inbox;
 mod load;
 mod manage;
 pub(crate) mod mutants;
 mod notices;
+mod post;
 pub mod presence;
+mod ready;
 pub mod rows;
 mod runner;
 mod script;
@@ -96,6 +101,7 @@ pub fn service() -> Service {
         .command(workflow_classes::post)
         .ignore_in_retries(|post: &mut PostRequest| {
             post.message.user = post.message.user.take().map(|user| User::default().id(user.id));
+            post.begun = post.begun.take().filter(|_| mutants::Mutant::HashBegunTurn.is_on());
         })
         .command(inbox::deliver)
         .command(inbox::ring)

@@ -27,6 +27,14 @@ pub enum Mutant {
     RenumberStep,
     /// A step that may run only once is repeated after an interruption (P38).
     RepeatOnce,
+    /// A turn that ran before its message was stored is accepted although another turn came first (P41).
+    AcceptStaleBegunTurn,
+    /// The payload hash covers the turn that is attached to a message (P41).
+    HashBegunTurn,
+    /// A call runs its turn at once although earlier messages are waiting (P41).
+    RunAheadOfInbox,
+    /// A retry returns the result of its own run instead of the stored one (P41).
+    TrustOwnRun,
 }
 
 #[cfg(feature = "mutants")]

@@ -1,8 +1,10 @@
 //! The stored rows of an actor.
 
 use crate::api::*;
+use futures::future::{Either, select};
 use sdk::prelude::*;
 use serde_json::Value;
+use std::pin::pin;
 use std::time::Duration;
 
 pub static ACTOR: Row<Record> = Row::new("actor");
@@ -25,6 +27,8 @@ pub static DEAD_LETTERS: Table<u64, DeadLetter> = Table::new("dead_letters").lar
 pub const NESTING_MAX: usize = 64;
 /// How long the router may keep retrying an internal command.
 const ROUTER_RETRY_TIME: Duration = Duration::from_secs(60);
+/// How long a runner may go on after its caller's deadline. It is the longest time limit of a turn.
+pub const OUTLIVES_CALLER: Duration = Duration::from_secs(30);
 
 api_types! {
     /// An actor's counters, and the bookkeeping for scheduling and committing its turns.
@@ -163,4 +167,12 @@ pub fn keep_reply_briefly(tx: &mut Tx) {
 /// (P12).
 pub fn fresh(cx: &Cx) -> Cx {
     cx.under(&format!(" turn {}", sdk::hex(&cx.node_context().random::<16>())))
+}
+
+/// Returns `None` if `work` does not finish within `time`.
+pub async fn within<T>(cx: &Cx, time: Duration, work: impl Future<Output = T>) -> Option<T> {
+    match select(pin!(work), pin!(cx.sleep(time))).await {
+        Either::Left((done, _)) => Some(done),
+        Either::Right(_) => None,
+    }
 }

@@ -1,14 +1,17 @@
 //! The two runners that execute an actor's turns on a node: the handler of `Call`, and a job for messages without a
 //! caller.
 
+use super::callers::{Notice, Place};
 use super::classes::{self, WORKER};
 use super::inbox::WAKE_AFTER;
 use super::load::{self, Work};
 use super::mutants::Mutant;
-use super::rows::{fresh, problem, split};
-use super::script::{self, Output, Ran};
-use super::workflow;
+use super::rows::{OUTLIVES_CALLER, fresh, problem, split, within};
+use super::script::{self, Ran};
+use super::{ahead, finish, post, ready, workflow};
 use crate::api::*;
+use futures::FutureExt;
+use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::gateway::{Context, Invoker};
@@ -27,12 +30,14 @@ const JOB_YIELDS_MAX: u32 = 5;
 /// How often a caller tries again to run a turn after a temporary error, and the delay before it does.
 const RETRIES_MAX: u32 = 50;
 const RETRY_AFTER: Duration = Duration::from_millis(200);
+/// How many calls of an account may outlive their callers on a node. Further calls end when their callers leave.
+const CALLER_TASKS_MAX: u32 = 1024;
 const REFUSAL_CODES: [u16; 5] = [400, 403, 404, 409, 422];
 
 pub async fn send(cx: Cx, req: SendRequest) -> Result<SendResponse> {
     classes::load(&cx, &req.class).await?;
     let message = Message::default().method(req.method).args(req.args);
-    let post = PostRequest { entity: actor_id(&req.class, &req.key), message, keep_seconds: 0 };
+    let post = PostRequest { entity: actor_id(&req.class, &req.key), message, keep_seconds: 0, begun: None };
     Ok(SendResponse { id: inner::call(&cx, post).await?.id })
 }
 
@@ -46,16 +51,16 @@ pub async fn call_as(cx: &Cx, loaded: Option<Loaded>, req: CallRequest, user: Op
     let entity = actor_id(&req.class, &req.key);
     let message = Message::default().method(req.method).args(req.args).user(user);
     // This request must be the same in every attempt (P12), so nothing in it depends on the class.
-    let post = PostRequest { entity: entity.clone(), message, keep_seconds: retention(&req.context).as_secs() as u32 };
-    let posted = inner::call(&if Mutant::PostAgain.is_on() { fresh(cx) } else { cx.clone() }, post).await?;
-    let runner = if req.context.invoker().0 == Invoker::Trigger { fresh(cx).in_background() } else { fresh(cx) };
-    let outcome = wait(&runner, entity, loaded, posted).await.map_err(|error| match error.is(&ACTOR_DELETED) {
-        true => as_own(error),
-        false => {
-            let detail = format!("the message is stored and will be handled, but: {}", error.detail);
-            Error { detail, ..as_own(error) }.with_outcome(CallOutcome::Unknown)
-        }
-    })?;
+    let post = PostRequest { entity, message, keep_seconds: retention(&req.context).as_secs() as u32, begun: None };
+    let caller = if Mutant::PostAgain.is_on() { fresh(cx) } else { cx.clone() };
+    let cx = if req.context.invoker().0 == Invoker::Trigger { cx.clone().in_background() } else { cx.clone() };
+    let task = load::enter(&cx, Work::Caller, CALLER_TASKS_MAX);
+    let has_task = task.is_some();
+    let work = move |runner: Cx| async move {
+        let _task = task;
+        post_and_wait(&caller, &fresh(&runner), loaded, post).await
+    };
+    let outcome = if has_task { cx.spawn(OUTLIVES_CALLER, work) } else { work(cx).boxed() }.await?;
     let Some(Problem { code, reason, detail }) = outcome.error else {
         return Ok(CallResponse { result: outcome.result });
     };
@@ -68,13 +73,44 @@ fn retention(context: &Context) -> Duration {
     if context.request_id.is_empty() { UNRETRIED_KEPT } else { context.invoker().0.retention() }
 }
 
+/// Stores a message under the request id and deadline of `caller`, and does everything else with `cx`.
+async fn post_and_wait(caller: &Cx, cx: &Cx, loaded: Option<Loaded>, request: PostRequest) -> Result<Outcome> {
+    let entity = request.entity.clone();
+    let mut place = Place::new(cx, &entity);
+    let may_begin = |loaded: &&Loaded| cx.is_active(Format::V6) && !classes::is_workflow(&loaded.class.name);
+    let mut posted = match loaded.as_ref().filter(may_begin) {
+        Some(loaded) if loaded.class.runtime == WORKER => ready::call(caller, cx, loaded, request, &mut place).await?,
+        Some(loaded) if place.is_alone => ahead::call(caller, cx, loaded, request, &place).boxed().await?,
+        _ => post::store(caller, request).await?,
+    };
+    if let Some(outcome) = posted.outcome.take() {
+        return Ok(outcome);
+    }
+    wait(cx, entity, loaded, posted, place).boxed().await.map_err(|error| match error.is(&ACTOR_DELETED) {
+        true => as_own(error),
+        false => {
+            let detail = format!("the message is stored and will be handled, but: {}", error.detail);
+            Error { detail, ..as_own(error) }.with_outcome(CallOutcome::Unknown)
+        }
+    })
+}
+
 /// Waits for the outcome of a message. This handler runs the actor itself if its message is the next one, or if the
 /// message has waited too long for another runner, as happens while a restored cluster is paused.
-async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -> Result<Outcome> {
+async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted, mut place: Place) -> Result<Outcome> {
     let request = AwaitRequest { entity: entity.clone(), id: posted.id.clone(), position: posted.position };
     let (has_workers, nothing) =
         (loaded.as_ref().is_some_and(|loaded| loaded.class.runtime == WORKER), Progress::default());
     let (mut is_next, mut is_overdue) = (posted.is_first && !(has_workers && posted.is_offered), false);
+    place.set(&posted);
+    let mut notice = place.next().now_or_never();
+    if notice.is_none() {
+        notice = within(cx, WAKE_AFTER, place.next()).await;
+        (is_next, is_overdue) = (false, notice.is_none());
+    }
+    if let Some(Notice::Handled(outcome)) = notice {
+        return Ok(*outcome);
+    }
     let (mut known, mut retries) = (loaded.map(|loaded| (loaded, posted.id.clone())), 0);
     loop {
         let runners_max = if is_next { u32::MAX } else { 1 };
@@ -83,10 +119,7 @@ async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -
         let mut has_run = false;
         if running.is_some() {
             match run_turn(cx, &entity, known.take(), false).await {
-                Ok(turn) => match turn.outcomes.into_iter().find(|outcome| outcome.id == posted.id) {
-                    Some(own) => return Ok(own),
-                    None => has_run = turn.has_more,
-                },
+                Ok(has_more) => has_run = has_more,
                 Err(error) if error.is_refusal() || retries >= RETRIES_MAX => return Err(error),
                 Err(_) => {
                     retries += 1;
@@ -95,13 +128,19 @@ async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -
             }
         }
         drop(running);
+        if let Some(outcome) = place.outcome().now_or_never() {
+            return Ok(outcome);
+        }
         let progress = match is_overdue && has_run {
             true => Some(cx.call(request.clone()).await?),
             false => cx.follow_for(request.clone(), &nothing, WAKE_AFTER).await?,
         };
         is_overdue |= progress.is_none();
         match progress.unwrap_or_default() {
-            Progress { outcome: Some(outcome), .. } => return Ok(outcome),
+            Progress { outcome: Some(outcome), handled_before, .. } => {
+                place.wake_before(handled_before);
+                return Ok(outcome);
+            }
             progress => is_next = progress.is_next,
         }
     }
@@ -111,8 +150,8 @@ async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted) -
 pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     let (cx, (class, key)) = (&fresh(&job), split(&entity));
     let _job = load::enter_job(cx, Work::Run)?;
-    // A turn that a caller runs is aborted at that caller's deadline. If the job always gave way to callers, a slow
-    // turn that they keep retrying might never finish.
+    // A turn that a caller runs can be aborted after that caller's deadline. If the job always gave way to callers, a
+    // slow turn that they keep retrying might never finish.
     let runners_max = if job.attempt() > JOB_YIELDS_MAX { u32::MAX } else { 1 };
     let running = load::enter(cx, Work::Turn(entity.clone()), runners_max);
     let _running = running.ok_or_else(|| TOO_BUSY.refuse("this node is already running the actor"))?;
@@ -120,8 +159,8 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     for turn in 1..=JOB_TURNS_MAX {
         load::admit_turn(cx, class).await?;
         match run_turn(cx, &entity, kept.clone().map(|loaded| (loaded, String::new())), turn < JOB_TURNS_MAX).await {
-            Ok(turn) if turn.has_more => {}
-            Ok(_) => break,
+            Ok(true) => {}
+            Ok(false) => break,
             Err(error) => {
                 if error.is_refusal() {
                     classes::log(cx, class, key, vec![("error".into(), error.detail.clone())]).await;
@@ -133,21 +172,12 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     Ok(())
 }
 
-/// The result of running and committing one turn.
-#[derive(Default)]
-struct Turned {
-    /// The outcomes of the messages that the turn has committed.
-    outcomes: Vec<Outcome>,
-    /// Whether the inbox may hold more messages. It is false if the actor was handed over to workers.
-    has_more: bool,
-}
-
 /// Runs and commits the actor's next turn. `known` holds the class that a caller has already loaded, and the id of that
-/// caller's message.
-async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, continues: bool) -> Result<Turned> {
-    let NextTurn { turn, code } = cx.call(ReadTurnRequest { entity: entity.into() }).await?;
+/// caller's message. Returns whether the inbox may hold more messages for this node to run.
+async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, continues: bool) -> Result<bool> {
+    let NextTurn { turn, code } = cx.call(ReadTurnRequest::default().entity(entity.into())).await?;
     if turn.messages.is_empty() {
-        return Ok(Turned::default());
+        return Ok(false);
     }
     // The class must be read after the messages (P35). A class that the caller loaded earlier is valid only for the
     // caller's own message, and only if the last turn did not run a different revision.
@@ -172,7 +202,7 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
             Ran { output: Err(error), logs: vec![] }
         }
         Some(loaded) if loaded.class.runtime == WORKER => {
-            return cx.call(HandOverRequest { entity: entity.into() }).await.map(|_| Turned::default());
+            return cx.call(HandOverRequest::default().entity(entity.into())).await.map(|_| false);
         }
         Some(loaded) => {
             let ran = script::run(cx, &loaded, &turn).await?;
@@ -180,39 +210,5 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
             ran
         }
     };
-    let outcomes = ran.output.as_ref().map(|output| output.outcomes.iter().map(without_effects).collect());
-    let outcomes: Vec<Outcome> = outcomes.unwrap_or_default();
-    let applied = match commit(cx, request.clone(), ran).await {
-        // The turn's output exceeds the limits of `ApplyRequest`, so a failure is committed instead.
-        Err(error) if [400, 413].contains(&error.code) => {
-            let output = Err(problem(LIMIT_EXCEEDED, error.detail.trim_start_matches("outcomes[0].")));
-            commit(cx, request, Ran { output, logs: vec![] }).await?
-        }
-        applied => applied?,
-    };
-    Ok(Turned { outcomes: if applied.has_outcomes { outcomes } else { vec![] }, has_more: !applied.is_idle })
-}
-
-fn without_effects(outcome: &Outcome) -> Outcome {
-    Outcome::default().id(outcome.id.clone()).result(outcome.result.clone()).error(outcome.error.clone())
-}
-
-/// Commits a turn, and writes its log lines and exceptions to the class's log unless the turn will be run again.
-pub async fn commit(cx: &Cx, request: ApplyRequest, Ran { output, mut logs }: Ran) -> Result<Applied> {
-    let (entity, code, has_failed) = (request.entity.clone(), request.code.clone(), output.is_err());
-    let request = match output {
-        Ok(Output { state, state_version, outcomes }) => {
-            request.state(state).state_version(state_version).outcomes(outcomes)
-        }
-        Err(failure) => request.failure(Some(failure)),
-    };
-    let errors = request.outcomes.iter().filter_map(|outcome| outcome.error.as_ref()).chain(&request.failure);
-    logs.extend(errors.filter(|error| error.code >= 500).map(|error| ("error".into(), error.detail.clone())));
-    let applied = inner::call(cx, request).await?;
-    if applied.has_outcomes || applied.is_current && has_failed {
-        let (class, key) = split(&entity);
-        super::notices::drop_sent(cx, &code, &mut logs);
-        classes::log(cx, class, key, logs).await;
-    }
-    Ok(applied)
+    Ok(!finish::commit_or_fail(cx, request, ran).await?.is_idle)
 }

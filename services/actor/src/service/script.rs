@@ -36,6 +36,22 @@ pub struct Ran {
     pub logs: Vec<(String, String)>,
 }
 
+impl Ran {
+    /// Adds the turn's output or failure to its commit. Returns that, and the log lines with the turn's exceptions.
+    pub fn fill(self, request: ApplyRequest) -> (ApplyRequest, Vec<(String, String)>) {
+        let Ran { output, mut logs } = self;
+        let request = match output {
+            Ok(Output { state, state_version, outcomes }) => {
+                request.state(state).state_version(state_version).outcomes(outcomes)
+            }
+            Err(failure) => request.failure(Some(failure)),
+        };
+        let errors = request.outcomes.iter().filter_map(|outcome| outcome.error.as_ref()).chain(&request.failure);
+        logs.extend(errors.filter(|error| error.code >= 500).map(|error| ("error".into(), error.detail.clone())));
+        (request, logs)
+    }
+}
+
 /// Returns the classes that a script exports.
 pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &str) -> Result<Vec<(String, Shape)>> {
     #[derive(Deserialize)]
@@ -66,7 +82,7 @@ pub async fn describe(cx: &Cx, caller: &Context, settings: &Settings, source: &s
 /// Runs a turn. It returns an error only if the turn could not be run at all. A failure that the messages cause is
 /// reported in [`Ran`].
 pub async fn run(cx: &Cx, loaded: &Loaded, turn: &Turn) -> Result<Ran> {
-    let body = wire::exact::print(serde_json::json!(turn).to_string());
+    let body = wire::exact::print(serde_json::to_string(turn).expect("a turn is plain data"));
     let Report { result, logs } = run_confined(cx, loaded, body, Some(turn)).await?;
     let output = match result {
         Ok(response) => parse(&response).map_err(|why| problem(LIMIT_EXCEEDED, why)),
@@ -147,6 +163,8 @@ impl TurnHost<'_, '_> {
         if let Some(error) = reply.as_ref().err().filter(|error| ![400, 413].contains(&error.code)) {
             self.interrupted.get_or_init(|| error.clone());
         }
+        // A new actor has no revision that would reveal the rows of one that was created and deleted meanwhile (P41).
+        let reply = reply.map(|rows| if turn.revision.is_empty() { RowsResponse::default() } else { rows });
         Ok(HttpResponse::json(200, wire::exact::print(serde_json::json!(reply?).to_string())))
     }
 }

@@ -2,18 +2,20 @@
 //!
 //! An actor with waiting messages adds its key to a queue in its class. A worker takes a key and reserves that actor's
 //! turn. Neither step matters for safety: a key that is lost is queued again (P36), and the reservation only keeps
-//! other workers from doing the same work.
+//! other workers from doing the same work. A node at which workers are asking for turns skips the queue ([`ready`]).
 
 use super::classes::{self, CLASS, WORKER};
 use super::deploy::SEND_SCOPE;
 use super::rows::*;
 use super::script::{Output, Ran};
-use super::{commit, inbox, load, runner};
+use super::{commit, finish, inbox, load, ready};
 use crate::api::*;
-use futures::future::join_all;
+use futures::FutureExt;
+use futures::future::{Either, join_all, select};
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::settings::scopes_for;
+use std::pin::pin;
 use std::time::Duration;
 
 pub static QUEUE: Row<Span> = Row::new("queue");
@@ -24,14 +26,14 @@ pub static POSITIONS: Table<String, u64> = Table::new("positions");
 
 /// The time that `Take` sets aside before the call's deadline for reserving turns.
 const RESERVE_TIME: Duration = Duration::from_secs(1);
-/// Actors whose reservations expire together are queued again at random times within this many milliseconds. Otherwise
-/// a message that crashes a worker would be handed out with the same other actors each time, and their messages would
-/// become dead letters too.
-const SPREAD_MS: u64 = 2000;
 
-pub fn hand_over(tx: &mut Tx, _: HandOverRequest) -> Result<Done> {
+pub fn hand_over(tx: &mut Tx, req: HandOverRequest) -> Result<Done> {
     keep_reply_briefly(tx);
-    let Some(record) = tx.get(&ACTOR)?.filter(|record| !record.inbox.is_empty()) else { return Ok(Done {}) };
+    let Some(mut record) = tx.get(&ACTOR)?.filter(|record| !record.inbox.is_empty()) else { return Ok(Done {}) };
+    if record.revision == req.unused {
+        record.reserved = 0;
+        inbox::wake_after(tx, inbox::WAKE_AFTER)?;
+    }
     inbox::offer(tx)?;
     record.has_workers(true).save(tx).map(|()| Done {})
 }
@@ -79,17 +81,10 @@ pub fn reserve(tx: &mut Tx, req: ReserveRequest) -> Result<Reserved> {
         let (attempted, why) = (record.reserved, "the worker stopped, or did not commit within the class's timeout");
         commit::fail(tx, &mut record, attempted, problem(CRASHED, why))?;
     }
-    let time = Duration::from_secs(req.seconds.into());
-    (record.revision, record.reserved_until, record.wakes) = (tx.new_id(), tx.now().plus(time), 0);
-    record.reserved = inbox::turn_messages(tx, &record)?.len() as u32;
-    if record.reserved == 0 {
-        inbox::stop(tx)?;
-    } else {
-        let spread = Duration::from_millis(tx.random() % SPREAD_MS);
-        inbox::wake_after(tx, time + spread)?;
-    }
-    record.save(tx)?;
-    Ok(Reserved { revision: record.revision, messages: record.reserved })
+    record.revision = tx.new_id();
+    let messages = inbox::turn_messages(tx, &record)?.len() as u32;
+    let reserved = inbox::reserve(tx, &mut record, messages, Duration::from_secs(req.seconds.into()))?;
+    record.save(tx).map(|()| reserved)
 }
 
 pub async fn take(cx: Cx, req: TakeRequest) -> Result<TakeResponse> {
@@ -104,10 +99,18 @@ pub async fn take(cx: Cx, req: TakeRequest) -> Result<TakeResponse> {
     }
     let (until, nothing) = (cx.node_context().now().plus(wait), Offered::default());
     let reserve = ReserveRequest::default().seconds(class.timeout.unsigned_abs()).state_version(req.state_version);
+    let taker = (!wait.is_zero()).then(|| ready::Taker::new(cx, &req));
     loop {
         let (left, offered) = (cx.node_context().now().until(until), OfferedRequest { entity: entity.clone() });
-        if !left.is_zero() && cx.follow_for(offered, &nothing, left).await.map_err(as_own)?.is_none() {
-            return Ok(TakeResponse::default());
+        if let Some(taker) = taker.as_ref().filter(|_| !left.is_zero())
+            && !taker.finds_stored_queue().await?
+        {
+            let (turns, queued) = (pin!(taker.turns()), pin!(cx.follow_for(offered, &nothing, left)));
+            match select(turns, queued).await {
+                Either::Left((turns, _)) => return Ok(TakeResponse { turns }),
+                Either::Right((Ok(Some(_)), _)) => {}
+                Either::Right((ended, _)) => return ended.map(|_| TakeResponse::default()).map_err(as_own),
+            }
         }
         let keys =
             inner::call(cx, PopRequest { entity: entity.clone(), limit: req.limit.unsigned_abs().max(1) }).await?.keys;
@@ -121,14 +124,8 @@ pub async fn take(cx: Cx, req: TakeRequest) -> Result<TakeResponse> {
 }
 
 async fn reserve_turn(cx: &Cx, request: ReserveRequest) -> Result<Option<Turn>> {
-    let read = ReadTurnRequest { entity: request.entity.clone() };
-    let reserved = cx.call(request).await?;
-    if reserved.messages == 0 {
-        return Ok(None);
-    }
-    let mut turn = cx.call(read).await?.turn;
-    turn.messages.truncate(reserved.messages as usize);
-    Ok((turn.revision == reserved.revision).then_some(turn))
+    let entity = request.entity.clone();
+    ready::read_turn(cx, &entity, &cx.call(request).await?).await
 }
 
 pub async fn commit(cx: Cx, req: CommitRequest) -> Result<CommitResponse> {
@@ -140,9 +137,16 @@ pub async fn commit(cx: Cx, req: CommitRequest) -> Result<CommitResponse> {
         return Ok(CommitResponse::default());
     };
     let CommitRequest { class, key, revision, state, state_version, outcomes, crash, context } = req;
-    let request = ApplyRequest::default().entity(actor_id(&class, &key)).revision(revision).code(loaded.revision);
+    let (entity, seconds) = (actor_id(&class, &key), ready::reserve_seconds(cx, &loaded.class));
+    let request = ApplyRequest::default().entity(entity.clone()).revision(revision).code(loaded.revision);
     let output =
         if crash.is_empty() { Ok(Output { state, state_version, outcomes }) } else { Err(problem(CRASHED, crash)) };
-    let request = request.scopes(scopes_for(&[], &context)).by_worker(true);
-    Ok(CommitResponse { committed: runner::commit(cx, request, Ran { output, logs: vec![] }).await?.is_current })
+    let request = request.scopes(scopes_for(&[], &context)).by_worker(true).reserve_seconds(seconds);
+    let applied = finish::commit(cx, request, Ran { output, logs: vec![] }).await?;
+    if let Some(next) = applied.next {
+        // The reply must not wait for this, because the worker may ask for its next turn only afterwards.
+        let offer = move |cx: Cx| async move { ready::offer(&fresh(&cx), &entity, next).await };
+        cx.spawn(OUTLIVES_CALLER, offer).now_or_never();
+    }
+    Ok(CommitResponse { committed: applied.is_current })
 }

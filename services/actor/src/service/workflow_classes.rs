@@ -56,12 +56,12 @@ pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
     Ok(next)
 }
 
-/// Like [`inbox::post`], but first prepares a run for its deletion.
+/// Like [`super::post::post`], but first prepares a run for its deletion.
 pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     if req.message.method == "delete" && is_workflow(split(tx.key()).0) {
         give_up_waiting_steps(tx)?;
     }
-    inbox::post(tx, req)
+    super::post::post(tx, req)
 }
 
 /// Gives up the steps of a finished run whose jobs are waiting, so that the run can be deleted. The jobs of a full
