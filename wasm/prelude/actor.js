@@ -21,9 +21,12 @@ const LIST_MAX = 1000;
 /** @typedef {Record<"sends" | "timers" | "calls" | "events", string[]>} Effects Each effect is JSON text. */
 /** @typedef {Map<string, string>} Writes The JSON text of changed rows by key. `null` is a deleted row. */
 /** @typedef {{ turn: Turn, message: Message, env: object, effects: Effects, writes: Writes, earlier: Writes }} Scope */
+/** @typedef {{ Class: any, root: unknown, methods: string[], privateFields: string[] }} Prepared */
 
-/** The scope of each instance whose message is being handled. @type {WeakMap<object, Scope>} */
-const scopes = new WeakMap();
+/** The script's classes by name. @type {Map<string, Prepared>} */
+const prepared = new Map();
+/** The instance whose message is being handled. @type {{ actor: object, scope: Scope } | undefined} */
+let handling;
 /** The scope of the instance that is being constructed. @type {Scope | undefined} */
 let constructing;
 /** The reads of rows that are in flight. @type {Set<Promise<unknown>>} */
@@ -31,7 +34,7 @@ const reads = new Set();
 
 /** @param {object} actor */
 function scopeOf(actor) {
-  const scope = scopes.get(actor) ?? constructing;
+  const scope = handling && handling.actor === actor ? handling.scope : constructing;
   if (!scope) throw new Error("the message has been handled already: await this work before the method returns");
   return scope;
 }
@@ -177,7 +180,7 @@ function readRows(request) {
 /** Waits for the work that a method has begun but not awaited, so that a message is never committed in part. */
 async function settle() {
   do {
-    await Promise.allSettled(reads);
+    if (reads.size) await Promise.allSettled(reads);
     // A timer runs only after all promise callbacks.
     await new Promise((resolve) => setTimeout(resolve));
   } while (reads.size);
@@ -276,8 +279,10 @@ function noticeLosses({ state }, fields, defaults) {
   fields.forEach(noticeField);
   if (!defaults) return;
   if (state === null || state === undefined) notice(`the state was cleared, but the initial state comes back. Keep a value in it, ${remedy}`);
-  for (const name of isRecord(state) ? defaults.filter((name) => state[name] === undefined) : []) {
-    notice(`the field ${name} of the state was deleted, but its initial value comes back. Set it to null, ${remedy}`);
+  if (!isRecord(state)) return;
+  for (let at = 0; at < defaults.length; at++) {
+    if (state[defaults[at]] !== undefined) continue;
+    notice(`the field ${defaults[at]} of the state was deleted, but its initial value comes back. Set it to null, ${remedy}`);
   }
 }
 
@@ -298,12 +303,13 @@ async function handle(Class, scope, stored, from) {
   } finally {
     constructing = undefined;
   }
-  scopes.set(actor, scope);
+  handling = { actor, scope };
   unhandled.clear();
   try {
     // The initial state may share objects with the script, in which a refused message would leave its changes.
     if (actor.state !== undefined) actor.state = JSON.parse(store(actor.state, "the state"));
-    const [merges, initial] = [Class.mergeState !== false, actor.state ?? null];
+    const merges = Class.mergeState !== false;
+    const initial = actor.state ?? null;
     const defaults = merges && initial !== null ? Object.keys(isRecord(initial) ? initial : {}) : undefined;
     let state = JSON.parse(stored);
     if (from > 0 && from < version && actor.upgrade) state = (await actor.upgrade(state, from)) ?? state;
@@ -325,7 +331,7 @@ async function handle(Class, scope, stored, from) {
     else noticeLosses(actor, changedFields(), defaults);
     return { result: toJson(result, "the result"), state: store(actor.state, "the state") };
   } finally {
-    scopes.delete(actor);
+    handling = undefined;
   }
 }
 
@@ -338,17 +344,49 @@ function problemOf(error) {
   return { code: 500, reason: "actor_failed", detail: cut(host("map_trace", "", cut(describe(error)))) };
 }
 
-/** @param {any} Class @param {Turn} turn @param {object} env */
-async function runTurn(Class, turn, env) {
-  const root = ownPrototypes(Class.prototype).at(-1);
+/** @param {any} Class @returns {Prepared} */
+function prepare(Class) {
+  const prototypes = ownPrototypes(Class.prototype);
+  const privateFields = prototypes.flatMap(({ constructor }) => changedPrivateFields(constructor));
+  return { Class, root: prototypes.at(-1), methods: methodsOf(Class.prototype), privateFields };
+}
+
+/**
+ * Examines the script's classes before the engine takes its snapshot, so that no turn has to.
+ * @param {unknown} exports
+ */
+export function prepareActors(exports) {
+  try {
+    for (const [name, Class] of classesOf(exports)) prepared.set(name, prepare(Class));
+  } catch {
+    // A turn of that class gets the same error, and reports it.
+  }
+}
+
+/** @param {Scope} scope @returns {string} The fields of an outcome that hold the message's effects. */
+function printEffects({ effects, writes }) {
+  const rows = [...writes].map(([key, json]) => `{"key":${toJson(key, "a row's key")},"value":${json}}`);
+  const lists = Object.entries({ ...effects, rows }).filter(([, list]) => list.length);
+  return lists.map(([name, list]) => `,"${name}":[${list}]`).join("");
+}
+
+/**
+ * Every message passes through this function and `handle`, so they avoid iterators, which are slow in the engine.
+ * @param {Prepared} prepared @param {Turn} turn @param {object} env
+ */
+async function runTurn({ Class, root, methods, privateFields }, turn, env) {
   Object.setPrototypeOf(root, Actor.prototype);
-  for (const { constructor } of ownPrototypes(Class.prototype)) changedPrivateFields(constructor).forEach(noticeField);
-  const [methods, started, outcomes] = [methodsOf(Class.prototype), Date.now(), /** @type {string[]} */ ([])];
+  privateFields.forEach(noticeField);
+  const started = turn.messages.length > 1 ? Date.now() : 0;
   /** @type {Writes} */
   const earlier = new Map();
-  let [state, version, count, chars] = [JSON.stringify(turn.state), turn.state_version, 0, 0];
-  for (const message of turn.messages) {
-    if (outcomes.length && (count >= TURN.effects || chars >= TURN.chars || Date.now() - started >= TURN.ms)) break;
+  let state = JSON.stringify(turn.state);
+  let version = turn.state_version;
+  let outcomes = "";
+  let count = 0;
+  for (let at = 0; at < turn.messages.length; at++) {
+    if (at && (count >= TURN.effects || outcomes.length >= TURN.chars || Date.now() - started >= TURN.ms)) break;
+    const message = turn.messages[at];
     const effects = { sends: [], timers: [], calls: [], events: [] };
     /** @type {Scope} */
     const scope = { turn, message, env, effects, writes: new Map(), earlier };
@@ -361,32 +399,31 @@ async function runTurn(Class, turn, env) {
       fields = `"result":${handled.result}`;
       // `watch` only decides who may watch, and is asked again and again, so its changes are discarded.
       if (message.method !== "watch") {
-        const rows = [...scope.writes].map(([key, json]) => `{"key":${toJson(key, "a row's key")},"value":${json}}`);
-        const lists = Object.entries({ ...effects, rows }).filter(([, list]) => list.length);
-        fields += lists.map(([name, list]) => `,"${name}":[${list}]`).join("");
+        const { sends, timers, calls, events } = effects;
+        const added = sends.length + timers.length + calls.length + events.length + scope.writes.size;
+        if (added) fields += printEffects(scope);
         if (handled.state.length > CHARS_MAX.state) throw new LimitError("state: must be up to 256 KiB");
         if (fields.length > CHARS_MAX.outcome) throw new LimitError("a message's result and effects may have 512 KiB");
-        [state, version] = [handled.state, Class.version ?? 1];
-        for (const [key, json] of scope.writes) earlier.set(key, json);
-        for (const [, list] of lists) count += list.length;
+        state = handled.state;
+        version = Class.version ?? 1;
+        if (added) scope.writes.forEach((json, key) => earlier.set(key, json));
+        count += added;
       }
     } catch (error) {
       fields = `"error":${JSON.stringify(problemOf(error))}`;
     }
-    outcomes.push(`{"id":${JSON.stringify(message.id)},${fields}}`);
-    chars += fields.length;
+    outcomes += `${at ? "," : ""}{"id":${JSON.stringify(message.id)},${fields}}`;
   }
   return `{"state":${state},"state_version":${version},"outcomes":[${outcomes}]}`;
 }
 
 /**
  * Runs a turn or, for an empty request, describes the script's classes. Returns JSON text.
- * @param {unknown} exports @param {string} body @param {object} env
+ * @param {unknown} exports @param {string} body @param {object} env @returns {Promise<string>}
  */
-export async function answerActorRequest(exports, body, env) {
-  const classes = classesOf(exports);
-  if (!body) return JSON.stringify([...classes].map(describeClass));
+export function answerActorRequest(exports, body, env) {
+  if (!body) return Promise.resolve(JSON.stringify([...classesOf(exports)].map(describeClass)));
   /** @type {Turn} */
   const turn = JSON.parse(body);
-  return runTurn(classes.get(turn.class), turn, env);
+  return runTurn(prepared.get(turn.class) ?? prepare(classesOf(exports).get(turn.class)), turn, env);
 }

@@ -9,6 +9,8 @@ const NOTICES_MAX = 20;
 const CAUSES_MAX = 4;
 /** How many values of an instance field are compared. */
 const COMPARED_MAX = 200;
+/** A value that is nested more deeply may be circular. */
+const PLAIN_DEPTH_MAX = 16;
 
 /** @type {Set<string>} */
 const noticed = new Set();
@@ -35,6 +37,23 @@ function prototypesOf(value) {
 }
 
 /**
+ * Returns whether a value is ordinary JSON, which needs none of the much slower checks of `serialise`.
+ * @param {any} value @param {number} levels
+ */
+function isPlain(value, levels) {
+  const type = typeof value;
+  if (type === "number") return value - value === 0;
+  if (type !== "object") return type === "string" || type === "boolean" || type === "undefined";
+  if (value === null) return true;
+  const isList = Array.isArray(value);
+  if (levels === 0 || Object.getPrototypeOf(value) !== (isList ? Array.prototype : Object.prototype)) return false;
+  if ("toJSON" in value || Symbol.toStringTag in value || (!isList && Symbol.iterator in value)) return false;
+  const parts = isList ? value : Object.values(value);
+  for (let at = 0; at < parts.length; at++) if (!isPlain(parts[at], levels - 1)) return false;
+  return true;
+}
+
+/**
  * Serialises a value, and throws if JSON has no form for a part of it.
  * @param {unknown} value @param {string} what
  */
@@ -51,6 +70,10 @@ export const store = (value, what, place = what) => serialise(value, what, place
  * @returns {string}
  */
 function serialise(value, what, place, depth) {
+  if (isPlain(value, PLAIN_DEPTH_MAX)) {
+    const json = JSON.stringify(value) ?? "null";
+    if (!json.includes("\\ud")) return json;
+  }
   /** The field that holds each list. @type {Map<unknown, string>} */
   const lists = new Map();
   /** @this {any} @param {string} name @param {unknown} part */
@@ -146,7 +169,11 @@ export function changedPrivateFields(Class) {
  * @param {Record<string, unknown>} actor
  */
 export function watchFields(actor) {
-  const names = () => Object.keys(actor).filter((name) => name !== "state");
+  const names = () => {
+    const all = Object.keys(actor);
+    return all.length === 1 && all[0] === "state" ? [] : all.filter((name) => name !== "state");
+  };
+  if (!names().length) return names;
   const before = new Map(names().map((name) => [name, partsOf(actor[name])]));
   /** @type {(old: unknown[] | undefined, now: unknown[]) => boolean} */
   const isSame = (old, now) => old?.length === now.length && now.every((part, at) => Object.is(part, old[at]));
