@@ -8,10 +8,12 @@ use serde_json::{Value, json};
 use service_actor::{Message, Outcome, Outgoing, Problem, ServiceCall, Timer, Turn};
 use service_support_guest::engine::Failure;
 use service_support_guest::http::HttpResponse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub const CLASS: &str = "Account";
+/// The methods that spend money, which are open to end users.
+pub const SPENDING: [&str; 3] = ["transfer", "transfer_later", "pay"];
 
 /// The state of an account.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -27,12 +29,15 @@ pub struct Account {
     code: u64,
     pub out_of_order: Option<String>,
     pub old_code: Option<String>,
+    /// The request ids of the calls that have taken effect.
+    calls: BTreeSet<String>,
+    pub repeated: Option<String>,
 }
 
 /// Answers a request in place of the script engine. The script's source, `code`, is just its version number.
 pub async fn answer(run: &RunState, code: &[u8], request: Value) -> Result<HttpResponse, Failure> {
     let Ok(turn) = serde_json::from_value::<Turn>(request) else {
-        let classes = json!([{"name": CLASS, "methods": [], "open": [], "state_version": 1}]);
+        let classes = json!([{"name": CLASS, "methods": [], "open": SPENDING, "state_version": 1}]);
         return Ok(HttpResponse::json(200, classes.to_string()));
     };
     // Sometimes delay this turn (the actor's handling of a batch of messages), so that another node that runs the same
@@ -74,6 +79,9 @@ impl Account {
             self.old_code = Some(format!("version {code} ran after version {}", deployed.max(self.code)));
         }
         self.code = code;
+        if SPENDING.contains(&message.method.as_str()) && !self.calls.insert(args["id"].to_string()) {
+            self.repeated = Some(format!("the call {} took effect twice", args["id"]));
+        }
         let mut outcome = Outcome::default();
         match message.method.as_str() {
             "deposit" => {
@@ -84,6 +92,11 @@ impl Account {
                 }
                 *last += 1;
                 self.balance += amount;
+            }
+            "confirm" => {
+                if self.received.get("").copied() < args["number"].as_u64() {
+                    self.out_of_order = Some(format!("a call overtook the deposit {}", args["number"]));
+                }
             }
             "transfer" => {
                 self.balance -= amount;

@@ -18,6 +18,8 @@ mod disks;
 mod eviction;
 mod exclusions;
 mod faults;
+#[cfg(test)]
+pub(crate) mod formats;
 mod healing;
 mod leases;
 mod machine;

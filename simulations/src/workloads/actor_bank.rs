@@ -1,12 +1,14 @@
-//! A bank whose accounts are actors, run by scripts that are redeployed or by workers that stall and die (P33 to P36).
+//! A bank whose accounts are actors, run by scripts that are redeployed or by workers that stall and die (P33 to P36,
+//! P41, P42).
+//!
 //! The total balance is preserved, every retry gets the same reply, each sender's messages arrive once and in order,
 //! and a message is never handled by code that is older than the last deploy before it.
 
 use super::{must_succeed, violation};
-use crate::bank_class::{Account, CLASS, run_turn};
+use crate::bank_class::{Account, CLASS, SPENDING, run_turn};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all, try_join4};
-use sdk::{Error, Json};
+use sdk::{EndUser, Error, Json, Service};
 use serde_json::json;
 use service_actor::*;
 use service_support_guest::gateway::Context;
@@ -15,11 +17,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 const KEYS: [&str; 3] = ["ann", "bob", "cy"];
+/// The spender who calls as an end user.
+const END_USER: &str = "user";
 const DEPOSIT: i64 = 40;
 
 struct Bank {
     run: Run,
     client: Client,
+    service: Service,
     has_workers: bool,
     /// The newest version of the script whose deploy has returned.
     deployed: AtomicU64,
@@ -28,12 +33,19 @@ struct Bank {
 
 pub async fn run(run: Run, has_workers: bool) -> Result<(), String> {
     let client = run.client(run.account());
-    let bank = Bank { run, client, has_workers, deployed: AtomicU64::new(0), is_over: AtomicBool::new(false) };
+    let bank = Bank {
+        run,
+        client,
+        service: service(),
+        has_workers,
+        deployed: AtomicU64::new(0),
+        is_over: AtomicBool::new(false),
+    };
     bank.deploy().await?;
     let customers = async {
         let spenders = try_join(bank.spend("a"), bank.spend("b"));
         let deposits = try_join_all(KEYS.map(|key| bank.deposit(key)));
-        let (deposits, ..) = try_join4(deposits, spenders, bank.spend("c"), bank.redeploy()).await?;
+        let (deposits, ..) = try_join4(deposits, spenders, bank.spend(END_USER), bank.redeploy()).await?;
         bank.audit(deposits.iter().sum()).await.map(|()| bank.is_over.store(true, Relaxed))
     };
     let workers = try_join_all((0..if has_workers { 3 } else { 0 }).map(|_| bank.work()));
@@ -44,6 +56,7 @@ impl Bank {
     async fn deploy(&self) -> Result<(), String> {
         if self.has_workers {
             let request = DeployRequest::default().runtime("worker".into()).class(CLASS.into()).timeout(1);
+            let request = request.open(SPENDING.map(String::from).into());
             return must_succeed("a deploy", self.client.call(request).await).map(drop);
         }
         let version = self.deployed.load(Relaxed) + 1;
@@ -63,7 +76,7 @@ impl Bank {
         Ok(())
     }
 
-    /// Sends numbered deposits without waiting for them, and returns their sum.
+    /// Sends numbered deposits without waiting for them, and returns their sum. Some are followed by a call.
     async fn deposit(&self, key: &str) -> Result<i64, String> {
         let mut number = 0;
         while number == 0 || self.run.goes_on() {
@@ -71,6 +84,12 @@ impl Bank {
             let args = json!({"amount": DEPOSIT, "number": number, "deployed": self.deployed.load(Relaxed)});
             let request = SendRequest::default().class(CLASS.into()).key(key.into()).method("deposit".into());
             must_succeed("a deposit", self.client.call(request.args(Json(args))).await)?;
+            if self.run.between(0, 2) == 0 {
+                let call = CallRequest::default().class(CLASS.into()).key(key.into()).method("confirm".into());
+                let (id, call) = (format!("{key}{number}"), call.args(Json(json!({"number": number}))));
+                // The account itself checks the order.
+                let _ = self.client.try_once(&id, Duration::from_millis(500), call).await;
+            }
             self.run.pause(1500).await;
         }
         Ok(number * DEPOSIT)
@@ -81,8 +100,8 @@ impl Bank {
         let pick = |from: &[&str]| from[self.run.between(0, from.len() as u64 - 1) as usize].to_string();
         for n in (0..u64::MAX).take_while(|n| *n == 0 || self.run.goes_on()) {
             let id = format!("{name}{n}");
-            let args =
-                json!({"to": pick(&KEYS), "amount": self.run.between(1, 150), "deployed": self.deployed.load(Relaxed)});
+            let (amount, deployed) = (self.run.between(1, 150), self.deployed.load(Relaxed));
+            let args = json!({"id": id, "to": pick(&KEYS), "amount": amount, "deployed": deployed});
             let request = CallRequest::default().class(CLASS.into()).key(pick(&KEYS)).args(Json(args));
             let request = request.method(pick(&["transfer", "transfer", "transfer_later", "pay"]));
             let request = request.context(Context { request_id: id.clone(), ..Context::default() });
@@ -103,7 +122,16 @@ impl Bank {
         request: &CallRequest,
     ) -> Result<Result<CallResponse, Error>, String> {
         loop {
-            match self.client.try_once(id, Duration::from_secs(4), request.clone()).await {
+            let answer = if id.starts_with(END_USER) {
+                let user = EndUser::default().id(END_USER.into());
+                self.client.call_as_user(&self.service, &user, id, request.clone()).await
+            } else {
+                // Some callers give up while their message is being stored or handled.
+                let ms = if self.run.between(0, 5) == 0 { self.run.between(5, 80) } else { 4000 };
+                self.client.try_once(id, Duration::from_millis(ms), request.clone()).await
+            };
+            match answer {
+                Err(error) if error.is(&wire::error::reasons::ID_REUSED) => return must_succeed(id, Err(error)),
                 Err(error) if !error.is_refusal() => self.run.pause(300).await,
                 Err(error) if error.reason != "insufficient" && !error.is(&CRASHED) => {
                     return must_succeed(id, Err(error));
@@ -161,7 +189,7 @@ impl Bank {
             for account in &accounts {
                 // A replayed dead letter arrives out of order, so the order is checked only if none was replayed.
                 let out_of_order = account.out_of_order.as_ref().filter(|_| !has_replayed && is_idle);
-                if let Some(why) = account.old_code.as_ref().or(out_of_order) {
+                if let Some(why) = account.old_code.as_ref().or(account.repeated.as_ref()).or(out_of_order) {
                     return violation(why.clone());
                 }
             }

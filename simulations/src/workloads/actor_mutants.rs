@@ -62,6 +62,37 @@ fn detects_a_lost_runner_that_is_not_replaced() {
     assert_detected(Mutant::NeverWake);
 }
 
+fn scripts() -> (Services, Vec<Workload>) {
+    let (services, mut workloads) = super::actors();
+    workloads.truncate(1);
+    (services, workloads)
+}
+
+#[test]
+fn detects_a_stale_turn_that_is_committed_with_its_message() {
+    assert_detected_in(scripts(), Mutant::AcceptStaleBegunTurn);
+}
+
+#[test]
+fn detects_a_payload_hash_that_covers_the_attached_turn() {
+    assert_detected_in(scripts(), Mutant::HashBegunTurn);
+}
+
+#[test]
+fn detects_a_call_that_overtakes_a_stored_message() {
+    assert_detected_in(scripts(), Mutant::RunAheadOfInbox);
+}
+
+#[test]
+fn detects_a_retry_that_returns_the_result_of_its_own_run() {
+    assert_detected_in(scripts(), Mutant::TrustOwnRun);
+}
+
+#[test]
+fn detects_a_leader_that_accepts_an_attached_turn_before_format_6() {
+    crate::cluster::formats::mixed(|| assert_detected_in(scripts(), Mutant::IgnoreLaggingLeader));
+}
+
 fn checkouts() -> (Services, Vec<Workload>) {
     let (services, mut workloads) = super::workflows();
     workloads.truncate(1);

@@ -8,6 +8,7 @@
 mod connection;
 mod functions;
 mod node;
+mod turns;
 mod watchers;
 mod records;
 
@@ -98,6 +99,7 @@ fn task(owner: &str) -> Value {
 
 #[test]
 fn common_calls_stay_within_their_documented_costs() {
+    turns::check();
     let folder = tempfile::tempdir().unwrap();
     // Use one thread. With several, a slow shard would hand its thread's tasks to another thread, and that handover
     // allocates.

@@ -93,7 +93,7 @@ pub fn add(service: Service) -> Service {
         .example(
             "Add 1 without waiting for the result",
             SendRequest { class: class(), key: key(), method: add(), args: Json(json!({"n": 1})) },
-            SendResponse { id: "512c0c2d-78b4-450f-97ed-76a51a0eaf35".into() },
+            SendResponse { id: "ba0b3b92-5ada-437d-a9c7-d0c892f8a358".into() },
         )
         .example(
             "Declare a class that workers run",

@@ -35,6 +35,8 @@ pub enum Mutant {
     RunAheadOfInbox,
     /// A retry returns the result of its own run instead of the stored one (P41).
     TrustOwnRun,
+    /// A leader that has not learned of format 6 accepts an attached turn (P41).
+    IgnoreLaggingLeader,
 }
 
 #[cfg(feature = "mutants")]

@@ -54,7 +54,7 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     if is_too_deep(&req.message.args.0) {
         return Err(BAD_FIELD.refuse(format!("args: JSON may be nested at most {NESTING_MAX} levels deep")));
     }
-    if req.begun.is_some() && !tx.is_active(Format::V6) {
+    if req.begun.is_some() && !tx.is_active(Format::V6) && !Mutant::IgnoreLaggingLeader.is_on() {
         return Err(UPGRADE_PENDING.refuse("this node has not learned of format 6 yet"));
     }
     let mut record = Record::open(tx)?;

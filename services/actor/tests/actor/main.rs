@@ -1,5 +1,6 @@
 //! Tests in the sandbox, with a fake script engine. The JavaScript side (the prelude) is tested on real nodes.
 
+mod ahead;
 mod end_users;
 mod failures;
 mod journal;

@@ -124,6 +124,9 @@ fn a_message_whose_caller_is_lost_is_still_handled() {
 fn a_result_is_kept_as_long_as_its_request_id_even_if_the_actor_is_deleted() {
     for (id, seconds) in [("", 120), ("id", 24 * 3600), ("session:id", 600), ("trigger:id", 7 * 24 * 3600)] {
         let sandbox = sandbox();
+        // With a message before it, the call goes through the inbox.
+        post(&sandbox, "a", 0);
+        sandbox.meanwhile(settle);
         let context = Context { request_id: id.into(), ..Context::default() };
         sandbox.call(request("a", json!({})).context(context)).unwrap();
         delete(&sandbox, "a", false).unwrap();

@@ -96,3 +96,35 @@ fn a_script_takes_over_from_workers() {
     sandbox.advance(12 * SECOND);
     assert_eq!(tags(&sandbox, "a"), json!([1]));
 }
+
+#[test]
+fn a_turn_that_no_worker_takes_from_memory_is_queued_without_counting_a_crash() {
+    let sandbox = workers().0;
+    // This worker leaves, but the node still expects it back.
+    sandbox.call(TakeRequest::default().class(CLASS.into()).wait(1)).unwrap_err();
+    sandbox.meanwhile(|sandbox| {
+        let turn = take(sandbox, 1).remove(0);
+        assert_eq!(turn.attempt, 1);
+        assert!(sandbox.call(commit_of(&turn)).unwrap().committed);
+    });
+    call(&sandbox, "a", json!({})).unwrap();
+    assert_eq!(tags(&sandbox, "a"), 1);
+}
+
+#[test]
+fn a_commit_reserves_the_next_turn_whose_loss_counts_as_a_crash() {
+    let sandbox = workers().0;
+    let wait = |version| sandbox.call(TakeRequest::default().class(CLASS.into()).wait(1).state_version(version));
+    send(&sandbox, "a", json!({}));
+    settle(&sandbox);
+    let first = wait(2).unwrap().turns.remove(0);
+    send(&sandbox, "a", json!({}));
+    sandbox.call(commit_of(&first).state_version(2)).unwrap();
+    assert_eq!(take(&sandbox, 2), [], "the actor must not be in the stored queue");
+    assert!(wait(1).is_err(), "an older worker must go on waiting");
+    let lost = wait(2).unwrap().turns.remove(0);
+    sandbox.advance(13 * SECOND);
+    let next = take(&sandbox, 2).remove(0);
+    assert_eq!((next.attempt, &next.messages), (2, &lost.messages));
+    assert!(!sandbox.call(commit_of(&lost)).unwrap().committed);
+}

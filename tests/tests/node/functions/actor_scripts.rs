@@ -49,3 +49,36 @@ async fn a_message_takes_effect_whole_or_not_at_all() -> Result<()> {
     assert_eq!(wait::until("the messages", TIMEOUT, items).await?, json!(["good"]));
     node.check_no_panic()
 }
+
+/// A runner that ended with its caller would leave the turn to a later runner, and the others would wait for that.
+#[tokio::test]
+async fn a_turn_goes_on_when_its_caller_hangs_up() -> Result<()> {
+    let source = "export class Slow {
+      async work() { this.state = Date.now(); await new Promise((done) => setTimeout(done, 1200)) }
+      began() { return this.state }
+      now() { return Date.now() }
+    }";
+    let node = node().await?;
+    let http = node.caller();
+    http.call_compiled("/v1/actor/Deploy", json!({"source": source})).await?.done()?;
+    let call = async |key: &str, method: &str| {
+        http.call_compiled("/v1/actor/Call", json!({"class": "Slow", "key": key, "method": method})).await?.done()
+    };
+    call("clock", "now").await?;
+    let is_stored = async || {
+        let actor = http.call_compiled("/v1/actor/Inspect", json!({"class": "Slow", "key": "a"})).await?.json()?;
+        Ok(actor.get("inbox").map(drop))
+    };
+    tokio::select! {
+        biased;
+        stored = wait::until("the message to be stored", TIMEOUT, is_stored) => stored?,
+        reply = call("a", "work") => drop(reply?),
+    }
+    let (left, began) = (call("clock", "now").await?["result"].as_u64(), call("a", "began").await?["result"].as_u64());
+    // The two runs may begin in either order, but the actor's timer would come two seconds later.
+    assert!(
+        began.is_some() && began <= left.map(|ms| ms + 1000),
+        "the committed run began at {began:?}, but its caller left at {left:?}"
+    );
+    node.check_no_panic()
+}
