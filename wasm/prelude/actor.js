@@ -2,7 +2,7 @@
 // response is the new state and the outcome of each message. Nothing here has an effect until the service commits it.
 
 import { describe } from "./console.js";
-import { host, reportTimers, setTimeout, unhandled } from "./host.js";
+import { afterJobs, host, reportTimers, unhandled } from "./host.js";
 import { changedPrivateFields, isRecord, notice, store, toJson, watchFields } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
@@ -181,8 +181,7 @@ function readRows(request) {
 async function settle() {
   do {
     if (reads.size) await Promise.allSettled(reads);
-    // A timer runs only after all promise callbacks.
-    await new Promise((resolve) => setTimeout(resolve));
+    await afterJobs();
   } while (reads.size);
 }
 

@@ -8,7 +8,7 @@
 import "./builtins.js";
 import { actorProxy } from "../../client/typescript/actor.js";
 import { runTransaction } from "../../client/typescript/transaction.js";
-import { ACTOR_ENTRYPOINT, answerActorRequest } from "./actor.js";
+import { ACTOR_ENTRYPOINT, answerActorRequest, prepareActors } from "./actor.js";
 import { hasReads } from "./bodies.js";
 import { addServices } from "./client.js";
 import { console, describe } from "./console.js";
@@ -107,12 +107,13 @@ function findHandler(exports, entrypoint) {
   return host("invalid", "", `the script needs the export ${entrypoint} or a default export with fetch, but ${found}`);
 }
 
-/** @param {any} evaluated The function of a CommonJS script, or the promise of a module's exports. */
-export function load(evaluated) {
+/** @param {any} evaluated The function of a CommonJS script, or the promise of a module's exports. @param {string} entrypoint */
+export function load(evaluated, entrypoint) {
   exported = (async () => {
     const module = { exports: {} };
     if (typeof evaluated === "function") evaluated.call(module.exports, module.exports, module, require);
     else module.exports = await evaluated;
+    if (entrypoint === ACTOR_ENTRYPOINT) prepareActors(module.exports);
     return module;
   })();
 }
