@@ -53,3 +53,45 @@ async fn a_call_is_traced_from_any_listener_to_the_disks_of_three_nodes() -> Res
     wait::until("the metrics to show that the node is not ready", TIMEOUT, not_ready).await?;
     cluster.check_no_panic()
 }
+
+const CHECKOUT: &str = "export const checkout = workflow(async (flow) => {
+  await flow.step('reserve', () => commons.call('cache', 'Set', { key: flow.id, value: 'held' }));
+  await flow.sleep('pause', '1s');
+  await flow.step('charge', () => { throw new Error('declined') }, { retries: 0 });
+});";
+const BUY: &str =
+    "export const buy = ({ body }) => commons.call('workflow', 'Start', { name: 'checkout', id: body.id })";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_leads_to_the_line_at_which_its_workflow_failed_on_any_node() -> Result<()> {
+    let cluster = Cluster::start(Size { nodes: 3, groups: 1 }, None).await?;
+    cluster.settled(TIMEOUT).await?;
+    let (owner, mut ids) = (cluster.http(0), vec![]);
+    owner.call_compiled("/v1/workflow/Deploy", json!({"source": CHECKOUT})).await?.done()?;
+    owner.deploy("buy", BUY, json!({})).await?;
+    for (id, http) in cluster.http_clients(0).iter().enumerate() {
+        let reply = http.function("Call", json!({"name": "buy", "request": {"id": id.to_string()}})).await?;
+        reply.done()?;
+        ids.push(json!(reply.header("commons-trace-id")));
+    }
+    let developer = owner.new_token("local", &["account:read", "workflow:Logs"]).await?;
+    for id in &ids {
+        // The node that received the request must have been told of the failure.
+        wait::until("the request to be listed as failed", TIMEOUT, || async {
+            let listed = developer.call_account("RecentCalls", json!({"requests": true, "failed": true})).await?;
+            let mut calls = listed["calls"].as_array().into_iter().flatten();
+            Ok(calls.any(|call| call["id"] == *id && call["caused_failure"] == true).then_some(()))
+        })
+        .await?;
+        let trace = developer.call_account("ReadTrace", json!({"id": id})).await?;
+        let spans = trace["spans"].as_array().cloned().unwrap_or_default();
+        let at = |end: &str| {
+            let wanted = format!("function.Call > function:buy > workflow.Start > {end}");
+            spans.iter().find(|span| path(&spans, span) == wanted)
+        };
+        assert!(at("reserve > cache.Set").is_some(), "{trace}");
+        let line = at("charge").map(|step| step["logs"][0].to_string()).unwrap_or_default();
+        assert!(["\"error\"", "declined", ".js:4:"].iter().all(|part| line.contains(part)), "{trace}");
+    }
+    cluster.check_no_panic()
+}

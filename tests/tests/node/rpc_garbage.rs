@@ -210,3 +210,26 @@ async fn frames_with_a_flipped_bit_cause_no_write_or_panic() -> Result<()> {
     }
     check_still_serving(&node, &before).await
 }
+
+#[tokio::test]
+async fn a_reply_and_an_error_carry_the_trace_id_of_their_call() -> Result<()> {
+    let node = node().await?;
+    let mut raw = Raw::handshake(&node).await?;
+    for (endpoint, kind) in [("Debit", Kind::Error), ("Credit", Kind::Reply)] {
+        let body = Body::Json(wire::Bytes(br#"{"amount": 5, "reference": "x"}"#.to_vec()));
+        let call = Call {
+            service: "wallet".into(),
+            endpoint: endpoint.into(),
+            request_id: RequestId::None,
+            body,
+            stale_ok: false,
+        };
+        raw.send(&Frame::new(Kind::Call, 1, wire::codec::encode(&call)?)).await?;
+        let answer = raw.next().await?.context("the node has disconnected")?;
+        let id = format!("{:032x}", u128::from_be_bytes(answer.trace.trace));
+        let trace = node.caller().call_account("ReadTrace", serde_json::json!({"id": id})).await?;
+        assert_eq!(answer.kind, kind);
+        assert_eq!(trace["spans"][0]["name"], format!("wallet.{endpoint}"));
+    }
+    Ok(())
+}

@@ -268,6 +268,8 @@ api_types! {
         pub turn: Turn,
         /// The revision of the class that ran the last turn.
         pub code: String,
+        /// The trace context of each message, or nothing before format 6.
+        pub traces: Vec<String>,
     }
 
     /// Asks what has become of a caller's message.
@@ -395,6 +397,8 @@ api_types! {
         pub scopes: Vec<String>,
         /// The reply's position in the chain of messages that result from one external message or timer.
         pub chain: Chain,
+        /// The trace context of the message that made the call.
+        pub trace: String,
     }
 
     /// Ends a call to a service, and posts its reply.

@@ -5,7 +5,7 @@ use super::classes::{self, WORKER};
 use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::within;
-use super::{finish, post, script};
+use super::{finish, post, spans};
 use crate::api::*;
 use futures::FutureExt;
 use futures::future::{Either, select};
@@ -29,7 +29,8 @@ pub async fn call(caller: &Cx, cx: &Cx, loaded: &Loaded, request: PostRequest, p
     turn.messages.push(request.message.clone().id(id.clone()));
     let begun = BegunTurn::default().id(id.clone()).revision(turn.revision.clone());
     let commit = ApplyRequest::default().code(loaded.revision.clone()).scopes(loaded.settings.scopes.clone());
-    let mut run = script::run(cx, &loaded, &turn).boxed();
+    let cause = [sdk::trace::current()];
+    let mut run = spans::run_script(cx, &loaded, &turn, &cause).boxed();
     let (posted, ran) = match within(cx, cx.node_context().now().until(until), &mut run).await {
         Some(Ok(ran)) if ran.output.is_ok() => {
             let (commit, logs) = ran.fill(commit);

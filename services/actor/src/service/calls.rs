@@ -54,7 +54,7 @@ pub fn answer(tx: &mut Tx, req: AnswerRequest) -> Result<Done> {
     tx.delete_at(&CALLS, &record.calls.first)?;
     record.calls.first += 1;
     match tx.get_at(&CALLS, &record.calls.first)? {
-        Some(next) => start(tx, next.id)?,
+        Some(next) => sdk::trace::with(sdk::trace::parse(&next.trace), || start(tx, next.id))?,
         None => tx.cancel_job(JOB)?,
     }
     let mut args = req.answer.0;

@@ -9,6 +9,7 @@ use super::rows::*;
 use super::{calls, events, workflow};
 use crate::api::*;
 use sdk::prelude::*;
+use sdk::trace;
 use std::time::Duration;
 
 /// A message becomes a dead letter after it has crashed this many turns in which it was the only message.
@@ -64,8 +65,9 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
             if run.is_some() {
                 workflow::before_commit(tx, &messages, &req.outcomes)?;
             }
+            let cause = messages.last().map(|queued| trace::parse(&queued.trace)).unwrap_or_default();
             succeed(tx, &mut record, req, messages)?;
-            run.map_or(Ok(()), |changes| workflow::commit(tx, &mut record, changes))?;
+            run.map_or(Ok(()), |changes| trace::with(cause, || workflow::commit(tx, &mut record, changes)))?;
         }
     }
     (record.revision, record.reserved) = (tx.new_id(), 0);
@@ -143,7 +145,9 @@ fn succeed(tx: &mut Tx, record: &mut Record, req: ApplyRequest, messages: Vec<Qu
     }
     for (queued, outcome) in messages.into_iter().zip(req.outcomes) {
         if has_effects(&queued, &outcome) {
-            apply_effects(tx, record, &queued.chain, &outcome, &req.scopes)?;
+            trace::with(trace::parse(&queued.trace), || {
+                apply_effects(tx, record, &queued.chain, &outcome, &req.scopes)
+            })?;
         }
         finish(tx, record, queued, outcome.result, outcome.error)?;
     }
@@ -177,7 +181,13 @@ fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outc
         set_timer(tx, record, timer, if continues_chain(timer) { own.clone() } else { new_chain() })?;
     }
     for call in &outcome.calls {
-        let call = PendingCall { id: tx.new_id(), call: call.clone(), scopes: scopes.into(), chain: other.clone() };
+        let call = PendingCall {
+            id: tx.new_id(),
+            call: call.clone(),
+            scopes: scopes.into(),
+            chain: other.clone(),
+            trace: trace::save(&*tx),
+        };
         calls::push(tx, record, call)?;
     }
     for Entry { key, value } in &outcome.rows {
@@ -209,7 +219,14 @@ fn set_timer(tx: &mut Tx, record: &mut Record, timer: &Timer, chain: Chain) -> R
     record.timers += 1;
     let due = tx.now().plus(Duration::try_from_secs_f64(timer.seconds).unwrap_or_default());
     let message = Message::default().id(id).method(timer.method.clone()).args(timer.args.clone());
-    tx.put_at(&TIMERS, &name, &StoredTimer { due, queued: Queued::default().message(message).chain(chain) })?;
+    // An actor may repeat a timer for ever, but a workflow's sleep is part of its run.
+    let continues_trace = continues_chain(timer) || runs::workflow_name(split(tx.key()).0).is_some();
+    let cause = if continues_trace { trace::save(&*tx) } else { String::new() };
+    tx.put_at(
+        &TIMERS,
+        &name,
+        &StoredTimer { due, queued: Queued::default().message(message).chain(chain).trace(cause) },
+    )?;
     tx.set_timer(&timer_name(&name), due, RingRequest { entity: tx.key().into(), name })
 }
 

@@ -58,6 +58,9 @@ pub fn ring(tx: &mut Tx, req: RingRequest) -> Result<Done> {
 
 /// Appends a message and returns its position. The caller must save the record.
 pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64> {
+    if queued.trace.is_empty() {
+        queued.trace = sdk::trace::save(&*tx);
+    }
     if Mutant::Overtake.is_on() && record.inbox.len() > 1 && queued.keep_seconds == 0 {
         let last = record.inbox.end - 1;
         if let Some(overtaken) = tx.get_at(&INBOX, &last)?.filter(|last| last.keep_seconds == 0) {
@@ -160,17 +163,17 @@ fn has_job(state: Option<JobState>) -> bool {
 }
 
 /// Returns the first waiting messages, up to the limits of one turn.
-pub fn first_messages(rows: &impl Read, record: &Record, limit: usize) -> Result<Vec<Message>> {
+pub fn first_messages(rows: &impl Read, record: &Record, limit: usize) -> Result<Vec<Queued>> {
     let Span { first, end } = &record.inbox;
     // A lookup is much cheaper than a scan.
     if record.inbox.len() == 1 {
-        return Ok(rows.get_at(&INBOX, first)?.into_iter().map(|queued| queued.message).collect());
+        return Ok(rows.get_at(&INBOX, first)?.into_iter().collect());
     }
     let found = rows.scan(&INBOX).from(first).before(end).within(TURN_BYTES_MAX).take(limit)?;
-    Ok(found.into_iter().map(|(_, queued)| queued.message).collect())
+    Ok(found.into_iter().map(|(_, queued)| queued).collect())
 }
 
-pub fn turn_messages(rows: &impl Read, record: &Record) -> Result<Vec<Message>> {
+pub fn turn_messages(rows: &impl Read, record: &Record) -> Result<Vec<Queued>> {
     first_messages(rows, record, if record.inbox.first < record.alone_before { 1 } else { TURN_MESSAGES_MAX })
 }
 
@@ -180,16 +183,21 @@ pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
         return Ok(NextTurn::default());
     }
     let (class, key) = split(view.key());
+    let waiting = if req.if_idle { vec![] } else { turn_messages(view, &record)? };
+    let (messages, mut traces): (_, Vec<_>) = waiting.into_iter().map(|queued| (queued.message, queued.trace)).unzip();
+    if traces.iter().all(String::is_empty) {
+        traces.clear();
+    }
     let turn = Turn {
         class: class.into(),
         key: key.into(),
-        messages: if req.if_idle { vec![] } else { turn_messages(view, &record)? },
+        messages,
         revision: record.revision,
         state: view.get_or_default(&STATE)?,
         state_version: record.state_version,
         attempt: record.crashes + 1,
     };
-    Ok(NextTurn { turn, code: record.code })
+    Ok(NextTurn { turn, code: record.code, traces })
 }
 
 pub fn progress(view: &View, req: AwaitRequest) -> Result<Progress> {

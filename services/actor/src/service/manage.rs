@@ -32,7 +32,10 @@ pub fn inspect(view: &View, _: InspectRequest) -> Result<InspectResponse> {
         actor: record.summary(view.key()),
         state: view.get_or_default(&STATE)?,
         state_version: record.state_version,
-        inbox: inbox::first_messages(view, &record, TURN_MESSAGES_MAX)?,
+        inbox: inbox::first_messages(view, &record, TURN_MESSAGES_MAX)?
+            .into_iter()
+            .map(|queued| queued.message)
+            .collect(),
         timers: view.scan(&TIMERS).take(TIMERS_MAX as usize)?.into_iter().map(timer).collect(),
     })
 }

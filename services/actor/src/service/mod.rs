@@ -21,6 +21,7 @@ mod ready;
 pub mod rows;
 mod runner;
 mod script;
+mod spans;
 mod survey;
 mod watch;
 mod workers;

@@ -71,7 +71,7 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     let begun = req.begun.filter(|begun| is_current(&record, begun));
     let id = begun.as_ref().map_or_else(|| tx.new_id(), |begun| begun.id.clone());
     let queued = Queued::default().message(req.message.id(id.clone())).chain(inbox::new_chain());
-    let queued = queued.keep_seconds(req.keep_seconds);
+    let queued = queued.keep_seconds(req.keep_seconds).trace(sdk::trace::save(&*tx));
     let posted = match begun {
         Some(begun) => accept(tx, &mut record, &queued, begun)?,
         None => Posted::default().is_first(record.inbox.is_empty()).position(inbox::push(tx, &mut record, queued)?),

@@ -74,6 +74,8 @@ api_types! {
         pub chain: Chain,
         /// How long its result is kept, or 0 if it has no caller.
         pub keep_seconds: u32,
+        /// The trace context of whatever has caused the message.
+        pub trace: String,
     }
 
     /// A timer's message.

@@ -7,8 +7,8 @@ use super::inbox::WAKE_AFTER;
 use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::{OUTLIVES_CALLER, fresh, problem, split, within};
-use super::script::{self, Ran};
-use super::{ahead, finish, post, ready, workflow};
+use super::script::Ran;
+use super::{ahead, finish, post, ready, spans, workflow};
 use crate::api::*;
 use futures::FutureExt;
 use sdk::Format;
@@ -175,7 +175,7 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
 /// Runs and commits the actor's next turn. `known` holds the class that a caller has already loaded, and the id of that
 /// caller's message. Returns whether the inbox may hold more messages for this node to run.
 async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, continues: bool) -> Result<bool> {
-    let NextTurn { turn, code } = cx.call(ReadTurnRequest::default().entity(entity.into())).await?;
+    let NextTurn { turn, code, traces } = cx.call(ReadTurnRequest::default().entity(entity.into())).await?;
     if turn.messages.is_empty() {
         return Ok(false);
     }
@@ -190,9 +190,13 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
     };
     let mut request = ApplyRequest::default().entity(entity.into()).revision(turn.revision.clone());
     (request.attempted, request.continues) = (turn.messages.len() as u32, continues);
+    let causes = spans::parse(&traces);
     let ran = match loaded {
         _ if classes::is_workflow(&turn.class) => {
-            let (mut ran, changes) = workflow::turn::run(cx, loaded.as_ref(), &turn).await?;
+            let span = spans::begin_workflow(cx, &turn, &causes);
+            let result = workflow::turn::run(cx, loaded.as_ref(), &turn).await;
+            spans::end_workflow(span, &result);
+            let (mut ran, changes) = result?;
             ran.output.iter_mut().for_each(|output| workflow::results::refer(&mut output.outcomes));
             (request.code, request.run) = (loaded.map(|loaded| loaded.revision).unwrap_or_default(), Some(changes));
             ran
@@ -205,7 +209,7 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
             return cx.call(HandOverRequest::default().entity(entity.into())).await.map(|_| false);
         }
         Some(loaded) => {
-            let ran = script::run(cx, &loaded, &turn).await?;
+            let ran = spans::run_script(cx, &loaded, &turn, &causes).await?;
             (request.code, request.scopes) = (loaded.revision, loaded.settings.scopes);
             ran
         }

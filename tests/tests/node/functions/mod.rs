@@ -12,6 +12,7 @@ mod journal;
 mod monitoring;
 mod nodejs;
 mod platform;
+mod request_log;
 mod requests;
 mod retries;
 mod slow_steps;

@@ -13,9 +13,10 @@ use crate::api::*;
 use crate::service::load;
 use crate::service::mutants::Mutant;
 use crate::service::rows::{ACTOR, Queued, fresh, keep_reply_briefly, split};
-use crate::service::{classes, inbox, script};
+use crate::service::{classes, inbox, script, spans};
 use futures::FutureExt;
 use sdk::prelude::*;
+use sdk::trace;
 use sdk::{Format, JobState, Retry};
 use serde_json::json;
 use service_support_guest::code::digest;
@@ -132,7 +133,13 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
             Some(_) if req.number > 1 && step.is_too_old(cx.node_context().now()) => {
                 Ok(failed(StepError { is_final: true, ..StepError::unknown(WOULD_REPEAT) }))
             }
-            Some(loaded) => resume_or_replay(job, loaded, &journal, step, &req, &mut output).await,
+            Some(loaded) => {
+                let span = job.span(trace::current(), spans::of_step(class, id, &step.name));
+                let running = resume_or_replay(job, loaded, &journal, step, &req, &mut output).boxed();
+                let report = trace::within(span.context(), running).await;
+                end_span(span, &report, &output.lines);
+                report
+            }
             None => Ok(Report { is_missed: true, ..Report::default() }),
         }
     };
@@ -155,6 +162,19 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
         output.effects.drop_observations().await;
     }
     Ok(())
+}
+
+fn end_span(span: trace::Span<'_>, report: &Result<Report>, lines: &[(String, String)]) {
+    match report {
+        Ok(Report { error: Some(error), .. }) => {
+            // The last line is the warning about this error.
+            let mut lines = lines[..lines.len().saturating_sub(1)].to_vec();
+            lines.push(("error".into(), error.message.clone()));
+            span.end_as(if error.code < 400 { 500 } else { error.code }, &error.reason, &lines);
+        }
+        Ok(Report { is_missed: false, .. }) => span.end_as(200, "", lines),
+        _ => span.discard(),
+    }
 }
 
 /// Runs the step from its checkpoint or, if the engine does not have that, after a replay of the whole journal.

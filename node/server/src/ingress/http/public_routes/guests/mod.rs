@@ -179,6 +179,7 @@ async fn serve(
     let (asked, deadline) = (headers::trace(&parts.headers), Instant::now() + TIME);
     let observed = observed.insert(ingress.calls.observe(&route.visit.endpoint, &caller, asked, deadline));
     observed.describe_visit(&owned.name, parts.method.as_str(), rest);
+    observed.set_user(user.as_ref().map_or("", |user| user.id.as_str()));
     let trace = observed.context(ingress.status.active_format());
     let can_stream = ingress.status.active_format() >= Format::V5;
     let (body, unread) = upload::start(ingress, &parts.headers, raw_body, can_stream).await?;
