@@ -8,9 +8,9 @@
 mod connection;
 mod functions;
 mod node;
+mod records;
 mod turns;
 mod watchers;
-mod records;
 
 use connection::{Connection, call, post};
 use node::{COMMITS, OPERATOR_TOKEN, READS, WRITES};

@@ -42,13 +42,13 @@ pub fn check(http: SocketAddr, token: &str) {
     let [user, access_token] = set_up(&mut connection, token);
     // The reads show that no record is read twice, and the allocations that a list of 4,000 objects is never parsed.
     let cases = [
-        ("db/Read", json!({"table": table, "id": "t7"}), [9001, 901, 1, 0, 0]),
-        ("db/Read", json!({"table": table}), [9002, 902, 1, 0, 0]),
-        ("db/Read", json!({"table": table, "query": "status == 'open'", "orderBy": "score"}), [9003, 903, 1, 0, 0]),
-        ("db/Read", json!({"table": table, "limit": 100}), [9004, 904, 1, 0, 0]),
-        ("db/Read", json!({"table": table, "limit": 250}), [9005, 905, 2, 0, 0]),
-        ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [9006, 906, 1, 1, 0]),
-        ("db/Create", json!({"table": table, "record": task(&user)}), [9007, 907, 9, 4, 1]),
+        ("db/Read", json!({"table": table, "id": "t7"}), [110, 9, 1, 0, 0]),
+        ("db/Read", json!({"table": table}), [750, 36, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "query": "status == 'open'", "orderBy": "score"}), [850, 36, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "limit": 100}), [2250, 111, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "limit": 250}), [6000, 271, 2, 0, 0]),
+        ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [300, 11, 1, 1, 0]),
+        ("db/Create", json!({"table": table, "record": task(&user)}), [510, 12, 1, 4, 1]),
     ];
     for (path, body, limits) in cases {
         let mut least = [usize::MAX; 5];
