@@ -27,8 +27,10 @@ type Expansion<Name> = Relation<Name> | `${Relation<Name>}.${string}`;
 
 type Head<Chosen> = Chosen extends `${infer First}.${string}` ? First : Chosen;
 type Below<Chosen, Key> = Chosen extends `${Key & string}.${infer Rest}` ? Rest : never;
-type Picked<Value, Chosen> = Value extends readonly unknown[] ? Value
-  : Value extends object ? { [Key in keyof Pick<Value, Head<Chosen> & keyof Value>]: Key extends Chosen ? Value[Key] : Picked<Value[Key], Below<Chosen, Key>> }
+/** An object is left out if it has none of the chosen fields. */
+type Nested<Value> = Value extends null ? undefined : Record<never, never> extends Value ? Value | undefined : Value;
+type Picked<Value, Chosen> = Value extends readonly (infer Item)[] ? (Head<Chosen> extends keyof Item ? Picked<Item, Chosen>[] : Value)
+  : Value extends object ? { [Key in keyof Pick<Value, Head<Chosen> & keyof Value>]: Key extends Chosen ? Value[Key] : Nested<Picked<Value[Key], Below<Chosen, Key>>> }
   : Value;
 
 /** A record as it is read with these `fields`. Without any, it is whole. */

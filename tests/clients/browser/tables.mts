@@ -29,10 +29,13 @@ export async function typed() {
 }
 
 export async function chosenFields() {
-  const [task] = (await commons.db.read({ table: "app/tasks", fields: ["title", "place.city"], expand: ["team"] })).records;
+  const [task] = (await commons.db.read({ table: "app/tasks", fields: ["title", "place.city", "steps.name"], expand: ["team"] })).records;
   const texts: (string | undefined)[] = [task.id, task.title.trim(), task.place?.city, task._expand?.team?.name];
   // @ts-expect-error this field was not read
   texts.push(task.created);
+  texts.push(task.steps?.[0].name);
+  // @ts-expect-error this field was not read
+  task.steps?.map((step) => step.done);
   // @ts-expect-error a task has no such field
   await commons.db.read({ table: "app/tasks", fields: ["titel"] });
   // @ts-expect-error this field was not read
