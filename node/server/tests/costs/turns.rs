@@ -79,7 +79,8 @@ pub fn check() {
     serving.join().unwrap();
 
     println!("snapshots, rows and commits of actor.Call: {of_script:?} with a script, {of_worker:?} with a worker");
-    for (cost, limits) in [(of_script, [3, 6, 1]), (of_worker, [10, 19, 2])] {
+    // A commit opens two snapshots. On a slow machine, the count for a worker includes its `Take` and the waiting caller.
+    for (cost, limits) in [(of_script, [4, 6, 1]), (of_worker, [12, 19, 2])] {
         assert!(cost.iter().zip(limits).all(|(count, limit)| *count <= limit), "{cost:?} exceeds {limits:?}");
     }
 }
