@@ -127,11 +127,7 @@ pub fn traceparent(headers: &HeaderMap) -> Option<(Trace, bool)> {
 
 /// Gives a response the id under which its request can be found.
 pub fn set_trace_id(headers: &mut HeaderMap, id: [u8; 16]) {
-    let mut digits = [0; 32];
-    for (pair, byte) in digits.as_chunks_mut::<2>().0.iter_mut().zip(id) {
-        *pair = [byte >> 4, byte & 15].map(|digit| b"0123456789abcdef"[usize::from(digit)]);
-    }
-    if let Ok(value) = HeaderValue::from_bytes(&digits) {
+    if let Ok(value) = HeaderValue::try_from(sdk::hex(&id)) {
         headers.insert(TRACE_ID, value);
     }
 }
