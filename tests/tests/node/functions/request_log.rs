@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use tests::http::{Http, Reply};
 use tests::{Setup, Verb, wait};
 
-const SHOP: &str = "export default { async fetch() {
+const SHOP: &str = "export default { async fetch(request) {
+  if (request.method === 'GET') return new Response('ready');
   await commons.call('db', 'Read', { table: 'orders', query: 'n > 1' });
   const echo = await fetch(process.env.NODE + '/fn/echo/canary?key=canary');
   await commons.call('actor', 'Send', { class: 'Cart', key: 'private-key', method: 'add', args: 'canary' });
@@ -41,12 +42,12 @@ async fn a_visit_leads_its_own_account_to_its_calls_fetches_messages_and_events(
     other.deploy("echo", ECHO, json!({})).await?;
     shop.deploy("sold", SOLD, json!({"topic": "sold"})).await?;
     shop.call_compiled("/v1/actor/Deploy", json!({"source": CART})).await?.done()?;
-    let app = json!({"name": "shop", "source": SHOP, "env_vars": {"NODE": format!("http://{host}")}});
+    let app = json!({"name": "shop", "source": SHOP, "scopes": ["*"], "env_vars": {"NODE": format!("http://{host}")}});
     shop.call("/v1/app/Run", &app).await?.done()?;
     for n in 0..3 {
         shop.call("/v1/db/Create", &json!({"table": "orders", "record": {"n": n}})).await?.done()?;
     }
-    wait::until("the app", TIMEOUT, || async { Ok((visitor.get("/apps/shop/").await?.code == 502).then_some(())) })
+    wait::until("the app", TIMEOUT, || async { Ok((visitor.get("/apps/shop/").await?.code == 200).then_some(())) })
         .await?;
     let developer = root.new_token("shop", &["account:read", "app:Logs", "actor:read"]).await?;
     let (viewer, stranger) =
@@ -88,7 +89,7 @@ async fn a_visit_leads_its_own_account_to_its_calls_fetches_messages_and_events(
         let entry = viewer.call_account("RecentCalls", filter).await?["calls"][0].take();
         assert_eq!([&entry["id"], &entry["method"], &entry["path"]], [&*id, "PUT", "/reset/*"]);
     }
-    assert!(root.get("/metrics").await?.text().contains(r#"endpoint="~Visit",code="502",reason="error_status"} 4"#));
+    assert!(root.get("/metrics").await?.text().contains(r#"endpoint="~Visit",code="502",reason="error_status"} 3"#));
     node.check_no_panic()
 }
 
