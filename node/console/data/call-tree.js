@@ -105,7 +105,7 @@ function scripts({ signal }) {
 }
 
 /**
- * Shows each error once, although every attempt of a step logs it, and its run does so again.
+ * Shows each error once, although every attempt of a step logs it.
  * @param {Row[]} rows
  * @param {(target: string) => Promise<Row | undefined>} scriptOf
  */
