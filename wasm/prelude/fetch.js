@@ -23,6 +23,8 @@ const fieldsOf = (message) =>
 let requestFields;
 /** @type {(response: Response) => Fields} */
 let responseFields;
+/** The first response of a call, which is part of the snapshot because making one is slow. @type {Response | undefined} */
+let spare;
 
 /** The options of a request that have fixed values, with the default first. Only `redirect` has an effect. */
 const CHOICES = {
@@ -156,7 +158,7 @@ export function newResponse(body, init, ownHeaders) {
 }
 
 export class Response extends Message {
-  /** @type {Fields} */
+  /** @type {Fields} */ // @ts-expect-error The constructor either sets it or returns the spare response.
   #fields;
 
   static {
@@ -168,6 +170,7 @@ export class Response extends Message {
   /** @param {unknown} body @param {any} init */
   constructor(body = null, init = undefined) {
     const fields = body === INTERNAL ? init : newResponse(body, dictionary(init));
+    if (spare && new.target === Response) return takeSpare(spare, fields);
     super(fields);
     this.#fields = fields;
     ownAttributes(this, ["bodyUsed", "headers", "url", "status", "statusText"]);
@@ -209,6 +212,14 @@ export class Response extends Message {
 }
 
 expose(Message, Request, Response);
+spare = new Response();
+
+/** @type {(response: Response, fields: Fields) => Response} */
+function takeSpare(response, fields) {
+  spare = undefined;
+  Object.assign(responseFields(response), fields);
+  return response;
+}
 
 /**
  * Returns the content of a request or response if it is whole, and otherwise its stream.
@@ -225,10 +236,20 @@ export const headersOf = (message) => pairsOfHeaders(fieldsOf(message).headers);
 /** @type {(content: Received) => Body | null} */
 const receivedBody = (content) => content && (content instanceof ArrayBuffer ? new Body(content) : new Body(undefined, content));
 
-/** @type {(head: { method: string, url: string }, headers: () => [string, string][], content: Received) => Request} */
-export function receivedRequest({ method, url }, headers, content) {
-  const body = receivedBody(content);
-  return new Request(INTERNAL, { __proto__: DEFAULTS, method, url, headers: receivedHeaders(headers), body, isReceived: true });
+/**
+ * Makes a call's request before the snapshot is taken, and returns the function that completes it.
+ * @type {(headers: () => [string, string][]) => (head: { method: string, url: string }, content: Received) => Request}
+ */
+export function prepareRequest(headers) {
+  /** @type {Fields} */
+  const fields = { __proto__: DEFAULTS, method: "", url: "", headers: receivedHeaders(headers), body: null, isReceived: true };
+  const request = new Request(INTERNAL, fields);
+  return (head, content) => {
+    fields.method = head.method;
+    fields.url = head.url;
+    fields.body = receivedBody(content);
+    return request;
+  };
 }
 
 /**
@@ -243,7 +264,7 @@ export function receivedResponse({ status, headers, url, redirected = false }, c
 }
 
 /**
- * Aborts the signal of a request that `receivedRequest` returned.
+ * Aborts the signal of a request that `prepareRequest` made.
  * @type {(request: Request, reason?: unknown) => void}
  */
 export const abortRequest = (request, reason) => (requestFields(request).controller ??= new AbortController()).abort(reason);

@@ -14,7 +14,7 @@ import { addServices } from "./client.js";
 import { console, describe } from "./console.js";
 import { decode, wellFormed } from "./encoding.js";
 import { ServerResponse, makeRequest } from "./express.js";
-import { Response, abortRequest, newResponse, receivedRequest } from "./fetch.js";
+import { Response, abortRequest, newResponse, prepareRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTimers, host } from "./host.js";
 import { endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
@@ -40,6 +40,7 @@ let env;
 const environment = () => (env ??= JSON.parse(host("env")));
 /** @type {() => [string, string][]} */
 const requestHeaders = () => JSON.parse(host("headers"));
+const receivedRequest = prepareRequest(requestHeaders);
 
 /** @type {Promise<{ exports: any }>} */
 let exported;
@@ -98,10 +99,11 @@ function waitUntil(promise) {
  * @param {any} exports @param {string} entrypoint
  */
 function findHandler(exports, entrypoint) {
-  const names = Object.keys(exports ?? {}).filter((name) => typeof exports[name] === "function");
-  if (names.includes(entrypoint)) return entrypoint === "fetch" ? exports : exports[entrypoint];
+  const isExported = typeof exports?.[entrypoint] === "function" && Object.keys(exports).includes(entrypoint);
+  if (isExported) return entrypoint === "fetch" ? exports : exports[entrypoint];
   const main = exports?.default ?? exports;
   if (typeof main?.fetch === "function" || typeof main === "function") return main;
+  const names = Object.keys(exports ?? {}).filter((name) => typeof exports[name] === "function");
   if (names.length === 1) return exports[names[0]];
   const found = names.length ? `it exports ${names.join(", ")}` : "it exports no function";
   return host("invalid", "", `the script needs the export ${entrypoint} or a default export with fetch, but ${found}`);
@@ -136,7 +138,7 @@ async function invoke(head, body) {
   if (typeof handler.fetch === "function") {
     const context = { waitUntil };
     const content = visitor?.has_more ? requestBody(body, requestHeaders()) : body.byteLength ? body : null;
-    received = receivedRequest(head, requestHeaders, content);
+    received = receivedRequest(head, content);
     needsWatch = visitor !== null;
     const returned = await handler.fetch(received, environment(), context);
     if (!(returned instanceof Response)) throw new TypeError("the fetch handler must return a Response");

@@ -21,9 +21,6 @@ const HEAD_BYTES_MAX: usize = 32 << 10;
 const FAILURE_CHARS_MAX: usize = 4000;
 /// The maximum number of instances, memories and tables in a component.
 const PARTS_MAX: usize = 64;
-/// How much of the engine's own memory counts towards the limit of all guests. Instances share most of its pages, and
-/// the node's slots assume that a small script needs little more than this.
-const ENGINE_COUNTED_BYTES: usize = 4608 << 10;
 
 /// Tracks the resources that one guest uses. It counts the CPU time of the [task](super::task) in which it runs.
 pub struct Call {
@@ -129,8 +126,7 @@ impl Call {
             let mib = self.limits.memory_bytes >> 20;
             return Err(Failure::Limit(format!("the function needs more than its {mib} MiB of memory")).into());
         }
-        let counted = self.memory_bytes.saturating_sub(self.engine_bytes.saturating_sub(ENGINE_COUNTED_BYTES));
-        let (bytes, max) = (bytes.min(counted) as u64, self.shared_memory_bytes);
+        let (bytes, max) = (bytes as u64, self.shared_memory_bytes);
         if self.memory_bytes as u64 > max / 2 {
             let why = "the function needs more memory than this node has for the functions of one account";
             return Err(Failure::Limit(why.into()).into());

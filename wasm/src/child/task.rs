@@ -15,30 +15,67 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 
 thread_local! {
-    /// The CPU times of the task and of the thread when the current poll began.
-    static BEFORE_POLL: Cell<(Duration, Duration)> = const { Cell::new((Duration::ZERO, Duration::ZERO)) };
+    /// What the task and the thread had used when the current poll began.
+    static BEFORE_POLL: Cell<(Usage, Usage)> = Cell::default();
+}
+
+#[derive(Clone, Copy, Default)]
+struct Usage {
+    cpu: Duration,
+    page_faults: u64,
 }
 
 struct Task {
-    /// The future until it has completed, and the CPU time that it has used.
-    work: Mutex<Option<(BoxFuture<'static, ()>, Duration)>>,
+    /// The future until it has completed, and what it has used.
+    work: Mutex<Option<(BoxFuture<'static, ()>, Usage)>>,
     is_queued: AtomicBool,
     runtime: Handle,
 }
 
 pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
-    let work = Mutex::new(Some((future.boxed(), Duration::ZERO)));
+    let work = Mutex::new(Some((future.boxed(), Usage::default())));
     Arc::new(Task { work, is_queued: AtomicBool::new(false), runtime: Handle::current() }).wake();
 }
 
 /// Returns the CPU time that the running task has used, on all the threads that have polled it.
 pub fn cpu_time() -> Duration {
-    let (task, thread) = BEFORE_POLL.get();
-    task + thread_time().saturating_sub(thread)
+    task_usage().cpu
 }
 
-fn thread_time() -> Duration {
-    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
+/// Returns how many page faults the running task has caused, or 0 if the system does not count them.
+pub fn page_faults() -> u64 {
+    task_usage().page_faults
+}
+
+fn task_usage() -> Usage {
+    let ((task, before), now) = (BEFORE_POLL.get(), thread_usage());
+    Usage {
+        cpu: task.cpu + now.cpu.saturating_sub(before.cpu),
+        page_faults: task.page_faults + now.page_faults.abs_diff(before.page_faults),
+    }
+}
+
+fn thread_usage() -> Usage {
+    Usage { cpu: clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default(), page_faults: thread_faults() }
+}
+
+#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+#[allow(unsafe_code)]
+fn thread_faults() -> u64 {
+    unsafe extern "C" {
+        fn getrusage(who: i32, usage: *mut u64) -> i32;
+    }
+    const RUSAGE_THREAD: i32 = 1;
+    let mut usage = [0_u64; 34];
+    // SAFETY: `struct rusage` consists of 18 longs here, after which musl reserves another 16.
+    unsafe { getrusage(RUSAGE_THREAD, usage.as_mut_ptr()) };
+    let (minor, major) = (usage[8], usage[9]);
+    minor + major
+}
+
+#[cfg(not(all(target_os = "linux", target_pointer_width = "64")))]
+fn thread_faults() -> u64 {
+    0
 }
 
 impl Wake for Task {
@@ -54,9 +91,9 @@ impl Task {
         let mut work = lock(&self.work);
         let Some((future, used)) = &mut *work else { return };
         self.is_queued.swap(false, Ordering::AcqRel);
-        BEFORE_POLL.set((*used, thread_time()));
+        BEFORE_POLL.set((*used, thread_usage()));
         if future.poll_unpin(&mut Context::from_waker(&Waker::from(self.clone()))).is_pending() {
-            *used = cpu_time();
+            *used = task_usage();
         } else {
             *work = None;
         }

@@ -17,6 +17,7 @@ const DIRTY: &str = "const loaded = Date.now();
         globalThis.left = Array.prototype.left = new Uint8Array(body.bytes).fill(7);
         let depth = 0;
         try { (function again() { depth++; again() })() } catch {}
+        if (body.bytes === 1000) URLPattern.left = Intl.Collator.left = 'on pages that no earlier call has written';
         await commons.call('cache', 'Get', { key: 'none' });
         return { seen, isDeep: depth > 2045 };
     }";
@@ -51,7 +52,7 @@ async fn the_whole_memory_is_clean_after_each_call_even_if_it_has_grown() -> Res
     let http = node.caller();
     http.deploy("dirty", DIRTY, json!({})).await?;
     let worker = *children(&node)?.first().context("no worker")?;
-    for bytes in [0, 600_000, 1000, 5_000_000, 5_000_000] {
+    for bytes in [0, 0, 0, 600_000, 600_000, 1000, 1000, 5_000_000, 5_000_000] {
         assert_eq!(http.invoke("dirty", json!({"bytes": bytes})).await?, json!({"seen": [null, null], "isDeep": true}));
         let growths = check_instances(worker)?;
         assert!(matches!(growths[..], [growth] if (bytes / 2..6_000_000).contains(&growth)), "{bytes}: {growths:?}");

@@ -41,6 +41,8 @@ pub struct Session {
     pub exports: Option<Arc<Exports>>,
     /// How many calls the instance has finished.
     pub calls: u32,
+    /// The pages of its snapshot that the instance had copied before this call, if page faults are being counted.
+    pub copied: Option<Vec<usize>>,
     /// This is `None` while the prelude is being evaluated.
     pub entries: Option<Entries>,
     pub invocation: Option<Invocation>,

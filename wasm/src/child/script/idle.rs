@@ -4,6 +4,7 @@
 use super::host::State;
 use super::snapshot::{STACK_END, Snapshot};
 use crate::child::call::Call;
+use crate::child::task;
 use crate::child::wasi::Core;
 use crate::lock;
 use std::collections::VecDeque;
@@ -48,15 +49,21 @@ impl IdleInstances {
     /// Resets an instance to the `snapshot` that it was restored from, and keeps it if that is worthwhile. An instance
     /// has no state other than its memory and its stack pointer.
     pub fn put(&self, script: u64, snapshot: &Arc<Snapshot>, mut store: Store<State>) {
-        let session = &store.data().extra;
+        let session = &mut store.data_mut().extra;
         let Some(exports) = session.exports.clone().filter(|_| session.calls < CALLS_MAX) else { return };
-        let Some(own_bytes) = snapshot.reset(exports.memory.data_mut(&mut store)) else { return };
+        // Asking the kernel is slow, and needless after a call without page faults. An instance's first call always has
+        // some, which shows whether the system counts them.
+        let (known, has_faulted) = (session.copied.take(), task::page_faults() > 0);
+        let (are_counted, memory) = (has_faulted || known.is_some(), exports.memory.data_mut(&mut store));
+        let copied = known.filter(|_| !has_faulted).unwrap_or_else(|| snapshot.copied(memory));
+        let Some(own_bytes) = snapshot.reset(memory, &copied) else { return };
         if exports.stack_pointer.set(&mut store, Val::I32(STACK_END as i32)).is_err() {
             return;
         }
         let (memory_bytes, state) = (exports.memory.data_size(&store), store.data_mut());
         state.call.end();
         state.extra = state.extra.for_next_call();
+        state.extra.copied = are_counted.then_some(copied);
         let (max, snapshot) = (IDLE_BYTES_MAX.min(state.call.shared_memory_bytes / 8), Arc::downgrade(snapshot));
         lock(&self.0).push_back(Idle { script, snapshot, store, memory_bytes, own_bytes, since: Instant::now() });
         self.drop_oldest_while(|all| all.len() > IDLE_MAX || all.iter().map(|idle| idle.own_bytes).sum::<u64>() > max);

@@ -9,6 +9,7 @@ use crate::child::page_map::{self, PAGE_BYTES};
 use crate::lock;
 use lru::LruCache;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use wasmtime::{Memory, Result, Store, ensure};
@@ -62,14 +63,21 @@ impl Snapshot {
         at.checked_sub(STACK_END).and_then(|at| self.content.get(at..at + PAGE_BYTES)).unwrap_or(&ZEROS)
     }
 
-    /// Undoes every change to a memory that was restored from this snapshot, and returns how many of its bytes are not
-    /// shared with the snapshot. Returns `None` if the memory must not be used again.
-    pub fn reset(&self, memory: &mut [u8]) -> Option<u64> {
+    /// Returns the addresses of the snapshot's pages of which a memory may have its own copy. Only a page fault makes
+    /// such a copy.
+    pub fn copied(&self, memory: &[u8]) -> Vec<usize> {
+        written(memory, STACK_END..self.bytes()).collect()
+    }
+
+    /// Undoes every change to a memory that was restored from this snapshot, given its [`Snapshot::copied`] pages.
+    /// Returns how many of its bytes are not shared with the snapshot, or `None` if it must not be used again.
+    pub fn reset(&self, memory: &mut [u8], copied: &[usize]) -> Option<u64> {
         if memory.len() > self.bytes() + GROWTH_BYTES_MAX {
             return None;
         }
         let (mut own_bytes, mut changed, mut unused) = (0, 0, 0);
-        for at in written(memory) {
+        let (stack, added) = (written(memory, 0..STACK_END), written(memory, self.bytes()..memory.len()));
+        for at in stack.chain(copied.iter().copied()).chain(added) {
             let (page, original) = (&mut memory[at..at + PAGE_BYTES], self.page(at));
             own_bytes += PAGE_BYTES as u64;
             if *page != *original {
@@ -84,8 +92,8 @@ impl Snapshot {
 
     /// Returns what has changed in a memory that was restored from this snapshot.
     pub fn changes(&self, memory: &[u8]) -> Changes {
-        let pages = written(memory).map(|at| (at, &memory[at..at + PAGE_BYTES]));
-        let changed = pages.filter(|&(at, page)| at >= STACK_END && page != self.page(at));
+        let pages = written(memory, STACK_END..memory.len()).map(|at| (at, &memory[at..at + PAGE_BYTES]));
+        let changed = pages.filter(|&(at, page)| page != self.page(at));
         Changes { memory_bytes: memory.len(), pages: changed.map(|(at, page)| (at, page.to_vec())).collect() }
     }
 
@@ -110,9 +118,9 @@ impl Snapshot {
 
 /// Returns the addresses of the pages that may have been written to. Comparing every page would take longer than a
 /// short call, and would empty the processor's caches.
-fn written(memory: &[u8]) -> impl Iterator<Item = usize> + use<> {
-    let pages = page_map::unwritten(memory).into_iter().enumerate();
-    pages.filter(|(_, is_unwritten)| !is_unwritten).map(|(number, _)| number * PAGE_BYTES)
+fn written(memory: &[u8], Range { start, end }: Range<usize>) -> impl Iterator<Item = usize> + use<> {
+    let pages = page_map::unwritten(&memory[start..end]).into_iter().enumerate();
+    pages.filter(|(_, is_unwritten)| !is_unwritten).map(move |(number, _)| start + number * PAGE_BYTES)
 }
 
 /// The pages in which a memory differs from its snapshot, with their addresses.
@@ -191,6 +199,11 @@ impl TopLevels {
 mod tests {
     use super::*;
 
+    fn reset(snapshot: &Snapshot, memory: &mut [u8]) -> Option<u64> {
+        let copied = snapshot.copied(memory);
+        snapshot.reset(memory, &copied)
+    }
+
     #[test]
     fn a_reset_undoes_every_change_to_the_memory() {
         let mut memory = [vec![0; STACK_END], vec![7; WASM_PAGE_BYTES]].concat();
@@ -198,13 +211,13 @@ mod tests {
         for at in [0, STACK_END - 1, STACK_END, original.len() - 1] {
             memory[at] = 9;
         }
-        assert!(snapshot.reset(&mut memory).is_some() && memory == original);
+        assert!(reset(&snapshot, &mut memory).is_some() && memory == original);
         memory.resize(original.len() + GROWTH_BYTES_MAX, 9);
-        assert!(snapshot.reset(&mut memory).is_some() && memory == [original, vec![0; GROWTH_BYTES_MAX]].concat());
-        assert_eq!(snapshot.reset(&mut memory), None, "the last call did not need the added pages");
+        assert!(reset(&snapshot, &mut memory).is_some() && memory == [original, vec![0; GROWTH_BYTES_MAX]].concat());
+        assert_eq!(reset(&snapshot, &mut memory), None, "the last call did not need the added pages");
         memory.extend([0; WASM_PAGE_BYTES]);
         memory.fill(9);
-        assert_eq!(snapshot.reset(&mut memory), None, "the memory has grown too much");
+        assert_eq!(reset(&snapshot, &mut memory), None, "the memory has grown too much");
     }
 
     #[test]
@@ -217,7 +230,7 @@ mod tests {
         let memory = memory.data_mut(&mut store);
         for pages in [[0, 3], [3, 15], [1, 2]] {
             pages.iter().for_each(|page| memory[STACK_END + page * PAGE_BYTES + 5] = 9);
-            assert!(snapshot.reset(memory).is_some() && *memory == *original);
+            assert!(reset(&snapshot, memory).is_some() && *memory == *original);
         }
         let unwritten = page_map::unwritten(&memory[STACK_END..]);
         assert!([0, 1, 2, 3, 15].iter().all(|&page| !unwritten[page]), "{unwritten:?}");
