@@ -11,9 +11,9 @@ use std::time::Duration;
 const USERS: usize = 40;
 /// Each table, its read rule, and the most queries, parses and commits of a write that one watcher receives.
 const CASES: [(&str, &str, [usize; 3]); 3] = [
-    ("own", "owner == $user", [9, 20, 1]),
-    ("shared", "team in $teams", [9, 20, 1]),
-    ("linked", "team.owner == $user", [10, 24, 1]),
+    ("own", "owner == $user", [6, 12, 1]),
+    ("shared", "team in $teams", [6, 13, 1]),
+    ("linked", "team.owner == $user", [8, 13, 1]),
 ];
 
 fn counters() -> [usize; 3] {
@@ -44,6 +44,9 @@ pub fn check(http: SocketAddr, token: &str) {
     }
     let lookups = json!({"teams": "teams.id where owner == $user"});
     ask("db/SetSchema", json!({"database": "watched", "lookups": lookups, "tables": tables}));
+    // A query through a reference reads the whole of a small table.
+    let writes = vec![json!({"op": "create", "table": "linked", "record": {"owner": "nobody"}}); 100];
+    ask("db/Transact", json!({"database": "watched", "writes": writes}));
     ask("user/SetSignInOptions", json!({"options": {"guests": true}}));
     let mut users = vec![];
     for _ in 0..USERS {
