@@ -1,15 +1,20 @@
 //! The write under a caller's request id, through which an invocation can be looked up and fenced (P6).
 //!
-//! It must be committed before the invocation's first effect, and before its reply. An invocation that only reads sends
-//! it together with its response, so that the two share a commit.
+//! It must be committed before the invocation's first effect, and before its reply. A short invocation that only reads
+//! sends it together with its response, so that the two share a commit.
 
 use crate::attempts::{GuestService, Start, without_id};
 use futures::FutureExt;
-use futures::future::{BoxFuture, Shared};
+use futures::future::{BoxFuture, Either, Shared, select};
 use sdk::{Cx, Result};
 use std::marker::PhantomData;
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::sync::Mutex;
+
+/// An invocation that runs this long is announced even without an effect, so that a fence no longer stops it.
+const POSTPONED_MAX: Duration = Duration::from_millis(100);
 
 type Write = Shared<BoxFuture<'static, Result<()>>>;
 
@@ -30,7 +35,24 @@ impl Announcement {
         write.clone().await
     }
 
-    /// Returns whether a call of the guest is waiting for the write.
+    /// Runs an invocation, and makes the write meanwhile if that takes long.
+    pub async fn make_if_slow<T>(&self, cx: &Cx, invocation: impl Future<Output = T> + Unpin) -> T {
+        let late = async {
+            // Only a sandbox has no deadline, and sleeping would advance its clock.
+            if self.is_needed() && cx.time_left().is_some() {
+                // tidy: sleep because a short invocation saves a commit by postponing the write
+                cx.sleep(POSTPONED_MAX).await;
+                // The invocation gets an error when it next needs the write.
+                let _ = self.make().await;
+            }
+        };
+        match select(invocation, pin!(late)).await {
+            Either::Left((result, _)) => result,
+            Either::Right(((), invocation)) => invocation.await,
+        }
+    }
+
+    /// Returns whether the write is in flight, so that a call of the guest may be waiting for it.
     pub fn is_awaited(&self) -> bool {
         self.0.as_ref().is_some_and(|write| write.try_lock().is_err())
     }

@@ -19,6 +19,7 @@ use serde::Serialize;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
+use std::pin::pin;
 use std::sync::Arc;
 use wire::endpoint::encode;
 use wire::error::reasons::{DISK_FULL, UPGRADE_PENDING};
@@ -151,7 +152,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         invocation.map(|invocation| Announcement::new::<S>(self.cx.clone(), invocation)).unwrap_or_default()
     }
 
-    /// Combines [`Retriable::announce`] and [`Retriable::run`], but postpones the write until the first effect. The
+    /// Combines [`Retriable::announce`] and [`Retriable::run`], but briefly postpones the write if it can. The
     /// handler must make no other call under its own request id, so that the write has the same id in each attempt.
     #[doc(hidden)]
     pub async fn announce_and_run<F>(mut self, attempt: impl FnOnce(Arc<Effects>) -> F) -> Result<HttpResponse>
@@ -162,7 +163,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         if !self.cx.is_active(Format::V6) {
             self.announcement.make().await?;
         }
-        let result = self.run(attempt).await;
+        let result = self.announcement.make_if_slow(self.cx, pin!(self.run(attempt))).await;
         self.announcement.make().await.and(result)
     }
 

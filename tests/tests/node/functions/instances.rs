@@ -108,3 +108,26 @@ async fn a_fenced_call_has_no_effect_and_no_response() -> Result<()> {
     assert_eq!(http.get("/v1/_/outcome/open").await?.done()?["state"], "done");
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_slow_call_counts_as_started_before_its_first_effect() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    let source = "export default async () => {
+        while (!(await commons.call('cache', 'Get', { key: 'go' })).value) await new Promise((r) => setTimeout(r, 200));
+        return 'done' }";
+    http.deploy("waits", source, json!({})).await?;
+    let request = json!({"name": "waits"});
+    let release = async {
+        wait::until("the start of the call", TIMEOUT, || async {
+            let outcome = http.get("/v1/_/outcome/slow?service=function").await?.done()?;
+            Ok((outcome["calls"][0]["endpoint"] == "~Start").then_some(()))
+        })
+        .await?;
+        http.call("/v1/cache/Set", &json!({"key": "go", "value": "yes"})).await?.done()
+    };
+    let (reply, released) = tokio::join!(http.call_with_id("/v1/function/Call", &request, "slow"), release);
+    released?;
+    assert_eq!(reply?.done()?["response"]["result"], "done");
+    node.check_no_panic()
+}
