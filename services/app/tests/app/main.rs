@@ -2,6 +2,7 @@
 
 mod caching;
 mod domains;
+mod retries;
 mod sites;
 
 use sdk::fetch::Fetched;

@@ -140,6 +140,8 @@ impl HttpResponse {
     }
 }
 
+pub(crate) const USER_HEADER: &str = "commons-user";
+
 /// Returns the header that tells a guest its verified user. It is JSON in printable ASCII, which every runtime passes
 /// on unchanged.
 pub fn user_header(user: &EndUser) -> Header {
@@ -151,5 +153,5 @@ pub fn user_header(user: &EndUser) -> Header {
         Ok(byte @ b' '..=b'~') => char::from(byte).to_string(),
         _ => format!("\\u{unit:04x}"),
     };
-    Header::new("commons-user", json.to_string().encode_utf16().map(escape).collect::<String>())
+    Header::new(USER_HEADER, json.to_string().encode_utf16().map(escape).collect::<String>())
 }

@@ -11,10 +11,10 @@ use crate::attempts::{self, ATTEMPTS, OVERFLOW, Recall, Record, Start, without_i
 use crate::effects::{Effects, OlderAttempts, Policy, Success, has_run, not_stored};
 use crate::gateway::{Context, Invoker};
 use crate::http::{HttpResponse, Serve};
-use crate::journal::entry::Caller;
+use crate::journal::entry::{Caller, digest};
 use crate::journal::rows::{self, Store};
 use crate::visitors;
-use sdk::{Bytes, Cx, Format, Result, Service, Tx, View, hex};
+use sdk::{Bytes, Cx, Error, Format, Result, Service, Tx, View, hex};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -31,11 +31,15 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
         .row(&OVERFLOW)
         .command(|_: &mut Tx, _: Start<S>| Ok(()))
         .query(|view: &View, _: Recall<S>| match rows::exists(view)? {
-            true => Err(UPGRADE_PENDING.refuse("this node has not yet learnt that format 6 is active")),
+            true => Err(format_is_unknown()),
             false => attempts::read(view),
         })
         .command(attempts::record::<S>);
     rows::declare::<S>(service)
+}
+
+fn format_is_unknown() -> Error {
+    UPGRADE_PENDING.refuse("this node has not yet learnt that format 6 is active")
 }
 
 wire::api_types! {
@@ -56,8 +60,11 @@ pub struct Retriable<'a, S> {
     invoker: Invoker,
     /// The invocation's entity, or `None` if nothing is stored for it.
     entity: Option<String>,
-    /// The entity that holds the journal instead, if a visitor's retry may have other headers.
+    /// The entity that holds the journal instead, if a visitor is signed in or their retry may have other headers.
     stable_entity: Option<String>,
+    is_signed_in: bool,
+    /// The request id for the writes of a signed-in visitor, if other users may have chosen the same key.
+    id_of_user: Option<String>,
     caller: Caller,
     /// The digest of the request, as format 5 compares it.
     request: Bytes,
@@ -85,6 +92,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             invoker,
             entity,
             stable_entity,
+            is_signed_in: false,
+            id_of_user: None,
             caller,
             request,
             is_visitor,
@@ -96,13 +105,20 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     }
 
     /// Identifies the invocation for a request to a public URL. Its response is returned only to a request with the
-    /// same host and headers.
+    /// same host, headers and user. `entity` does not depend on the user, because format 5 knows of none.
     pub fn of_visit(cx: &'a Cx, label: &str, Serve { request, context, .. }: &Serve) -> Retriable<'a, S> {
-        let mut visit = Retriable::new(cx, &visitors::separate(label, request), context).for_end_user();
+        let separated = visitors::separate(label, request);
+        let mut visit = Retriable::new(cx, &separated, context).for_end_user();
         if visit.entity.is_some() {
             visit.stable_entity = visitors::stable_id(request).map(|id| entity_of(label, &format!("visit {id}")));
             visit.policy.stores_id = visit.stable_entity.is_some();
             visit.caller.fingerprint = visitors::fingerprint(request);
+            let user = visitors::user_id(request);
+            visit.is_signed_in = user.is_some();
+            if let Some(user) = user.filter(|_| visit.stable_entity.is_none()) {
+                let id = hex(&digest(&(&visit.caller.id, user)));
+                (visit.stable_entity, visit.id_of_user) = (Some(entity_of(&separated, &id)), Some(id));
+            }
         }
         visit
     }
@@ -187,13 +203,17 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     {
         let Some(entity) = &self.entity else { return attempt(self.effects(None, vec![])).await };
         if !self.cx.is_active(Format::V6) {
+            // Format 5 would return this user's response to others.
+            if self.is_signed_in {
+                return Err(format_is_unknown());
+            }
             return Box::pin(self.run_in_format_5(entity, attempt, is_storable)).await;
         }
         let open =
             |entity: &String| Store::new::<S>(self.cx, entity.clone(), self.is_visitor, self.invoker.retention());
         let store = open(self.stable_entity.as_ref().unwrap_or(entity));
         let mut loaded = store.load().await?;
-        if self.stable_entity.is_some() && loaded.entries.is_empty() {
+        if self.id_of_user.is_some() || self.stable_entity.is_some() && loaded.entries.is_empty() {
             loaded.attempts = open(entity).load().await?.attempts;
         }
         if let Some(response) = self.response_of(&loaded.attempts)? {
@@ -214,7 +234,11 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     fn effects(&self, store: Option<Store>, writes: Vec<String>) -> Arc<Effects> {
         let may_exist = self.step.is_retry || !writes.is_empty();
         let older = OlderAttempts { may_exist, writes, refusals: self.step.refusals.clone() };
-        let (caller, announcement) = (self.caller.clone(), self.announcement.clone());
+        let (mut caller, announcement) = (self.caller.clone(), self.announcement.clone());
+        // The writes of an attempt in format 5 keep their ids.
+        if let Some(id) = self.id_of_user.as_ref().filter(|_| !may_exist) {
+            caller.id.clone_from(id);
+        }
         Arc::new(Effects { policy: self.policy, store, caller, older, announcement, state: Default::default() })
     }
 

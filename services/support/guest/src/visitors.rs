@@ -2,10 +2,10 @@
 //!
 //! All visitors share one account, and a stored response is returned without running the guest's own access checks.
 
-use crate::http::{ADDRESS_HEADER, Header, HttpRequest, HttpResponse};
+use crate::http::{ADDRESS_HEADER, Header, HttpRequest, HttpResponse, USER_HEADER};
 use crate::journal::entry::digest;
 use sdk::{Bytes, Cx, Time, hex};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -33,9 +33,16 @@ const SMALL_BYTES: usize = 4 << 10;
 
 /// Returns a name for the guest `label` that differs between hosts and credentials.
 pub fn separate(label: &str, request: &HttpRequest) -> String {
-    let is_credential = |name: &str| name != "user-agent" && CREDENTIALS.iter().any(|word| name.contains(word));
+    let is_credential =
+        |name: &str| !["user-agent", USER_HEADER].contains(&name) && CREDENTIALS.iter().any(|word| name.contains(word));
     let credentials: Vec<_> = request.headers.iter().filter(|header| is_credential(&header.name)).collect();
     json!([label, own_host(request), credentials]).to_string()
+}
+
+/// Returns the id of the signed-in user. Their other details may change between two attempts.
+pub fn user_id(request: &HttpRequest) -> Option<String> {
+    let header = request.headers.iter().find(|header| header.name == USER_HEADER)?;
+    serde_json::from_str::<Value>(&header.value).ok()?["id"].as_str().map(String::from)
 }
 
 /// Returns whether a request id contains a UUID, or 32 hexadecimal digits in a row.
@@ -55,8 +62,9 @@ pub fn fingerprint(request: &HttpRequest) -> Bytes {
         INCIDENTAL.iter().any(|start| name.starts_with(start)) || name.contains("retry") || name.contains("attempt")
     };
     let mut headers: Vec<&Header> = request.headers.iter().filter(|header| !is_incidental(&header.name)).collect();
+    headers.retain(|header| header.name != USER_HEADER);
     headers.sort_by(|a, b| a.name.cmp(&b.name));
-    Bytes(digest(&(own_host(request), headers)).to_vec())
+    Bytes(digest(&(own_host(request), headers, user_id(request))).to_vec())
 }
 
 /// Returns the host of an app. Under a path prefix, the host is only that of whichever node was called.

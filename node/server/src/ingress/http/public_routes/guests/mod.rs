@@ -157,7 +157,10 @@ async fn serve(
     let identifying = async {
         let owned = resolving.await?;
         let user = match route.serve.endpoint.service {
-            "app" => user::signed_in(ingress, &owned.account, &parts.headers).await.map_err(redact_for_visitors)?,
+            // Older nodes do not keep the stored responses of users apart.
+            "app" if ingress.status.active_format() >= Format::V6 => {
+                user::signed_in(ingress, &owned.account, &parts.headers).await.map_err(redact_for_visitors)?
+            }
             _ => None,
         };
         Ok::<_, Error>((owned, user))
@@ -194,8 +197,7 @@ async fn serve(
     let request = HttpRequest::default().method(parts.method.to_string()).url(public::server(parts) + rest);
     let request = request.headers(headers).body(wire::Bytes(body));
     let depth = parts.headers.get(DEPTH_HEADER).and_then(|depth| depth.to_str().ok()?.parse().ok()).unwrap_or(0);
-    let user_id = user.as_ref().map_or("", |user| user.id.as_str());
-    let (request_id, time_ms) = (request_id(parts, &request, user_id)?, TIME.as_millis() as u64);
+    let (request_id, time_ms) = (request_id(parts, &request)?, TIME.as_millis() as u64);
     let context = Context { scopes: vec![], request_id, depth, time_ms };
     let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
     let (mut served, streamed): (HttpResponse, _) = match can_stream {
@@ -273,12 +275,12 @@ fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
 /// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the request and its credentials
 /// are hashed into the id too. A visitor who guesses another's key therefore gets none of that visitor's stored
 /// replies. Of a streamed body only the start is hashed, so no response to such a request is stored.
-fn request_id(parts: &Parts, request: &HttpRequest, user_id: &str) -> Result<String, Error> {
+fn request_id(parts: &Parts, request: &HttpRequest) -> Result<String, Error> {
     let RequestId::Caller(key) = headers::request_id(&parts.headers)? else { return Ok(String::new()) };
     let is_credential =
         |name: &str| ["auth", "cookie", "token", "api-key", "session"].iter().any(|word| name.contains(word));
     let credentials: Vec<_> = request.headers.iter().filter(|header| is_credential(&header.name)).collect();
     let target = parts.uri.path_and_query().map(|target| target.as_str());
     let covered = wire::endpoint::encode(&(key, &request.method, target, credentials, &request.body))?;
-    Ok(sdk::hex(&Sha256::new().chain_update(covered).chain_update(user_id).finalize()))
+    Ok(sdk::hex(&Sha256::digest(covered)))
 }
