@@ -10,6 +10,7 @@ pub const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 /// The folders in which Next.js, SvelteKit and Astro put only hashed files.
 const HASHED_FOLDERS: [&str; 3] = ["_next/static/", "_app/immutable/", "_astro/"];
 const CODE: [&str; 4] = ["js", "mjs", "css", "wasm"];
+const FONTS: [&str; 4] = ["otf", "ttf", "woff", "woff2"];
 const MEDIA: [&str; 12] = ["avif", "gif", "ico", "jpeg", "jpg", "otf", "png", "svg", "ttf", "webp", "woff", "woff2"];
 /// The length of the file name hashes of Vite, Rollup and esbuild, and the minimum length of a hexadecimal hash.
 const HASH_BYTES: usize = 8;
@@ -19,12 +20,14 @@ pub fn default_for(path: &str) -> &'static str {
     if HASHED_FOLDERS.iter().any(|folder| path.starts_with(folder)) || has_hash(path) { IMMUTABLE } else { NONE }
 }
 
-/// Returns whether a bundler may have named this file. Some hashes look like words, so this also accepts any eight
-/// characters in the name of bundled code, or of a file that `app.toml` declares immutable.
-pub fn may_have_hash(path: &str, is_declared_immutable: bool) -> bool {
+/// Returns whether this is code or a font that a bundler has probably named. Some hashes look like words, so any eight
+/// characters count if `app.toml` declares the file immutable. Pictures and documents never count, because their own
+/// names often look like hashes.
+pub fn is_hashed_code_or_font(path: &str, is_declared_immutable: bool) -> bool {
     let (stem, extension) = path.rsplit_once('.').unwrap_or_default();
-    let is_bundled_code = is_bundled(path) && CODE.contains(&extension);
-    default_for(path) == IMMUTABLE || suffix(stem).is_some() && (is_bundled_code || is_declared_immutable)
+    let may_be_hash = |last: &str| is_declared_immutable || is_bundled(path) && last.contains(char::is_uppercase);
+    (CODE.contains(&extension) || FONTS.contains(&extension))
+        && (default_for(path) == IMMUTABLE || suffix(stem).is_some_and(may_be_hash))
 }
 
 fn is_bundled(path: &str) -> bool {

@@ -1,4 +1,4 @@
-//! Finds the hashed files of an app's other versions, which a tab that was opened before a deployment may still load.
+//! Finds the hashed code of an app's other versions, which a tab that was opened before a deployment may still load.
 
 use super::{caching, rules};
 use crate::api::*;
@@ -34,5 +34,7 @@ fn outlives_its_version(layout: &Layout, path: &str) -> bool {
     let headers = rules::headers(layout, &absolute, path, false);
     let declares =
         |word: &str| headers.iter().any(|header| header.name == "cache-control" && header.value.contains(word));
-    !rules::is_route(layout, &absolute) && !declares("no-store") && caching::may_have_hash(path, declares("immutable"))
+    !rules::is_route(layout, &absolute)
+        && !declares("no-store")
+        && caching::is_hashed_code_or_font(path, declares("immutable"))
 }

@@ -165,7 +165,7 @@ fn a_project_serves_its_build_and_never_its_sources() {
 fn hashed_files_stay_available_for_as_long_as_their_version_is_kept() {
     let sandbox = sandbox();
     let status = |path: &str| get(&sandbox, &format!("/{path}"), &[]).status;
-    let (hashed, others) = (["assets/a-BxK3_a9Z.js", "assets/a-qwhzkfpd.css"], ["old.js", "assets/team-portrait.png"]);
+    let (hashed, others) = (["assets/a-BxK3_a9Z.js", "assets/a-Qwhzkfpd.css"], ["old.js", "assets/team-portrait.png"]);
     let first: Vec<_> = hashed.into_iter().chain(others).chain(["index.html"]).map(|path| (path, path)).collect();
     deploy(&sandbox, &first);
     deploy(&sandbox, &[("index.html", "second"), ("404.html", "missing"), ("assets/a-D8b4DHJx.js", "new")]);
@@ -182,5 +182,20 @@ fn hashed_files_stay_available_for_as_long_as_their_version_is_kept() {
     for expected in [200, 200, 404] {
         deploy(&sandbox, &[("index.html", "later")]);
         assert_eq!(status(hashed[1]), expected);
+    }
+}
+
+#[test]
+fn a_deleted_picture_or_document_is_withdrawn_at_once() {
+    let deleted = ["assets/report-20260101.pdf", "assets/team-portrait.png", "_astro/ann.BxK3_a9Z.jpg"];
+    let script = "assets/admin-settings.js";
+    for (manifest, status_of_script) in [("", 404), ("cache.\"/assets/*\" = \"immutable\"", 200)] {
+        let sandbox = sandbox();
+        let status = |path: &str| get(&sandbox, &format!("/{path}"), &[]).status;
+        let first: Vec<_> = deleted.into_iter().chain([script, "index.html"]).map(|path| (path, path)).collect();
+        deploy(&sandbox, &first);
+        assert_eq!(deleted.map(status), [200; 3]);
+        deploy(&sandbox, &[("index.html", "second"), ("app.toml", manifest)]);
+        assert_eq!((deleted.map(status), status(script)), ([404; 3], status_of_script));
     }
 }
