@@ -1,8 +1,8 @@
 // Gives the global `commons` the methods of the JavaScript client, such as `commons.db.read`.
 // `client/typescript/server.d.ts` documents it.
 //
-// The engine does not know the catalogue, so a service or a method is made when its name is first used, and the node
-// refuses a wrong name. They are inherited, so that the object's own members cost nothing more.
+// A service or a method is made when its name is first used. The engine does not know the endpoints, so the node
+// refuses a wrong one. They are inherited, so that the object's own members cost nothing more.
 
 import { Blob } from "./blob.js";
 import { Buffer } from "./buffer.js";
@@ -14,6 +14,12 @@ import { CommonsError } from "./network.js";
  * @typedef {(request?: Fields, options?: Fields) => Promise<any>} Method
  */
 
+/** Any other member of `commons` is undefined, because scripts add their own. A test looks for every service here. */
+const SERVICES = `account actor address ai analytics answer app avatar bitcoin cache carbon chat comments contact cron crypto
+  currency db dns email emoji ethereum evchargers event file forex function geocoding gifs github google
+  helloworld holidays id image ip joke lists location memegen minecraft movie mq news nft notes otp password
+  ping place postcode prayer price qr quran routing rss search secret sentiment sms space spam stock stream
+  sunnah thumbnail time translate tunnel twitter url user vehicle wallet weather wordle workflow youtube`.split(/\s+/);
 /** The endpoints that are streams. A test compares this list with the catalogue. */
 const STREAMS = [
   ...["actor.Tail", "actor.Watch", "ai.Stream", "chat.Join", "comments.Events", "db.Watch", "db.WatchPage", "event.Consume"],
@@ -28,7 +34,7 @@ export function addServices(commons) {
   const withMethods = (target, service) => inherit(target, (name) => methodOf(commons, service, name));
   /** @type {(name: string, id: string) => object} */
   const workflow = (name, id) => workflowRun(commons.workflow, name, id);
-  inherit(commons, (service) => withMethods(service === "workflow" ? workflow : {}, service));
+  inherit(commons, (service) => (SERVICES.includes(service) ? withMethods(service === "workflow" ? workflow : {}, service) : undefined));
   withMethods(commons.stream, "stream");
   const [actor, callActor] = [commons.actor, methodOf(commons, "actor", "call")];
   withMethods(actor, "actor");
@@ -44,7 +50,8 @@ function inherit(target, make) {
   const members = new Proxy(Object.create(Object.getPrototypeOf(target)), {
     get(made, name, receiver) {
       if (typeof name === "string" && !(name in made) && /^(?!then$|toJSON$)[a-z]/i.test(name)) {
-        Object.defineProperty(made, name, { value: make(name), writable: true });
+        const value = make(name);
+        if (value) Object.defineProperty(made, name, { value, writable: true });
       }
       return Reflect.get(made, name, receiver);
     },

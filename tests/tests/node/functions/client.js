@@ -20,7 +20,8 @@ const cases = {
     for await (const { message } of await commons.helloworld.stream({ name: "Ada", messages: 2 })) items.push(message);
     return items;
   },
-  mistakes: () => Promise.all([commons.db.raed({}), commons.walet.credit(), commons.db.read({}, { idempotencyKey: "a" })].map(failure)),
+  mistakes: () => Promise.all([commons.db.raed({}), commons.db.read({}, { idempotencyKey: "a" })].map(failure)),
+  ownMembers: () => [typeof commons.memo, "memo" in commons, (commons.memo ??= 1), (commons.db = 2) && commons.db],
   async sharedNames() {
     const calls = [commons.actor.call({ class: "A", key: "a", method: "m" }), commons.actor.call(null, "A", "a").m()];
     const reasons = await Promise.all(calls.map(failure));

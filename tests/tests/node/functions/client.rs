@@ -20,7 +20,8 @@ async fn deployed_code_has_the_methods_of_the_client() -> Result<()> {
         ("records", json!(["a", "b", "c"])),
         ("bytes", json!("/wH+Ag==")),
         ("stream", json!(["Hello Ada", "Hello Ada"])),
-        ("mistakes", json!(["no_such_endpoint", "no_such_service", option])),
+        ("mistakes", json!(["no_such_endpoint", option])),
+        ("ownMembers", json!(["undefined", false, 1, 2])),
         (
             "sharedNames",
             json!([["class_not_found", "class_not_found"], [], ["call", "stream", "actor", "transaction"]]),
