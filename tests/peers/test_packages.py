@@ -117,3 +117,18 @@ class Packages(PeerTest):
             self.assertEqual(run(["curl", "-s", f"{url}/hello"]), "Hello Ada")
         served = [run(["curl", "-s", f"{url}/server.{end}"]) for end in ["js", "ts", "js.js"]]
         self.assertEqual(served, ["public", "404 Not Found", "404 Not Found"])
+
+    def test_the_imports_of_a_module_among_the_pages_are_not_served(self):
+        source = """import { key } from "./lib/key.js"; import more from "./lib/more.json" with { type: "json" };
+            export default { fetch: () => new Response(String(key + more)) };"""
+        imported = {"lib/key.js": "export const key = 1;", "lib/more.json": "2"}
+        cases = [("mixed", ".", "lib/", ["3", "3"]), ("apart", "lib", "", list(imported.values()))]
+        for name, site, prefix, expected in cases:
+            files = {"app.toml": f'module = "app.js"\nstatic = "{site}"', "app.js": source, "lib/page.js": "public"}
+            (self.project / name / "lib").mkdir(parents=True)
+            for file, text in (files | imported).items():
+                (self.project / name / file).write_text(text)
+            self.node.cli("app", "deploy", self.project / name)
+            url = self.node.call("app/Get", name=name)["service"]["backend"].rstrip("/")
+            served = [run(["curl", "-s", f"{url}/{prefix}{file}"]) for file in ["key.js", "more.json", "page.js"]]
+            self.assertEqual(served, [*expected, "public"])

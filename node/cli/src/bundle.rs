@@ -39,11 +39,7 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, String> {
         return Ok(None);
     }
     let refuse = |why: String| format!("{}: {why}", file.display());
-    let path = std::path::absolute(file).map_err(|why| refuse(why.to_string()))?;
-    let project = path.ancestors().find(|dir| dir.join("node_modules/.bin/esbuild").exists());
-    let program = project.map_or(PathBuf::from("esbuild"), |dir| dir.join("node_modules/.bin/esbuild"));
-    let mut esbuild = Command::new(program);
-    esbuild.current_dir(project.or(path.parent()).unwrap_or(&path)).stdin(Stdio::null()).arg(&path).args(OPTIONS);
+    let mut esbuild = command(file).map_err(|why| refuse(why.to_string()))?;
     // An ES bundle of a CommonJS script would have only a default export.
     let is_module = syntax.imports || syntax.exports;
     let (why, is_fatal) = match run(&mut esbuild, is_module) {
@@ -60,6 +56,33 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, String> {
     }
     output::remark(&output::one_line(&format!("{} is deployed without its imports: {why}", file.display())));
     Ok(None)
+}
+
+/// Returns the canonical paths of the files that [`bundle`] has read for `file`.
+pub fn inputs(file: &Path) -> std::io::Result<Vec<PathBuf>> {
+    // esbuild lists its inputs only if it writes the bundle to a file.
+    let (mut esbuild, folder) = (command(file)?, tempfile::tempdir()?);
+    let list = folder.path().join("inputs.json");
+    esbuild.arg(format!("--metafile={}", list.display())).arg(format!("--outdir={}", folder.path().display()));
+    let syntax = Syntax::of(&String::from_utf8_lossy(&std::fs::read(file)?));
+    let ran = run(&mut esbuild, syntax.imports || syntax.exports)?;
+    if !ran.status.success() {
+        return Err(std::io::Error::other(errors(&String::from_utf8_lossy(&ran.stderr))));
+    }
+    let listed: serde_json::Value = serde_json::from_slice(&std::fs::read(list)?)?;
+    let names = listed["inputs"].as_object().into_iter().flat_map(serde_json::Map::keys);
+    // The attributes of an import may follow the name.
+    let names = names.filter_map(|name| name.split(" with {").next());
+    Ok(names.filter_map(|name| esbuild.get_current_dir()?.join(name).canonicalize().ok()).collect())
+}
+
+fn command(file: &Path) -> std::io::Result<Command> {
+    let path = std::path::absolute(file)?;
+    let project = path.ancestors().find(|dir| dir.join("node_modules/.bin/esbuild").exists());
+    let program = project.map_or(PathBuf::from("esbuild"), |dir| dir.join("node_modules/.bin/esbuild"));
+    let mut esbuild = Command::new(program);
+    esbuild.current_dir(project.or(path.parent()).unwrap_or(&path)).stdin(Stdio::null()).arg(&path).args(OPTIONS);
+    Ok(esbuild)
 }
 
 /// Runs esbuild, and leaves to the engine those of Node's modules that it cannot resolve. An installed package such as
