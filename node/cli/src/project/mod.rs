@@ -13,6 +13,7 @@ mod diff;
 mod entries;
 mod environments;
 mod file;
+mod globals;
 mod init;
 mod kinds;
 mod migrations;

@@ -1,12 +1,12 @@
 //! `commons types` describes the project's records as TypeScript, or as JSON Schema for the tools of other languages.
-//! It reads only the project file.
+//! It needs no node.
 
 use super::api::{detail, items, strings};
 use super::entries::Entries;
 use super::file::File;
 use super::kinds::Entry;
 use super::kinds::databases::{normal, parse_schemas};
-use super::{Object, Result, declared};
+use super::{Object, Result, declared, globals};
 use crate::failure::Failure;
 use crate::output;
 use clap::Args;
@@ -28,11 +28,12 @@ pub struct Types {
 }
 
 pub fn run(asked: &Types) -> Result<()> {
-    let project = Project::of(&File::read(&asked.folder)?)?;
+    let file = File::read(&asked.folder)?;
+    let project = Project::of(&file)?;
     output::line(&if asked.json_schema {
         wire::exact::print(format!("{:#}", project.json_schema()))
     } else {
-        project.typescript()
+        project.typescript(&globals::declarations(&file.folder))
     });
     Ok(())
 }
@@ -160,8 +161,8 @@ impl Project {
         json!({ "title": "Tables", "type": "object", "properties": properties, "$defs": definitions })
     }
 
-    pub fn typescript(&self) -> String {
-        let mut out = "// Written by `commons types` from commons.toml. Do not edit.\n\n".to_string();
+    pub fn typescript(&self, client: &str) -> String {
+        let mut out = format!("{}\n\n", globals::GENERATED);
         out += "import type { Commons } from \"commons-client\";\n";
         let mut tables = String::new();
         for table in &self.tables {
@@ -183,7 +184,7 @@ impl Project {
             if self.actors.is_empty() { "" } else { include_str!("actor.d.ts.txt") },
             if self.workflows.is_empty() { "" } else { include_str!("workflow.d.ts.txt") },
             if self.actors.is_empty() && self.workflows.is_empty() { "" } else { include_str!("refusal.d.ts.txt") },
-            include_str!("server.d.ts.txt"),
+            client,
         ];
         out += &format!("\ndeclare global {{\n{}}}\n", globals.concat());
         out + "\n/** The client that `commons push` adds to a site as `commons.js`. */\nexport declare const commons: Commons;"

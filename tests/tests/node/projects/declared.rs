@@ -128,3 +128,22 @@ async fn going_back_neither_repeats_a_drop_nor_switches_to_a_name_that_is_gone()
     project.done("push")?;
     node.check_no_panic()
 }
+
+#[test]
+fn the_types_leave_out_a_global_that_the_project_declares() -> Result<()> {
+    let setup = Setup::new(Verb::Start)?;
+    let path = setup.folder().display().to_string();
+    std::fs::write(setup.folder().join("commons.toml"), "")?;
+    for (own, has_client) in [
+        ("", true),
+        ("declare const commons: any;\nexport default () => 1;", true),
+        ("declare const commons: any;", false),
+        ("export {};\ndeclare global {\n  var commons: any;\n}", false),
+    ] {
+        std::fs::write(setup.folder().join("own.ts"), own)?;
+        let types = commons_in(vec![], ["types", path.as_str()])?.out;
+        assert_eq!((types.contains("ServerClient"), types.contains("ServerError")), (has_client, true), "{own}");
+        std::fs::write(setup.folder().join("commons.d.ts"), types)?;
+    }
+    Ok(())
+}
