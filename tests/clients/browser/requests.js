@@ -47,6 +47,7 @@ async function useTheCommandLine(secret, id, visit) {
   const run = (...args) => execFileSync(binary, [...command, ...args], { encoding: "utf8" });
   assert.match(run("-o", "table", id), /POST \/cart.*db\.Read table=stock rows=3.*step ship.*no street for.*function\.js:4:/s);
   assert.match(run("-o", "table", "--failed", "--path", "/cart"), new RegExp(`^\\S+ ${id} 200 .*POST /cart function:order \\(caused a failure\\)\n$`));
+  assert.match(run("-o", "table", "--function", "Order", "--path", "cart"), new RegExp(id));
   const follower = spawn(binary, [...command, "-f", "-o", "json", "--function", "order", "--status", "503"], { timeout: 60_000 });
   try {
     const lines = createInterface(follower.stdout)[Symbol.asyncIterator]();

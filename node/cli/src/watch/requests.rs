@@ -94,8 +94,8 @@ async fn print_list(client: &Client, account: String, list: List, format: Format
         .failed(list.failed)
         .code(list.status.unwrap_or(0))
         .min_duration_ms(list.slower_than.unwrap_or(0).into())
-        .target(app.or(function).unwrap_or_default())
-        .path(list.path.unwrap_or_default())
+        .target(app.or(function).unwrap_or_default().to_ascii_lowercase())
+        .path(list.path.map(|path| if path.starts_with('/') { path } else { format!("/{path}") }).unwrap_or_default())
         .service(list.service.unwrap_or_default())
         .user(list.user.unwrap_or_default())
         .limit(if list.follow { PAGE_MAX.into() } else { list.limit.into() });
