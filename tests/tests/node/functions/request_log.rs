@@ -5,19 +5,38 @@ use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tests::http::{Http, Reply};
 use tests::{Setup, Verb, wait};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
 
 const SHOP: &str = "export default { async fetch(request) {
   if (request.method === 'GET') return new Response('ready');
   await commons.call('db', 'Read', { table: 'orders', query: 'n > 1' });
-  const echo = await fetch(process.env.NODE + '/fn/echo/canary?key=canary');
+  const echo = await fetch(process.env.SERVER + '/echo/canary?key=canary');
   await commons.call('actor', 'Send', { class: 'Cart', key: 'private-key', method: 'add', args: 'canary' });
   await commons.call('event', 'Publish', { topic: 'sold', message: { text: 'canary' } });
   console.log('private-line');
   return new Response(await echo.text(), { status: 502 });
 } }";
-const ECHO: &str = "export default { fetch: (request) => new Response(request.headers.get('traceparent') ?? '') }";
 const CART: &str = "export class Cart { add() {\n throw new Error('private-error') } }";
 const SOLD: &str = "export const sold = () => commons.call('cache', 'Set', { key: 'canary', value: 'canary' })";
+
+/// Starts a server that answers each request with its head, and returns its address.
+async fn echo_server() -> Result<String> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let address = listener.local_addr()?.to_string();
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            let mut head = String::new();
+            while !head.ends_with("\r\n\r\n") {
+                head.push(char::from(stream.read_u8().await?));
+            }
+            let reply = format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{head}", head.len());
+            stream.write_all(reply.as_bytes()).await?;
+        }
+        anyhow::Ok(())
+    });
+    Ok(address)
+}
 
 fn id_of(reply: &Reply) -> Result<String> {
     Ok(reply.header("commons-trace-id").context("the response has no trace id")?.into())
@@ -37,12 +56,12 @@ fn find<'a>(trace: &'a Value, names: &[&str]) -> Option<&'a Value> {
 #[tokio::test]
 async fn a_visit_leads_its_own_account_to_its_calls_fetches_messages_and_events() -> Result<()> {
     let node = node().await?;
-    let (root, visitor, host) = (node.caller(), Http::new(node.http(), None), node.http().to_string());
+    let (root, visitor, host) = (node.caller(), Http::new(node.http(), None), echo_server().await?);
     let (shop, other) = (root.new_account("shop").await?, root.new_account("other").await?);
-    other.deploy("echo", ECHO, json!({})).await?;
     shop.deploy("sold", SOLD, json!({"topic": "sold"})).await?;
     shop.call_compiled("/v1/actor/Deploy", json!({"source": CART})).await?.done()?;
-    let app = json!({"name": "shop", "source": SHOP, "scopes": ["*"], "env_vars": {"NODE": format!("http://{host}")}});
+    let app =
+        json!({"name": "shop", "source": SHOP, "scopes": ["*"], "env_vars": {"SERVER": format!("http://{host}")}});
     shop.call("/v1/app/Run", &app).await?.done()?;
     for n in 0..3 {
         shop.call("/v1/db/Create", &json!({"table": "orders", "record": {"n": n}})).await?.done()?;
@@ -80,9 +99,12 @@ async fn a_visit_leads_its_own_account_to_its_calls_fetches_messages_and_events(
         for shown in [limited.to_string(), exported.to_string()] {
             assert!(shown.contains("actor:Cart") && !shown.contains("private-"), "{shown}");
         }
-        // With a `traceparent`, the other account's function has been called in the same trace.
+        assert_eq!(read(&stranger, &id).await?["reason"], "no_such_trace");
+        let borrowed = format!("00-{id}-00000000000000aa-01");
+        other.send("POST", "/v1/helloworld/Call", &[("traceparent", &borrowed)], br#"{"name":"x"}"#).await?.done()?;
         let foreign = read(&stranger, &id).await?.to_string();
-        assert!(foreign.contains("function:echo") != flags.is_empty() && !foreign.contains("shop"), "{foreign}");
+        assert!(foreign.contains("helloworld") && !foreign.contains("shop"), "{foreign}");
+        assert!(!read(&developer, &id).await?.to_string().contains("helloworld"));
         assert_eq!(stranger.call("/v1/account/ReadTrace", &json!({"id": id, "account": "shop"})).await?.code, 403);
 
         let filter = json!({"target": "app:shop", "path": "/reset", "code": 502, "limit": 1});
