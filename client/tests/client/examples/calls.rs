@@ -1011,6 +1011,17 @@ example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":
         .text("jan*".into())).await?;
 });
 
+example!(db_watchpage_1, "db", "WatchPage", r#"{"table":"users","query":"age > 40","params":{},"orderBy":"age desc","order":"","limit":20,"offset":0,"cursor":"","fields":[],"expand":[],"id":""}"#, |client| {
+    let mut items = client.stream(db::WatchPageRequest::default()
+        .table("users".into())
+        .query("age > 40".into())
+        .order_by("age desc".into())
+        .limit(20)).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
 example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"tables":{"stock":{"schema":{"properties":{"left":{"type":"integer","minimum":0}}}},"orders":{"references":{"item":"stock restrict"}}},"strict":false}"#, |client| {
     let reply = client.call(db::SetSchemaRequest::default()
         .database("shop".into())
@@ -2875,13 +2886,13 @@ example!(sunnah_books_1, "sunnah", "Books", r#"{"collection":"bukhari","page":0,
         .limit(1)).await?;
 });
 
-example!(sunnah_chapters_1, "sunnah", "Chapters", r#"{"collection":"bukhari","book":0,"page":0,"limit":1}"#, |client| {
+example!(sunnah_chapters_1, "sunnah", "Chapters", r#"{"collection":"bukhari","book":0,"page":0,"limit":1,"book_key":""}"#, |client| {
     let reply = client.call(sunnah::ChaptersRequest::default()
         .collection("bukhari".into())
         .limit(1)).await?;
 });
 
-example!(sunnah_hadiths_1, "sunnah", "Hadiths", r#"{"collection":"bukhari","book":0,"page":0,"limit":1,"markup":false}"#, |client| {
+example!(sunnah_hadiths_1, "sunnah", "Hadiths", r#"{"collection":"bukhari","book":0,"page":0,"limit":1,"markup":false,"book_key":""}"#, |client| {
     let reply = client.call(sunnah::HadithsRequest::default()
         .collection("bukhari".into())
         .limit(1)).await?;
@@ -3371,6 +3382,12 @@ example!(user_import_1, "user", "Import", r#"{"users":[{"id":"kim","email":"kim@
 example!(user_exportpasswords_1, "user", "ExportPasswords", r#"{"ids":["kim"]}"#, |client| {
     let reply = client.call(user::ExportPasswordsRequest::default()
         .ids(vec!["kim".into()])).await?;
+});
+
+example!(user_setpassword_1, "user", "SetPassword", r#"{"user_id":"kim","password":"a long password"}"#, |client| {
+    let reply = client.call(user::SetPasswordRequest::default()
+        .user_id("kim".into())
+        .password("a long password".into())).await?;
 });
 
 example!(vehicle_lookup_1, "vehicle", "Lookup", r#"{"registration":"lc60 ota"}"#, |client| {
