@@ -47,7 +47,7 @@ pub const PROBES: &[Probe] = &[
         on.advance(age);
         knows_deleted_record(on)
     }),
-    ("db", "A table's setting to make such copies, after a watcher last used `query` or `records`", |on, age| {
+    ("db", "A table's setting to make such copies, after a watcher last needed them", |on, age| {
         call(on, "Create", json!({"record": {"id": "a", "owner": "bob"}}));
         call(on, "Watch", json!({"records": true}));
         on.advance(age);

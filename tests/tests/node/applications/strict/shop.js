@@ -19,7 +19,11 @@ const routes = {
     return signal.aborted || count("second");
   },
   "/long": () => sleep(120_000).then(() => "done"),
-  "/wait": () => sleep(25_000).then(() => "done"),
+  // It keeps its running slot for the first second, because those pauses are too short to give it up.
+  async "/wait"() {
+    for (let n = 0; n < 125; n++) await sleep(8);
+    return sleep(24_000).then(() => "done");
+  },
 };
 
 export default { fetch: async (request) => Response.json(await routes[new URL(request.url).pathname](request)) };
