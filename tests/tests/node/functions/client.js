@@ -21,7 +21,7 @@ const cases = {
     return items;
   },
   mistakes: () => Promise.all([commons.db.raed({}), commons.db.read({}, { idempotencyKey: "a" })].map(failure)),
-  ownMembers: () => [typeof commons.memo, "memo" in commons, (commons.memo ??= 1), (commons.db = 2) && commons.db],
+  ownMembers: () => [typeof commons.memo, "memo" in commons, (commons.memo ??= 1), Object.assign(commons, { db: 2 }).db],
   async sharedNames() {
     const calls = [commons.actor.call({ class: "A", key: "a", method: "m" }), commons.actor.call(null, "A", "a").m()];
     const reasons = await Promise.all(calls.map(failure));

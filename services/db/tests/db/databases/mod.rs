@@ -16,8 +16,8 @@ mod schemas;
 pub mod sql;
 mod teams;
 mod transactions;
-mod watchers;
 mod unparsed;
+mod watchers;
 
 use super::*;
 use sdk::{Reason, Result};
