@@ -242,6 +242,9 @@ async fn reply(http: &Http, endpoint: &Endpoint, request: &Value) -> Result<Valu
         return http.call(&path, request).await?.json();
     }
     let Ok(mut stream) = http.follow(&path, request).await else { return Ok(json!({"reason": "refused"})) };
+    if endpoint.name == "WatchPage" {
+        return Ok(stream.next().await?.unwrap_or_default());
+    }
     let mut items = vec![];
     while let Some(item) = stream.next().await?.filter(|item| item["op"] != "sync") {
         items.push(json!([item["op"], item["id"], item["record"]]));
