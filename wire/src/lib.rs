@@ -17,6 +17,8 @@ pub mod format;
 pub mod frame;
 mod growable;
 pub mod ids;
+#[doc(hidden)]
+pub mod installation;
 pub mod limits;
 mod names;
 #[doc(hidden)]
