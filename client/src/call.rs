@@ -31,6 +31,8 @@ pub struct Client {
     pub(crate) inner: Arc<Inner>,
     deadline: Duration,
     request_id: Option<String>,
+    /// The installation whose services the calls address, instead of the account's own.
+    installation: Option<Arc<str>>,
     stale_ok: bool,
     pub(crate) trace: Trace,
 }
@@ -89,6 +91,7 @@ impl Client {
             inner: Arc::new(inner),
             deadline: deadline.min(DEADLINE_MAX),
             request_id: None,
+            installation: None,
             stale_ok: false,
             trace: Trace::default(),
         }
@@ -118,6 +121,12 @@ impl Client {
         Client { stale_ok: true, ..self.clone() }
     }
 
+    /// Returns a client whose calls, streams and workers use the services inside an installed package, such as
+    /// `NAME.db` and `NAME.actor`. Its token needs the scope `package`.
+    pub fn inside(&self, installation: &str) -> Client {
+        Client { installation: Some(installation.into()), ..self.clone() }
+    }
+
     /// Calls the endpoint that the request's type belongs to, and returns its response.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
         self.call_detailed(request).await.map(|detailed| detailed.reply)
@@ -132,7 +141,8 @@ impl Client {
         decode::<R>(reply).map(|reply| Reply { reply, stale })
     }
 
-    /// Calls an endpoint by name. The request and the response are the same JSON as over HTTP.
+    /// Calls an endpoint by name. The request and the response are the same JSON as over HTTP. The service may be an
+    /// installed package.
     pub async fn call_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Value, Error> {
         self.call_json_detailed(service, endpoint, request).await.map(|detailed| detailed.reply)
     }
@@ -179,7 +189,7 @@ impl Client {
 
     pub(crate) fn by_name(&self, service: &str, endpoint: &str, request: &Value) -> Envelope {
         let request = Payload::Json(wire::exact::print(request.to_string()).into_bytes());
-        let (service, endpoint) = (service.into(), endpoint.into());
+        let (service, endpoint) = (self.full_name(service), endpoint.into());
         Envelope { service, endpoint, request, target: None, stale_ok: self.stale_ok }
     }
 
@@ -193,11 +203,22 @@ impl Client {
             binary,
             json: Endpoint::of::<R>().request_to_json,
         };
-        let (service, endpoint) = (R::SERVICE.into(), R::ENDPOINT.into());
+        let (service, endpoint) = (self.full_name(R::SERVICE), R::ENDPOINT.into());
         Ok(Envelope { service, endpoint, request, target, stale_ok: self.stale_ok })
     }
 
+    fn full_name(&self, service: &str) -> String {
+        match &self.installation {
+            Some(installation) if service != "_" => format!("{installation}.{service}"),
+            _ => service.into(),
+        }
+    }
+
     fn target<R: Request>(&self, request: &R) -> Option<Target> {
+        // Only the nodes know the name under which an installation's rows are placed.
+        if self.installation.is_some() {
+            return None;
+        }
         let one = matches!(R::Kind::KIND, wire::Kind::Command | wire::Kind::Query);
         if matches!(R::Kind::KIND, wire::Kind::Local | wire::Kind::Handler) {
             return Some(Target { shared: R::SHARED, service: R::SERVICE, key: None });
