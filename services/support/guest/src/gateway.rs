@@ -5,6 +5,7 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Error;
@@ -12,6 +13,9 @@ use wire::error::reasons::BAD_BODY;
 
 /// The services that run guests, each with the first path segment of its public URLs.
 pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
+
+/// An installation has tried something that its grants do not allow.
+pub const NOT_GRANTED: wire::Reason = wire::Reason::forbidden("not_granted");
 
 /// What the server knows about a call.
 ///
@@ -148,6 +152,11 @@ pub trait Gateway: Send + Sync {
     fn check_room(&self, _account: Arc<str>) -> BoxFuture<'static, Result<(), Error>> {
         Box::pin(async { Ok(()) })
     }
+    /// Fails with 403 unless `account` is that of an installation which has `grant` and is not removed. Returns the
+    /// installation's name.
+    fn check_grant(&self, _account: Arc<str>, grant: String) -> BoxFuture<'static, Result<String, Error>> {
+        Box::pin(async move { Err(NOT_GRANTED.refuse(format!("this package lacks the grant {grant}"))) })
+    }
     /// Fails unless every scope in `wanted` is valid and is covered by the scopes in `held`.
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
 }
@@ -172,4 +181,17 @@ pub struct GuestCall {
     /// The request id, which makes the call idempotent. It is empty if the call has none. See [`Invoker::split`].
     pub request_id: String,
     pub time: Duration,
+}
+
+impl GuestCall {
+    /// Returns the `request_id` for a call that an installation makes to its host. Two installations derive equal ids
+    /// from equal causes, so the installation's id is mixed in. The host's name is not, because an import can change it.
+    pub fn request_id_in_host(&self) -> String {
+        match (Invoker::split(&self.request_id), wire::installation::split(&self.account)) {
+            ((_, ""), _) | (_, None) => self.request_id.clone(),
+            ((invoker, id), Some((_, installation))) => {
+                invoker.request_id(&sdk::hex(&Sha256::digest(format!("{installation} {id}"))))
+            }
+        }
+    }
 }

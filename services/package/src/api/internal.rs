@@ -1,0 +1,81 @@
+//! The requests and responses of the internal endpoints.
+
+use super::{Declaration, PrepareRequest, ReadResponse, WORD};
+use sdk::end_user::EndUser;
+use service_support_guest::gateway::Context;
+use service_support_guest::http::BODY_BYTES_MAX;
+use wire::api_types;
+use wire::limits::Bound;
+
+const JSON: Bound = Bound::bytes(0, BODY_BYTES_MAX);
+
+api_types! {
+    /// Does the work of `Prepare`, once its caller's scopes have been checked.
+    pub struct StoreRequest {
+        /// The request, without its context.
+        pub request: PrepareRequest,
+    }
+
+    /// Reads all installations with their interfaces, unless the caller has them already.
+    pub struct SnapshotRequest {
+        /// The revision that the caller has, if any.
+        #[schemars(transform = WORD.on())]
+        pub revision: String,
+    }
+
+    /// The installations of an account.
+    pub struct Snapshot {
+        /// A random value that changes whenever an installation does. It is empty if there has never been one.
+        pub revision: String,
+        /// The installations, whatever their status. They are left out if the revision is that of the request.
+        pub installations: Vec<ReadResponse>,
+    }
+
+    /// Deletes the record of an installation whose data has been erased.
+    pub struct ForgetRequest {
+        /// The id.
+        #[schemars(transform = WORD.on())]
+        pub id: String,
+    }
+
+    /// The record is gone.
+    pub struct Forgotten {}
+
+    /// Runs an endpoint. The server makes this call in the installation's account, once it has authorised the caller.
+    pub struct CallRequest {
+        /// The endpoint's name, as it is declared.
+        #[schemars(transform = WORD.on())]
+        pub endpoint: String,
+        /// The result of [`Declaration::to_text`].
+        #[schemars(transform = JSON.on())]
+        pub declaration: String,
+        /// The request as JSON.
+        #[schemars(transform = JSON.on())]
+        pub json: String,
+        /// The end user who makes the call, if any.
+        #[schemars(skip)]
+        pub user: Option<EndUser>,
+        /// Set by the server.
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// Runs an endpoint that only reads.
+    pub struct CallReadOnlyRequest {
+        /// The call.
+        pub call: CallRequest,
+    }
+
+    /// The reply of an endpoint.
+    pub struct CallResponse {
+        /// The reply as JSON.
+        pub json: String,
+    }
+}
+
+impl Declaration {
+    /// Returns the form in which calls carry the declaration. It is also the key of the cache of compiled schemas.
+    pub fn to_text(&self) -> String {
+        serde_json::json!(self.clone().summary(String::new())).to_string()
+    }
+}
