@@ -13,6 +13,7 @@ import { workflowRun } from "./workflow.js";
  * @import { CallOptions, Options } from "./transport.js"
  * @import { Fields } from "./positions.js"
  * @typedef {(request?: Fields, options?: CallOptions) => Promise<Fields>} Call
+ * @typedef {"read" | "write" | "stream"} Kind
  */
 
 /**
@@ -23,33 +24,70 @@ export const methodName = (endpoint) => endpoint.replace(/^[A-Z]+(?![a-z])|^[A-Z
 
 export class Client {
   #transport;
+  #auth;
+  #streams;
+  #services;
 
   /**
-   * @param {Record<string, Record<string, "read" | "write" | "stream">>} services
+   * @param {Record<string, Record<string, Kind>>} services
    * @param {Options} [options]
    */
   constructor(services, options = {}) {
-    const transport = (this.#transport = new Transport(options));
-    const auth = (this.auth = new Auth(transport, options));
-    const streams = new Streams(transport, options);
+    this.#transport = new Transport(options);
+    this.#auth = this.auth = new Auth(this.#transport, options);
+    this.#streams = new Streams(this.#transport, options);
+    this.#services = services;
     for (const [service, endpoints] of Object.entries(services)) {
-      const methods = Object.entries(endpoints).map(([name, kind]) => {
-        /** @type {Call} */
-        const call = async (request, given) => {
-          // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
-          const options = { ...given, ...auth.caller, isPaid: service === "ai" };
-          if (kind === "stream") return streams.open(`${service}/${name}`, request ?? {}, options);
-          const hasBlobs = Object.values(request ?? {}).some(isBinary);
-          if (request && hasBlobs) request = await encodeBlobs(request);
-          return transport[kind](`/v1/${service}/${name}`, request, options);
-        };
-        return [methodName(name), kind === "stream" ? call : withPaging(call)];
-      });
-      const object = Object.fromEntries(methods);
+      const object = this.#methods(service, endpoints);
       // These two services are also functions, which return one actor or one run.
       const factory = service === "actor" ? actorFactory(object) : service === "workflow" ? workflowRun.bind(null, object) : {};
       Object.assign(this, { [service]: Object.assign(factory, object) });
     }
+  }
+
+  /**
+   * Returns the methods of an installed package, or with `NAME.SERVICE` those of a service inside it.
+   * @param {string} name
+   */
+  service(name) {
+    if (typeof name !== "string" || !/^[\w-]+(\.\w+)?$/.test(name)) {
+      throw new TypeError(`service: ${JSON.stringify(name)} is not the name of an installation`);
+    }
+    const inner = name.slice(name.indexOf(".") + 1);
+    if (Object.hasOwn(this.#services, inner)) return this.#methods(name, this.#services[inner]);
+    // The client does not know which endpoints write, so every call gets an idempotency key.
+    return new Proxy({}, {
+      get: (own, method) => typeof method === "string" && /^(?!(then|toJSON)$)[a-zA-Z]\w*$/.test(method) && !(method in own)
+        ? this.#method(name, method[0].toUpperCase() + method.slice(1), "write")
+        : Reflect.get(own, method),
+    });
+  }
+
+  /**
+   * @param {string} service
+   * @param {Record<string, Kind>} endpoints
+   * @returns {any}
+   */
+  #methods(service, endpoints) {
+    return Object.fromEntries(Object.entries(endpoints).map(([name, kind]) => [methodName(name), this.#method(service, name, kind)]));
+  }
+
+  /**
+   * @param {string} service
+   * @param {string} name
+   * @param {Kind} kind
+   */
+  #method(service, name, kind) {
+    /** @type {Call} */
+    const call = async (request, given) => {
+      // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
+      const options = { ...given, ...this.#auth.caller, isPaid: service === "ai" };
+      if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
+      const hasBlobs = Object.values(request ?? {}).some(isBinary);
+      if (request && hasBlobs) request = await encodeBlobs(request);
+      return this.#transport[kind](`/v1/${service}/${name}`, request, options);
+    };
+    return kind === "stream" ? call : withPaging(call);
   }
 
   /**

@@ -8,7 +8,7 @@ import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
 const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
 const REACT = ["live.js", "react.js", "react.d.ts", "vite.js", "vite.d.ts"];
-const COPIED = [...SOURCES, ...REACT, "server.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
+const COPIED = [...SOURCES, ...REACT, "installations.d.ts", "server.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
 
@@ -108,6 +108,7 @@ function declarations(document) {
     `work${GENERIC}(request: Omit<EventConsumeRequest, "manual_ack" | "prefetch">, handler: (job: EventConsumeResponse<T>) => unknown, options?: CallOptions): Promise<void>;`,
     comment("Runs `callback` as one transaction of a database, and runs it again if what it read has changed."),
     `transaction<R, Database extends IfDeclared<DatabaseName, string> = IfDeclared<DatabaseName, string>>(database: Database, callback: (tx: IfDeclared<TypedTransaction<Database>, Transaction>) => R | Promise<R>, options?: Omit<CallOptions, "idempotencyKey">): Promise<R>;`,
+    document.tags.some(({ name }) => name === "service") ? [] : [comment("Returns the methods of an installed package."), "readonly service: ServiceFactory<CallOptions, StreamOptions>;"],
     document.tags.some(({ name }) => name === "auth") ? [] : [comment("The end user's session."), "readonly auth: Auth;"],
   ];
   const alias = ([name, newest]) => named([name, { $ref: newest, generic: schemas[newest].generic }]);
@@ -121,6 +122,12 @@ function declarations(document) {
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',
     'import type { ActorFactory, WorkflowFactory } from "./types.js";',
     'export type { ActorFactory, ActorRef, RunRef, Stored, Update, Watcher, WatchOptions, WorkflowOf } from "./types.js";\n',
+    'import type { ServiceFactory } from "./installations.js";',
+    'export type { Handler, HandlerContext } from "./installations.js";\n',
+    comment("The endpoints of each installed package, by its name. `commons types` fills it in."),
+    "export interface Installations {}\n",
+    comment("In a package, the methods that it needs of each `host.SERVICE`. `commons types` fills it in."),
+    "export interface HostNeeds {}\n",
     comment("The instance type of each class of actors, by its name. `commons types` fills it in."),
     "export interface Actors {}\n",
     comment("The type of each workflow, by its name. `commons types` fills it in."),

@@ -1,6 +1,7 @@
 // The global `commons` of functions, apps, steps, migrations and tests. The output of `commons types` declares it.
 
 import type { Services } from "./index.js";
+import type { ServiceFactory } from "./installations.js";
 import type { DatabaseName, IfDeclared, TypedTransaction } from "./tables.js";
 import type { CommonsError } from "./transport.js";
 import type { Declared, Json, Transaction } from "./types.js";
@@ -34,6 +35,8 @@ type TransactionOf<Database extends string> = Database extends DatabaseName ? Ty
 type Checked<Database extends string> = Record<never, never> extends Record<Database, 0> ? Database : IfDeclared<DatabaseName, string>;
 
 export type ServerClient = Services<ServerCallOptions, ServerStreamOptions> & {
+  /** Returns the methods of an installed package or, in a package, those of `host.SERVICE`. */
+  readonly service: ServiceFactory<ServerCallOptions, ServerStreamOptions>;
   /** Calls an endpoint without checking its name or types. */
   call<Reply = Json>(service: string, endpoint: string, request?: object, options?: ServerCallOptions): Promise<Reply>;
   /** Opens a stream without checking its name or types. */

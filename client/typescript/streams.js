@@ -60,7 +60,7 @@ export class Streams {
    * @param {OpenOptions} options
    */
   async *#follow(endpoint, request, options) {
-    const position = options.resume === false ? undefined : positionOf(endpoint, request);
+    const position = options.resume === false ? undefined : positionOf(withoutInstallation(endpoint), request);
     /** @type {Opened | undefined} */
     let stream = await this.#connect(endpoint, request, options);
     position?.opened?.(stream.time);
@@ -111,7 +111,7 @@ export class Streams {
   #connect(endpoint, request, options) {
     const { signal } = options;
     const body = encode(request);
-    const isRedelivered = endpoint === "event/Consume" && Boolean(request.group);
+    const isRedelivered = withoutInstallation(endpoint) === "event/Consume" && Boolean(request.group);
     return this.#transport.retry(options, async (attempt) => {
       attempt.signal.throwIfAborted();
       const shared = body.length <= SHARED_REQUEST_LENGTH_MAX ? this.#socketFor(attempt) : undefined;
@@ -140,3 +140,9 @@ export class Streams {
     return this.#shared;
   }
 }
+
+/**
+ * Turns `meeting-rooms.db/Watch` into `db/Watch`.
+ * @param {string} endpoint
+ */
+const withoutInstallation = (endpoint) => endpoint.slice(endpoint.indexOf(".") + 1);

@@ -7,6 +7,7 @@ from typing import Any, ClassVar, Self
 
 from . import codec
 from .actor import Actor
+from .installation import Installation
 from .stream import Stream
 from .transaction import T, Transaction, run
 from .transport import Exchange, Transport
@@ -29,6 +30,10 @@ class Client:
         retries, and for opening or reopening a stream. `ssl_context` replaces the system's trusted certificates.
         """
         self._transport = Transport(url, token, timeout_s, ssl_context)
+
+    def service(self, name: str) -> Installation:
+        """Returns an installed package, whose endpoints are its methods."""
+        return Installation(self._transport, name)
 
     def transaction(self, database: str, callback: Callable[[Transaction], T]) -> T:
         """Runs `callback` as one transaction of a database, and runs it again if what it read has changed."""

@@ -12,8 +12,11 @@ Shapes = Mapping[str, Mapping[str, str]]
 
 def encode(request: Mapping[str, Any]) -> bytes:
     """Returns the JSON of a request, without the fields that are None."""
-    given = {name: value for name, value in request.items() if value is not None}
-    return json.dumps(given, default=_encode_bytes, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
+    return to_json({name: value for name, value in request.items() if value is not None})
+
+
+def to_json(value: object) -> bytes:
+    return json.dumps(value, default=_encode_bytes, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
 
 
 def _encode_bytes(value: object) -> str:

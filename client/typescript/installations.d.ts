@@ -1,0 +1,52 @@
+// Installed packages, as their callers and their own code see them. The output of `commons types` lists their endpoints.
+
+import type { HostNeeds, Installations, Services, UntypedDb } from "./index.js";
+import type { Json } from "./types.js";
+
+/** The second argument of a package's endpoint. */
+export interface HandlerContext {
+  /** The host's end user who is calling, or `null` for any other caller. */
+  readonly user: { id: string; email: string; verified: boolean; proved_email?: string } | null;
+}
+
+/** The function behind a package's endpoint. It need not return anything if its reply has no required field. */
+export type Handler<Request, Response> = (request: Request, context: HandlerContext) => Reply<Response> | Promise<Reply<Response>>;
+type Reply<Response> = Record<never, never> extends Response ? Response | void : Response;
+
+type Call<Request, Options, Result> = Record<never, never> extends Request
+  ? (request?: Request, options?: Options) => Result
+  : (request: Request, options?: Options) => Result;
+type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
+
+interface Paging<Request, Options, Page, Item> {
+  /** Yields every page. */
+  pages: Call<Request, Options, AsyncGenerator<Page, void>>;
+  /** Yields the items of every page. */
+  items: Call<Request, Options, AsyncGenerator<Item, void>>;
+}
+
+type Method<Endpoint, Options> = Endpoint extends { request: infer Request; response: infer Response }
+  ? Call<Request, Options, Promise<Response>> &
+    ("cursor" extends keyof Request & keyof Response ? Paging<Request, Options, Response, ItemOf<Response[keyof Response]>> : unknown)
+  : never;
+type UntypedMethod<Options> = Call<object, Options, Promise<Json>> & Paging<object, Options, Json, Json>;
+
+/** The services of which an installation has its own copy. */
+type Inner = "db" | "cache" | "space" | "search" | "wallet" | "secret" | "event" | "function" | "actor" | "workflow";
+/** The project's tables are not those of an installation or of a host. */
+type BuiltIn<ForCall, ForStream> = Omit<Services<ForCall, ForStream>, "db"> & { db: UntypedDb<ForCall, ForStream> };
+type Only<Service, Names> = Pick<Service, Names & keyof Service>;
+type Allowed<Name> = Name extends keyof HostNeeds ? HostNeeds[Name] & string : string;
+
+type ServiceOf<Name, ForCall, ForStream> = Name extends keyof Installations
+  ? { readonly [Endpoint in keyof Installations[Name]]: Method<Installations[Name][Endpoint], ForCall> }
+  : Name extends `${string}.${infer Service extends keyof Services}`
+    ? Only<BuiltIn<ForCall, ForStream>[Service], Allowed<Name>>
+    : Readonly<Record<Allowed<Name>, UntypedMethod<ForCall>>>;
+
+type ServiceName = [keyof Installations] extends [never] ? string : keyof Installations | `${keyof Installations}.${Inner}` | keyof HostNeeds;
+
+/** Once the project has installations, a name is checked unless it is computed. */
+export type ServiceFactory<ForCall, ForStream> = <Name extends string>(
+  name: string extends Name ? Name : Name extends ServiceName ? Name : ServiceName,
+) => ServiceOf<Name, ForCall, ForStream>;
