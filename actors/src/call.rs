@@ -99,3 +99,8 @@ pub(crate) fn log_panic(kind: &str, endpoint: &str, account: &str, payload: &(dy
 pub(crate) fn boxed<F: Future>(create: impl FnOnce() -> F) -> Pin<Box<F>> {
     Box::pin(create())
 }
+
+/// Returns the account whose limits a call in `account` uses. An installation shares those of its host.
+pub(crate) fn limited_as(account: &Arc<str>) -> Arc<str> {
+    wire::installation::split(account).map_or_else(|| account.clone(), |(host, _)| host.into())
+}

@@ -34,7 +34,10 @@ impl Supervisor {
     fn turns_of(&self, account: Arc<str>) -> Arc<Semaphore> {
         let mut accounts = self.account_turns.lock().unwrap_or_else(PoisonError::into_inner);
         accounts.retain(|_, turns| Arc::strong_count(turns) > 1);
-        accounts.entry(account).or_insert_with(|| Arc::new(Semaphore::new(ACCOUNT_QUERIES_MAX))).clone()
+        accounts
+            .entry(wire::installation::host(&account).into())
+            .or_insert_with(|| Arc::new(Semaphore::new(ACCOUNT_QUERIES_MAX)))
+            .clone()
     }
 
     async fn take_turn(&self, account: Arc<str>) -> Option<[OwnedSemaphorePermit; 2]> {

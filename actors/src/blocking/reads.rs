@@ -74,7 +74,7 @@ impl ReadPool {
         scan: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
         let mut hasher = DefaultHasher::new();
-        account.hash(&mut hasher);
+        wire::installation::host(account).hash(&mut hasher);
         let own = &self.account_threads[hasher.finish() as usize % ACCOUNT_QUEUES];
         run(&[own, &self.scan_threads], deadline, scan).await
     }

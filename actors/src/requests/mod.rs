@@ -51,7 +51,7 @@ impl RequestLog {
 
     /// Adds a record. With a `rank` its trace is marked, and with a `minute` it is counted as a request.
     pub fn push(&self, account: &str, record: Record, rank: Option<Rank>, minute: Option<i64>) {
-        self.change(account, |account| {
+        self.change(wire::installation::host(account), |account| {
             if let Some(minute) = minute {
                 account.count(minute, &record);
             }

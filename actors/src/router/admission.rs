@@ -3,6 +3,7 @@
 //! Calls over the limit are rejected at once and never queued. The limit for all accounts together is enforced by
 //! ingress.
 
+use crate::call::limited_as;
 use sdk::Error;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -31,13 +32,13 @@ pub(super) struct Permit {
 
 impl Admission {
     pub(super) fn admit(self: &Arc<Admission>, account: &Arc<str>, bytes: usize) -> Result<Permit, Error> {
-        let mut used = self.lock();
-        let usage = used.get(account).copied().unwrap_or_default();
+        let (account, mut used) = (limited_as(account), self.lock());
+        let usage = used.get(&account).copied().unwrap_or_default();
         let more = usage.with(bytes, ACCOUNT_MAX).ok_or_else(|| {
             reasons::OVERLOADED.refuse("the account has too many calls in flight").retry_after_ms(100)
         })?;
         used.insert(account.clone(), more);
-        Ok(Permit { admission: self.clone(), account: account.clone(), bytes })
+        Ok(Permit { admission: self.clone(), account, bytes })
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Usage>> {

@@ -4,7 +4,7 @@ use super::Router;
 use super::invocations::{Invocations, Running, is_invocation};
 use super::live_query::TrustedReplicas;
 use crate::blocking::compute::ComputePool;
-use crate::call::{Answer, Call, catch_panic, log_panic};
+use crate::call::{Answer, Call, catch_panic, limited_as, log_panic};
 use crate::call_id::CallId;
 use crate::clock::monotonic_now;
 use crate::fairness::Turns;
@@ -298,7 +298,7 @@ impl Caller for HandlerCaller {
             work();
             return Box::pin(async { Ok(()) });
         };
-        Box::pin(pool.run(self.service, &self.account, work))
+        Box::pin(async move { pool.run(self.service, &limited_as(&self.account), work).await })
     }
 
     fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<(), Error>> {

@@ -1,4 +1,4 @@
-//! Opens connections under the node's rules: `--outbound`, [`Pause`], the address guard, the proxy and the limits.
+//! Opens connections under the node's rules: `--outbound`, [`Pause`], grants, the address guard, the proxy and the limits.
 
 use crate::config::Config;
 use crate::proxy::Proxy;
@@ -128,6 +128,7 @@ impl Client {
 
     /// Waits until a call to the target may start.
     pub(crate) async fn admit(&self, account: Option<&Arc<str>>, target: Target<'_>) -> Result<Permit> {
+        self.grants.check(account, target.host).await?;
         self.check(target)?;
         let host = match target.chosen_by {
             ChosenBy::Caller => target.host.to_string(),

@@ -139,6 +139,7 @@ impl Call {
                 Err(_) => Err(OUTBOUND_BUSY.refuse(format!("{}: too many calls are in flight", url.host))),
             };
         }
+        client.grants.check(options.account.as_ref(), target.host).await?;
         client.check(target)?;
         let (started, host_limit) = (Instant::now(), client.configs.script_connections());
         let permit = client.scripts.take_observed(options, url.host.to_string(), host_limit).await;

@@ -17,6 +17,7 @@ mod config;
 mod decoder;
 mod dial;
 mod exchange;
+mod grants;
 mod guard;
 mod icmp;
 mod names;
@@ -32,6 +33,7 @@ mod tests;
 pub use backups::{for_backups, for_direct_backups};
 pub use config::settings;
 pub use dial::{OUTBOUND_PAUSED, Pause};
+pub use grants::Grants;
 pub use guard::Reach;
 pub use names::{Names, SystemNames};
 pub use permits::{Permit, Permits};
@@ -65,6 +67,7 @@ pub struct Client {
     scripts: Arc<Permits>,
     configs: Arc<Configs>,
     pause: Arc<Pause>,
+    grants: Arc<Grants>,
     is_loopback_only: bool,
     /// Whether addresses must pass `guard`. Only the backup client is exempt, because callers cannot choose its target.
     is_guarded: bool,
@@ -135,6 +138,7 @@ impl Client {
             scripts: Arc::new(Permits::for_scripts()),
             configs: Arc::new(Configs::new(resources.get_or_default(), trust)),
             pause: resources.get_or_default(),
+            grants: resources.get_or_default(),
             // This crate's tests are exempt, because they resolve made-up names to loopback. In those tests,
             // `dial::connect` prevents connections to other machines instead.
             is_loopback_only: !cfg!(test) && std::env::var_os(LOOPBACK_ONLY).is_some_and(|value| value == "1"),

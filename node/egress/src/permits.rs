@@ -111,9 +111,10 @@ impl Permits {
     }
 
     async fn take_within(&self, account: Option<&Arc<str>>, host: String, host_limit: usize) -> Permit {
-        let of_host = self.wait((account.cloned(), Some(host)), host_limit).await;
+        let account: Option<Arc<str>> = account.map(|account| wire::installation::host(account).into());
+        let of_host = self.wait((account.clone(), Some(host)), host_limit).await;
         let of_account = match account {
-            Some(account) => Some(self.wait((Some(account.clone()), None), self.account.load(Ordering::Relaxed)).await),
+            Some(account) => Some(self.wait((Some(account), None), self.account.load(Ordering::Relaxed)).await),
             None => None,
         };
         Permit { _host: of_host, _account: of_account, _node: acquire(self.node.clone()).await }

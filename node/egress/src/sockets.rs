@@ -17,7 +17,10 @@ const DATAGRAM_BYTES_MAX: usize = 64 << 10;
 
 impl Sockets for Client {
     fn resolve<'a>(&'a self, target: &'a Target) -> BoxFuture<'a, Result<()>> {
-        Box::pin(async { self.addresses(server(target)).await.map(drop).map_err(|error| explain(&target.host, error)) })
+        Box::pin(async {
+            self.grants.check(Some(&target.account), &target.host).await?;
+            self.addresses(server(target)).await.map(drop).map_err(|error| explain(&target.host, error))
+        })
     }
 
     fn connect<'a>(&'a self, target: &'a Target) -> BoxFuture<'a, Result<Box<dyn Connection>>> {

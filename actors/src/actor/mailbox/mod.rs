@@ -198,7 +198,9 @@ fn interleave_accounts(commands: VecDeque<Command>) -> VecDeque<Command> {
         return commands;
     }
     let (mut accounts, mut all) = (BTreeMap::<Arc<str>, VecDeque<Command>>::new(), VecDeque::new());
-    commands.into_iter().for_each(|command| accounts.entry(command.account.clone()).or_default().push_back(command));
+    commands
+        .into_iter()
+        .for_each(|command| accounts.entry(crate::call::limited_as(&command.account)).or_default().push_back(command));
     while !accounts.is_empty() {
         accounts.retain(|_, per_key| {
             all.extend(per_key.pop_front());

@@ -3,6 +3,9 @@
 //! They are for operators, because they can name any account. The node that receives the call takes each group through
 //! the task in small *steps*, so that other accounts' calls run in between and a new leader continues where the last
 //! one stopped.
+//!
+//! `_.Stored` and `_.Erase` include the account's installations. They find them by their keys, so they miss none whose
+//! record is lost. The other endpoints act on exactly the name that they are given, which may be an installation's.
 
 mod api;
 pub(super) mod paused;
@@ -59,15 +62,20 @@ enum Task {
     /// Like `Import`, but leaves timers paused. This variant and the next exist since format 5.
     ImportPaused(ImportRequest, String),
     ResumeTimers,
-    /// Exports the idempotency records of this service. This variant and the next exist since format 6.
+    /// Exports the idempotency records of this service. This variant and the following ones exist since format 6.
     ExportReplies(String),
     ForgetReplies(ImportRequest),
+    /// Like `CountRows`, but includes the account's installations.
+    CountAllRows,
+    /// Returns the ids of the installations that have rows, as the keys of `counted`.
+    ListInstallations,
 }
 
 pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let request: StoredRequest = checked_request(&call)?;
     let account = AccountTasks::new(system, call, &request.account)?;
-    let counted = account.run_everywhere(Task::CountRows).await?.counted.into_iter();
+    let task = if system.cluster.meta().active >= Format::V6 { Task::CountAllRows } else { Task::CountRows };
+    let counted = account.run_everywhere(task).await?.counted.into_iter();
     let services: Vec<_> = counted.map(|(service, (rows, bytes))| ServiceUsage { service, rows, bytes }).collect();
     let records = account.run_everywhere(Task::CountIdempotencyRecords).await?;
     let kept_bytes = records.counted.values().map(|(_, bytes)| bytes).sum();
@@ -76,7 +84,7 @@ pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error
 
 pub(super) async fn erase(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let request: EraseRequest = checked_request(&call)?;
-    let rows = AccountTasks::new(system, call, &request.account)?.erase().await.map_err(partly_done)?;
+    let rows = AccountTasks::new(system, call, &request.account)?.erase_all().await.map_err(partly_done)?;
     encode(&EraseResponse { rows })
 }
 
@@ -111,6 +119,20 @@ impl<'a> AccountTasks<'a> {
             return Err(reasons::BAD_BODY.refuse("account: this name is reserved for the cluster"));
         }
         Ok(AccountTasks { system, call: Call { account: account.into(), stale_ok: false, ..call } })
+    }
+
+    /// Erases the account and its installations, and returns the number of rows. The account comes first, because the
+    /// work of an installation stops when its record is gone.
+    async fn erase_all(&self) -> Result<u64, Error> {
+        let mut rows = self.erase().await?;
+        if self.system.cluster.meta().active < Format::V6 {
+            return Ok(rows);
+        }
+        for id in self.run_everywhere(Task::ListInstallations).await?.counted.into_keys() {
+            let account = wire::installation::account(&self.call.account, &id);
+            rows += AccountTasks::new(self.system, self.call.clone(), &account)?.erase().await?;
+        }
+        Ok(rows)
     }
 
     /// Erases the account's rows, and returns their number. Timers and messages may write new rows meanwhile, so the
@@ -304,8 +326,12 @@ impl GroupOperation for RunStep<'_> {
             system.cluster.check_clock()?;
             let (task, Bytes(from)) = decode(&call.body)?;
             let step = match &task {
-                Task::CountRows => {
-                    local.read(group, call, until, |rows, _| read::count_rows(rows, account, &from)).await?.0
+                Task::CountRows | Task::CountAllRows => {
+                    let is_all = matches!(task, Task::CountAllRows);
+                    local.read(group, call, until, |rows, _| read::count_rows(rows, account, is_all, &from)).await?.0
+                }
+                Task::ListInstallations => {
+                    local.read(group, call, until, |rows, _| read::list_installations(system, rows, account)).await?.0
                 }
                 Task::CountIdempotencyRecords => {
                     local.read(group, call, until, |rows, _| read::count_records(rows, account, &from)).await?.0

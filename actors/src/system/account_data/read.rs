@@ -7,11 +7,12 @@ use crate::protocol::AccountStep;
 use crate::shard::account_rows;
 use crate::system::System;
 use sdk::Error;
-use sdk::runtime::Rows;
 use sdk::runtime::account_key::{AccountKey, KEY};
 use sdk::runtime::keys::{self, RowKey};
 use sdk::runtime::portable::AccountData;
+use sdk::runtime::{Order, Rows};
 use std::time::Instant;
+use wire::error::reasons;
 use wire::ids::GroupId;
 
 /// The table in which functions and apps store what their visitors may retry. It has a budget of its own, so that
@@ -23,9 +24,44 @@ fn is_filled_by_visitors(service: &str, table: &str) -> bool {
     ["function", "app"].contains(&service) && [VISITOR_JOURNAL, "log"].contains(&table)
 }
 
-pub(super) fn count_rows(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<AccountStep, Error> {
+/// Returns the prefixes of all keys that name the account.
+pub(super) fn prefixes(system: &System, account: &str) -> Vec<Vec<u8>> {
+    let of_shards = system.services.iter().flat_map(|service| account_rows::prefixes(account, service.name()));
+    keys::stored_by(account).into_iter().chain([keys::once_of(account)]).chain(of_shards).collect()
+}
+
+/// Turns a prefix that ends with an account's name and its terminator into the prefix of all its installations.
+fn of_installations(mut prefix: Vec<u8>) -> Vec<u8> {
+    prefix.truncate(prefix.len() - 2);
+    prefix.push(b'.');
+    prefix
+}
+
+pub(super) fn list_installations(system: &System, rows: &dyn Rows, host: &str) -> Result<AccountStep, Error> {
     let mut step = AccountStep::default();
-    step.next = walk(rows, keys::stored_by(account).into(), from, &mut |key, value| {
+    for prefix in prefixes(system, host).into_iter().map(of_installations) {
+        let (mut at, end) = (prefix.clone(), keys::successor(&prefix));
+        while let Some((key, _)) = rows.scan(&at, &end, Order::Ascending, 1)?.pop() {
+            let broken = || reasons::STORAGE.refuse("a row has a key that names no account");
+            let (id, rest) = keys::unescape(&key[prefix.len()..]).ok_or_else(broken)?;
+            step.count(String::from_utf8_lossy(&id).into_owned(), 1, 0);
+            at = keys::successor(&key[..key.len() - rest.len()]);
+        }
+    }
+    Ok(step)
+}
+
+pub(super) fn count_rows(
+    rows: &dyn Rows,
+    account: &str,
+    with_installations: bool,
+    from: &[u8],
+) -> Result<AccountStep, Error> {
+    let (mut step, mut prefixes) = (AccountStep::default(), Vec::from(keys::stored_by(account)));
+    if with_installations {
+        prefixes.extend(keys::stored_by(account).map(of_installations));
+    }
+    step.next = walk(rows, prefixes, from, &mut |key, value| {
         let service = keys::service_of(&key).unwrap_or_default();
         // An imported encryption key is stored in every group, and does not count as the account's data.
         if keys::parse(&key).is_none_or(|at| at.table != KEY && !is_filled_by_visitors(&service, &at.table)) {
@@ -38,7 +74,8 @@ pub(super) fn count_rows(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<
 
 pub(super) fn count_records(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<AccountStep, Error> {
     let mut step = AccountStep::default();
-    step.next = walk(rows, vec![keys::once_of(account)], from, &mut |key, value| {
+    let prefixes = vec![keys::once_of(account), of_installations(keys::once_of(account))];
+    step.next = walk(rows, prefixes, from, &mut |key, value| {
         step.count(String::new(), 1, (key.len() + value.len()) as u64);
         Ok(0)
     })?;

@@ -1,11 +1,11 @@
 //! The steps that write. Each is a command of the shard that owns the rows, and is ordered with its other commands.
 
 use super::walk::walk;
-use super::{ImportRequest, account_call, holding, portable_service, replies};
+use super::{ImportRequest, account_call, holding, portable_service, read, replies};
 use crate::call::Call;
 use crate::groups::view::no_leader;
 use crate::protocol::AccountStep;
-use crate::shard::{RunCommand, account_rows};
+use crate::shard::RunCommand;
 use crate::system::System;
 use bytes::Bytes;
 use sdk::runtime::account_key::AccountKey;
@@ -61,11 +61,9 @@ fn find_deletions(
     call: &Call,
     from: &[u8],
 ) -> Result<(AccountStep, BTreeMap<String, Deletions>), Error> {
-    let mut prefixes = Vec::from(keys::stored_by(&call.account));
-    prefixes.push(keys::once_of(&call.account));
+    let mut prefixes = read::prefixes(system, &call.account);
     let mut holdings = BTreeMap::new();
     for service in system.services.iter() {
-        prefixes.extend(account_rows::prefixes(&call.account, service.name()));
         for table in AccountData::shared(&service.definition) {
             prefixes.push(table.as_bytes().to_vec());
             holdings.insert(service.name(), holding(system, service, call));

@@ -60,7 +60,12 @@ impl Drop for Running {
 
 /// Counts `work` as in progress. Returns `None` if the account already has `max` such tasks in progress on this node.
 pub fn enter(cx: &Cx, work: Work, max: u32) -> Option<Running> {
-    let (counts, key) = (cx.node_context().resources().get_or_default::<Counts>(), (cx.account(), work));
+    let mut account = cx.account();
+    // Installations share the limits of their host, but have their own actors.
+    if let Some((host, _)) = wire::installation::split(&account).filter(|_| !matches!(work, Work::Turn(_))) {
+        account = host.into();
+    }
+    let (counts, key) = (cx.node_context().resources().get_or_default::<Counts>(), (account, work));
     {
         let mut all = counts.lock();
         let count = all.entry(key.clone()).or_default();
