@@ -7,6 +7,7 @@ use super::end_users::UserProof;
 use super::end_users::limits::Limits;
 use super::end_users::sessions::Sessions;
 use super::guest::Guest;
+use super::installations::{Installations, Installed, Route};
 use super::meter::Meter;
 use super::restores::accounts::ReadSuccessorRequest;
 use super::tenant::{LOOKUP_TIMEOUT, TRUSTED, Tenant, Tenants};
@@ -22,7 +23,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 use subtle::ConstantTimeEq;
-use wire::{Error, Format};
+use wire::{Error, Format, installation};
 
 /// How often an account can be deleted and restored before its first public links stop working.
 const SUCCESSORS_MAX: usize = 16;
@@ -196,7 +197,7 @@ impl Access {
     /// Returns an anonymous caller for a public route of `account`. Its calls count against that account's quotas.
     /// Fails with 401 if there is no such account. The links of a deleted account lead to the one that it was restored as.
     pub async fn visitor(&self, account: &str) -> Result<Caller, Error> {
-        let mut tenant = self.tenant(account).await?;
+        let mut tenant = self.tenant(installation::host(account)).await?;
         for _ in 0..SUCCESSORS_MAX {
             if !tenant.latest().account.deleted || !self.tenants.as_ref().is_some_and(|all| all.is_active(Format::V6)) {
                 break;
@@ -208,7 +209,12 @@ impl Access {
             }
             tenant = self.tenant(&successor).await?;
         }
-        Ok(Caller::new(Proof::Anonymous { tenant }))
+        let mut route = Route::default();
+        if let Some((_, id)) = installation::split(account) {
+            let installed = tenant.installation(id).await?.filter(|installed| !installed.is_removed);
+            route = Route::of_visitor(installed.ok_or_else(unauthorized)?);
+        }
+        Ok(Caller::new(Proof::Anonymous { tenant }).with_route(route))
     }
 
     /// Returns the caller for a call that a function or app makes.
@@ -219,14 +225,55 @@ impl Access {
         let is_called_by_job = call.depth > 1 && Invoker::split(&call.request_id).0 == Invoker::Trigger;
         let may_be_of_step = call.guest.starts_with("workflow:") || is_called_by_job;
         let may_finish = may_be_of_step && self.once_effects.is_running(&call.account, "actor");
-        let (name, scopes) = (call.guest.clone(), call.scopes.clone());
-        let guest = Arc::new(Guest { name, scopes, depth: call.depth, may_finish });
-        Ok(Caller::new(Proof::Guest { tenant: self.tenant(&call.account).await?, guest }))
+        let tenant = self.tenant(installation::host(&call.account)).await?;
+        let (name, route) = match installation::split(&call.account) {
+            None => (call.guest.clone(), Route::default()),
+            Some((_, id)) => {
+                let installed = tenant.installation(id).await?.ok_or_else(Route::removed)?;
+                let name = format!("{}.{}", installed.name, call.guest);
+                (name, if may_finish { Route::of_finishing_code(installed) } else { Route::of_code(installed)? })
+            }
+        };
+        let guest = Arc::new(Guest { name, scopes: call.scopes.clone(), depth: call.depth, may_finish });
+        Ok(Caller::new(Proof::Guest { tenant, guest }).with_route(route))
+    }
+
+    /// Finds an installation by its name. If the cached one is missing or not `is_enough`, this reads the current one.
+    pub async fn installation(
+        &self,
+        host: &str,
+        name: &str,
+        is_enough: impl Fn(&Installed) -> bool,
+    ) -> Result<Option<Arc<Installed>>, Error> {
+        let cached = self.installations_within(host, TRUSTED).await?;
+        if let Some(installed) = cached.named(name).filter(|installed| is_enough(installed)) {
+            return Ok(Some(installed.clone()));
+        }
+        Ok(self.installations(host).await?.named(name).cloned())
+    }
+
+    /// Returns the current installations of an account.
+    pub async fn installations(&self, host: &str) -> Result<Arc<Installations>, Error> {
+        self.installations_within(host, Duration::ZERO).await
+    }
+
+    async fn installations_within(&self, host: &str, age: Duration) -> Result<Arc<Installations>, Error> {
+        if !self.tenants.as_ref().is_some_and(|all| all.is_active(Format::V6)) {
+            return Ok(Arc::default());
+        }
+        self.tenant(host).await?.installations(age).await
+    }
+
+    /// Fails unless `account` is that of an installation which has `grant` and is not removed. Returns its name.
+    pub async fn check_grant(&self, account: &str, grant: &str) -> Result<String, Error> {
+        let installed = self.tenants.as_ref().ok_or_else(unauthorized)?.installation(account).await?;
+        let installed = installed.filter(|installed| !installed.is_removed).ok_or_else(Route::removed)?;
+        installed.need(grant).map(|()| installed.name.clone())
     }
 
     /// Fails if the account has reached any of its storage quotas.
     pub(crate) async fn check_room(&self, account: &str) -> Result<(), Error> {
-        let tenant = self.tenant(account).await?;
+        let tenant = self.tenant(installation::host(account)).await?;
         let snapshot = tenant.within(TRUSTED, Instant::now() + LOOKUP_TIMEOUT).await?;
         if snapshot.account.quotas.iter().any(|quota| storage::is_full(&snapshot.account, quota)) {
             return Err(STORAGE_QUOTA.refuse("the account has reached a storage quota: delete some data"));

@@ -4,13 +4,15 @@ use super::api::{Actor, SUSPENDED, Token};
 use super::end_users::UserProof;
 use super::end_users::sessions::{Session, SessionWatch};
 use super::guest::Guest;
+use super::installations::Route;
 use super::quota::Share;
 use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
 use super::{interceptor, pause, scope};
 use actors::call::Call;
 use sdk::EndUser;
+use std::borrow::Cow;
 use std::net::IpAddr;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Instant;
 use wire::error::reasons;
 use wire::unknown::Strictness;
@@ -21,7 +23,7 @@ pub(super) const ROOT: &str = "root";
 
 /// An authenticated caller. It is cheap to clone.
 #[derive(Clone)]
-pub struct Caller(pub(super) Proof, Option<IpAddr>);
+pub struct Caller(pub(super) Proof, Option<IpAddr>, Route);
 
 #[derive(Clone)]
 pub(super) enum Proof {
@@ -58,11 +60,20 @@ pub(super) fn unauthorized() -> Error {
 
 impl Caller {
     pub(super) fn new(proof: Proof) -> Caller {
-        Caller(proof, None)
+        Caller(proof, None, Route::default())
     }
 
     pub(crate) fn with_address(self, address: Option<IpAddr>) -> Caller {
-        Caller(self.0, address)
+        Caller(self.0, address, self.2)
+    }
+
+    /// Returns the same caller, with the same quotas, for a call that takes `route`.
+    pub fn with_route(self, route: Route) -> Caller {
+        Caller(self.0, self.1, route)
+    }
+
+    pub fn route(&self) -> &Route {
+        &self.2
     }
 
     /// Returns the client's address, for logs and the audit log. It grants nothing.
@@ -72,6 +83,11 @@ impl Caller {
 
     /// Returns the account whose rows the caller's calls read and write.
     pub fn account(&self) -> &Arc<str> {
+        self.2.target().map_or_else(|| self.host(), |installed| &installed.account)
+    }
+
+    /// Returns the real account, which differs from [`Caller::account`] in a call to an installation.
+    pub fn host(&self) -> &Arc<str> {
         match &self.0 {
             Proof::Root { account, .. } => account,
             Proof::Token { tenant, .. }
@@ -132,7 +148,7 @@ impl Caller {
             Proof::Guest { guest, .. } => (guest.name.as_str(), guest.scopes.clone(), None),
             Proof::EndUser { user, .. } => (user.token.id.as_str(), user.scopes().into_owned(), user.token.expires),
         };
-        Actor { account: self.account().to_string(), token: token.into(), scopes, expires }
+        Actor { account: self.host().to_string(), token: token.into(), scopes, expires }
     }
 
     /// Returns the caller's token as [`Caller::actor`] names it, and the id of the user who is signed in, if any.
@@ -154,13 +170,23 @@ impl Caller {
 
     /// Fails with 403 unless the caller's scopes allow the endpoint.
     pub fn may(&self, endpoint: &Endpoint) -> Result<(), Error> {
-        match &self.0 {
-            Proof::Root { .. } => Ok(()),
-            Proof::Token { token, .. } => scope::allow(&token.scopes, endpoint),
-            Proof::Anonymous { .. } => scope::allow(&["*".into()], endpoint),
-            Proof::Guest { guest, .. } => scope::allow(&guest.scopes, endpoint),
-            Proof::EndUser { user, .. } => scope::allow(&user.scopes(), endpoint),
+        if self.is_end_user() && self.2.opened().is_some() {
+            return Err(sdk::end_user::closed(endpoint).at("v1.blocked"));
         }
+        self.2.allow(&self.scopes(), endpoint)
+    }
+
+    /// Returns the scopes that the caller's calls are checked against.
+    pub fn scopes(&self) -> Cow<'_, [String]> {
+        static OF_ROOT: LazyLock<[String; 1]> = LazyLock::new(|| [scope::ADMIN.into()]);
+        static OF_VISITORS: LazyLock<[String; 1]> = LazyLock::new(|| [scope::ANY.into()]);
+        Cow::Borrowed(match &self.0 {
+            Proof::Root { .. } => OF_ROOT.as_slice(),
+            Proof::Token { token, .. } => token.scopes.as_slice(),
+            Proof::Anonymous { .. } => OF_VISITORS.as_slice(),
+            Proof::Guest { guest, .. } => guest.scopes.as_slice(),
+            Proof::EndUser { user, .. } => return user.scopes(),
+        })
     }
 
     /// Fails unless the caller has the `admin` scope. It is for operator requests that are not endpoint calls.

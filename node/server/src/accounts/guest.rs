@@ -31,7 +31,7 @@ pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
 pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Result<Call, Error> {
     let time = call.deadline.saturating_duration_since(Instant::now());
-    add_context(call, caller.actor().scopes, caller.depth(), time, active)
+    add_context(call, caller.route().scopes(caller.actor().scopes), caller.depth(), time, active)
 }
 
 /// Like [`with_context`], but takes the caller's scopes, nesting depth and remaining `time` as arguments.

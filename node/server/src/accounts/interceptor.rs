@@ -7,7 +7,9 @@
 use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest, LogV2Request};
-use super::{Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, pause, restores, scope, secret, storage};
+use super::{
+    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, installations, pause, restores, scope, secret, storage,
+};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::CallId;
@@ -66,6 +68,13 @@ pub async fn dispatch(
     call: Call,
     key: Key,
 ) -> Result<Answer, Error> {
+    let (route, service) = (caller.route(), call.endpoint.service);
+    if let Some(installed) = route.opened().filter(|_| service_package::deploys(service, call.endpoint.public_name())) {
+        Box::pin(installations::check_deployer(&**inside, installed, caller.actor().scopes, call.deadline)).await?;
+    }
+    let call = route.confine(call)?;
+    let key =
+        if route.code().is_some() && route.target().is_none() { call.endpoint.checked_key(&call.body)? } else { key };
     if let Some(entry) = user_entry {
         let mut call = end_users::separate_request_id(caller, call);
         if guest::takes_context(&call.endpoint) {
@@ -87,6 +96,11 @@ pub async fn dispatch(
                 check_outcome(caller, &call)?;
             }
             inside.call(call).await
+        }
+        _ if scope::is_of_packages(&call.endpoint) && !call.endpoint.reads && route.target().is_none() => {
+            let call =
+                if call.endpoint.kind == Kind::Handler { guest::with_context(caller, call, active)? } else { call };
+            Box::pin(installations::change(&**inside, call)).await
         }
         _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call, active)?).await,
         _ => inside.call_with_key(call, key).await,
@@ -186,7 +200,8 @@ pub async fn record_first(inside: &Arc<dyn Dispatch>, caller: &Caller, active: F
     let user = caller.end_user().id.clone();
     let detail = if user.is_empty() { target } else { format!("user={user} {target}") };
     let detail = detail.chars().take(DETAIL_CHARS_MAX).collect();
-    let line = LogRequest::new(&caller.actor(), call.endpoint.service, call.endpoint.public_name(), detail);
+    let within = caller.route().target().map(|installed| format!("{}.", installed.name)).unwrap_or_default();
+    let line = LogRequest::new(&caller.actor(), &(within + call.endpoint.service), call.endpoint.public_name(), detail);
     let wait = ENTRY_WAIT.min(call.deadline.saturating_duration_since(Instant::now()) / 2);
     let _ = tokio::time::timeout(wait, tokio::spawn(log(inside.clone(), line, address(caller, active)))).await;
 }

@@ -52,7 +52,7 @@ impl Meter {
             return;
         }
         let mut counted = lock(&self.counted);
-        let tally = counted.entry(caller.account().clone()).or_default();
+        let tally = counted.entry(caller.host().clone()).or_default();
         if is_usage {
             let (calls, errors) = tally.calls.entry((endpoint.service, endpoint.public_name())).or_default();
             *calls += 1;

@@ -12,6 +12,7 @@ mod caller;
 pub(crate) mod certificates;
 pub(crate) mod end_users;
 pub(crate) mod guest;
+pub mod installations;
 pub(crate) mod interceptor;
 pub(crate) mod meter;
 pub(crate) mod pause;

@@ -1,8 +1,10 @@
-//! Decides which timers and jobs of an account wait, because it is suspended or over a storage quota.
+//! Decides which timers and jobs of an account wait, because it is suspended or over a storage quota. Those of
+//! an installation wait with its host's, and while it is removed.
 //!
 //! A shard asks when a timer is due. The answer comes from a cache, which reads an account only when it is asked for.
 
 use super::api::{Account, NOT_FOUND, Quota, ReadRequest};
+use super::installations::{self, Installed};
 use super::private::TimersStoppedRequest;
 use super::tenant::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE, Tenants};
 use super::{SYSTEM, ask, ask_as, lock, storage};
@@ -18,7 +20,7 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE};
 use wire::rpc::RequestId;
-use wire::{Error, Format, Outcome};
+use wire::{Error, Format, Outcome, installation};
 
 /// The services that run an account's own code.
 const CODE: [&str; 4] = ["function", "app", "actor", "workflow"];
@@ -39,10 +41,19 @@ struct State {
     are_timers_stopped: bool,
     /// The services of the storage quotas that are reached. The empty name stands for all services together.
     full: Vec<String>,
+    is_installation: bool,
+    /// The installation, if its host lists it.
+    installed: Option<Arc<Installed>>,
 }
 
 impl State {
-    async fn read(tenants: &Tenants, name: &str) -> Result<State, Error> {
+    async fn read(tenants: &Arc<Tenants>, name: &str) -> Result<State, Error> {
+        let Some((host, _)) = installation::split(name) else { return State::of_account(tenants, name).await };
+        let installed = tenants.installation(name).await?;
+        Ok(State { is_installation: true, installed, ..State::of_account(tenants, host).await? })
+    }
+
+    async fn of_account(tenants: &Tenants, name: &str) -> Result<State, Error> {
         let (inside, deadline) = (&*tenants.inside, Instant::now() + LOOKUP_TIMEOUT);
         let account = match ask(inside, &ReadRequest { account: name.into() }, deadline).await {
             // A program may assemble a node without the `account` service.
@@ -54,19 +65,21 @@ impl State {
             && ask(inside, &TimersStoppedRequest { account: name.into() }, deadline).await?.are_stopped;
         let full = account.quotas.iter().filter(|quota| storage::is_full(&account, quota));
         let full = full.map(|quota| quota.service.clone()).collect();
-        Ok(State { is_suspended: account.suspended, are_timers_stopped, full })
+        Ok(State { is_suspended: account.suspended, are_timers_stopped, full, ..State::default() })
     }
 
     fn hold(&self, service: &str) -> Hold {
         let is_blocked = self.is_suspended || self.full.iter().any(|quota| limits(quota, service));
-        if self.are_timers_stopped {
+        let own =
+            if self.is_installation { installations::hold(self.installed.as_deref(), service) } else { Hold::Nothing };
+        if self.are_timers_stopped || own == Hold::All {
             Hold::All
         } else if is_blocked && CODE.contains(&service) {
             Hold::AllButFreeing
         } else if is_blocked || !self.full.is_empty() {
             Hold::RefusedJobs
         } else {
-            Hold::Nothing
+            own
         }
     }
 }
@@ -200,7 +213,7 @@ impl Pauses {
 }
 
 async fn request_measurement(tenants: Arc<Tenants>, account: String) {
-    if let Ok(Some(tenant)) = tenants.find(&account).await {
+    if let Ok(Some(tenant)) = tenants.find(installation::host(&account)).await {
         tenant.wrote.store(true, Ordering::Relaxed);
     }
 }

@@ -7,7 +7,7 @@
 use super::api::{Account, NOT_FOUND, Token};
 use super::private::{SnapshotRequest, SnapshotResponse, SnapshotV2Request};
 use super::quota::Quotas;
-use super::{ask, lock, storage};
+use super::{ask, installations, lock, storage};
 use crate::status::Status;
 use actors::call::Dispatch;
 use actors::fairness::{Activity, DelayedAccounts};
@@ -112,6 +112,7 @@ pub struct Tenant {
     pub end_users: Quotas,
     /// Whether the account may have written since its storage was last measured.
     pub(super) wrote: AtomicBool,
+    pub(super) installed: installations::Cache,
     used: AtomicBool,
     snapshot: watch::Sender<Arc<Snapshot>>,
     hurry: Notify,
@@ -220,6 +221,7 @@ impl Tenants {
             guests: Quotas::new("guests", &activity),
             end_users: Quotas::new("end_users", &activity),
             wrote: AtomicBool::new(true),
+            installed: Default::default(),
             used: AtomicBool::new(true),
             snapshot: watch::Sender::new(first),
             hurry: Notify::new(),

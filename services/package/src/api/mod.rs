@@ -4,7 +4,7 @@ mod internal;
 mod names;
 
 pub use internal::*;
-pub use names::{Grant, check_name};
+pub use names::{Grant, check_name, deploys};
 
 use service_support_guest::gateway::Context;
 use std::collections::BTreeMap;

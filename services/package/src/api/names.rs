@@ -10,7 +10,44 @@ const NEVER_GRANTED: [&str; 4] = ["_", "account", "package", "secret"];
 /// The services that run the host's code.
 const RUN_CODE: [&str; 4] = ["actor", "app", "function", "workflow"];
 /// The endpoints of those services that change which code runs, or with which a worker acts as that code.
-const DEPLOYING: [&str; 7] = ["Deploy", "Run", "Update", "Upload", "Rollback", "Take", "Commit"];
+const DEPLOYING: [&str; 12] = [
+    "Deploy",
+    "Run",
+    "Update",
+    "Upload",
+    "Rollback",
+    "Reserve",
+    "DeleteClass",
+    "DeleteWorkflow",
+    "AddDomain",
+    "RemoveDomain",
+    "Take",
+    "Commit",
+];
+/// The endpoints that decide who may read the host's data or sign in to it, or that publish to a topic of any name.
+const CONFIGURING: [&str; 8] = [
+    "db:SetRules",
+    "db:SetSchema",
+    "image:SetRules",
+    "location:Fence",
+    "search:SetRules",
+    "space:SetRules",
+    "user:SetOidcProvider",
+    "user:SetSignInOptions",
+];
+/// The endpoints that make the host contact a server of the caller's choice, which would bypass the `fetch:` grants.
+const CONNECTING: [&str; 10] = [
+    "cron:Create",
+    "cron:Schedule",
+    "event:SetWebhook",
+    "minecraft:Ping",
+    "ping:Ip",
+    "ping:Tcp",
+    "ping:Url",
+    "rss:Add",
+    "thumbnail:Screenshot",
+    "tunnel:Send",
+];
 
 /// Refuses a name that an installation cannot have.
 pub fn check_name(name: &str) -> Result<(), Error> {
@@ -60,15 +97,24 @@ impl<'a> Grant<'a> {
             Some((service, _)) if NEVER_GRANTED.contains(&service) => {
                 bad(&format!("cannot be granted: no package may call its host's {service} service"))
             }
-            Some((service, endpoint)) if RUN_CODE.contains(&service) && DEPLOYING.contains(&endpoint) => {
+            Some((service, endpoint)) if deploys(service, endpoint) => {
                 bad("cannot be granted: no package may deploy code")
             }
+            _ if CONFIGURING.contains(&text) => bad("cannot be granted: no package may configure its host"),
+            _ if CONNECTING.contains(&text) => bad("cannot be granted: it reaches any server, so use fetch:HOSTNAME"),
             Some((service, endpoint)) if is_word(service) && is_endpoint(endpoint) => {
                 Ok(Grant::Call { service, endpoint })
             }
             _ => bad("must be SERVICE:Endpoint, fetch:HOSTNAME or public:FUNCTION"),
         }
     }
+}
+
+/// Returns whether an endpoint deploys or removes code, which no package may do.
+#[doc(hidden)]
+pub fn deploys(service: &str, endpoint: &str) -> bool {
+    RUN_CODE.contains(&service) && DEPLOYING.contains(&endpoint)
+        || matches!((service, endpoint), ("app" | "function", "Delete"))
 }
 
 fn is_word(text: &str) -> bool {

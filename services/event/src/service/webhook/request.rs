@@ -74,8 +74,8 @@ pub async fn post(job: Job, post: PostRequest) -> Result<()> {
             let seconds = reply.header("retry-after").and_then(|value| value.trim().parse::<u64>().ok());
             result.retry_after = seconds.unwrap_or(0).min(RETRY_AFTER_SECS_MAX) as u32;
         }
-        // Neither an overload of this node nor the removal of an installation counts as a failed delivery attempt.
-        Err(error) if error.is(&OUTBOUND_BUSY) || sdk::is_account_blocked(&error) => return Err(error),
+        // An overload of this node must not count as a failed delivery attempt.
+        Err(error) if error.is(&OUTBOUND_BUSY) => return Err(error),
         Err(error) => result.why = error.detail[..error.detail.floor_char_boundary(DETAIL_BYTES_MAX)].into(),
     }
     cx.call(result).await.map(drop)

@@ -1,0 +1,128 @@
+//! What a node knows about the installations of one account.
+
+use crate::accounts::ask_as;
+use actors::call::Dispatch;
+use actors::holds::Hold;
+use sdk::fetch::Host;
+use service_package::{ACTIVE, ERASING, Interface, REMOVED, ReadResponse, Snapshot, SnapshotRequest};
+use service_support_guest::gateway::NOT_GRANTED;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+use wire::Error;
+use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE, UPGRADE_PENDING};
+use wire::rpc::RequestId;
+
+/// One installation, as it was when it was read.
+#[non_exhaustive]
+pub struct Installed {
+    pub name: String,
+    pub id: String,
+    /// The account name of its rows.
+    pub account: Arc<str>,
+    pub grants: Vec<String>,
+    /// Whether its endpoints can be called.
+    pub is_active: bool,
+    pub is_removed: bool,
+    pub interface: Interface,
+    /// The declaration of each endpoint, in the form in which calls carry it.
+    pub declarations: BTreeMap<String, String>,
+}
+
+impl Installed {
+    fn new(host: &str, ReadResponse { installation, interface, .. }: ReadResponse) -> Installed {
+        Installed {
+            account: wire::installation::account(host, &installation.id).into(),
+            is_active: installation.status == ACTIVE,
+            is_removed: installation.status == REMOVED,
+            name: installation.name,
+            id: installation.id,
+            grants: installation.grants,
+            declarations: interface.endpoints.iter().map(|(name, it)| (name.clone(), it.to_text())).collect(),
+            interface,
+        }
+    }
+
+    /// Fails with 403 unless the installation has this grant.
+    pub fn need(&self, grant: &str) -> Result<(), Error> {
+        if self.grants.iter().any(|held| held == grant) {
+            return Ok(());
+        }
+        Err(NOT_GRANTED.refuse(format!("the package {} lacks the grant {grant}", self.name)))
+    }
+
+    /// Fails unless the installation may send requests to this host.
+    pub fn check_fetch(&self, host: &Host) -> Result<(), Error> {
+        self.need(&format!("fetch:{host}"))
+    }
+
+    /// Returns whether this function may be called at a public URL.
+    pub fn is_public(&self, function: &str) -> bool {
+        !self.is_removed && self.need(&format!("public:{function}")).is_ok()
+    }
+}
+
+/// The installations of one account, except those that are being erased.
+#[derive(Default)]
+pub struct Installations {
+    revision: String,
+    by_name: BTreeMap<String, Arc<Installed>>,
+    by_id: BTreeMap<String, Arc<Installed>>,
+}
+
+impl Installations {
+    /// Reads the current installations of `host`.
+    pub async fn read(inside: &dyn Dispatch, host: &str, deadline: Instant) -> Result<Installations, Error> {
+        Ok(Installations::default().read_if_changed(inside, host, deadline).await?.unwrap_or_default())
+    }
+
+    pub(super) async fn read_if_changed(
+        &self,
+        inside: &dyn Dispatch,
+        host: &str,
+        deadline: Instant,
+    ) -> Result<Option<Installations>, Error> {
+        let request = SnapshotRequest::default().revision(self.revision.clone());
+        let snapshot = match ask_as(inside, host.into(), RequestId::None, &request, deadline).await {
+            // A binary need not have `package`, and there are no installations before format 6.
+            Err(error) if [NO_SUCH_SERVICE, NO_SUCH_ENDPOINT, UPGRADE_PENDING].iter().any(|it| error.is(it)) => {
+                Snapshot::default()
+            }
+            snapshot => snapshot?,
+        };
+        if snapshot.revision == self.revision {
+            return Ok(None);
+        }
+        let mut all = Installations { revision: snapshot.revision, ..Installations::default() };
+        for read in snapshot.installations.into_iter().filter(|read| read.installation.status != ERASING) {
+            let installed = Arc::new(Installed::new(host, read));
+            all.by_id.insert(installed.id.clone(), installed.clone());
+            all.by_name.insert(installed.name.clone(), installed);
+        }
+        Ok(Some(all))
+    }
+
+    pub fn named(&self, name: &str) -> Option<&Arc<Installed>> {
+        self.by_name.get(name)
+    }
+
+    pub fn with_id(&self, id: &str) -> Option<&Arc<Installed>> {
+        self.by_id.get(id)
+    }
+
+    /// Returns the installations in the order of their names.
+    pub fn iter(&self) -> impl Iterator<Item = &Arc<Installed>> {
+        self.by_name.values()
+    }
+}
+
+/// Returns which of an installation's timers in `service` wait, whatever the state of its host. `None` stands for rows
+/// that the host does not list, because they are being erased or imported.
+pub fn hold(installed: Option<&Installed>, service: &str) -> Hold {
+    match installed {
+        Some(installed) if !installed.is_removed => Hold::Nothing,
+        // The owner can still repair the data, which needs the timers of indexes and deletions.
+        Some(_) if !["function", "actor", "workflow", "event"].contains(&service) => Hold::RefusedJobs,
+        _ => Hold::All,
+    }
+}

@@ -1,0 +1,184 @@
+//! Decides which endpoints a call may reach when it comes from an installation or goes to one.
+
+use super::installed::Installed;
+use super::requests;
+use crate::accounts::api::{FORBIDDEN, SUSPENDED};
+use crate::accounts::scope::{self, ANY, OPERATORS, PACKAGE};
+use actors::call::Call;
+use service_package::{Grant, deploys};
+use service_support_guest::gateway::NOT_GRANTED;
+use std::sync::Arc;
+use wire::{Endpoint, Error};
+
+/// The services in which an installation has its own data.
+pub const SERVICES: [&str; 10] =
+    ["db", "cache", "space", "search", "wallet", "secret", "event", "function", "actor", "workflow"];
+/// The only scope of the code behind an endpoint that is declared with `reads`.
+const READ_ONLY: &str = "*:read";
+
+/// Whose code makes a call, and whose rows the call reaches. The default is a call that involves no installation.
+#[derive(Clone, Default)]
+pub struct Route {
+    code: Option<Arc<Installed>>,
+    target: Target,
+}
+
+#[derive(Clone, Default)]
+enum Target {
+    #[default]
+    Host,
+    /// An installation's services, for its own code or for a visitor of its links.
+    Own(Arc<Installed>),
+    /// An installation's services, for its owner.
+    Inside(Arc<Installed>),
+    /// One of the endpoints that an installation declares.
+    Endpoint(Arc<Installed>),
+}
+
+impl Route {
+    /// Returns the route from an installation's code to its own services. Fails if the installation is removed.
+    pub fn of_code(installed: Arc<Installed>) -> Result<Route, Error> {
+        if installed.is_removed { Err(Route::removed()) } else { Ok(Route::of_finishing_code(installed)) }
+    }
+
+    /// Like [`Route::of_code`], for a step that cannot be repeated and may therefore finish after a removal.
+    pub(crate) fn of_finishing_code(installed: Arc<Installed>) -> Route {
+        Route { code: Some(installed.clone()), target: Target::Own(installed) }
+    }
+
+    pub(crate) fn of_visitor(installed: Arc<Installed>) -> Route {
+        Route { code: None, target: Target::Own(installed) }
+    }
+
+    /// Returns the error for the code of a removed or erased installation. Its reason makes jobs wait.
+    pub fn removed() -> Error {
+        SUSPENDED.refuse("Request blocked. The package has been removed").at("v1.blocked")
+    }
+
+    /// Returns the installation whose code makes the call.
+    pub fn code(&self) -> Option<&Arc<Installed>> {
+        self.code.as_ref()
+    }
+
+    /// Returns the installation whose rows the call reaches.
+    pub fn target(&self) -> Option<&Arc<Installed>> {
+        match &self.target {
+            Target::Host => None,
+            Target::Own(installed) | Target::Inside(installed) | Target::Endpoint(installed) => Some(installed),
+        }
+    }
+
+    /// Returns the installation of a call to `NAME.SERVICE`.
+    pub fn opened(&self) -> Option<&Arc<Installed>> {
+        if let Target::Inside(installed) = &self.target { Some(installed) } else { None }
+    }
+
+    /// Returns the route for a name that starts with `host.`.
+    pub fn to_host(&self) -> Result<Route, Error> {
+        let code = self.code.clone().ok_or_else(|| blocked("Only the code of a package has a host"))?;
+        Ok(Route { code: Some(code), target: Target::Host })
+    }
+
+    /// Returns the route for `NAME.SERVICE`.
+    pub fn inside(&self, installed: Arc<Installed>) -> Result<Route, Error> {
+        match self.code {
+            Some(_) => Err(blocked("A package cannot reach the data of an installation by its name")),
+            None => Ok(Route { code: None, target: Target::Inside(installed) }),
+        }
+    }
+
+    /// Returns the route to an installation's endpoint, which [`Route::may_call`] must have allowed.
+    pub fn to_endpoint(&self, installed: Arc<Installed>) -> Route {
+        Route { code: self.code.clone(), target: Target::Endpoint(installed) }
+    }
+
+    /// Fails if the caller may not even learn whether an installation has this name.
+    pub fn may_name(&self, name: &str) -> Result<(), Error> {
+        let Some(code) = &self.code else { return Ok(()) };
+        if self.target().is_some() {
+            return Err(not_its_own(name));
+        }
+        if code.grants.iter().any(|grant| scope::parts(grant).0 == name) {
+            return Ok(());
+        }
+        Err(NOT_GRANTED.refuse(format!("the package {} has no grant for {name}", code.name)).at("v1.blocked"))
+    }
+
+    /// Fails unless the caller may call an endpoint of the installation `name`.
+    pub fn may_call(&self, scopes: &[String], name: &str, endpoint: &str, reads: bool) -> Result<(), Error> {
+        self.may_name(name)?;
+        match &self.code {
+            Some(code) => allow_granted(code, scopes, name, endpoint, reads),
+            None => scope::allow_named(scopes, name, endpoint, reads),
+        }
+    }
+
+    /// Fails unless a caller with these scopes may call a built-in endpoint.
+    pub fn allow(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
+        let (service, name) = (endpoint.service, endpoint.public_name());
+        match (&self.code, &self.target) {
+            (_, Target::Endpoint(_)) if runs_main(endpoint) => Ok(()),
+            _ if runs_main(endpoint) => Err(blocked("An installation is called by its name")),
+            (None, Target::Host) => scope::allow(scopes, endpoint),
+            (Some(code), Target::Host) => allow_granted(code, scopes, service, name, endpoint.reads),
+            (None, _) if (service, name) == (OPERATORS, "Outcome") => Ok(()),
+            (_, Target::Endpoint(_)) => Err(not_its_own(service)),
+            _ if !SERVICES.contains(&service) => Err(not_its_own(service)),
+            (Some(_), _) if deploys(service, name) => Err(blocked("A package cannot deploy or remove code")),
+            (Some(_), _) if endpoint.shared => Err(blocked("A package cannot read what all accounts share")),
+            (_, Target::Own(_)) => scope::allow(scopes, endpoint),
+            (_, Target::Inside(installed)) => {
+                scope::need(scopes, PACKAGE)?;
+                // The turns that workers take are background work too.
+                if installed.is_removed && (service, name) == ("actor", "Take") {
+                    Err(Route::removed())
+                } else {
+                    Ok(())
+                }
+            }
+        }
+    }
+
+    /// Returns the scopes that a caller who holds `held` has in the account that the call reaches.
+    pub fn scopes(&self, held: Vec<String>) -> Vec<String> {
+        match (&self.code, &self.target) {
+            (Some(code), Target::Host) => code.grants.clone(),
+            (_, Target::Inside(_)) => vec![ANY.into()],
+            _ => held,
+        }
+    }
+
+    /// Applies the rules that depend on the request, to a call that [`Route::allow`] has allowed.
+    pub fn confine(&self, call: Call) -> Result<Call, Error> {
+        match (&self.code, &self.target) {
+            (None, _) => Ok(call),
+            (Some(_), Target::Own(_)) => requests::check_own(&call).map(|()| call),
+            (Some(code), _) => requests::for_host(code, call),
+        }
+    }
+}
+
+fn runs_main(endpoint: &Endpoint) -> bool {
+    scope::is_of_packages(endpoint) && ["Call", "CallReadOnly"].contains(&endpoint.name)
+}
+
+fn allow_granted(code: &Installed, scopes: &[String], service: &str, name: &str, reads: bool) -> Result<(), Error> {
+    let grant = format!("{service}:{name}");
+    // Imported rows have not passed the checks of `package.Prepare`.
+    if !matches!(Grant::parse(&grant), Ok(Grant::Call { .. })) {
+        return Err(blocked(&format!("No package may call {service}.{name} of its host")));
+    }
+    code.need(&grant).map_err(|error| error.at("v1.blocked"))?;
+    if !reads && scopes == [READ_ONLY] {
+        return Err(blocked(&format!("This code may only read, and {service}.{name} writes")));
+    }
+    Ok(())
+}
+
+fn not_its_own(service: &str) -> Error {
+    blocked(&format!("A package has no {service} of its own. With a grant, its code can call host.{service}"))
+}
+
+fn blocked(why: &str) -> Error {
+    FORBIDDEN.refuse(format!("Request blocked. {why}")).at("v1.blocked")
+}
