@@ -2,6 +2,7 @@
 
 use super::calls::{concurrently, found, items, text, value_of};
 use super::folder::sha256;
+use super::installations;
 use super::lock::Lock;
 use crate::failure::Failure;
 use actors::system::account_data::{ImportRequest, Portable};
@@ -9,6 +10,7 @@ use node_server::accounts::api::ReadRequest;
 use serde::Serialize;
 use serde_json::{Value, json};
 use wire::Rfc3339;
+use wire::installation::host;
 
 /// The services whose shared rows are public addresses.
 pub const SERVICES: [&str; 3] = ["function", "app", "url"];
@@ -41,12 +43,21 @@ pub async fn bind(
     domains: &[Value],
 ) -> Result<Vec<Address>, Failure> {
     let mut addresses = vec![];
-    for kind in ["function", "app"].into_iter().filter(|service| lock.is_upgraded && has_rows(service)) {
+    let installed = installations::list(&lock.client, &lock.account).await?;
+    let places = installations::ids(&installed).map(|id| ("function", id)).chain([("app", "")]);
+    for (kind, id) in places.filter(|(service, _)| lock.is_upgraded && has_rows(service)) {
+        let (lock, name) =
+            (&lock.inside(id), |guest: &Value| installations::qualified(&installed, id, text(&guest["name"])));
+        let wanted_id = |guest: &Value| match is_copy {
+            true => with_suffix(&name(guest).replace('.', "-"), host(&lock.account).trim_end_matches('-')),
+            false => text(&guest["id"]).to_string(),
+        };
+        // An installation's private functions have no id.
         let guests = list(lock, kind).await?;
-        concurrently(guests.iter().map(|guest| bind_guest(lock, kind, guest, is_copy))).await?;
+        let with_ids = guests.iter().filter(|guest| !text(&guest["id"]).is_empty());
+        concurrently(with_ids.map(|guest| bind_guest(lock, kind, guest, wanted_id(guest)))).await?;
         let guests = list(lock, kind).await?;
-        let address =
-            |guest: &Value| Address { kind, name: text(&guest["name"]).into(), address: text(&guest["url"]).into() };
+        let address = |guest: &Value| Address { kind, name: name(guest), address: text(&guest["url"]).into() };
         addresses.extend(guests.iter().map(address).filter(|public| !public.address.is_empty()));
         if kind == "app" {
             addresses.extend(attach(lock, &guests, domains).await?);
@@ -67,10 +78,9 @@ async fn list(lock: &Lock, service: &str) -> Result<Vec<Value>, Failure> {
     }
 }
 
-async fn bind_guest(lock: &Lock, service: &str, guest: &Value, is_copy: bool) -> Result<(), Failure> {
+async fn bind_guest(lock: &Lock, service: &str, guest: &Value, mut id: String) -> Result<(), Failure> {
     let (name, account) = (text(&guest["name"]), &lock.account);
     let call = async |endpoint: &str, request: Value| lock.step(&format!("{service}.{endpoint}"), request).await;
-    let mut id = if is_copy { with_suffix(name, account.trim_end_matches('-')) } else { text(&guest["id"]).into() };
     loop {
         let claimed = call("Claim", json!({ "id": id, "name": name, "account": account })).await?;
         match text(&claimed["instead"]) {

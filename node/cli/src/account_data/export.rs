@@ -5,6 +5,7 @@
 //! one point in time. The replies that are stored under request ids are read between the two passes, so they match it.
 
 use super::folder::{self, Exported, Manifest, Writer, at};
+use super::installations;
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
@@ -63,10 +64,12 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
     }
     let manifest = each(client, asked, services).await?;
     // A parked message may be a pending refund, which the exported rows would not include.
-    let parked = client.call(ParkedRequest { account: account.clone(), limit: 1, ..Default::default() }).await?;
-    if !parked.messages.is_empty() {
-        let advice = format!("retry or drop what `commons parked --account {account}` lists");
-        return Err(Failure::Run(format!("parked messages cannot be exported: {advice}")));
+    for account in installations::ids(&manifest.installations).map(|id| installations::account(account, id)) {
+        let parked = client.call(ParkedRequest { account: account.clone(), limit: 1, ..Default::default() }).await?;
+        if !parked.messages.is_empty() {
+            let advice = format!("retry or drop what `commons parked --account {account}` lists");
+            return Err(Failure::Run(format!("parked messages cannot be exported: {advice}")));
+        }
     }
     if manifest.services.iter().all(|of| of.rows == 0) {
         return Err(Failure::Run(format!("account {account:?} has no data in this cluster; check its name")));
@@ -90,15 +93,24 @@ pub async fn export_quiet(client: &Client, account: &str, dir: &Path) -> Result<
 async fn each(client: &Client, asked: &Export, services: Vec<String>) -> Result<Manifest, Failure> {
     let mut exported = vec![];
     let exports_replies = super::active_format(client).await? >= wire::Format::V6;
-    let with_replies = match services.first().filter(|_| exports_replies) {
-        Some(any) => Some(read_replies(client, &asked.account, any, |_| Ok(())).await?),
-        None => None,
-    };
-    for name in services {
-        exported.extend(service(client, asked, name, with_replies.as_ref()).await?);
+    let installed = installations::list(client, &asked.account).await?;
+    for id in installations::ids(&installed) {
+        let account = installations::account(&asked.account, id);
+        let with_replies = match services.first().filter(|_| exports_replies) {
+            Some(any) => Some(read_replies(client, &account, any, |_| Ok(())).await?),
+            None => None,
+        };
+        for name in &services {
+            let shown = installations::qualified(&installed, id, name);
+            exported.extend(service(client, asked, id, name.clone(), &shown, with_replies.as_ref()).await?);
+        }
+    }
+    if installations::list(client, &asked.account).await? != installed {
+        return Err(Failure::Run("a package was installed or erased during the export: run it again".into()));
     }
     // The format is read after the rows, because it may be raised during the export.
-    Ok(Manifest::new(asked.account.clone(), super::active_format(client).await?, exported))
+    Ok(Manifest::new(asked.account.clone(), super::active_format(client).await?, exported)
+        .with_installations(installed))
 }
 
 /// Suspends the account. It is not resumed afterwards, because later writes would be missing from the export.
@@ -130,11 +142,19 @@ pub async fn wait_for_suspension() {
     tokio::time::sleep(2 * TRUSTED).await;
 }
 
-/// Waits until the running jobs of a suspended account have ended, in `service` or, if that is empty, in all services.
-/// It only warns after `wait`, because a job whose node was lost counts as running until the account is resumed.
+/// Waits until the running jobs of a suspended account and its installations have ended, in `service` or, if that is
+/// empty, in all services. It only warns after `wait`, because a job whose node was lost counts as running until the
+/// account is resumed.
 pub async fn wait_for_jobs(client: &Client, account: &str, service: &str, wait: Duration) -> Result<(), Failure> {
     let give_up = Instant::now() + wait;
-    let (account, service, state) = (account.into(), service.into(), "running".into());
+    for id in installations::ids(&installations::list(client, account).await?) {
+        wait_for_own_jobs(client, installations::account(account, id), service, give_up).await?;
+    }
+    Ok(())
+}
+
+async fn wait_for_own_jobs(client: &Client, account: String, service: &str, give_up: Instant) -> Result<(), Failure> {
+    let (service, state) = (service.into(), "running".into());
     let mut request = JobsRequest { account, service, state, limit: 1, cursor: String::new() };
     loop {
         let page = client.call(request.clone()).await?;
@@ -154,16 +174,19 @@ pub async fn wait_for_jobs(client: &Client, account: &str, service: &str, wait: 
     }
 }
 
-/// Exports one service. Returns `None` if it has no data of the account. `with_replies` names the services that store
-/// replies, if the cluster can export those.
+/// Exports one service of the account or of an installation, which the user knows as `shown`. Returns `None` if it has
+/// no data. `with_replies` names the services that store replies, if the cluster can export those.
 async fn service(
     client: &Client,
     asked: &Export,
+    installation: &str,
     service: String,
+    shown: &str,
     with_replies: Option<&BTreeSet<String>>,
 ) -> Result<Option<Exported>, Failure> {
-    let dir = folder::of_service(&asked.dir, &service)?;
-    let request = ExportRequest { account: asked.account.clone(), service: service.clone(), cursor: String::new() };
+    let dir = folder::of_service(&asked.dir, installation, &service)?;
+    let account = installations::account(&asked.account, installation);
+    let request = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
     let give_up = Instant::now() + Duration::from_secs(asked.wait.into());
     let mut before = read(client, request.clone(), None).await?;
     if before.rows == 0 && !before.under_way && !with_replies.is_some_and(|names| names.contains(&service)) {
@@ -172,19 +195,27 @@ async fn service(
     loop {
         let mut writer = Writer::create(&dir).map_err(at(&dir))?;
         if with_replies.is_some() {
-            read_replies(client, &asked.account, &service, |row| writer.push(row).map_err(at(&dir))).await?;
+            read_replies(client, &account, &service, |row| writer.push(row).map_err(at(&dir))).await?;
         }
         let reading = read(client, request.clone(), Some((&mut writer, &dir))).await?;
         let (consistent, is_late) = (reading.confirms(&before), Instant::now() >= give_up);
-        if consistent || (is_late && asked.allow_changes.contains(&service)) {
+        if consistent || (is_late && asked.allow_changes.iter().any(|allowed| allowed == shown)) {
             let (rows, key) = (reading.rows, reading.key());
             let (sha256, key_sha256) = (writer.finish().map_err(at(&dir))?, folder::sha256(&key.0));
-            return Ok(Some(Exported { service, rows, sha256, consistent, key, key_sha256 }));
+            return Ok(Some(Exported {
+                service,
+                installation: installation.into(),
+                rows,
+                sha256,
+                consistent,
+                key,
+                key_sha256,
+            }));
         }
         if is_late {
             let first = if asked.suspend { "" } else { "add --suspend, " };
-            let advice = format!("{first}raise --wait, or add --allow-changes {service}");
-            return Err(Failure::Run(format!("the account's rows in {service} keep changing: {advice}")));
+            let advice = format!("{first}raise --wait, or add --allow-changes {shown}");
+            return Err(Failure::Run(format!("the account's rows in {shown} keep changing: {advice}")));
         }
         std::fs::remove_dir_all(&dir).map_err(at(&dir))?;
         before = reading;

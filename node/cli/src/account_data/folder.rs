@@ -5,7 +5,9 @@
 //! | `manifest.json` | The format, and each service's data key and the SHA-256 of its rows. It is written last. |
 //! | `SERVICE/rows.jsonl` | One row per line. `key` and `value` are for people; an import reads `raw_key` and `raw`. |
 //! | `SERVICE/blobs/N` | Uploaded content, unchanged. Rows refer to its pieces and hold the SHA-256 of each. |
+//! | `installations/ID/SERVICE/` | The same for each service of an installed package. |
 
+use super::installations::Installations;
 use crate::failure::Failure;
 use actors::system::account_data::Portable;
 use serde::{Deserialize, Serialize};
@@ -18,10 +20,12 @@ use wire::{Bytes, Format};
 
 /// The newest version of the manifest. Version 2 has the same layout as version 1, and is written for exports in format
 /// 4 or later. The first release does not check `format`, so the higher version is what makes it refuse such an export.
-const VERSION: u32 = 2;
+/// Version 3 is written for an account with installations, whose rows an older program would import into the host.
+const VERSION: u32 = 3;
 const MANIFEST: &str = "manifest.json";
 const ROWS: &str = "rows.jsonl";
 const BLOBS: &str = "blobs";
+const INSTALLATIONS: &str = "installations";
 
 #[derive(Serialize, Deserialize)]
 pub struct Manifest {
@@ -31,12 +35,17 @@ pub struct Manifest {
     pub format: Format,
     pub account: String,
     pub services: Vec<Exported>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub installations: Installations,
 }
 
 /// The manifest's entry for one service.
 #[derive(Serialize, Deserialize)]
 pub struct Exported {
     pub service: String,
+    /// The id of the installation that has these rows. It is empty for the account's own.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub installation: String,
     /// The number of rows, not counting stored replies.
     pub rows: u64,
     pub sha256: String,
@@ -92,7 +101,12 @@ pub fn at(path: &Path) -> impl Fn(io::Error) -> Failure {
 
 impl Manifest {
     pub fn new(account: String, format: Format, services: Vec<Exported>) -> Manifest {
-        Manifest { version: if format > first_release() { VERSION } else { 1 }, format, account, services }
+        let version = if format > first_release() { 2 } else { 1 };
+        Manifest { version, format, account, services, installations: Installations::new() }
+    }
+
+    pub fn with_installations(self, installations: Installations) -> Manifest {
+        Manifest { version: if installations.is_empty() { self.version } else { VERSION }, installations, ..self }
     }
 
     pub fn has_rows(&self, service: &str) -> bool {
@@ -112,6 +126,10 @@ impl Manifest {
 
     /// Writes the manifest and syncs it to disk, because the account may be erased next.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
+        let parents = self.installations.keys().map(|id| dir.join(INSTALLATIONS).join(id));
+        for parent in parents.chain([dir.join(INSTALLATIONS)]).filter(|parent| parent.exists()) {
+            File::open(parent)?.sync_all()?;
+        }
         fs::write(dir.join(MANIFEST), serde_json::to_vec_pretty(self)?)?;
         [dir.join(MANIFEST), dir.into(), dir.join("..")].iter().try_for_each(|path| File::open(path)?.sync_all())
     }
@@ -131,11 +149,14 @@ impl Manifest {
     }
 }
 
-/// Returns a service's directory. The name comes from a node or a file, so it is checked against path traversal.
-pub fn of_service(dir: &Path, service: &str) -> Result<PathBuf, Failure> {
-    match !service.is_empty() && service.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c)) {
-        true => Ok(dir.join(service)),
-        false => Err(Failure::Run(format!("{service:?} is not a valid service name"))),
+/// Returns a service's directory. The names come from a node or a file, so they are checked against path traversal.
+pub fn of_service(dir: &Path, installation: &str, service: &str) -> Result<PathBuf, Failure> {
+    let is_valid = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
+    match installation {
+        _ if !is_valid(service) => Err(Failure::Run(format!("{service:?} is not a valid service name"))),
+        "" => Ok(dir.join(service)),
+        id if is_valid(id) => Ok(dir.join(INSTALLATIONS).join(id).join(service)),
+        id => Err(Failure::Run(format!("{id:?} is not a valid id of an installation"))),
     }
 }
 
@@ -151,7 +172,7 @@ pub struct Writer {
 
 impl Writer {
     pub fn create(dir: &Path) -> io::Result<Writer> {
-        fs::create_dir(dir)?;
+        fs::create_dir_all(dir)?;
         let lines = BufWriter::new(File::create(dir.join(ROWS))?);
         Ok(Writer { dir: dir.into(), lines, sum: Sha256::new(), blobs: 0, blob: None })
     }

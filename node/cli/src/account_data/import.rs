@@ -3,8 +3,8 @@
 //! A dry run comes first, so nothing is written until the cluster has confirmed that it can read every row. Timers are
 //! written last, because they may fire as soon as they exist.
 
-use super::folder::{self, Manifest, at};
-use super::{Lock, addresses};
+use super::folder::{self, Exported, Manifest, at};
+use super::{Lock, addresses, installations};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
@@ -65,6 +65,7 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused: false };
     asked.refuse_taken(&check.all().await?.taken)?;
     if asked.replace {
+        super::wait_for_erasures(lock).await?;
         lock.call(EraseRequest { account: account.clone() }).await?;
     }
     let written = async {
@@ -120,7 +121,7 @@ pub struct Imported {
 impl Pass<'_> {
     pub async fn all(&self) -> Result<Imported, Failure> {
         for of in &self.manifest.services {
-            self.lock.call(ImportRequest { key: of.key.clone(), ..self.request(&of.service) }).await?;
+            self.lock.call(ImportRequest { key: of.key.clone(), ..self.request(of) }).await?;
         }
         let (taken, _) = self.rows(|table| table != TIMERS, false).await?;
         let (_, timers) = self.rows(|table| table == TIMERS, self.paused && !self.dry_run).await?;
@@ -132,17 +133,17 @@ impl Pass<'_> {
     async fn rows(&self, wanted: fn(&str) -> bool, paused: bool) -> Result<(Vec<(String, String)>, u64), Failure> {
         let (mut taken, mut count) = (vec![], 0);
         for of in &self.manifest.services {
-            let dir = folder::of_service(self.dir, &of.service)?;
+            let dir = folder::of_service(self.dir, &of.installation, &of.service)?;
             let rows = folder::read(&dir, of, wanted).map_err(at(&dir))?.map(|row| row.map_err(at(&dir)));
             let rows = rows.filter(|row| !matches!(row, Ok(row) if !(self.keeps)(&of.service, row)));
-            let names = send(self.lock, &self.request(&of.service), rows.inspect(|_| count += 1), paused).await?;
+            let names = send(self.lock, &self.request(of), rows.inspect(|_| count += 1), paused).await?;
             taken.extend(names.into_iter().map(|name| (of.service.clone(), name)));
         }
         Ok((taken, count))
     }
 
-    fn request(&self, service: &str) -> ImportRequest {
-        let (account, service) = (self.lock.account.clone(), service.into());
+    fn request(&self, of: &Exported) -> ImportRequest {
+        let (account, service) = (installations::account(&self.lock.account, &of.installation), of.service.clone());
         ImportRequest { account, service, dry_run: self.dry_run, ..Default::default() }
     }
 }

@@ -1,6 +1,6 @@
 //! The command's side of the lock that keeps two restores or imports from writing the same data.
 
-use super::calls;
+use super::{calls, installations};
 use crate::failure::Failure;
 use client::Client;
 use node_server::accounts::restores::api::{LOCKED_CALL, LockRestoreRequest};
@@ -16,8 +16,10 @@ const RELEASE_WITHIN: Duration = Duration::from_secs(3);
 const RENEWALS_OF_LIVE_HOLDER: usize = 3;
 
 /// The right to write an account, or a part of one. The cluster refuses its calls once another command has taken it.
+#[derive(Clone)]
 pub struct Lock {
-    client: Client,
+    /// The client for reading. Its calls are not made under the lock.
+    pub(super) client: Client,
     pub account: String,
     holder: String,
     /// Whether format 6 is active. An older cluster has no locks, and lacks some steps of a restore.
@@ -42,6 +44,11 @@ impl Lock {
             tokio::time::sleep(ASK_EVERY).await;
         }
         Ok(lock)
+    }
+
+    /// Returns the same lock for writing the installation `id`, or the account itself if that is empty.
+    pub fn inside(&self, id: &str) -> Lock {
+        Lock { account: installations::account(&self.account, id), ..self.clone() }
     }
 
     /// Renews the lock until `work` has ended, and then releases it.

@@ -6,6 +6,7 @@ pub mod calls;
 mod export;
 mod folder;
 mod import;
+pub mod installations;
 mod lock;
 
 pub use export::{Export, export, export_quiet, read_replies, refuse_own_account, wait_for_jobs, wait_for_suspension};
@@ -32,9 +33,21 @@ pub async fn active_format(client: &Client) -> Result<wire::Format, Failure> {
         .map_err(|why| Failure::Run(format!("the node did not report its format: {why}")))
 }
 
+/// Waits for the jobs that erase installations, because the rows that are written next may belong to one of them.
+pub async fn wait_for_erasures(lock: &Lock) -> Result<(), Failure> {
+    let wait = node_server::deadline::DEADLINE_MAX;
+    match wait_for_jobs(&lock.client, &lock.account, "package", wait).await {
+        Err(Failure::Call(error)) if error.is(&wire::error::reasons::NO_SUCH_SERVICE) => Ok(()),
+        waited => waited,
+    }
+}
+
 /// Prints what was exported or imported, without the keys.
 fn show(account: &str, manifest: &Manifest, format: Format) -> Result<(), Failure> {
-    let line = |of: &folder::Exported| json!({ "service": of.service, "rows": of.rows, "consistent": of.consistent });
+    let line = |of: &folder::Exported| {
+        let service = installations::qualified(&manifest.installations, &of.installation, &of.service);
+        json!({ "service": service, "rows": of.rows, "consistent": of.consistent })
+    };
     let services: Vec<_> = manifest.services.iter().filter(|of| of.rows > 0).map(line).collect();
     let told = json!({ "account": account, "services": services });
     output::show(format, &told, table::show)

@@ -54,6 +54,7 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     if !is_erased {
         account_data::wait_for_suspension().await;
         account_data::wait_for_jobs(live, name, "actor", STEPS_WAIT).await?;
+        account_data::wait_for_erasures(lock).await?;
     }
     if let Err(failure) = refuse_data(restorer, name).await {
         // The account has been written to since it was checked, so cancel the restore.

@@ -17,6 +17,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let (account, name, replace) = (restorer.account, restorer.name(source), restorer.asked.replace);
     let (_, normal) = (normalized(source)?, normalized(name)?);
     let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
+    let owner = restorer.owner();
     restorer.need_account().await?;
     let (exists, is_incomplete) = match live("db.LocateDatabase", json!({ "database": name })).await {
         Err(client::Error::Answered(error)) if error.reason == "restoring" => (false, true),
@@ -27,17 +28,17 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     }
     if exists && !replace {
         let advice = "choose another name with --as, or add --replace to drop it";
-        return Err(Failure::Run(format!("account {account} has a database {name}: {advice}")));
+        return Err(Failure::Run(format!("{owner} has a database {name}: {advice}")));
     }
     let backup = restorer.open(restorer.repeated().filter(|_| is_incomplete), None).await?;
-    let located = match step(&backup.client, account, "db.LocateDatabase", json!({ "database": source })).await {
+    let located = match step(&backup.client, &backup.source, "db.LocateDatabase", json!({ "database": source })).await {
         Err(client::Error::Answered(error)) if error.reason == "restoring" => {
             let advice = "choose an earlier time with --at; `commons doctor` shows the time of an unfinished restore";
             return Err(Failure::Run(format!("database {source} was being restored at {}: {advice}", backup.point)));
         }
         located => found(located)?,
     };
-    let located = located.ok_or_else(|| missing(&backup, &format!("database {source}")))?;
+    let located = located.ok_or_else(|| missing(restorer, &backup, &format!("database {source}")))?;
     check_copy(restorer, &backup).await?;
     let migrations = later_migrations(restorer, &backup).await?;
 
@@ -59,7 +60,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     writing.advance(|record| record.copied(true)).await?;
     live("db.FinishDatabaseRestore", json!({ "database": name })).await?;
     writing.finish(false).await?;
-    let mut report = Report { copied, ..backup.report(account, name, &described("database", source, name, account)) };
+    let mut report = Report { copied, ..backup.report(account, name, &described("database", source, name, &owner)) };
     if !migrations.is_empty() {
         let advice =
             "Migrations have run since then. To make the next push repeat one, delete the secret that names it:";
@@ -73,8 +74,8 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
 async fn later_migrations(restorer: &Restorer<'_>, backup: &Backup) -> Result<BTreeSet<String>, Failure> {
     let mut keys = BTreeSet::new();
     let key = |row: Portable| (row.table == "secret" && row.entity.starts_with(MIGRATIONS)).then_some(row.entity);
-    read_rows(&restorer.live, restorer.account, "secret", |row| keys.extend(key(row))).await?;
-    read_rows(&backup.client, restorer.account, "secret", |row| _ = key(row).is_some_and(|key| keys.remove(&key)))
+    read_rows(&restorer.live, &restorer.lock.account, "secret", |row| keys.extend(key(row))).await?;
+    read_rows(&backup.client, &backup.source, "secret", |row| _ = key(row).is_some_and(|key| keys.remove(&key)))
         .await?;
     Ok(keys)
 }

@@ -21,17 +21,18 @@ pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Fa
     // If the original prefix is a folder (it ends in a slash), the new prefix must be a folder too.
     let slash = if prefix.ends_with('/') && !given.ends_with('/') { "/" } else { "" };
     let new_prefix: &str = &format!("{given}{slash}");
+    let owner = restorer.owner();
     restorer.need_account().await?;
     let is_file = |service: &str, row: &super::Parsed| {
         service == "space" && row.table == "object" && row.entity.starts_with(prefix)
     };
     let backup = restorer.open(None, Some(&is_file)).await?;
     let renamed = if new_prefix == prefix { String::new() } else { format!(" as {new_prefix:?}") };
-    let mut report = backup.report(account, new_prefix, &format!("prefix {prefix:?} of account {account}{renamed}"));
+    let mut report = backup.report(account, new_prefix, &format!("prefix {prefix:?} of {owner}{renamed}"));
     let (mut writing, mut cursor, spinner) = (None, String::new(), Spinner::start("copying"));
     loop {
         let request = json!({ "prefix": prefix, "limit": 1000, "cursor": cursor });
-        let page = step(&backup.client, account, "space.Names", request).await?;
+        let page = step(&backup.client, &backup.source, "space.Names", request).await?;
         let names: Vec<&str> =
             page["objects"].as_array().into_iter().flatten().map(|file| text(&file["name"])).collect();
         if writing.is_none() && !names.is_empty() {
@@ -56,9 +57,7 @@ pub async fn restore(restorer: &Restorer<'_>, prefix: &str) -> Result<Report, Fa
     let (expired, point) = (report.expired.values().sum::<u64>(), &report.point);
     let Some(writing) = writing else {
         let except = if expired > 0 { format!(", except {expired} that have expired since") } else { String::new() };
-        return Err(Failure::Run(format!(
-            "account {account} had no files with the prefix {prefix:?} at {point}{except}"
-        )));
+        return Err(Failure::Run(format!("{owner} had no files with the prefix {prefix:?} at {point}{except}")));
     };
     writing.finish(false).await?;
     report.lines.push(format!("files copied: {}", report.copied));
@@ -80,7 +79,7 @@ async fn copy(restorer: &Restorer<'_>, backup: &Backup, source: String, name: St
 }
 
 async fn write(restorer: &Restorer<'_>, backup: &Backup, source: &str, name: &str) -> Result<Outcome, client::Error> {
-    let read = async |endpoint, request| found(step(&backup.client, restorer.account, endpoint, request).await);
+    let read = async |endpoint, request| found(step(&backup.client, &backup.source, endpoint, request).await);
     let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
     let Some(head) = read("space.Head", json!({ "name": source })).await? else { return Ok(Outcome::Expired) };
     let file = &head["object"];

@@ -5,7 +5,7 @@
 //! command finds it.
 
 use crate::account_data::calls::{concurrently, items, read_rows, text, value_of};
-use crate::account_data::{Lock, sha256};
+use crate::account_data::{Lock, installations, sha256};
 use crate::failure::Failure;
 use actors::system::account_data::Portable;
 use client::Client;
@@ -23,8 +23,8 @@ const PAGE_BYTES: usize = 32 << 10;
 pub struct Present {
     /// The digests of the sessions, links and codes that are still valid.
     credentials: BTreeSet<String>,
-    /// The runs of workflows, by entity.
-    runs: BTreeMap<String, Run>,
+    /// The runs of workflows, by the id of their installation and by entity. The account's own have the empty id.
+    runs: BTreeMap<String, BTreeMap<String, Run>>,
 }
 
 #[derive(Default, PartialEq, Serialize, Deserialize)]
@@ -44,7 +44,11 @@ impl Present {
     pub async fn read(client: &Client, account: &str) -> Result<Present, Failure> {
         let mut credentials = BTreeSet::new();
         read_rows(client, account, "user", |row| credentials.extend(credential(&row))).await?;
-        Ok(Present { credentials, runs: read_runs(client, account).await? })
+        let mut runs = BTreeMap::new();
+        for id in installations::ids(&installations::list(client, account).await?) {
+            runs.insert(id.to_string(), read_runs(client, &installations::account(account, id)).await?);
+        }
+        Ok(Present { credentials, runs })
     }
 
     /// Returns whether a row of the backup is a session, link or code that has been ended or used since.
@@ -54,18 +58,30 @@ impl Present {
 
     /// Marks the steps with `once` that may have begun since the point at which `backup` has the account `source`.
     pub async fn mark_steps(&self, lock: &Lock, backup: &Client, source: &str) -> Result<(), Failure> {
-        let (earlier, absent) = (read_runs(backup, source).await?, Run::default());
-        let entities: BTreeSet<&String> = earlier.keys().chain(self.runs.keys()).collect();
-        let marks = entities.into_iter().filter_map(|entity| {
-            let (then, now) = (earlier.get(entity).unwrap_or(&absent), self.runs.get(entity).unwrap_or(&absent));
-            let any_step = now.any_step || then.is_running && then.seed != now.seed;
-            let is_marked = (any_step || now.restarts > 0 || !now.steps.is_empty()) && (then.is_running || then != now);
-            let mark = json!({ "entity": entity, "steps": now.steps, "any_step": any_step, "restarts": now.restarts });
-            is_marked.then_some(mark)
-        });
-        concurrently(marks.map(|mark| lock.step("actor.MarkRestored", mark))).await?;
+        for id in installations::ids(&installations::list(backup, source).await?) {
+            let earlier = read_runs(backup, &installations::account(source, id)).await?;
+            mark_steps(&lock.inside(id), &earlier, self.runs.get(id).unwrap_or(&BTreeMap::new())).await?;
+        }
         Ok(())
     }
+}
+
+async fn mark_steps(
+    lock: &Lock,
+    earlier: &BTreeMap<String, Run>,
+    later: &BTreeMap<String, Run>,
+) -> Result<(), Failure> {
+    let absent = Run::default();
+    let entities: BTreeSet<&String> = earlier.keys().chain(later.keys()).collect();
+    let marks = entities.into_iter().filter_map(|entity| {
+        let (then, now) = (earlier.get(entity).unwrap_or(&absent), later.get(entity).unwrap_or(&absent));
+        let any_step = now.any_step || then.is_running && then.seed != now.seed;
+        let is_marked = (any_step || now.restarts > 0 || !now.steps.is_empty()) && (then.is_running || then != now);
+        let mark = json!({ "entity": entity, "steps": now.steps, "any_step": any_step, "restarts": now.restarts });
+        is_marked.then_some(mark)
+    });
+    concurrently(marks.map(|mark| lock.step("actor.MarkRestored", mark))).await?;
+    Ok(())
 }
 
 /// Stores the summary in the registry, or deletes the stored one.

@@ -17,11 +17,12 @@ use super::scratch::{Scratch, until_signal};
 use super::time::point;
 use crate::account_data::addresses::Address;
 use crate::account_data::calls::{find_account, found, step, text};
-use crate::account_data::{self, Lock, sha256};
+use crate::account_data::{self, Lock, installations, sha256};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use actors::env::{Env, SystemEnv};
+use actors::system::account_data::EraseRequest;
 use clap::builder::NonEmptyStringValueParser;
 use client::Client;
 use node_server::accounts::api::Account;
@@ -51,6 +52,9 @@ pub struct Part {
     /// Restore only the account's files in `space` whose names start with this prefix
     #[arg(long, value_name = "PREFIX", requires = "account", conflicts_with = "data", group = "part")]
     files: Option<String>,
+    /// Restore the table, database or files of this installed package, instead of the account's own
+    #[arg(long, value_name = "NAME", requires = "part", conflicts_with = "data", value_parser = NonEmptyStringValueParser::new())]
+    installation: Option<String>,
     /// Give the result this name
     #[arg(long = "as", value_name = "NAME", requires = "account", conflicts_with = "data", value_parser = NonEmptyStringValueParser::new())]
     rename: Option<String>,
@@ -60,6 +64,13 @@ pub struct Part {
     /// Where to put the temporary restored copy; it needs room for the whole cluster [default: $TMPDIR or /tmp]
     #[arg(long, value_name = "DIR", requires = "account", conflicts_with = "data")]
     scratch: Option<PathBuf>,
+}
+
+impl Part {
+    /// Returns the name under which the cluster locks and records `part`.
+    fn recorded(&self, part: &str) -> String {
+        self.installation.as_ref().map_or_else(|| part.into(), |name| format!("{part} of installation {name}"))
+    }
 }
 
 /// The result of a restore.
@@ -93,6 +104,7 @@ struct Restorer<'a> {
     account: &'a str,
     /// The client for reading the running cluster. Writes are made through `lock`.
     live: Client,
+    /// Its account is the one that is written, which may be that of an installation.
     lock: &'a Lock,
     /// The digest of what the command restores, and from where.
     command: String,
@@ -105,6 +117,8 @@ struct Backup {
     client: Client,
     point: Rfc3339,
     account: Account,
+    /// The account name under which the rows to restore are stored, which may be that of an installation.
+    source: String,
     expired: BTreeMap<String, u64>,
     scratch: Scratch,
 }
@@ -127,21 +141,34 @@ pub async fn restore(
         (_, _, Some(_)) => (account.into(), "files".into()),
         _ => (name(account), String::new()),
     };
-    let lock = &Lock::take(&live, &target, &part).await?;
+    let (part, id) = (asked.recorded(&part), target_installation(&live, account, asked).await?);
+    let lock = &Lock::take(&live, &target, &part).await?.inside(&id);
     let report = lock.hold(until_signal(async {
         // This fails unless the token is an operator's and every node is upgraded.
         let unfinished = live.call(RestoresRequest::default()).await?.unfinished;
         let earlier = unfinished.into_iter().find(|restore| restore.account == target && restore.part == part);
         let command = command_digest(origin, asked, earlier.as_ref());
         let restorer = Restorer { origin, asked, account, live, lock, command, earlier };
-        match (&asked.table, &asked.database, &asked.files) {
+        let restored = match (&asked.table, &asked.database, &asked.files) {
             (Some(name), _, _) => table::restore(&restorer, name).await,
             (_, Some(name), _) => database::restore(&restorer, name).await,
             (_, _, Some(prefix)) => files::restore(&restorer, prefix).await,
             _ => account::restore(&restorer).await,
+        };
+        if !id.is_empty() && !installations::list(&restorer.live, account).await?.contains_key(&id) {
+            lock.call(EraseRequest { account: lock.account.clone() }).await?;
+            return Err(Failure::Run(format!("{} was erased during the restore", restorer.owner())));
         }
+        restored
     }));
     output::show(format, &report.await?, |report| report.lines.join("\n"))
+}
+
+/// Returns the id of the installation that receives the part, or the empty id if the account itself does.
+async fn target_installation(live: &Client, account: &str, asked: &Part) -> Result<String, Failure> {
+    let Some(name) = &asked.installation else { return Ok(String::new()) };
+    let why = format!("account {account} has no installation {name:?}; push it first, or restore the whole account");
+    installations::find(live, account, name).await?.ok_or(Failure::Run(why))
 }
 
 /// Returns the digest by which a command recognises its own interrupted restore. A command that names the exact point
@@ -165,6 +192,12 @@ impl Restorer<'_> {
     /// Returns the name that the result gets.
     fn name<'a>(&'a self, original: &'a str) -> &'a str {
         self.asked.rename.as_deref().unwrap_or(original)
+    }
+
+    /// Returns the words for the account or the installation whose part is restored.
+    fn owner(&self) -> String {
+        let installation = self.asked.installation.as_ref().map(|name| format!("installation {name} of "));
+        format!("{}account {}", installation.unwrap_or_default(), self.account)
     }
 
     /// Fails unless the account exists in the running cluster, as it must to receive a table, a database or files.
@@ -201,18 +234,18 @@ impl Restorer<'_> {
         }
         let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
         let point_ns = fixed.as_ref().unwrap_or(self.origin).restore_into(&scratch.data()).await?.point_ns;
-        let (mut expired, lapsed) = (BTreeMap::new(), point_ns + 1..=SystemEnv.wall_ns());
+        let (mut counts, lapsed) = (BTreeMap::<(String, String), u64>::new(), point_ns + 1..=SystemEnv.wall_ns());
         if let Some(is_wanted) = expiring {
             // Count the expired rows before the scratch node starts, because it deletes them as soon as it runs.
-            let (prefix, data) = (keys::rows_within(Some(self.account)), scratch.data());
+            let data = scratch.data();
             let count = |key: &[u8], stored| {
-                if key.starts_with(&prefix)
-                    && value::Value::decode("", stored).is_ok_and(|value| lapsed.contains(&value.due_ns))
+                if value::Value::decode("", stored).is_ok_and(|value| lapsed.contains(&value.due_ns))
                     && let (Some(service), Some(row)) = (keys::service_of(key), keys::parse(key))
+                    && wire::installation::host(&row.account) == self.account
                     && row.table != TIMERS
                     && is_wanted(&service, &row)
                 {
-                    *expired.entry(service).or_default() += 1;
+                    *counts.entry((row.account, service)).or_default() += 1;
                 }
                 Ok(())
             };
@@ -221,7 +254,19 @@ impl Restorer<'_> {
         let client = scratch.start().await?;
         let missing = || Failure::Run(format!("there was no account {:?} at {}", self.account, point(point_ns)));
         let account = find_account(&client, self.account).await?.ok_or_else(missing)?;
-        let backup = Backup { client, point: Rfc3339(point_ns), account, expired, scratch };
+        // The id differs from today's if the package has been erased and installed again.
+        let missing = || Failure::Run(format!("there was no {} at {}", self.owner(), point(point_ns)));
+        let id = match &self.asked.installation {
+            Some(name) => installations::find(&client, self.account, name).await?.ok_or_else(missing)?,
+            None => String::new(),
+        };
+        let (source, mut expired) = (installations::account(self.account, &id), BTreeMap::<String, u64>::new());
+        for ((owner, service), rows) in counts {
+            if owner == source || self.asked.files.is_none() {
+                *expired.entry(service).or_default() += rows;
+            }
+        }
+        let backup = Backup { client, point: Rfc3339(point_ns), account, source, expired, scratch };
         backup.check_complete().await?;
         Ok(backup)
     }
@@ -229,6 +274,7 @@ impl Restorer<'_> {
     /// Records in the cluster that the restore has begun to write. If it does not finish, `state` is printed with
     /// the advice to run the command again.
     async fn begin(&self, record: RecordRestoreRequest, state: String) -> Result<Writing<'_>, Failure> {
+        let record = record.clone().part(self.asked.recorded(&record.part));
         let record = if self.lock.is_upgraded { record.command(self.command.clone()) } else { record };
         self.lock.call(record.clone()).await?;
         let mut writing = Writing { lock: self.lock, record, warning: None };

@@ -20,7 +20,7 @@ pub async fn replace(
     is_replaced: impl Fn(&Portable) -> bool,
     restored: impl Fn(Portable) -> Option<Portable>,
 ) -> Result<(), Failure> {
-    let (lock, account) = (restorer.lock, restorer.account);
+    let (lock, account) = (restorer.lock, restorer.lock.account.as_str());
     if !lock.is_upgraded {
         return Ok(());
     }
@@ -29,7 +29,7 @@ pub async fn replace(
         earlier.extend(restored(row).filter(|row| row.table == REPLIES));
         Ok(())
     };
-    read_replies(&backup.client, account, SERVICE, keep_earlier).await?;
+    read_replies(&backup.client, &backup.source, SERVICE, keep_earlier).await?;
     let kept: BTreeSet<_> = earlier.iter().map(|row| (row.entity.clone(), row.key.clone())).collect();
     let keep_later = |row: Portable| {
         if row.table == REPLIES && is_replaced(&row) && !kept.contains(&(row.entity.clone(), row.key.clone())) {
@@ -63,7 +63,7 @@ pub async fn undo_invocations(
                 begun.insert(row.entity);
             }
         };
-        read_rows(&backup.client, restorer.account, service, keep).await?;
+        read_rows(&backup.client, &backup.source, service, keep).await?;
     }
     withdraw(restorer, &mut seen, part, |invocation| begun.contains(invocation)).await?;
     Ok(seen)
@@ -94,7 +94,7 @@ async fn withdraw(
                 later.insert((row.entity, row.table == "visitor_journal"));
             }
         };
-        read_rows(&restorer.live, restorer.account, service, keep_later).await?;
+        read_rows(&restorer.live, &restorer.lock.account, service, keep_later).await?;
         let endpoint = &format!("{service}.~UndoWrites");
         let undo = |(invocation, is_visitor): (String, bool)| {
             let mut request = json!({ "invocation": invocation, "is_visitor": is_visitor, "part": part });

@@ -31,6 +31,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let (account, name) = (restorer.account, restorer.name(source));
     let (original, normal) = (normalized(source)?, normalized(name)?);
     let live = async |endpoint, request| restorer.lock.step(endpoint, request).await;
+    let owner = restorer.owner();
     restorer.need_account().await?;
     let prefix = format!("restoring_{}_", &sha256(normal.as_bytes())[..16]);
     let tables = live("db.ListTables", json!({})).await?;
@@ -46,11 +47,11 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     }
     if replaced.is_some() && !restorer.asked.replace {
         let advice = "choose another name with --as, or add --replace to drop it";
-        return Err(Failure::Run(format!("account {account} has a table {name}: {advice}")));
+        return Err(Failure::Run(format!("{owner} has a table {name}: {advice}")));
     }
     let backup = restorer.open(None, None).await?;
-    let located = found(step(&backup.client, account, "db.Find", json!({ "table": source })).await)?;
-    let located = located.ok_or_else(|| missing(&backup, &format!("table {source}")))?;
+    let located = found(step(&backup.client, &backup.source, "db.Find", json!({ "table": source })).await)?;
+    let located = located.ok_or_else(|| missing(restorer, &backup, &format!("table {source}")))?;
     check_copy(restorer, &backup).await?;
 
     let temporary = format!("{prefix}{:016x}", rand::random::<u64>());
@@ -96,7 +97,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     }
     replies::replace(restorer, &backup, is_pinned, restored).await?;
     writing.finish(false).await?;
-    Ok(Report { copied, ..backup.report(account, name, &described("table", source, name, account)) })
+    Ok(Report { copied, ..backup.report(account, name, &described("table", source, name, &owner)) })
 }
 
 /// Checks a name, and returns it in the form in which `db` compares names.
@@ -107,20 +108,20 @@ pub(super) fn normalized(name: &str) -> Result<String, Failure> {
     }
 }
 
-pub(super) fn missing(backup: &Backup, what: &str) -> Failure {
-    let (account, point) = (&backup.account.account, super::point(backup.point.0));
-    Failure::Run(format!("account {account} had no {what} at {point}; choose another moment with --at"))
+pub(super) fn missing(restorer: &Restorer<'_>, backup: &Backup, what: &str) -> Failure {
+    let (owner, point) = (restorer.owner(), super::point(backup.point.0));
+    Failure::Run(format!("{owner} had no {what} at {point}; choose another moment with --at"))
 }
 
-pub(super) fn described(kind: &str, source: &str, name: &str, account: &str) -> String {
+pub(super) fn described(kind: &str, source: &str, name: &str, owner: &str) -> String {
     let renamed = if name == source { String::new() } else { format!(" as {name}") };
-    format!("{kind} {source} of account {account}{renamed}")
+    format!("{kind} {source} of {owner}{renamed}")
 }
 
 /// Fails unless the scratch node can export the rows, and the cluster accepts an import. It writes nothing.
 pub(super) async fn check_copy(restorer: &Restorer<'_>, backup: &Backup) -> Result<(), Failure> {
-    let (account, service) = (restorer.account.to_string(), SERVICE.to_string());
-    let first = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
+    let (account, service) = (restorer.lock.account.clone(), SERVICE.to_string());
+    let first = ExportRequest { account: backup.source.clone(), service: service.clone(), cursor: String::new() };
     export_page(backup, &first).await?;
     restorer.live.call(ImportRequest { account, service, dry_run: true, ..Default::default() }).await?;
     Ok(())
@@ -149,8 +150,8 @@ pub(super) async fn copy_rows(
     mut target: impl FnMut(&str) -> Option<String>,
 ) -> Result<u64, Failure> {
     let _spinner = Spinner::start("copying");
-    let (account, service) = (restorer.account.to_string(), SERVICE.to_string());
-    let mut request = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
+    let (account, service) = (restorer.lock.account.clone(), SERVICE.to_string());
+    let mut request = ExportRequest { account: backup.source.clone(), service: service.clone(), cursor: String::new() };
     let template = ImportRequest { account, service, ..Default::default() };
     let import = |rows: Vec<Portable>| account_data::send(restorer.lock, &template, rows.into_iter().map(Ok), false);
     let mut moved = |row: Portable| {

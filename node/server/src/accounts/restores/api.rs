@@ -7,6 +7,7 @@ use wire::{Format, JsonObject, Rfc3339, api_types};
 pub const LOCKED_CALL: &str = "restore-lock-";
 
 const NAME: Bound = Bound::bytes(1, 64);
+const STORED_NAME: Bound = Bound::bytes(1, 128);
 const TEXT: Bound = Bound::bytes(0, 1024);
 
 actors::system_endpoints! {
@@ -115,8 +116,8 @@ api_types! {
     /// Makes one of the calls that copy a table or a file, on behalf of an account. Only `commons restore` should use
     /// it, because the calls are internal to their services.
     pub struct RestoreStepRequest {
-        /// The account.
-        #[schemars(transform = NAME.on())]
+        /// The account, or `ACCOUNT.ID` for one of its installations.
+        #[schemars(transform = STORED_NAME.on())]
         pub account: String,
         /// The endpoint, such as `db.Find`.
         #[schemars(transform = NAME.on())]

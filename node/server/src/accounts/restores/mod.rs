@@ -7,19 +7,20 @@ pub(crate) mod lock;
 mod rows;
 
 use super::api::{NOT_FOUND, ReadRequest};
+use super::installations::Installations;
 use super::{SERVICE, SYSTEM, ask, ask_for, callable, interceptor};
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::{CallId, Origin};
-use actors::system::account_data::{ACCOUNT_BUSY, ResumeTimersRequest};
+use actors::system::account_data::{ACCOUNT_BUSY, ResumeTimersRequest, ResumeTimersResponse};
 use api::*;
 use rows::{CheckFreeRequest, ReadRestoresRequest, UpdateRestoresRequest};
 use sdk::Service;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
-use wire::endpoint::decode;
+use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Format, JsonObject};
+use wire::{Endpoint, Error, Format, JsonObject, Outcome};
 
 /// The endpoints that `_.RestoreStep` may call, and whether the audit log records the call. The log has one entry for a
 /// restore of files, and not one for each file.
@@ -55,6 +56,7 @@ const STEPS: &[(&str, bool)] = &[
     ("url.Note", false),
     ("url.List", false),
     ("actor.MarkRestored", false),
+    ("package.List", false),
     ("account.WriteNotes", false),
     ("account.ReadNotes", false),
     ("account.NameSuccessor", true),
@@ -90,7 +92,7 @@ pub(crate) async fn step(
     let endpoint = steps.iter().find(|step| is_named(step, &endpoint)).ok_or_else(unknown)?;
     endpoint.check_format(active)?;
     // Rows must not be written for an account that does not exist, because it may be created later.
-    ask(inside, &ReadRequest { account: account.clone() }, call.deadline).await?;
+    ask(inside, &ReadRequest { account: wire::installation::host(&account).into() }, call.deadline).await?;
     let body = (endpoint.request_from_json)(Value::Object(request.0))?;
     endpoint.check(&body)?;
     let request_id = match &call.request_id {
@@ -151,7 +153,7 @@ pub(crate) async fn record_drill(inside: &dyn Dispatch, call: &Call) -> Result<R
     ask_for(inside, &update, call).await.map(|_| RestoreDone {})
 }
 
-/// Answers `_.ResumeTimers`.
+/// Answers `_.ResumeTimers`, for an account and its installations.
 pub(crate) async fn resume(inside: &dyn Dispatch, call: Call) -> Result<Answer, Error> {
     let account = decode::<ResumeTimersRequest>(&call.body)?.account;
     let found = ask(inside, &ReadRequest { account: account.clone() }, call.deadline).await?;
@@ -164,9 +166,16 @@ pub(crate) async fn resume(inside: &dyn Dispatch, call: Call) -> Result<Answer, 
         let detail = format!("the restore of account {account} has not finished; run it again with {flags}");
         return Err(ACCOUNT_BUSY.refuse(detail));
     }
-    let answer = inside.call(call.clone()).await?;
+    let installations = Installations::read(inside, &account, call.deadline).await?;
+    let mut accounts: Vec<String> = installations.iter().map(|installed| installed.account.to_string()).collect();
+    accounts.push(account.clone());
+    let mut timers = 0;
+    for account in accounts {
+        let resumed = ask(inside, &ResumeTimersRequest::default().account(account), call.deadline).await;
+        timers += resumed.map_err(|error| error.with_outcome(Outcome::Unknown))?.timers;
+    }
     ask_for(inside, &UpdateRestoresRequest::default().resumed(Some(account)), &call).await?;
-    Ok(answer)
+    Ok(Answer::Reply(encode(&ResumeTimersResponse::default().timers(timers))?.into()))
 }
 
 /// Returns the problems that `commons doctor` reports, each with its remedy.
