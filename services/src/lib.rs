@@ -96,6 +96,7 @@ catalogue! {
     "nft" => service_nft as nft,
     "notes" => service_notes as notes,
     "otp" => service_otp as otp,
+    "package" => service_package as package,
     "password" => service_password as password,
     "ping" => service_ping as ping,
     "place" => service_place as place,

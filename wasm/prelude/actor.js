@@ -40,7 +40,7 @@ function scopeOf(actor) {
 }
 
 /** An error that rejects a message. The caller gets it as a 4xx error with this reason. */
-class Refusal extends Error {
+export class Refusal extends Error {
   name = "Refusal";
 
   /** @param {string} reason @param {string} [detail] @param {{ status?: number }} [options] */

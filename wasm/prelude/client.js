@@ -17,7 +17,7 @@ import { CommonsError } from "./network.js";
 /** Any other member of `commons` is undefined, because scripts add their own. A test looks for every service here. */
 const SERVICES = `account actor address ai analytics answer app avatar bitcoin cache carbon chat comments contact cron crypto
   currency db dns email emoji ethereum evchargers event file forex function geocoding gifs github google
-  helloworld holidays id image ip joke lists location memegen minecraft movie mq news nft notes otp password
+  helloworld holidays id image ip joke lists location memegen minecraft movie mq news nft notes otp package password
   ping place postcode prayer price qr quran routing rss search secret sentiment sms space spam stock stream
   sunnah thumbnail time translate tunnel twitter url user vehicle wallet weather wordle workflow youtube`.split(/\s+/);
 /** The endpoints that are streams. A test compares this list with the catalogue. */
@@ -34,7 +34,12 @@ export function addServices(commons) {
   const withMethods = (target, service) => inherit(target, (name) => methodOf(commons, service, name));
   /** @type {(name: string, id: string) => object} */
   const workflow = (name, id) => workflowRun(commons.workflow, name, id);
-  inherit(commons, (service) => (SERVICES.includes(service) ? withMethods(service === "workflow" ? workflow : {}, service) : undefined));
+  /** Takes the name of an installation, `NAME.SERVICE` or `host.SERVICE`. @type {(name: string) => Fields} */
+  const service = (name) => withMethods(Object.create(null), name);
+  inherit(commons, (name) => {
+    if (name === "service") return service;
+    return SERVICES.includes(name) ? withMethods(name === "workflow" ? workflow : {}, name) : undefined;
+  });
   withMethods(commons.stream, "stream");
   const [actor, callActor] = [commons.actor, methodOf(commons, "actor", "call")];
   withMethods(actor, "actor");
@@ -62,7 +67,7 @@ function inherit(target, make) {
 /** @param {Fields} commons @param {string} service @param {string} name @returns {Method} */
 function methodOf(commons, service, name) {
   const endpoint = name[0].toUpperCase() + name.slice(1);
-  if (STREAMS.includes(`${service}.${endpoint}`)) {
+  if (STREAMS.includes(`${service.split(".").pop()}.${endpoint}`)) {
     return async (request, options) => (await commons.stream(service, endpoint, request ?? {}, only("signal", options))).values();
   }
   return withPaging(async (request, options) => {

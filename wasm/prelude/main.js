@@ -13,6 +13,7 @@ import { hasReads } from "./bodies.js";
 import { addServices } from "./client.js";
 import { console, describe } from "./console.js";
 import { decode, wellFormed } from "./encoding.js";
+import { ENDPOINTS_ENTRYPOINT, answerEndpoint, checkEndpoints } from "./endpoints.js";
 import { ServerResponse, makeRequest } from "./express.js";
 import { Response, abortRequest, newResponse, prepareRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
@@ -133,6 +134,10 @@ async function invoke(head, body) {
   if (entrypoint === WORKFLOW_ENTRYPOINT) return answer(await answerWorkflowRequest(module.exports, decode(body)));
   if (entrypoint === ACTOR_ENTRYPOINT) return answer(await answerActorRequest(module.exports, decode(body), environment()));
   if (isTested && entrypoint === TEST_ENTRYPOINT) return answer(await runTest(module.exports, decode(body)));
+  if (entrypoint === ENDPOINTS_ENTRYPOINT) {
+    if (head.method === null) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
+    return void (response = await answerEndpoint(module.exports, decode(body)));
+  }
   const handler = findHandler(module.exports, entrypoint);
   if (head.method === null) return answer(null);
   if (typeof handler.fetch === "function") {

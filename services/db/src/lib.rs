@@ -45,6 +45,14 @@ pub use api::*;
 #[cfg(feature = "implementation")]
 pub use service::service;
 
+/// The JSON Schema validator, which `package` shares. It can change in any release.
+#[cfg(feature = "implementation")]
+#[doc(hidden)]
+pub mod json_schema {
+    pub use crate::service::database::unknown_keywords;
+    pub use crate::service::database::validator::*;
+}
+
 /// What the tests need of the implementation. It can change in any release.
 #[cfg(feature = "implementation")]
 #[doc(hidden)]

@@ -13,4 +13,7 @@ mod service;
 
 pub use api::*;
 #[cfg(feature = "implementation")]
+#[doc(hidden)]
+pub use service::endpoints::EndpointCall;
+#[cfg(feature = "implementation")]
 pub use service::service;

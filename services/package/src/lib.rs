@@ -5,5 +5,9 @@
 #![recursion_limit = "256"]
 
 mod api;
+#[cfg(feature = "implementation")]
+mod service;
 
 pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -53,7 +53,9 @@ impl Scheduler {
         }
     }
 
-    pub fn enter(self: &Arc<Scheduler>, account: String) -> Running {
+    pub fn enter(self: &Arc<Scheduler>, mut account: String) -> Running {
+        // An installation uses the share of its host.
+        account.truncate(wire::installation::host(&account).len());
         let mut accounts = lock(&self.accounts);
         if accounts.is_empty() {
             self.started.notify_one();
@@ -154,7 +156,7 @@ mod tests {
     #[test]
     fn an_account_can_use_at_most_half_of_the_memory() {
         let scheduler = Scheduler::new(1);
-        let [mut a, mut again, mut b, mut c] = ["a", "a", "b", "c"].map(|account| scheduler.enter(account.into()));
+        let [mut a, mut again, mut b, mut c] = ["a", "a.1", "b", "c"].map(|account| scheduler.enter(account.into()));
         assert!(a.reserve(50, 100) && !again.reserve(1, 100));
         assert!(b.reserve(50, 100) && !c.reserve(1, 100));
         drop(a);

@@ -104,6 +104,7 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         Schedule::parse(&triggers.schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
     }
     authorize(cx, caller, &change.settings, &triggers.topic)?;
+    let wanted_id = ids::wanted(cx, &change.name, triggers.private).await?;
     if !source.is_empty() || !change.upload.is_empty() {
         // Forget the repository, because the next update would otherwise replace this code with the repository's code.
         change.origin = Origin::default().region(change.origin.region);
@@ -132,8 +133,10 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
     if !code.is_empty() {
         change.upload = upload(cx, &change.name, &code).await?;
     }
-    if old.is_none() {
-        change.id = ids::claim_for(cx, &change.name).await?;
+    match wanted_id {
+        Some(id) if change.id.is_empty() => change.id = ids::claim_for(cx, &change.name, &id).await?,
+        Some(_) => {}
+        None => change.id.clear(),
     }
     inner::call(cx, change.account(cx.account().to_string()).request_id(caller.request_id.clone())).await.map(drop)
 }

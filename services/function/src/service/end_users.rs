@@ -16,11 +16,7 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
         _ => return Err(NOT_ALLOWED.because("no function with this name is open to end users")),
     };
     let mut context = req.context;
-    // Add the user to the request id. The ids of the function's own calls derive from it, and one user must never get
-    // another user's stored replies.
-    if !context.request_id.is_empty() {
-        context.request_id = format!("{} of user {}", context.request_id, user.id);
-    }
+    invoke::separate_user(&mut context, &user.id);
     let invocation = invoke::of_call(&cx, &loaded.function.name, &context).for_end_user().with_request(&req.request)?;
     let mut request = invoke::post(&cx, req.request);
     request.headers.push(user_header(&user));

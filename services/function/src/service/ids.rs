@@ -16,10 +16,27 @@ pub fn url(rows: &impl Read, id: &str) -> String {
     rows.links().to(&PUBLIC, id)
 }
 
-/// Returns the public id for a new function.
-pub async fn claim_for(cx: &Cx, name: &str) -> Result<String> {
+/// Returns the public id that a function should have if it is free. A function of an installation has one only while it
+/// is public, which needs a grant. Its id starts with the installation's name, to leave the host's functions theirs.
+pub async fn wanted(cx: &Cx, name: &str, is_private: bool) -> Result<Option<String>> {
+    if wire::installation::split(&cx.account()).is_none() {
+        return Ok(Some(name.into()));
+    }
+    if is_private { Ok(None) } else { directory::granted_id(cx, name).await.map(Some) }
+}
+
+/// Assigns a function's public id to it, or frees the id.
+pub fn send_binding(tx: &mut Tx, binding: BindRequest) -> Result<()> {
+    if !binding.id.is_empty() {
+        tx.send(binding)?.or_parked();
+    }
+    Ok(())
+}
+
+/// Claims `id` for a function, or another id if that is taken.
+pub async fn claim_for(cx: &Cx, name: &str, id: &str) -> Result<String> {
     let request = ClaimRequest::default().name(name.into()).account(cx.account().to_string());
-    directory::claim_free(cx, name, |id| request.clone().id(id)).await
+    directory::claim_free(cx, id, |id| request.clone().id(id)).await
 }
 
 pub fn claim(tx: &mut Tx, req: ClaimRequest) -> Result<Claimed> {

@@ -47,6 +47,14 @@ pub fn of_call<'a>(cx: &'a Cx, name: &str, context: &Context) -> Retriable<'a, F
     if name.starts_with(MIGRATION_PREFIX) { invocation.for_migration() } else { invocation }
 }
 
+/// Adds an end user to the request id. The ids of the function's own calls derive from it, and one user must never get
+/// another user's stored replies.
+pub fn separate_user(context: &mut Context, user: &str) {
+    if !context.request_id.is_empty() {
+        context.request_id = format!("{} of user {user}", context.request_id);
+    }
+}
+
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let CallRequest { name, request, context, any_status, .. } = req;
     let (cx, name) = (&cx, normal(&name));
@@ -96,7 +104,8 @@ async fn answer(cx: &Cx, req: Serve, visitor: Option<&Visitor>) -> Result<HttpRe
         _ => return Err(NOT_FOUND.because("not found")),
     };
     let invocation = Retriable::<Functions>::of_visit(cx, &label(&loaded.function.name), &req);
-    let attempt = |effects| run_for(cx, &req.context, &loaded, req.request, effects, visitor);
+    let attempt =
+        |effects| run_as(cx, &req.context, label(&loaded.function.name), &loaded, req.request, effects, visitor);
     Visitor::run(visitor, &invocation, attempt).await.map_err(without_details)
 }
 
@@ -113,12 +122,14 @@ pub async fn run(
     request: HttpRequest,
     effects: Arc<Effects>,
 ) -> Result<HttpResponse> {
-    run_for(cx, context, loaded, request, effects, None).await
+    run_as(cx, context, label(&loaded.function.name), loaded, request, effects, None).await
 }
 
-async fn run_for(
+/// Like [`run`], but under any label and for any visitor.
+pub async fn run_as(
     cx: &Cx,
     context: &Context,
+    label: String,
     loaded: &Loaded,
     request: HttpRequest,
     effects: Arc<Effects>,
@@ -129,7 +140,7 @@ async fn run_for(
         return Err(NOT_DEPLOYED.because(format!("the function cannot be called yet: its status is {status}")));
     }
     let read = || read_code(cx, loaded).boxed();
-    let guest = Guest { label: label(name), settings: &loaded.settings, digest: &loaded.code.digest, code: &read };
+    let guest = Guest { label, settings: &loaded.settings, digest: &loaded.code.digest, code: &read };
     let ran = guest.run_for(cx, context, request, &effects, visitor).await;
     append(cx, context, name, ran.logs).await;
     ran.result

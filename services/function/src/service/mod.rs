@@ -2,6 +2,7 @@
 
 mod deploy;
 mod end_users;
+pub mod endpoints;
 mod ids;
 mod invoke;
 mod queries;

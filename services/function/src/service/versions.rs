@@ -42,7 +42,12 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Done> {
     let version = StoredVersion { code, settings, origin: req.origin, created: tx.now(), is_usable: false };
     let note = format!("stored {} bytes for the runtime {}", version.code.bytes, req.settings.runtime);
     let (name, number) = (req.name, record.add_version(tx, &version, req.request_id, &note)?);
-    tx.send(BindRequest { id: req.id, name: name.clone(), account: req.account, is_used: true })?.or_parked();
+    // A function of an installation gains or loses its id when it becomes public or private.
+    if req.id.is_empty() != record.shown.id.is_empty() {
+        let id = std::mem::replace(&mut record.shown.id, req.id.clone());
+        ids::send_binding(tx, BindRequest { id, name: name.clone(), ..BindRequest::default() })?;
+    }
+    ids::send_binding(tx, BindRequest { id: req.id, name: name.clone(), account: req.account, is_used: true })?;
     if record.shown.version == 0 {
         // Copy the triggers into the function's description now. If this first version fails to compile, the next
         // `Update` starts from the values in that description.
@@ -96,7 +101,7 @@ pub fn set_id(tx: &mut Tx, req: SetIdRequest) -> Result<Done> {
 
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     if let Some(Record { shown: Func { id, name, .. }, .. }) = tx.get(&FUNCTION)? {
-        tx.send(BindRequest { id, name, ..BindRequest::default() })?.or_parked();
+        ids::send_binding(tx, BindRequest { id, name, ..BindRequest::default() })?;
     }
     tx.delete_all().map(|()| DeleteResponse {})
 }
@@ -108,7 +113,7 @@ pub fn register_again(tx: &mut Tx) -> Result<Vec<String>> {
         triggers::watch_again(tx, &record)?;
     }
     let (Func { id, name, .. }, account) = (record.shown, tx.scope().caller.to_string());
-    tx.send(BindRequest { id, name, account, is_used: true })?.or_parked();
+    ids::send_binding(tx, BindRequest { id, name, account, is_used: true })?;
     Ok(vec![])
 }
 

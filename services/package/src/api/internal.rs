@@ -1,6 +1,6 @@
 //! The requests and responses of the internal endpoints.
 
-use super::{Declaration, PrepareRequest, ReadResponse, WORD};
+use super::{ActivateRequest, Declaration, PrepareRequest, ReadResponse, WORD};
 use sdk::end_user::EndUser;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::BODY_BYTES_MAX;
@@ -14,6 +14,12 @@ api_types! {
     pub struct StoreRequest {
         /// The request, without its context.
         pub request: PrepareRequest,
+    }
+
+    /// Does the work of `Activate`, once its interface has been checked.
+    pub struct SwitchRequest {
+        /// The request.
+        pub request: ActivateRequest,
     }
 
     /// Reads all installations with their interfaces, unless the caller has them already.
@@ -53,9 +59,11 @@ api_types! {
         #[schemars(transform = JSON.on())]
         pub json: String,
         /// The end user who makes the call, if any.
+        #[serde(skip_serializing_if = "Option::is_none")]
         #[schemars(skip)]
         pub user: Option<EndUser>,
         /// Set by the server.
+        #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
     }

@@ -4,6 +4,8 @@ mod internal;
 mod names;
 
 pub use internal::*;
+#[cfg(feature = "implementation")]
+pub(crate) use names::is_endpoint;
 pub use names::{Grant, check_name, deploys};
 
 use service_support_guest::gateway::Context;
@@ -13,7 +15,7 @@ use wire::{Format, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { package since(Format::V6):
     Handler Prepare(PrepareRequest) -> PrepareResponse;
-    Command Activate(ActivateRequest) -> ActivateResponse, key(|_: &ActivateRequest| entity(), "the account");
+    Handler Activate(ActivateRequest) -> ActivateResponse;
     Query Read(ReadRequest) -> ReadResponse, key(|_: &ReadRequest| entity(), "the account");
     Query List(ListRequest) -> ListResponse, key(|_: &ListRequest| entity(), "the account");
     reads Handler Describe(DescribeRequest) -> DescribeResponse;
@@ -21,6 +23,7 @@ endpoints! { package since(Format::V6):
     frees Command Erase(EraseRequest) -> EraseResponse, key(|_: &EraseRequest| entity(), "the account");
 
     internal Command Store(StoreRequest) -> PrepareResponse, key(|_: &StoreRequest| entity(), "the account");
+    internal Command Switch(SwitchRequest) -> ActivateResponse, key(|_: &SwitchRequest| entity(), "the account");
     internal Query Snapshot(SnapshotRequest) -> Snapshot, key(|_: &SnapshotRequest| entity(), "the account");
     internal frees Command Forget(ForgetRequest) -> Forgotten, key(|_: &ForgetRequest| entity(), "the account");
     internal body(2 << 20) Handler Call(CallRequest) -> CallResponse;
@@ -59,7 +62,7 @@ pub const BAD_GRANT: Reason = Reason::bad_request("bad_grant");
 pub const BAD_INTERFACE: Reason = Reason::bad_request("bad_interface");
 /// The new interface could break callers of the installed one.
 pub const BREAKING_CHANGE: Reason = Reason::conflict("breaking_change");
-/// The account has [`INSTALLATIONS_MAX`] installations.
+/// The account has [`INSTALLATIONS_MAX`] installations, or their interfaces are too large together.
 pub const TOO_MANY: Reason = Reason::conflict("too_many_installations");
 /// No installation has this name.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
@@ -146,6 +149,8 @@ api_types! {
         pub installation: Installation,
         /// The changes that `breaking` has allowed.
         pub breaking_changes: Vec<String>,
+        /// The keywords of the schemas that have no effect, and may be misspelt.
+        pub warnings: Vec<String>,
     }
 
     /// Switches an installation to an interface, and opens it to calls. `commons push` calls this last.

@@ -86,6 +86,14 @@ where
     }
 }
 
+/// Returns the id that a public function of an installation should claim. It fails without the function's grant.
+#[doc(hidden)]
+pub async fn granted_id(cx: &Cx, name: &str) -> Result<String> {
+    let installation = crate::resources::gateway(cx)?.check_grant(cx.account(), format!("public:{name}")).await?;
+    let id = format!("{installation}-{name}");
+    Ok(id[..id.floor_char_boundary(ID_BYTES_MAX)].trim_end_matches('-').into())
+}
+
 /// Claims this entity's id for the caller's guest.
 pub fn claim(tx: &mut Tx, row: &Row<Entry>, guest: Owned) -> Result<Claimed> {
     let name = guest.name.clone();

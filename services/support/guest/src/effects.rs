@@ -1,6 +1,7 @@
 //! One attempt of an invocation: its running pass, and the journal to which it appends.
 
 use crate::announcement::Announcement;
+use crate::endpoint::Contract;
 use crate::http::HttpResponse;
 use crate::journal::entry::{Caller, Changed, Entry, Write};
 use crate::journal::mutants::Mutant;
@@ -12,7 +13,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, Shared, join};
 use sdk::{Error, Result};
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
 use wire::Outcome;
 use wire::error::reasons::{DISK_FULL, ID_REUSED, SETTLING};
@@ -28,6 +29,7 @@ pub struct Effects {
     pub(crate) caller: Caller,
     pub(crate) older: OlderAttempts,
     pub(crate) announcement: Announcement,
+    pub(crate) contract: Option<Arc<dyn Contract>>,
     pub(crate) state: Mutex<State>,
 }
 
@@ -133,6 +135,17 @@ impl Effects {
 
     pub(crate) fn is_step(&self) -> bool {
         matches!(self.policy.success, Success::Nothing(_))
+    }
+
+    pub(crate) fn only_reads(&self) -> bool {
+        self.contract.as_ref().is_some_and(|contract| contract.only_reads())
+    }
+
+    /// Applies the contract of a package's endpoint, if there is one.
+    pub(crate) fn check(&self, response: HttpResponse) -> Result<HttpResponse> {
+        let Some(contract) = &self.contract else { return Ok(response) };
+        let has_acted = self.has_journal() && self.lock().pass.has_acted();
+        contract.check(response, has_acted)
     }
 
     pub(crate) fn has_journal(&self) -> bool {

@@ -5,7 +5,6 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Error;
@@ -181,17 +180,4 @@ pub struct GuestCall {
     /// The request id, which makes the call idempotent. It is empty if the call has none. See [`Invoker::split`].
     pub request_id: String,
     pub time: Duration,
-}
-
-impl GuestCall {
-    /// Returns the `request_id` for a call that an installation makes to its host. Two installations derive equal ids
-    /// from equal causes, so the installation's id is mixed in. The host's name is not, because an import can change it.
-    pub fn request_id_in_host(&self) -> String {
-        match (Invoker::split(&self.request_id), wire::installation::split(&self.account)) {
-            ((_, ""), _) | (_, None) => self.request_id.clone(),
-            ((invoker, id), Some((_, installation))) => {
-                invoker.request_id(&sdk::hex(&Sha256::digest(format!("{installation} {id}"))))
-            }
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! Answers the host calls of a running guest, from its journal where that has the reply.
 
 use crate::effects::{Effects, Stop};
+use crate::endpoint::{check_fetch, is_safe, read_only};
 use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
 use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
 use crate::fetches::Fetches;
@@ -154,7 +155,7 @@ impl GuestHost<'_, '_> {
     fn start_call(&self, call: GuestCall, key: String) -> Result<Reply<'_>> {
         let endpoint = format!("{}.{}", call.service, call.endpoint);
         let writes = gateway(self.cx)?.writes(&call.service, &call.endpoint);
-        let reply = match self.context.request_id.is_empty() {
+        let reply = match self.context.request_id.is_empty() || self.effects.only_reads() {
             true => self.send(call).boxed(),
             false => self.start_retriable(call, endpoint.clone(), key, writes)?,
         };
@@ -205,8 +206,11 @@ impl GuestHost<'_, '_> {
         let call = GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.label)), ..call };
         let found = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
         // A command's reply is stored, and `db` builds its replies from those of commands. Other handlers may add
-        // something new, such as the answer of a provider.
-        let repeats_reply = found.as_ref().is_none_or(|found| found.kind == Kind::Command || found.service == "db");
+        // something new, such as the answer of a provider. The endpoint of an installation may only read, and store nothing.
+        let repeats_reply = match &found {
+            Some(found) => found.kind == Kind::Command || found.service == "db",
+            None => !wire::installation::is_name(&call.service),
+        };
         self.counts().replayed += u32::from(begun.is_repeated);
         let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
         let replayed_read = self.counts().replayed_read.filter(|_| is_new);
@@ -328,7 +332,7 @@ impl GuestHost<'_, '_> {
     }
 
     fn call_of(&self, service: &str, endpoint: &str, json: String) -> GuestCall {
-        GuestCall {
+        let call = GuestCall {
             account: self.cx.account().to_string(),
             guest: self.label.into(),
             scopes: self.settings.scopes.clone(),
@@ -339,7 +343,8 @@ impl GuestHost<'_, '_> {
             // An empty id still names the invoker.
             request_id: self.context.invoker().0.request_id(""),
             time: self.time_left(),
-        }
+        };
+        if self.effects.only_reads() { read_only(call) } else { call }
     }
 
     /// Resolves an environment variable that may refer to a secret. The scope for reading secrets was checked when the
@@ -361,7 +366,8 @@ impl GuestHost<'_, '_> {
 
     /// Starts a fetch whose request is not streamed. With a `stream`, the response may be.
     fn fetch(&self, stream: Option<u32>, request: HttpRequest, follows_redirects: bool) -> Result<Reply<'_>> {
-        let is_safe = ["GET", "HEAD", "OPTIONS"].contains(&request.method.as_str());
+        check_fetch(self.effects.only_reads(), &request)?;
+        let is_safe = is_safe(&request);
         let key = self.effects.has_journal().then(|| self.key_of(&(&request, follows_redirects)));
         let (fetch, options) = self.fetch_of(request, follows_redirects);
         let send = move || {
@@ -403,6 +409,7 @@ impl GuestHost<'_, '_> {
                 self.fetch(Some(stream), request, follows_redirects)?
             }
             (StreamCall::Fetch { request, follows_redirects, has_more: true }, None) => {
+                check_fetch(self.effects.only_reads(), &request)?;
                 self.count()?;
                 self.effects.lock().pass.add(Entry::Incomplete);
                 let length = request.headers.iter().find(|header| header.name == "content-length");

@@ -21,6 +21,8 @@ pub mod code;
 pub mod deployments;
 pub mod directory;
 pub mod effects;
+#[doc(hidden)]
+pub mod endpoint;
 pub mod engine;
 mod fetches;
 pub mod gateway;

@@ -9,6 +9,7 @@ pub use crate::visitors::is_unguessable;
 use crate::announcement::Announcement;
 use crate::attempts::{self, ATTEMPTS, OVERFLOW, Recall, Record, Start, without_id};
 use crate::effects::{Effects, OlderAttempts, Policy, Success, has_run, not_stored};
+use crate::endpoint::Contract;
 use crate::gateway::{Context, Invoker};
 use crate::http::{HttpResponse, Serve};
 use crate::journal::entry::{Caller, digest};
@@ -72,6 +73,7 @@ pub struct Retriable<'a, S> {
     policy: Policy,
     step: Step,
     announcement: Announcement,
+    contract: Option<Arc<dyn Contract>>,
     service: PhantomData<S>,
 }
 
@@ -100,6 +102,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             policy,
             step,
             announcement,
+            contract: None,
             service,
         }
     }
@@ -136,6 +139,12 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Keeps what is stored out of the account's quota.
     pub fn for_end_user(self) -> Self {
         Retriable { is_visitor: true, ..self }
+    }
+
+    /// Holds the guest to what a package has declared about an endpoint.
+    #[doc(hidden)]
+    pub fn for_endpoint(self, contract: Arc<dyn Contract>) -> Self {
+        Retriable { entity: self.entity.filter(|_| !contract.only_reads()), contract: Some(contract), ..self }
     }
 
     /// Gives the refused writes of a failed attempt new request ids, so that they are tried again.
@@ -239,7 +248,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         if let Some(id) = self.id_of_user.as_ref().filter(|_| !may_exist) {
             caller.id.clone_from(id);
         }
-        Arc::new(Effects { policy: self.policy, store, caller, older, announcement, state: Default::default() })
+        let (policy, contract) = (self.policy, self.contract.clone());
+        Arc::new(Effects { policy, store, caller, older, announcement, contract, state: Default::default() })
     }
 
     async fn run_in_format_5<F: Future<Output = Result<HttpResponse>>>(

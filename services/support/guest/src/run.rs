@@ -200,6 +200,7 @@ impl<'code> Guest<'code> {
             let can_wait = if effects.is_step() { host.counts().total == 0 } else { effects.policy.can_wait };
             result.map_err(|failure| if can_wait { failure.busy_if_memory_in_use() } else { failure }.into())
         });
+        let result = result.and_then(|response| effects.check(response));
         logged.extend(host.counts().warnings.iter().map(|warning| ("warn".into(), warning.clone())));
         let unfinished = host.counts().unfinished.join(", ");
         if !unfinished.is_empty() {

@@ -83,7 +83,7 @@ pub fn has_room(cx: &Cx, response: &HttpResponse, has_acted: bool) -> bool {
     let (bytes, now) = (headers + response.body.0.len(), cx.node_context().now());
     let budgets = cx.node_context().resources().get_or_default::<Budgets>();
     let mut budgets = budgets.0.lock().unwrap_or_else(PoisonError::into_inner);
-    let (renewed, used) = budgets.entry(cx.account()).or_default();
+    let (renewed, used) = budgets.entry(wire::installation::host(&cx.account()).into()).or_default();
     if *renewed <= now {
         (*renewed, *used) = (now.plus(BUDGET_TIME), 0);
     }

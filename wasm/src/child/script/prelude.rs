@@ -25,6 +25,7 @@ const MODULES: &[(&str, &str)] = modules![
     "decimals.js",
     "der.js",
     "encoding.js",
+    "endpoints.js",
     "events.js",
     "express.js",
     "failures.js",

@@ -55,6 +55,8 @@ mod trial;
 pub mod validator;
 pub mod watchers;
 
+pub use shape::unknown_keywords;
+
 use crate::api::*;
 use crate::service::live::interests;
 use sdk::end_user::NOT_ALLOWED;

@@ -54,7 +54,7 @@ pub struct Place {
     _permits: [OwnedSemaphorePermit; 2],
 }
 
-/// A semaphore for each account, which exists while it is in use.
+/// A semaphore for each account, which exists while it is in use. Installations share that of their host.
 pub struct PerAccount {
     permits: usize,
     semaphores: Mutex<BTreeMap<String, Weak<Semaphore>>>,
@@ -66,6 +66,7 @@ impl PerAccount {
     }
 
     pub fn of(&self, account: &str) -> Arc<Semaphore> {
+        let account = wire::installation::host(account);
         let mut semaphores = self.semaphores.lock().unwrap_or_else(PoisonError::into_inner);
         semaphores.get(account).and_then(Weak::upgrade).unwrap_or_else(|| {
             let semaphore = Arc::new(Semaphore::new(self.permits));

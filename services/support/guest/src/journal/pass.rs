@@ -11,6 +11,7 @@ use crate::outdated::is_held;
 use sdk::Error;
 use std::collections::BTreeMap;
 use wire::Outcome;
+use wire::failed_at::FailedAt;
 
 /// The most bytes of observations in a journal.
 pub const OBSERVED_BYTES_MAX: usize = 1 << 20;
@@ -236,6 +237,13 @@ impl Pass {
         all.filter(|write| self.refused.iter().all(|refused| refused.write != **write))
     }
 
+    /// Returns whether a write or a fetch of any attempt may have taken effect.
+    pub fn has_acted(&self) -> bool {
+        self.writes().next().is_some()
+            || self.entries.contains(&Entry::Incomplete)
+            || self.replies.values().chain(self.fetched.values()).any(|reply| reply.source == Source::UnsafeFetch)
+    }
+
     /// Returns the reply that the code must get instead of sending a request.
     pub fn recorded(&mut self, request: RequestKey) -> Option<Observed> {
         if let Some(reply) = self.replies.get(&request).filter(|reply| self.mode == Mode::Replay || !reply.has_failed())
@@ -358,6 +366,10 @@ impl Pass {
 
     /// Notes the error of a write. After any error but a refusal, a concurrent attempt may still make the write.
     pub fn fail_write(&mut self, begun: Begun, request: RequestKey, short_id: String, error: &Error) {
+        // The endpoint of a package marks a refusal that follows an effect, which a new request id would repeat.
+        if FailedAt::detach(error.clone()).1.status.is_some() {
+            return;
+        }
         // An exception of an actor is stored like a refusal, but that of a function is not.
         let is_stored = error.is_refusal() && (error.code < 500 || error.reason == "actor_failed");
         let is_invalid = error.outcome == Outcome::NotRun && [400, 404, 413].contains(&error.code);

@@ -1,0 +1,58 @@
+//! Runs the function that handles the endpoints of a package.
+
+use super::invoke::{self, Functions};
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_common::inner;
+use service_support_guest::endpoint::Contract;
+use service_support_guest::gateway::{Context, Invoker};
+use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::replies::Retriable;
+use std::sync::Arc;
+
+/// One call of an endpoint.
+pub struct EndpointCall<'a> {
+    /// The function's name.
+    pub function: &'a str,
+    /// The endpoint's name.
+    pub endpoint: &'a str,
+    /// What the package has declared about the endpoint.
+    pub contract: Arc<dyn Contract>,
+    /// The id of the end user who calls, if any.
+    pub user: Option<&'a str>,
+    /// What a retry must repeat.
+    pub fingerprint: &'a str,
+    /// The body for the function, or why the request is not valid.
+    pub body: Result<String>,
+}
+
+impl EndpointCall<'_> {
+    /// Returns the response that is stored under the request id, or else runs the function.
+    pub async fn run(self, cx: &Cx, mut context: Context) -> Result<HttpResponse> {
+        if let Some(user) = self.user {
+            invoke::separate_user(&mut context, user);
+        }
+        // The label is part of the invocation's identity, and of the request id of each call that it makes.
+        let label = invoke::label(&format!("{}/{}", self.function, self.endpoint));
+        let invocation = Retriable::<Functions>::new(cx, &label, &context).for_endpoint(self.contract);
+        let mut invocation = invocation.with_request(&self.fingerprint)?;
+        // The code that makes this call may be serving a visitor.
+        if self.user.is_some() || context.depth > 0 && context.invoker().0 == Invoker::Caller {
+            invocation = invocation.for_end_user();
+        }
+        // A request that is not valid still gets its stored response, because an upgrade may have changed the schema.
+        let is_announced = self.user.is_none() && self.body.is_ok();
+        let (name, body) = (self.function.to_string(), self.body);
+        let attempt = |effects| async move {
+            let request = HttpRequest::post_json(format!("{}/", cx.node_context().public_url()), body?);
+            let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await.map_err(no_code)?;
+            invoke::run_as(cx, &context, label, &loaded, request, effects, None).await
+        };
+        if is_announced { invocation.announce_and_run(attempt).await } else { invocation.run(attempt).await }
+    }
+}
+
+/// Keeps a missing function from being mistaken for the endpoint's own `not_found`.
+fn no_code(error: Error) -> Error {
+    if error.is(&NOT_FOUND) { FAILED.refuse("the installation has no code: push it again") } else { error }
+}

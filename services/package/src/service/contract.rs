@@ -1,0 +1,95 @@
+//! Holds an endpoint's requests, replies and refusals to its declaration.
+
+use crate::api::*;
+use sdk::prelude::*;
+use serde_json::{Map, Value};
+use service_db::json_schema::{Defaults, Validator, fill_defaults};
+use service_support_guest::endpoint::Contract;
+use service_support_guest::http::HttpResponse;
+use service_support_guest::reasons::FAILED;
+use std::collections::BTreeMap;
+use wire::endpoint::{decode, encode};
+use wire::error::reasons::BAD_FIELD;
+use wire::failed_at::FailedAt;
+
+/// The status of a stored response whose body is an encoded refusal. It is below 400, so the journal takes it as final.
+const REFUSED: u16 = 299;
+
+/// A declaration with its schemas compiled.
+pub struct Compiled {
+    reads: bool,
+    request_schema: Value,
+    request: Validator,
+    response: Validator,
+    errors: BTreeMap<String, u16>,
+}
+
+impl Compiled {
+    /// Compiles the result of [`Declaration::to_text`].
+    pub fn new(text: &str) -> Result<Compiled> {
+        let bad = |why: String| BAD_INTERFACE.refuse(format!("declaration: {why}"));
+        let declared: Declaration = serde_json::from_str(text).map_err(|why| bad(why.to_string()))?;
+        let request_schema = Value::Object(declared.request.0);
+        Ok(Compiled {
+            reads: declared.reads,
+            request: Validator::new(&request_schema).map_err(bad)?,
+            response: Validator::new(&Value::Object(declared.response.0)).map_err(bad)?,
+            request_schema,
+            errors: declared.errors,
+        })
+    }
+
+    /// Returns the request with its defaults, if it then fits its schema.
+    pub fn admit(&self, mut request: Map<String, Value>) -> Result<Value> {
+        fill_defaults(&self.request_schema, &mut request, Defaults::All);
+        let request = Value::Object(request);
+        let Some(problem) = self.request.problem(request.clone()) else { return Ok(request) };
+        Err(FailedAt::attach(BAD_FIELD.refuse(problem), true, |at| at.fields = self.request.bad_fields(request)))
+    }
+
+    fn refusal(&self, body: &[u8]) -> Result<Error> {
+        let unreadable = |_| FAILED.because("the endpoint's refusal cannot be read");
+        let (reason, detail): (String, String) = serde_json::from_slice(body).map_err(unreadable)?;
+        let undeclared =
+            || FAILED.because(format!("the endpoint's errors do not declare the refusal {reason}: {detail}"));
+        let code = *self.errors.get(&reason).ok_or_else(undeclared)?;
+        // The detail may quote the caller, and a control character could start a `FailedAt`.
+        let detail = detail.replace(|c: char| c.is_control() && c != '\n', " ");
+        Ok(Error { code, reason: reason.into(), ..FAILED.because(detail) })
+    }
+}
+
+impl Contract for Compiled {
+    fn only_reads(&self) -> bool {
+        self.reads
+    }
+
+    fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse> {
+        if response.status != 200 {
+            let mut refusal = self.refusal(&response.body.0)?;
+            if has_acted {
+                // This tells the journal of a calling trigger or step not to repeat the call under a new request id.
+                let status = Some(refusal.code);
+                refusal = FailedAt::attach(refusal, true, |at| at.status = status);
+            }
+            return Ok(HttpResponse::default().status(REFUSED).body(Bytes(encode(&refusal)?)));
+        }
+        let problem = match serde_json::from_slice(&response.body.0) {
+            Ok(reply @ Value::Object(_)) => self.response.problem(reply),
+            Ok(_) => Some("it must be an object".into()),
+            Err(why) => Some(why.to_string()),
+        };
+        match problem {
+            Some(problem) => Err(FAILED.because(format!("the endpoint's reply does not fit its schema: {problem}"))),
+            None => Ok(response.headers(vec![])),
+        }
+    }
+}
+
+/// Turns a response that [`Contract::check`] has returned, now or in an earlier attempt, into the call's result.
+pub fn result_of(response: HttpResponse) -> Result<CallResponse> {
+    match response.status {
+        REFUSED => Err(decode::<Error>(&response.body.0)?),
+        _ => Ok(CallResponse { json: String::from_utf8_lossy(&response.body.0).into() }),
+    }
+}

@@ -1,0 +1,100 @@
+//! Installs, upgrades and removes packages. The handlers make the checks that need no rows, and the commands the rest.
+
+use super::rows::{self, INTERFACES};
+use super::{compatibility, interface};
+use crate::api::*;
+use sdk::prelude::*;
+use service_support_common::inner;
+use service_support_guest::settings::Settings;
+use wire::endpoint::encode;
+
+/// Every node that serves an account reads all its interfaces in one reply, and keeps them in memory.
+const INTERFACES_BYTES_MAX: usize = 4 << 20;
+/// How many breaking changes a reply or an error lists.
+const LISTED_MAX: usize = 50;
+
+pub async fn prepare(cx: Cx, mut req: PrepareRequest) -> Result<PrepareResponse> {
+    check_name(&req.name)?;
+    let mut scopes = vec![];
+    for grant in &req.grants {
+        if let Grant::Call { .. } = Grant::parse(grant)? {
+            scopes.push(grant.clone());
+        }
+    }
+    Settings::default().scopes(scopes).authorize(&cx, &std::mem::take(&mut req.context), &[])?;
+    let warnings = check(&cx, req.interface.clone()).await?;
+    Ok(inner::call(&cx, StoreRequest { request: req }).await?.warnings(warnings))
+}
+
+pub async fn activate(cx: Cx, req: ActivateRequest) -> Result<ActivateResponse> {
+    check(&cx, req.interface.clone()).await?;
+    inner::call(&cx, SwitchRequest { request: req }).await
+}
+
+async fn check(cx: &Cx, declared: Interface) -> Result<Vec<String>> {
+    cx.compute(move || interface::check(&declared)).await?
+}
+
+pub fn store(tx: &mut Tx, StoreRequest { request: req }: StoreRequest) -> Result<PrepareResponse> {
+    let mut installation = match rows::find(tx, &req.name)? {
+        Some(installation) => installation,
+        None if rows::all(tx)?.len() >= INSTALLATIONS_MAX => {
+            return Err(TOO_MANY.because(format!("an account may have at most {INSTALLATIONS_MAX} installations")));
+        }
+        None => {
+            let id = if req.dry_run { String::new() } else { sdk::hex(&tx.random().to_le_bytes()) };
+            Installation::default().name(req.name).id(id).created(tx.now())
+        }
+    };
+    let breaking_changes = check_switch(tx, &installation, &req.interface, req.breaking)?;
+    installation.grants = req.grants;
+    if installation.status != ACTIVE {
+        installation.status = INSTALLING.into();
+    }
+    if !req.dry_run {
+        rows::write(tx, &installation)?;
+    }
+    Ok(PrepareResponse { installation, breaking_changes, warnings: vec![] })
+}
+
+pub fn switch(tx: &mut Tx, SwitchRequest { request: req }: SwitchRequest) -> Result<ActivateResponse> {
+    let installation = rows::need(tx, &req.name)?;
+    // Only `Prepare` checks that its caller may hand out the grants, which become effective again.
+    if installation.status == REMOVED {
+        return Err(NOT_FOUND.because(format!("name: {} has been removed: push it again", req.name)));
+    }
+    check_switch(tx, &installation, &req.interface, req.breaking)?;
+    tx.put_at(&INTERFACES, &installation.id, &req.interface)?;
+    rows::write(tx, &installation.status(ACTIVE.into())).map(|()| ActivateResponse {})
+}
+
+pub fn remove(tx: &mut Tx, req: RemoveRequest) -> Result<RemoveResponse> {
+    let installation = rows::need(tx, &req.name)?;
+    rows::write(tx, &installation.status(REMOVED.into())).map(|()| RemoveResponse {})
+}
+
+/// Checks that an installation may switch to the interface `new`, and returns the changes that `breaking` allows.
+fn check_switch(tx: &Tx, installation: &Installation, new: &Interface, breaking: bool) -> Result<Vec<String>> {
+    let old = rows::interface(tx, installation)?;
+    if old == *new {
+        return Ok(vec![]);
+    }
+    let mut bytes = encode(new)?.len();
+    for other in rows::all(tx)?.iter().filter(|other| other.id != installation.id) {
+        bytes += encode(&rows::interface(tx, other)?)?.len();
+    }
+    if bytes > INTERFACES_BYTES_MAX {
+        let detail = format!("an account's interfaces may have at most {INTERFACES_BYTES_MAX} bytes together");
+        return Err(TOO_MANY.because(detail));
+    }
+    let mut changes = compatibility::breaking_changes(&old, new);
+    if changes.len() > LISTED_MAX {
+        let more = changes.split_off(LISTED_MAX).len();
+        changes.push(format!("and {more} more"));
+    }
+    if breaking || changes.is_empty() {
+        return Ok(changes);
+    }
+    let (name, changes) = (&installation.name, changes.join("; "));
+    Err(BREAKING_CHANGE.because(format!("these changes could break callers of {name}, and need --breaking: {changes}")))
+}

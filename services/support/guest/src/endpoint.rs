@@ -1,0 +1,47 @@
+//! What differs when a guest handles an endpoint of a package.
+
+use crate::gateway::GuestCall;
+use crate::http::{HttpRequest, HttpResponse};
+use sdk::{Reason, Result};
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+const FORBIDDEN: Reason = Reason::forbidden("forbidden");
+
+/// What a package has declared about an endpoint.
+pub trait Contract: Send + Sync {
+    /// Returns whether the guest may only read. Nothing is then stored for retries.
+    fn only_reads(&self) -> bool;
+    /// Turns the guest's response into the one to store, or fails the pass. `has_acted` tells whether an invocation
+    /// with a request id may have had an effect.
+    fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse>;
+}
+
+/// Limits a call to reading. A transaction without writes is allowed, because it only checks what it has read.
+pub(crate) fn read_only(call: GuestCall) -> GuestCall {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Checks {
+        #[serde(rename = "database")]
+        _database: IgnoredAny,
+        #[serde(rename = "checks")]
+        _checks: IgnoredAny,
+        writes: Vec<IgnoredAny>,
+    }
+    let only_checks = (&*call.service, &*call.endpoint) == ("db", "Transact")
+        && serde_json::from_str::<Checks>(&call.json).is_ok_and(|checks| checks.writes.is_empty());
+    GuestCall { scopes: vec![if only_checks { "db:Transact" } else { "*:read" }.into()], ..call }
+}
+
+/// Returns whether a request's method promises that it changes nothing.
+pub(crate) fn is_safe(request: &HttpRequest) -> bool {
+    ["GET", "HEAD", "OPTIONS"].contains(&request.method.as_str())
+}
+
+/// Refuses a fetch that could write, if the endpoint only reads.
+pub(crate) fn check_fetch(only_reads: bool, request: &HttpRequest) -> Result<()> {
+    if only_reads && !is_safe(request) {
+        return Err(FORBIDDEN.refuse(format!("an endpoint with `reads` cannot send a {} request", request.method)));
+    }
+    Ok(())
+}
