@@ -73,6 +73,14 @@ impl ResolvedEndpoint {
         (self.endpoint.request_from_json)(strict).map(Bytes::from).map_err(|error| error.at(&self.id))
     }
 
+    /// Gives an error this endpoint's id, unless it has one. The handler that runs a package's endpoints is never named.
+    pub(super) fn identify(&self, error: Error) -> Error {
+        match crate::accounts::guest::runs_package(&self.endpoint) {
+            true => Error { id: self.id.clone(), ..error },
+            false => error.at(&self.id),
+        }
+    }
+
     /// Returns the text of [`ResolvedEndpoint::shown`].
     pub(crate) fn printed(&self, reply: &[u8]) -> Result<String, Error> {
         (self.endpoint.text.reply)(reply).map_or_else(|| Ok(super::json::print(&self.shown(reply)?)), Ok)
@@ -170,6 +178,10 @@ impl Catalogue {
             let detail = format!("No such API: {service} has no endpoint {endpoint:?}{hint}");
             reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1")
         })
+    }
+
+    pub(super) fn has_service(&self, name: &str) -> bool {
+        self.services.contains_key(name) || self.services.contains_key(name.to_lowercase().as_str())
     }
 
     /// Returns the names of all services, including the node's built-in ones.

@@ -2,6 +2,7 @@
 //! checked against the code's scopes.
 
 use super::{IngressResponse, IngressState, Items, ResolvedEndpoint, json, scopes};
+use crate::accounts::installations::Installations;
 use crate::deadline::time_for;
 use crate::request::IngressRequest;
 use actors::call::{Answer, Call};
@@ -9,7 +10,7 @@ use actors::call_id::{CallId, Origin};
 use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
 use futures::future::BoxFuture;
 use sdk::fetch::{Fetch, FetchOptions, OUTBOUND_OFF, Streamed};
-use service_support_guest::gateway::{Gateway, GuestCall, Invoker, Pieces, SharedGateway};
+use service_support_guest::gateway::{Gateway, GuestCall, Invoker, NOT_GRANTED, Pieces, SharedGateway};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 use wire::error::reasons;
@@ -42,10 +43,10 @@ impl Gateway for IngressGateway {
 
     fn ignored_fields(&self, call: &GuestCall) -> Vec<String> {
         let find = |ingress: Arc<IngressState>| {
-            let operation = ingress.catalogue.operation(ingress.catalogue.find(&call.service, &call.endpoint)?);
-            operation.unknown_fields(&json::body(call.json.as_bytes())?, Strictness::Lenient)
+            let operation = ingress.catalogue.operation(ingress.catalogue.built_in(&call.service, &call.endpoint)?);
+            operation.unknown_fields(&json::body(call.json.as_bytes()).ok()?, Strictness::Lenient).ok()
         };
-        self.ingress().and_then(find).unwrap_or_default()
+        self.ingress().ok().and_then(find).unwrap_or_default()
     }
 
     fn call_and_report(&self, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
@@ -100,12 +101,11 @@ impl Gateway for IngressGateway {
     }
 
     fn writes(&self, service: &str, endpoint: &str) -> bool {
-        self.ingress()
-            .is_ok_and(|ingress| ingress.catalogue.find(service, endpoint).is_ok_and(|found| !found.endpoint.reads))
+        self.ingress().is_ok_and(|ingress| ingress.catalogue.writes(service, endpoint))
     }
 
     fn endpoint(&self, service: &str, endpoint: &str) -> Option<wire::Endpoint> {
-        Some(self.ingress().ok()?.catalogue.find(service, endpoint).ok()?.endpoint.clone())
+        self.ingress().ok()?.catalogue.endpoint(service, endpoint)
     }
 
     fn ran_on_another_entity(&self, call: GuestCall) -> BoxFuture<'static, Result<bool, Error>> {
@@ -113,9 +113,23 @@ impl Gateway for IngressGateway {
         Box::pin(async move { ran_on_another_entity(&*ingress?, call).await })
     }
 
+    fn check_grant(&self, account: Arc<str>, grant: String) -> BoxFuture<'static, Result<String, Error>> {
+        let ingress = self.ingress();
+        Box::pin(async move {
+            let all = ingress?.access.installations(wire::installation::host(&account)).await?;
+            name_if_granted(&all, &account, &grant)
+        })
+    }
+
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error> {
         scopes::check_for_code(held, wanted, &self.ingress()?.catalogue)
     }
+}
+
+pub(super) fn name_if_granted(all: &Installations, account: &str, grant: &str) -> Result<String, Error> {
+    let installed = wire::installation::split(account).and_then(|(_, id)| all.with_id(id));
+    let granted = installed.filter(|it| !it.is_removed && it.grants.iter().any(|held| held == grant));
+    Ok(granted.ok_or_else(|| NOT_GRANTED.refuse(format!("this package lacks the grant {grant}")))?.name.clone())
 }
 
 async fn admit(ingress: &IngressState, call: GuestCall) -> Result<(), Error> {
@@ -167,7 +181,11 @@ async fn enter(
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let deadline = Instant::now() + time_for(Some(call.time));
     let caller = ingress.access.guest(&call).await?;
-    let found = ingress.catalogue.find(&call.service, &call.endpoint)?;
+    let (caller, operation) = match ingress.catalogue.address(&call.service, &call.endpoint) {
+        Some(address) => Box::pin(ingress.resolve(&caller, address)).await?,
+        None => (caller, ingress.catalogue.operation(ingress.catalogue.find(&call.service, &call.endpoint)?).clone()),
+    };
+    let found = operation.released();
     caller.may(&found.endpoint).inspect_err(|error| ingress.calls.refused(&caller, &found.endpoint, error))?;
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = match is_stream {
@@ -176,7 +194,7 @@ async fn enter(
         };
         return Err(reasons::BAD_BODY.refuse(why).at(&found.id));
     }
-    let (operation, active) = (ingress.catalogue.operation(found), ingress.status.active_format());
+    let active = ingress.status.active_format();
     let (resolved, body) = match operation.select_text(&call.json, active) {
         Some(selected) => selected,
         None => {

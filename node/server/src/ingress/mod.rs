@@ -1,14 +1,17 @@
 //! The ingress: the node's two listeners, [`http`] and [`rpc`], and the path that every call takes from either of them.
 //!
 //! A listener authenticates its caller, resolves the endpoint in the [`Catalogue`] and decodes the body. It then calls
-//! [`IngressState::enter`], which checks scopes, field limits and quotas, counts the call and dispatches it.
+//! [`IngressState::enter`], which checks scopes, field limits and quotas, counts the call and dispatches it. The
+//! names of installed packages are not in the catalogue, and go through `resolver`.
 
 pub mod catalogue;
+mod declared;
 mod failed_at;
 pub(crate) mod gateway;
 pub mod http;
 pub mod json;
 mod operation;
+mod resolver;
 pub mod rpc;
 mod scopes;
 #[doc(hidden)]
@@ -23,7 +26,7 @@ pub use scopes::check_for_code;
 
 use crate::accounts::end_users::streams::StreamUser;
 use crate::accounts::quota::Share;
-use crate::accounts::{Access, Caller, end_users, interceptor};
+use crate::accounts::{Access, Caller, end_users, guest, interceptor};
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
 use crate::status::Status;
@@ -231,7 +234,7 @@ impl IngressState {
             };
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
-            Ok(match answer.map_err(at_endpoint)? {
+            Ok(match answer.map_err(|error| resolved.identify(error))? {
                 Answer::Reply(bytes) => IngressResponse::Reply(bytes),
                 Answer::Stale(bytes) => IngressResponse::Stale(bytes),
                 Answer::Items(items) => {
@@ -254,13 +257,22 @@ impl IngressState {
     /// instead of the endpoint.
     pub(crate) fn authorize(&self, caller: &Caller, endpoint: &Endpoint) -> Result<Option<&Arc<UserEntry>>, Error> {
         let entry = self.catalogue.user_entry(endpoint);
-        if !caller.is_end_user() {
+        // The resolver has admitted the end users of a package's endpoint.
+        if !caller.is_end_user() || guest::runs_package(endpoint) {
             return caller.may(endpoint).map(|()| entry.filter(|entry| entry.audience == Audience::AnyToken));
         }
         let entry = entry.ok_or_else(|| end_user::closed(endpoint).at("v1.blocked"))?;
         caller.may(endpoint)?;
         entry.admit(&caller.end_user()).map_err(|error| error.at("v1"))?;
         Ok(Some(entry))
+    }
+
+    /// Adds a call that was refused before its dispatch to the request log.
+    fn refused(&self, caller: &Caller, operation: &Operation, error: &Error) {
+        match operation.declared() {
+            Some(declared) => self.calls.refused_by_name(caller, &declared.installed.name, &declared.name, error),
+            None => self.calls.refused(caller, &operation.released().endpoint, error),
+        }
     }
 
     /// Enforces the limits of a request in its binary encoding, and returns the key of the entity that it addresses.

@@ -2,6 +2,7 @@
 //! fields. JSON callers reach all versions under one name.
 
 use super::ResolvedEndpoint;
+use super::declared::Declared;
 use bytes::Bytes;
 use serde_json::Value;
 use std::sync::Arc;
@@ -11,10 +12,16 @@ use wire::{Endpoint, Error, Format, Kind};
 
 /// The versions of one endpoint, compiled for calling.
 pub(crate) struct Operation {
-    versions: Versions,
+    requests: Requests,
     released: Arc<ResolvedEndpoint>,
     /// The extensions, from the oldest to the newest.
     extensions: Vec<Arc<ResolvedEndpoint>>,
+}
+
+/// What reads the requests of an operation.
+enum Requests {
+    BuiltIn(Versions),
+    Package(Declared),
 }
 
 impl Operation {
@@ -24,7 +31,20 @@ impl Operation {
         let mut extensions: Vec<_> =
             table.iter().filter(|other| other.extends == Some(released.name)).map(resolve).collect();
         extensions.sort_by_key(|extension| extension.endpoint.since);
-        Operation { versions: Versions::of(released, table), released: resolve(released), extensions }
+        Operation {
+            requests: Requests::BuiltIn(Versions::of(released, table)),
+            released: resolve(released),
+            extensions,
+        }
+    }
+
+    /// Returns the operation for an endpoint of a package, which has one version.
+    pub fn of_package(declared: Declared) -> Operation {
+        Operation { released: declared.resolved(), requests: Requests::Package(declared), extensions: vec![] }
+    }
+
+    pub fn declared(&self) -> Option<&Declared> {
+        if let Requests::Package(declared) = &self.requests { Some(declared) } else { None }
     }
 
     pub fn released(&self) -> &Arc<ResolvedEndpoint> {
@@ -48,7 +68,13 @@ impl Operation {
 
     /// Applies the unknown-field policy to a request as it was sent, and returns the fields that are ignored.
     pub fn unknown_fields(&self, request: &Value, strictness: Strictness) -> Result<Vec<String>, Error> {
-        self.versions.unknown_fields(request, strictness)
+        match &self.requests {
+            Requests::BuiltIn(versions) => versions.unknown_fields(request, strictness),
+            Requests::Package(declared) if strictness == Strictness::Strict => {
+                declared.check_strictly(request).map(|()| vec![]).map_err(|error| error.at(&self.released.id))
+            }
+            Requests::Package(_) => Ok(vec![]),
+        }
     }
 
     /// Does the work of all other methods for the JSON text of a request, if the version that would be chosen for any
@@ -70,7 +96,14 @@ impl Operation {
         active: Format,
         stale_ok: bool,
     ) -> Result<(Arc<ResolvedEndpoint>, Bytes), Error> {
-        let (endpoint, body) = self.versions.select_for(request, active, stale_ok)?;
+        let versions = match &self.requests {
+            Requests::BuiltIn(versions) => versions,
+            Requests::Package(declared) => {
+                let body = declared.body(&request).map_err(|error| error.at(&self.released.id))?;
+                return Ok((self.released.clone(), body));
+            }
+        };
+        let (endpoint, body) = versions.select_for(request, active, stale_ok)?;
         Ok((self.extension(endpoint.name).unwrap_or(&self.released).clone(), body.into()))
     }
 }

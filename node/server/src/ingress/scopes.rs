@@ -21,11 +21,28 @@ pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> R
 /// Rejects a scope that would allow nothing, because it must be a typo.
 pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
     let (service, verb) = parts(scope);
+    if wire::installation::is_name(service) && !catalogue.has_service(service) {
+        return check_for_installation(service, verb);
+    }
     if ![ADMIN, METRICS].contains(&scope) && service != ANY {
         check_service("scopes", service, catalogue)?;
     }
-    let is_endpoint = || catalogue.find(service, verb).is_ok_and(|resolved| resolved.endpoint.name == verb);
-    match ["read", "write", ANY].contains(&verb) || is_endpoint() {
+    check_verb(service, verb, catalogue.find(service, verb).is_ok_and(|resolved| resolved.endpoint.name == verb))
+}
+
+/// Checks only the syntax, because a token or a function may be created before the package is installed.
+fn check_for_installation(name: &str, verb: &str) -> Result<(), Error> {
+    let is_endpoint =
+        verb.starts_with(|c: char| c.is_ascii_uppercase()) && verb.chars().all(|c| c.is_ascii_alphanumeric());
+    if service_package::check_name(name).is_err() {
+        let hint = if name.contains('.') { "; the scope package opens the services inside installations" } else { "" };
+        return Err(BAD_SCOPE.refuse(format!("scopes: there is no service {name:?}{hint}")));
+    }
+    check_verb(name, verb, is_endpoint)
+}
+
+fn check_verb(service: &str, verb: &str, is_endpoint: bool) -> Result<(), Error> {
+    match ["read", "write", ANY].contains(&verb) || is_endpoint {
         true => Ok(()),
         false => Err(BAD_SCOPE.refuse(format!("scopes: {verb:?} is not read, write, * or an endpoint of {service}"))),
     }
@@ -36,6 +53,10 @@ pub fn check_for_code(held: &[String], wanted: &[String], catalogue: &Catalogue)
     wanted.iter().try_for_each(|wanted| {
         if [ADMIN, METRICS].contains(&wanted.as_str()) {
             return Err(BAD_SCOPE.refuse(format!("scopes: deployed code cannot have the scope {wanted}")));
+        }
+        // A package's code may list what it calls in its host, but only the installation's grants allow those calls.
+        if let Some(in_host) = wanted.strip_prefix("host.") {
+            return check(in_host, catalogue);
         }
         check(wanted, catalogue)?;
         // If the scope names an endpoint, check whether `held` allows that endpoint. Comparing strings is not enough,

@@ -1,8 +1,10 @@
 //! The ingress of `commons test`. It checks scopes, end users and fields as a real listener does, but has no tokens,
 //! quotas or clock.
 
-use super::{Catalogue, ResolvedEndpoint, check_size, gateway, json};
-use crate::accounts::{self, end_users, guest, scope};
+use super::resolver::Rights;
+use super::{Catalogue, Operation, ResolvedEndpoint, check_size, gateway, json};
+use crate::accounts::installations::{Installations, Route};
+use crate::accounts::{end_users, guest, scope};
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::CallId;
 use sdk::end_user::{self, Audience, EndUser};
@@ -14,12 +16,14 @@ use wire::error::reasons;
 use wire::failed_at::FailedAt;
 use wire::rpc::RequestId;
 use wire::unknown::Strictness;
-use wire::{Error, Format, Formats, Kind};
+use wire::{Error, Format, Formats, Kind, installation};
 
 const ACTIVE: Format = Formats::KNOWN.newest;
 
-/// A call of an authenticated caller in the account `local`.
+/// A call of an authenticated caller.
 pub struct Request {
+    /// The caller's account. For an installation's code, it is the installation's.
+    pub account: Arc<str>,
     pub scopes: Vec<String>,
     /// The caller, if it has a publishable token or an access token.
     pub user: Option<EndUser>,
@@ -67,28 +71,65 @@ pub async fn stream(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: R
     Ok(Box::pin(futures::stream::try_unfold((resolved, items, 0), next)))
 }
 
+/// Does the work of `Gateway::check_grant`.
+pub async fn check_grant(
+    dispatcher: &dyn Dispatch,
+    account: &str,
+    grant: &str,
+    deadline: Instant,
+) -> Result<String, Error> {
+    gateway::name_if_granted(
+        &Installations::read(dispatcher, installation::host(account), deadline).await?,
+        account,
+        grant,
+    )
+}
+
+async fn resolve(
+    catalogue: &Catalogue,
+    dispatcher: &dyn Dispatch,
+    request: &Request,
+) -> Result<(Route, Arc<Operation>), Error> {
+    let Request { account, scopes, user, service, endpoint, now, time, .. } = request;
+    let (address, of_code) = (catalogue.address(service, endpoint), installation::split(account));
+    let (mut route, mut known) = (Route::default(), vec![]);
+    if address.is_some() || of_code.is_some() {
+        let all = Installations::read(dispatcher, installation::host(account), *now + *time).await?;
+        if let Some((_, id)) = of_code {
+            let erased = || reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1");
+            route = Route::of_code(all.with_id(id).ok_or_else(erased)?.clone())?;
+        }
+        known.extend(all.iter().cloned());
+    }
+    match address {
+        Some(address) => address.resolve(catalogue, Rights { route, scopes, user: user.clone().map(Arc::new) }, &known),
+        None => Ok((route, catalogue.operation(catalogue.find(service, endpoint)?).clone())),
+    }
+}
+
 async fn enter(
     catalogue: &Catalogue,
     dispatcher: &dyn Dispatch,
     request: Request,
     is_stream: bool,
 ) -> Result<(Arc<ResolvedEndpoint>, Answer), Error> {
-    let Request { scopes, user, depth, strictness, service, endpoint, json, request_id, now, time } = request;
-    let found = catalogue.find(&service, &endpoint)?;
+    let (route, operation) = resolve(catalogue, dispatcher, &request).await?;
+    let Request { account, scopes, user, depth, strictness, json, request_id, now, time, .. } = request;
+    let found = operation.released();
     let mut entry = catalogue.user_entry(&found.endpoint);
-    match &user {
+    match user.as_ref().filter(|_| operation.declared().is_none()) {
         Some(user) => {
             let open = entry.ok_or_else(|| end_user::closed(&found.endpoint).at("v1.blocked"))?;
-            scope::allow(&scopes, &found.endpoint)?;
+            route.allow(&scopes, &found.endpoint)?;
             open.admit(user).map_err(|error| error.at("v1"))?;
         }
         None => {
-            scope::allow(&scopes, &found.endpoint)?;
+            route.allow(&scopes, &found.endpoint)?;
             entry = entry.filter(|entry| entry.audience == Audience::AnyToken);
         }
     }
     let at_endpoint = |error: Error| error.at(&found.id);
-    if scope::is_operators(found.endpoint.service) {
+    if [crate::accounts::SERVICE, scope::OPERATORS].contains(&found.endpoint.service) {
         return Err(at_endpoint(
             reasons::NO_SUCH_ENDPOINT.refuse("tokens, quotas and nodes cannot be managed in a test"),
         ));
@@ -97,18 +138,20 @@ async fn enter(
         let why = if is_stream { "this endpoint is not a stream" } else { "this endpoint is a stream" };
         return Err(at_endpoint(reasons::BAD_BODY.refuse(why)));
     }
-    let (operation, mut value) = (catalogue.operation(found), json::body(json.as_bytes()).map_err(at_endpoint)?);
+    let mut value = json::body(json.as_bytes()).map_err(at_endpoint)?;
     operation.restrict_integers(&mut value, ACTIVE);
     operation.unknown_fields(&value, strictness)?;
     let (resolved, body) = operation.select(value, ACTIVE, false)?;
     let endpoint = resolved.endpoint.clone();
     check_size(&endpoint, body.len()).and_then(|()| endpoint.check(&body)).map_err(at_endpoint)?;
     let separate = user.as_ref().and_then(|user| CallId::end_user(user, &body, &request_id));
-    let (account, request_id) = (accounts::LOCAL.into(), separate.map_or(request_id, RequestId::from));
+    let request_id = separate.map_or(request_id, RequestId::from);
+    let account = route.target().map_or_else(|| installation::host(&account).into(), |target| target.account.clone());
     let mut call =
         Call { account, endpoint, request_id, deadline: now + time, trace: Default::default(), body, stale_ok: false };
+    call = route.confine(&scopes, call)?;
     if guest::takes_context(&call.endpoint) {
-        call = guest::add_context(call, scopes, depth, time, ACTIVE)?;
+        call = guest::add_context(call, route.scopes(scopes), depth, time, ACTIVE)?;
     }
     let answer = match entry {
         Some(entry) => {
@@ -118,5 +161,5 @@ async fn enter(
         None => dispatcher.call(call).await,
     };
     let for_guest = |(error, failed_at)| super::failed_at::for_guest(error, failed_at, ACTIVE);
-    Ok((resolved, answer.map_err(FailedAt::detach).map_err(for_guest).map_err(at_endpoint)?))
+    Ok((resolved, answer.map_err(FailedAt::detach).map_err(for_guest).map_err(|error| found.identify(error))?))
 }

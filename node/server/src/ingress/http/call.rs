@@ -6,6 +6,7 @@ use super::routes::Peer;
 use super::{handshake, headers, origin, query, reply, stream};
 use crate::accounts::Caller;
 use crate::deadline::{DEADLINE_GRACE, time_for};
+use crate::ingress::resolver::Address;
 use crate::ingress::{IngressResponse, IngressState, METHOD, Operation, ResolvedEndpoint, too_late};
 use crate::request::IngressRequest;
 use axum::body::Body;
@@ -14,10 +15,11 @@ use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
 use serde_json::{Value, json};
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::timeout_at;
-use wire::coerce::{Coercer, CoercionError, Origin, merge};
+use wire::coerce::{CoercionError, Origin, merge};
 use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
@@ -31,38 +33,48 @@ pub(super) type PathParam = Result<Path<String>, PathRejection>;
 type ShortPathParams = Result<Path<(String, String)>, PathRejection>;
 type LongPathParams = Result<Path<(String, String, String)>, PathRejection>;
 
+/// What a request calls, as far as that is known before its caller is.
+pub(super) enum Called<'a> {
+    BuiltIn(Result<&'a Arc<Operation>, Error>),
+    Installed(Address<'a>),
+}
+
+impl<'a> Called<'a> {
+    fn named(ingress: &'a IngressState, service: &'a str, endpoint: &'a str) -> Called<'a> {
+        match ingress.catalogue.address(service, endpoint) {
+            Some(address) => Called::Installed(address),
+            None => Called::found(ingress, ingress.catalogue.find(service, endpoint).cloned()),
+        }
+    }
+
+    fn found(ingress: &'a IngressState, found: Result<Arc<ResolvedEndpoint>, Error>) -> Called<'a> {
+        Called::BuiltIn(found.map(|resolved| ingress.catalogue.operation(&resolved)))
+    }
+}
+
 /// Handles the short form of a path, such as `/v1/wallet/Credit`.
 pub async fn short(State(ingress): State<Arc<IngressState>>, names: ShortPathParams, request: Request) -> Response {
-    let found = match &names {
-        Ok(Path((service, endpoint))) => ingress.catalogue.find(service, endpoint).cloned(),
-        Err(rejection) => Err(invalid_path(rejection)),
+    let called = match &names {
+        Ok(Path((service, endpoint))) => Called::named(&ingress, service, endpoint),
+        Err(rejection) => Called::BuiltIn(Err(invalid_path(rejection))),
     };
-    answer_or_error(&ingress, found, request).await
+    answer_called(&ingress, called, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 
 /// Handles the long form of a path, such as `/v1/wallet/Wallet/Credit`, which M3O's own OpenAPI files use.
 pub async fn long(State(ingress): State<Arc<IngressState>>, names: LongPathParams, request: Request) -> Response {
-    let found = match &names {
+    let called = match &names {
         Ok(Path((service, again, endpoint))) if service.eq_ignore_ascii_case(again) => {
-            ingress.catalogue.find(service, endpoint).cloned()
+            Called::named(&ingress, service, endpoint)
         }
         Ok(Path((service, _, endpoint))) => {
             let right = format!("/v1/{service}/{service}/{endpoint}");
             let detail = format!("No such API: the long form repeats the service's name, as in {right}");
-            Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1"))
+            Called::BuiltIn(Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1")))
         }
-        Err(rejection) => Err(invalid_path(rejection)),
+        Err(rejection) => Called::BuiltIn(Err(invalid_path(rejection))),
     };
-    answer_or_error(&ingress, found, request).await
-}
-
-/// Like [`answer`], but turns an error into an HTTP response.
-async fn answer_or_error(
-    ingress: &Arc<IngressState>,
-    found: Result<Arc<ResolvedEndpoint>, Error>,
-    request: Request,
-) -> Response {
-    answer(ingress, found, request).await.unwrap_or_else(|error| reply::error(&error))
+    answer_called(&ingress, called, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 
 /// Returns the error for a path that is not valid UTF-8.
@@ -75,9 +87,13 @@ pub(super) async fn answer(
     found: Result<Arc<ResolvedEndpoint>, Error>,
     request: Request,
 ) -> Result<Response, Error> {
+    answer_called(ingress, Called::found(ingress, found), request).await
+}
+
+async fn answer_called(ingress: &Arc<IngressState>, called: Called<'_>, request: Request) -> Result<Response, Error> {
     let (parts, raw_body) = request.into_parts();
     if handshake::is_requested(&parts) {
-        let admitted = Admitted::check(ingress, &parts, found).await;
+        let admitted = Admitted::check_from(ingress, &parts, parts.extensions.get().copied(), called).await;
         return Ok(handshake::accept(ingress.clone(), parts, admitted));
     }
     if !matches!(parts.method, Method::POST | Method::GET | Method::PUT | Method::PATCH | Method::DELETE) {
@@ -86,21 +102,20 @@ pub(super) async fn answer(
         response.headers_mut().insert(header::ALLOW, METHODS);
         return Ok(response);
     }
-    let found = found.map(|resolved| ingress.catalogue.operation(&resolved));
-    plain(ingress, found, &parts, raw_body, parts.extensions.get().copied(), parts.extensions.get()).await
+    plain(ingress, called, &parts, raw_body, parts.extensions.get().copied(), parts.extensions.get()).await
 }
 
 /// Answers a call that has a valid method and is not a WebSocket handshake.
 pub(super) async fn plain(
     ingress: &IngressState,
-    found: Result<&Arc<Operation>, Error>,
+    called: Called<'_>,
     parts: &Parts,
     raw_body: Body,
     peer: Option<Peer>,
     guard: Option<&ConnectionGuard>,
 ) -> Result<Response, Error> {
     let arrived = Instant::now();
-    let admitted = Admitted::check_from(ingress, parts, peer, found).await?;
+    let admitted = Admitted::check_from(ingress, parts, peer, called).await?;
     let mut arriving = ingress.gate.arriving();
     let newest = admitted.operation.newest();
     let mut parsed = match parts.method {
@@ -110,7 +125,7 @@ pub(super) async fn plain(
             .map_err(|error| error.at(&newest.id))?,
     };
     let (caller, operation) = (admitted.caller.clone(), admitted.operation.clone());
-    let refused = |error: &Error| ingress.calls.refused(&caller, &operation.released().endpoint, error);
+    let refused = |error: &Error| ingress.refused(&caller, &operation, error);
     let ignored = admitted.check_fields(&mut parsed).inspect_err(refused)?;
     let prepared = admitted.prepare(parsed, arrived).inspect_err(refused);
     drop(arriving);
@@ -196,26 +211,45 @@ impl Admitted {
         parts: &Parts,
         found: Result<Arc<ResolvedEndpoint>, Error>,
     ) -> Result<Admitted, Error> {
-        let found = found.map(|resolved| ingress.catalogue.operation(&resolved));
-        Admitted::check_from(ingress, parts, parts.extensions.get().copied(), found).await
+        Admitted::check_from(ingress, parts, parts.extensions.get().copied(), Called::found(ingress, found)).await
+    }
+
+    /// Like [`Admitted::check`], for the name of a built-in service or of an installation.
+    pub async fn named(
+        ingress: &IngressState,
+        parts: &Parts,
+        service: &str,
+        endpoint: &str,
+    ) -> Result<Admitted, Error> {
+        let called = Called::named(ingress, service, endpoint);
+        Admitted::check_from(ingress, parts, parts.extensions.get().copied(), called).await
     }
 
     async fn check_from(
         ingress: &IngressState,
         parts: &Parts,
         peer: Option<Peer>,
-        found: Result<&Arc<Operation>, Error>,
+        called: Called<'_>,
     ) -> Result<Admitted, Error> {
-        let kind = found.as_ref().ok().map(|operation| operation.released().endpoint.kind);
+        let kind = match &called {
+            Called::BuiltIn(found) => found.as_ref().ok().map(|operation| operation.released().endpoint.kind),
+            Called::Installed(address) => Some(address.kind(&ingress.catalogue)),
+        };
         let caller = origin::enter_from(ingress, parts, peer, kind).await?;
-        let operation = found?;
+        let (caller, operation) = match called {
+            Called::BuiltIn(found) => (caller, Cow::Borrowed(found?)),
+            Called::Installed(address) => {
+                let (caller, operation) = Box::pin(ingress.resolve(&caller, address)).await?;
+                (caller, Cow::Owned(operation))
+            }
+        };
         let resolved = operation.released();
         // Scopes are checked before the body is read.
         let refused = |error: &Error| ingress.calls.refused(&caller, &resolved.endpoint, error);
         ingress.authorize(&caller, &resolved.endpoint).inspect_err(refused)?;
         let admit = || {
             Ok(Admitted {
-                operation: operation.clone(),
+                operation: Arc::clone(&operation),
                 request_id: headers::request_id(&parts.headers)?,
                 time: time_for(headers::time_limit(&parts.headers)?),
                 trace: headers::trace(&parts.headers),
@@ -258,8 +292,7 @@ impl Admitted {
         let (resolved, body) = match parsed {
             ParsedBody::Encoded(resolved, body) => (resolved, body),
             parsed => {
-                let request =
-                    compose(&newest.request, query, parsed).map_err(|error| Error::from(error).at(&newest.id))?;
+                let request = compose(&operation, query, parsed).map_err(|error| Error::from(error).at(&newest.id))?;
                 operation.select(request, active, stale_ok)?
             }
         };
@@ -268,13 +301,18 @@ impl Admitted {
 }
 
 /// Merges the query and the body into one JSON object. A field of the body overrides the same field of the query.
-fn compose(schema: &Coercer, query: Option<Value>, parsed: ParsedBody) -> Result<Value, CoercionError> {
-    let query = query.map(|query| schema.coerce_partial(query, Origin::Text)).transpose()?;
+fn compose(operation: &Operation, query: Option<Value>, parsed: ParsedBody) -> Result<Value, CoercionError> {
+    let schema = &operation.newest().request;
+    let parse_fields = |fields| match operation.declared() {
+        Some(declared) => Ok(declared.parse_fields(fields)),
+        None => schema.coerce_partial(fields, Origin::Text),
+    };
+    let query = query.map(parse_fields).transpose()?;
     let body = match parsed {
         ParsedBody::Nothing | ParsedBody::Encoded(..) => json!({}),
         ParsedBody::Json(body) if query.is_none() => body,
         ParsedBody::Json(body) => schema.coerce_partial(body, Origin::Json)?,
-        ParsedBody::Form(body) => schema.coerce_partial(body, Origin::Text)?,
+        ParsedBody::Form(body) => parse_fields(body)?,
     };
     Ok(match query {
         Some(query) => merge(query, body),

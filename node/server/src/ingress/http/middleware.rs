@@ -81,23 +81,23 @@ impl Middleware {
         // An app has cookies, so it must decide by itself which origins may read its responses.
         let has_cors = !is_apps_host(&parts);
         let context = self.ingress.calls.context_for(headers::traceparent(&parts.headers).unwrap_or_default().0);
-        let mut response =
-            if let Some(operation) = routes::plain_call(&self.ingress, &parts).filter(|_| public_match.is_none()) {
-                let (peer, guard) = (Some(client.peer), client.guard.as_ref());
-                let answered =
-                    within(context, pin!(call::plain(&self.ingress, Ok(operation), &parts, body, peer, guard))).await;
-                self.finish(answered.unwrap_or_else(|error| reply::error(&error)), || origin::credential(&parts))
-            } else {
-                client.extend(&mut parts);
-                let credential = origin::credential(&parts);
-                let response = match public_match.unwrap_or(&self.node_router) {
-                    _ if info.is_preflight && has_cors => ().into_response(),
-                    router => within(context, Box::pin(router.clone().oneshot(Request::from_parts(parts, body))))
-                        .await
-                        .into_response(),
-                };
-                if public_match.is_none() { self.finish(response, || credential) } else { response }
+        let mut response = if let Some(called) =
+            routes::plain_call(&self.ingress, &parts).filter(|_| public_match.is_none())
+        {
+            let (peer, guard) = (Some(client.peer), client.guard.as_ref());
+            let answered = within(context, pin!(call::plain(&self.ingress, called, &parts, body, peer, guard))).await;
+            self.finish(answered.unwrap_or_else(|error| reply::error(&error)), || origin::credential(&parts))
+        } else {
+            client.extend(&mut parts);
+            let credential = origin::credential(&parts);
+            let response = match public_match.unwrap_or(&self.node_router) {
+                _ if info.is_preflight && has_cors => ().into_response(),
+                router => within(context, Box::pin(router.clone().oneshot(Request::from_parts(parts, body))))
+                    .await
+                    .into_response(),
             };
+            if public_match.is_none() { self.finish(response, || credential) } else { response }
+        };
         if has_cors {
             info.add_headers(response.headers_mut());
         }

@@ -1,10 +1,11 @@
 //! Maps the node's own paths to their handlers.
 
+use super::call::Called;
 use super::{
     call, client_module, console, explore, files, handshake, keys, mcp, metrics, multiplex, openapi, origin, outcome,
     reply, tunnel,
 };
-use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH, Operation};
+use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH};
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode, request::Parts};
@@ -45,10 +46,15 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
 
 /// Resolves a plain `POST /v1/{service}/{Endpoint}`, which [`router`] would pass to `call::short`. Nearly every request
 /// has this form.
-pub fn plain_call<'a>(ingress: &'a IngressState, parts: &Parts) -> Option<&'a Arc<Operation>> {
+pub(super) fn plain_call<'a>(ingress: &'a IngressState, parts: &'a Parts) -> Option<Called<'a>> {
     let (service, endpoint) = parts.uri.path().strip_prefix("/v1/")?.split_once('/')?;
     let is_plain = parts.method == Method::POST && !matches!(service, "api" | "file");
-    ingress.catalogue.exact_operation(service, endpoint).filter(|_| is_plain)
+    match ingress.catalogue.exact_operation(service, endpoint) {
+        _ if !is_plain => None,
+        Some(operation) => Some(Called::BuiltIn(Ok(operation))),
+        None if service.contains('%') || endpoint.contains(['%', '/']) => None,
+        None => ingress.catalogue.address(service, endpoint).map(Called::Installed),
+    }
 }
 
 async fn ready(State(ingress): State<Arc<IngressState>>) -> Response {

@@ -1,17 +1,14 @@
 //! Serves one RPC connection. A single task reads frames, runs the calls and writes the replies. Replies that are ready
 //! together are sent in one write.
 
-use super::flow::{Done, Flow, Step};
+use super::flow::{Arrived, Done, Flow, Step};
 use super::socket::{Socket, push};
 use super::table::{Codec, Live, Table};
-use super::{Limits, hello, system};
+use super::{Limits, hello, request, system};
 use crate::accounts::Caller;
 use crate::deadline::{DEADLINE_GRACE, time_for};
-use crate::ingress::{
-    DRAIN, IngressResponse, IngressState, ResolvedEndpoint, check_request_id, json, text_bytes_max, too_large, too_late,
-};
+use crate::ingress::{DRAIN, IngressResponse, IngressState, Operation, declared, json, too_late};
 use crate::limiter;
-use crate::request::IngressRequest;
 use crate::shutdown::Stop;
 use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
@@ -24,7 +21,7 @@ use tokio::time::sleep_until;
 use wire::codec;
 use wire::error::reasons;
 use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind};
-use wire::rpc::{Body, Call, Credit, Reply, RequestId};
+use wire::rpc::{Body, Call, Credit, Reply};
 use wire::{Error, Outcome};
 
 /// How often a busy connection checks for timed-out calls and a stalled peer.
@@ -211,86 +208,69 @@ impl Connection {
             }
             return Ok(());
         }
-        match self.prepare(&frame, call) {
-            Ok((resolved, codec, ingress_request)) => {
-                let (bytes, times_out_at) = (ingress_request.body.len(), ingress_request.deadline + DEADLINE_GRACE);
-                let trace = self.ingress.calls.context_for(frame.trace);
-                let answer = sdk::trace::with(trace, || self.ingress.enter(&resolved, ingress_request));
-                let stream = frame.stream;
-                let abort = self.start(answer.map(move |answer| (stream, Done::Answered(answer))).boxed());
-                let flow = Flow::default();
-                self.table.insert(
-                    stream,
-                    Live { resolved, codec, times_out_at: Some(times_out_at), flow, abort, bytes, trace },
-                );
-            }
-            Err(error) => self.fail(frame.stream, error),
-        }
+        let time_limit = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
+        let is_built_in = self.ingress.catalogue.address(&call.service, &call.endpoint).is_none();
+        let arrived = Arrived { call, trace: frame.trace, deadline: Instant::now() + time_for(time_limit) };
+        let started = match is_built_in {
+            true => self.dispatch(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
+            false => self.resolve(frame.stream, arrived),
+        };
+        started.unwrap_or_else(|error| self.fail(frame.stream, error));
         Ok(())
     }
 
-    /// Validates a call and builds the request that is dispatched.
-    fn prepare(&self, frame: &Frame, call: Call) -> Result<(Arc<ResolvedEndpoint>, Codec, IngressRequest), Error> {
-        let resolved = self.ingress.catalogue.find_any_version(&call.service, &call.endpoint)?;
-        let at_endpoint = |error: Error| error.at(&resolved.id);
-        if self.stopping.is_some() {
-            return Err(at_endpoint(
-                reasons::STOPPING.refuse("the node is stopping: try another node").retry_after_ms(100),
-            ));
-        }
-        if let RequestId::Caller(id) = &call.request_id {
-            check_request_id(id).map_err(at_endpoint)?;
-        }
-        let operation = || self.ingress.catalogue.operation(resolved);
-        let (codec, sent, max) = match &call.body {
-            Body::Binary { bytes, .. } => (Codec::Binary, bytes.0.len(), resolved.endpoint.body_bytes_max),
-            Body::Json(text) => (Codec::Json, text.0.len(), text_bytes_max(&operation().newest().endpoint)),
+    /// Looks up an installation in a step of its own, so that the connection's other calls do not wait.
+    fn resolve(&mut self, stream: u64, arrived: Arrived) -> Result<(), Error> {
+        let (codec, bytes) = request::codec_and_size(&arrived.call);
+        self.check_room(bytes).map_err(|error| error.at("v1"))?;
+        let (times_out_at, trace) = (Some(arrived.deadline + DEADLINE_GRACE), arrived.trace);
+        let (ingress, caller) = (self.ingress.clone(), self.caller.clone());
+        let resolving = async move {
+            let address = ingress.catalogue.address(&arrived.call.service, &arrived.call.endpoint);
+            let found = ingress.resolve(&caller, address.expect("the name is not a built-in one")).await;
+            match found {
+                Ok((caller, operation)) => (stream, Done::Resolved(Box::new((arrived, caller, operation)))),
+                Err(error) => (stream, Done::Answered(Err(error))),
+            }
         };
-        if sent > max {
-            return Err(at_endpoint(too_large(max)));
+        let (abort, resolved) = (self.start(resolving.boxed()), declared::resolved("v1".into(), false));
+        self.table.insert(stream, Live { resolved, codec, times_out_at, flow: Flow::default(), abort, bytes, trace });
+        Ok(())
+    }
+
+    /// Validates and starts a call. `operation` is the resolver's result, if the call addresses an installation.
+    fn dispatch(
+        &mut self,
+        stream: u64,
+        arrived: Arrived,
+        caller: Caller,
+        operation: Option<&Operation>,
+        flow: Flow,
+    ) -> Result<(), Error> {
+        let (codec, sent) = request::codec_and_size(&arrived.call);
+        let (resolved, request) =
+            request::prepare(&self.ingress, arrived, caller, operation, || self.check_room(sent))?;
+        let (bytes, times_out_at) = (request.body.len(), Some(request.deadline + DEADLINE_GRACE));
+        let trace = self.ingress.calls.context_for(request.trace);
+        let answer = sdk::trace::with(trace, || self.ingress.enter(&resolved, request));
+        let abort = self.start(answer.map(move |answer| (stream, Done::Answered(answer))).boxed());
+        self.table.insert(stream, Live { resolved, codec, times_out_at, flow, abort, bytes, trace });
+        Ok(())
+    }
+
+    /// Fails unless the connection can take another call of this size.
+    fn check_room(&self, bytes: usize) -> Result<(), Error> {
+        if self.stopping.is_some() {
+            return Err(reasons::STOPPING.refuse("the node is stopping: try another node").retry_after_ms(100));
         }
         if self.table.len() >= self.limits.calls {
-            return Err(at_endpoint(limiter::full(format!(
-                "{} calls are in flight on this connection",
-                self.limits.calls
-            ))));
+            return Err(limiter::full(format!("{} calls are in flight on this connection", self.limits.calls)));
         }
-        if self.table.bytes() + sent > self.limits.bytes {
+        if self.table.bytes() + bytes > self.limits.bytes {
             let mib = self.limits.bytes >> 20;
-            return Err(at_endpoint(limiter::full(format!("{mib} MiB of requests are in flight on this connection"))));
+            return Err(limiter::full(format!("{mib} MiB of requests are in flight on this connection")));
         }
-        let (resolved, body) = match call.body {
-            Body::Binary { schema, bytes } if schema == resolved.schema => (resolved.clone(), bytes.0.into()),
-            Body::Binary { .. } => {
-                return Err(at_endpoint(
-                    reasons::OTHER_SCHEMA.refuse("this node has another version of the types: send JSON"),
-                ));
-            }
-            Body::Json(text) => {
-                // As over HTTP, a missing scope is reported before any error in the request's fields.
-                self.ingress.authorize(&self.caller, &resolved.endpoint)?;
-                let (mut request, active) =
-                    (json::body(&text.0).map_err(at_endpoint)?, self.ingress.status.active_format());
-                let operation = operation();
-                operation.restrict_integers(&mut request, active);
-                // A reply frame has no place for the names of ignored fields.
-                operation.unknown_fields(&request, self.caller.strictness())?;
-                match resolved.endpoint.extends {
-                    Some(_) => (resolved.clone(), resolved.body(request)?),
-                    None => operation.select(request, active, call.stale_ok)?,
-                }
-            }
-        };
-        let time_limit = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
-        let ingress_request = IngressRequest {
-            caller: self.caller.clone(),
-            request_id: call.request_id,
-            deadline: Instant::now() + time_for(time_limit),
-            trace: frame.trace,
-            body,
-            stale_ok: call.stale_ok,
-        };
-        Ok((resolved, codec, ingress_request))
+        Ok(())
     }
 
     fn start(&mut self, step: futures::future::BoxFuture<'static, (u64, Done)>) -> AbortHandle {
@@ -302,6 +282,13 @@ impl Connection {
     fn finish_step(&mut self, stream: u64, done: Done) {
         let Some(live) = self.table.get(stream) else { return };
         let item = match done {
+            Done::Resolved(found) => {
+                // The reader of a stream may have sent credit already.
+                let ((arrived, caller, operation), flow) = (*found, std::mem::take(&mut live.flow));
+                self.table.remove(stream);
+                let started = self.dispatch(stream, arrived, caller, Some(&operation), flow);
+                return started.unwrap_or_else(|error| self.fail(stream, error));
+            }
             Done::Answered(Ok(IngressResponse::Items(items))) => {
                 live.times_out_at = None;
                 live.flow.begin(items);

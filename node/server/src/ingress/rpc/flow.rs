@@ -1,19 +1,33 @@
 //! The futures that run the calls of a connection, and the credit-based flow control of a stream.
 
-use crate::ingress::{IngressResponse, Items};
+use crate::accounts::Caller;
+use crate::ingress::{IngressResponse, Items, Operation};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use futures::stream::Abortable;
 use sdk::runtime::Taker;
 use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Instant;
 use wire::Error;
+use wire::frame::Trace;
+use wire::rpc::Call;
 
 /// A future that waits for a call's reply or for a stream's next item. It runs concurrently with the other steps of its
 /// connection.
 pub type Step = Abortable<BoxFuture<'static, (u64, Done)>>;
 
+/// A call that has not been dispatched yet.
+pub struct Arrived {
+    pub call: Call,
+    pub trace: Trace,
+    pub deadline: Instant,
+}
+
 /// The result of a step.
 pub enum Done {
+    /// The installation that a call addresses has been found.
+    Resolved(Box<(Arrived, Caller, Arc<Operation>)>),
     Answered(Result<IngressResponse, Error>),
     /// The next item or the end of a stream, together with the stream to continue from.
     Item(Option<Result<Bytes, Error>>, Items),

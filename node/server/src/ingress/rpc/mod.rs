@@ -8,6 +8,7 @@ mod arrive;
 mod connection;
 mod flow;
 mod hello;
+mod request;
 mod socket;
 mod system;
 mod table;

@@ -89,7 +89,7 @@ async fn forward(
 ) -> Result<(), Error> {
     let (arrived, since_epoch) = (Instant::now(), SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default());
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
-    let admitted = Admitted::check(ingress, parts, ingress.catalogue.find(service, endpoint).cloned()).await?;
+    let admitted = Admitted::named(ingress, parts, service, endpoint).await?;
     let released = admitted.operation.released().clone();
     let at_endpoint = |error: Error| error.at(&released.id);
     let no_stream =

@@ -190,6 +190,10 @@ async fn answer(
             form.as_ref().unwrap_or(&found.rest),
             sdk::Time(SystemEnv.wall_ns()).plus(lead),
         )?;
+        // No grant lets a package publish files. Its signed links work, because they expire and cannot be guessed.
+        if wire::installation::split(&account).is_some() && !route.is_signed() {
+            return Err(NO_SUCH_LINK.refuse("not found"));
+        }
         let mut route_call = RouteCall { ingress, found, account, visit };
         route_call.visit.is_head = parts.method == Method::HEAD;
         match (&parts.method, route.is_upload()) {

@@ -163,20 +163,17 @@ async fn serve(
             }
             _ => None,
         };
-        Ok::<_, Error>((owned, user))
+        let caller = ingress.access.visitor(&owned.account).await.map_err(redact_for_visitors)?;
+        if caller.route().target().is_some_and(|installed| !installed.is_public(&owned.name)) {
+            return Err(NO_SUCH_LINK.refuse("not found"));
+        }
+        Ok::<_, Error>((owned, user, caller))
     };
-    let (owned, user) = match identifying.await {
+    let (owned, user, caller) = match identifying.await {
         Ok(found) => found,
         Err(error) => {
             files::put::drain(raw_body);
             return Err(error);
-        }
-    };
-    let caller = match ingress.access.visitor(&owned.account).await {
-        Ok(caller) => caller,
-        Err(error) => {
-            files::put::drain(raw_body);
-            return Err(redact_for_visitors(error));
         }
     };
     let (asked, deadline) = (headers::trace(&parts.headers), Instant::now() + TIME);

@@ -1,0 +1,112 @@
+//! Turns a call of an endpoint that a package declares into a call of the built-in handler that runs it.
+//!
+//! The handler validates the request and the reply. Both pass through the ingress as JSON text.
+
+use super::{ResolvedEndpoint, json};
+use crate::accounts::callable;
+use crate::accounts::installations::Installed;
+use crate::suggest::did_you_mean;
+use bytes::Bytes;
+use sdk::EndUser;
+use serde_json::{Map, Value};
+use service_package::{CallReadOnlyRequest, CallRequest, CallResponse, Declaration};
+use service_support_guest::http::BODY_BYTES_MAX;
+use std::sync::{Arc, LazyLock};
+use wire::coerce::Coercer;
+use wire::endpoint::{TextCodec, decode, encode};
+use wire::error::reasons;
+use wire::{Endpoint, Error};
+
+/// One endpoint of an installation, as one caller calls it.
+pub(crate) struct Declared {
+    pub installed: Arc<Installed>,
+    /// The endpoint's name, as the interface spells it.
+    pub name: String,
+    pub user: Option<Arc<EndUser>>,
+}
+
+/// Returns the built-in handler. Its reply is shown as the JSON that it carries.
+pub(super) fn handler(reads: bool) -> Endpoint {
+    static HANDLERS: LazyLock<[Endpoint; 2]> = LazyLock::new(|| {
+        [Endpoint::of::<CallRequest>(), Endpoint::of::<CallReadOnlyRequest>()].map(|mut endpoint| {
+            endpoint.text =
+                TextCodec { request: |_| None, reply: |reply| Some(decode::<CallResponse>(reply).ok()?.json) };
+            endpoint.response_to_json = |reply| json::parse(&decode::<CallResponse>(reply)?.json);
+            callable(endpoint)
+        })
+    });
+    HANDLERS[usize::from(reads)].clone()
+}
+
+/// Returns the handler under the id that its errors get.
+pub(super) fn resolved(id: String, reads: bool) -> Arc<ResolvedEndpoint> {
+    let (request, response) = (Coercer::of(&Value::Null), Coercer::of(&Value::Null));
+    Arc::new(ResolvedEndpoint { endpoint: handler(reads), id, request, response, schema: 0 })
+}
+
+impl Declared {
+    fn declaration(&self) -> &Declaration {
+        &self.installed.interface.endpoints[&self.name]
+    }
+
+    pub(super) fn resolved(&self) -> Arc<ResolvedEndpoint> {
+        resolved(format!("{}.{}", self.installed.name, self.name).to_ascii_lowercase(), self.declaration().reads)
+    }
+
+    /// Encodes the handler's request.
+    pub(super) fn body(&self, request: &Value) -> Result<Bytes, Error> {
+        let text = json::print(request);
+        if text.len() > BODY_BYTES_MAX {
+            return Err(super::too_large(BODY_BYTES_MAX));
+        }
+        let call = CallRequest::default().endpoint(self.name.clone()).json(text).user(self.user.as_deref().cloned());
+        let call = call.declaration(self.installed.declarations[&self.name].clone());
+        match self.declaration().reads {
+            true => encode(&CallReadOnlyRequest::default().call(call)).map(Bytes::from),
+            false => encode(&call).map(Bytes::from),
+        }
+    }
+
+    /// Refuses a field that the schema does not name, unless the schema provides for other fields.
+    pub(super) fn check_strictly(&self, request: &Value) -> Result<(), Error> {
+        let schema = &self.declaration().request.0;
+        let is_open = ["additionalProperties", "patternProperties", "allOf", "anyOf", "oneOf", "$ref"]
+            .iter()
+            .any(|keyword| schema.contains_key(*keyword));
+        let Some(properties) = schema.get("properties").and_then(Value::as_object).filter(|_| !is_open) else {
+            return Ok(());
+        };
+        let required = || schema.get("required").and_then(Value::as_array).into_iter().flatten();
+        let names = || properties.keys().map(String::as_str).chain(required().filter_map(Value::as_str));
+        let mut given = request.as_object().into_iter().flat_map(Map::keys);
+        let Some(unknown) = given.find(|field| names().all(|name| name != field.as_str())) else { return Ok(()) };
+        let hint = did_you_mean(unknown, names());
+        let detail = format!("unknown field `{unknown:.64}`: strict mode refuses every unknown field{hint}");
+        Err(reasons::UNKNOWN_FIELD.refuse(detail))
+    }
+
+    /// Gives the values of a query or a form, which are all text, their declared types.
+    pub(super) fn parse_fields(&self, fields: Value) -> Value {
+        typed(&Value::Object(self.declaration().request.0.clone()), fields)
+    }
+}
+
+/// Text that cannot be converted stays as it is, so that validation names its field.
+fn typed(schema: &Value, value: Value) -> Value {
+    let has_type = |name: &str| match &schema["type"] {
+        Value::Array(types) => types.iter().any(|one| one == name),
+        one => one == name,
+    };
+    match value {
+        Value::Object(fields) => {
+            fields.into_iter().map(|(name, value)| (name.clone(), typed(&schema["properties"][&name], value))).collect()
+        }
+        Value::String(text) if has_type("array") && !text.starts_with('[') => {
+            text.split_terminator(',').map(|item| typed(&schema["items"], item.into())).collect()
+        }
+        Value::String(text) if !has_type("string") && !schema["type"].is_null() => {
+            json::parse(&text).unwrap_or(Value::String(text))
+        }
+        value => value,
+    }
+}
