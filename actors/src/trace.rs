@@ -97,9 +97,12 @@ pub fn logged_parent(record: &Record) -> Option<[u8; 8]> {
 
 /// Returns the endpoint of a request or a call, and the kind of any other record.
 pub fn name_of(record: &Record) -> Cow<'static, str> {
-    match record.endpoint {
-        "" => record.kind_name().into(),
-        endpoint => format!("{}.{}", record.service, endpoint.trim_start_matches('~')).into(),
+    match (record.endpoint, record.get(Field::Name)) {
+        ("", _) => record.kind_name().into(),
+        // The endpoint of a package has a name of its own.
+        (endpoint, "") | (_, endpoint) => {
+            format!("{}.{}", record.service_name(), endpoint.trim_start_matches('~')).into()
+        }
     }
 }
 
@@ -160,7 +163,8 @@ impl Tracer {
 
     /// Records a span that a service has ended.
     pub(crate) fn record(&self, account: &Arc<str>, span: &Ended<'_>) {
-        let record = Record::of(span, monotonic_now());
+        let mut record = Record::of(span, monotonic_now());
+        record.set(Field::Installation, wire::installation::split(account).map_or("", |(_, id)| id));
         let rank = match (record.kind, record.code) {
             (Kind::Fetch, 500..) | (Kind::Message, 400..500) => Some(Rank::Refused),
             (_, 500..) => Some(Rank::Failed),

@@ -1,6 +1,7 @@
 //! One span of the request log. A usual record needs no allocation.
 
 use sdk::trace::{Ended, Kind, Trace, is_on};
+use std::borrow::Cow;
 use std::time::{Duration, Instant};
 
 const INLINE_BYTES: usize = 111;
@@ -25,6 +26,8 @@ pub enum Field {
     Path,
     Table,
     Rule,
+    /// The installation in which the work was done: its name, or its id where the name is not known.
+    Installation,
 }
 
 /// A finished request, or a part of the work that it caused.
@@ -134,11 +137,20 @@ impl Record {
         std::str::from_utf8(found).unwrap_or_default()
     }
 
+    /// Returns the service as its account addresses it, such as `db`, `meeting-rooms` or `meeting-rooms.db`.
+    pub fn service_name(&self) -> Cow<'_, str> {
+        match (self.get(Field::Installation), self.service) {
+            ("", service) => service.into(),
+            (installation, "package") => installation.into(),
+            (installation, service) => format!("{installation}.{service}").into(),
+        }
+    }
+
     /// Returns the target with its service, such as `app:shop`, or nothing.
     pub fn target(&self) -> String {
         match self.get(Field::Target) {
             "" => String::new(),
-            name => format!("{}:{name}", self.service),
+            name => format!("{}:{name}", self.service_name()),
         }
     }
 

@@ -1,11 +1,14 @@
 //! Passes the caller's scopes, request id and deadline to the services that run users' code.
 
-use super::{Caller, secret};
+use super::installations::runs_main;
+use super::{Caller, scope, secret};
 use actors::call::Call;
 use actors::call_id::{self, CallId, Origin};
 use serde_json::json;
+use service_package::{CallReadOnlyRequest, CallRequest};
 use service_support_guest::gateway::{Context, Invoker, SERVICES};
 use std::time::{Duration, Instant};
+use wire::endpoint::{decode, encode};
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Kind};
 
@@ -25,6 +28,7 @@ pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"
         && (["actor", "workflow"].contains(&endpoint.service)
+            || scope::is_of_packages(endpoint)
             || SERVICES.iter().any(|(name, _)| *name == endpoint.service))
 }
 
@@ -58,7 +62,17 @@ pub(crate) fn add_context(
     let digest = call_id::describe(&call.request_id).map(|id| sdk::hex(&secret::digest(&id)));
     let request_id = digest.map(|digest| invoker.request_id(&digest)).unwrap_or_default();
     let time_ms = (time.as_millis() as u64).max(1);
-    let mut request = (call.endpoint.request_to_json)(&call.body)?;
-    request["context"] = json!(Context { scopes, request_id, depth, time_ms });
-    Ok(Call { body: (call.endpoint.request_from_json)(request)?.into(), ..call })
+    let context = Context { scopes, request_id, depth, time_ms };
+    let body = if !runs_main(&call.endpoint) {
+        let mut request = (call.endpoint.request_to_json)(&call.body)?;
+        request["context"] = json!(context);
+        (call.endpoint.request_from_json)(request)?
+    } else if call.endpoint.reads {
+        let mut request: CallReadOnlyRequest = decode(&call.body)?;
+        request.call.context = context;
+        encode(&request)?
+    } else {
+        encode(&decode::<CallRequest>(&call.body)?.context(context))?
+    };
+    Ok(Call { body: body.into(), ..call })
 }

@@ -8,7 +8,8 @@ use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest, LogV2Request};
 use super::{
-    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, installations, pause, restores, scope, secret, storage,
+    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, installations, outcomes, pause, restores, scope, secret,
+    storage,
 };
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
@@ -22,8 +23,7 @@ use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use wire::error::reasons::BAD_REQUEST_ID;
-use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
+use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Request};
 
 const DETAIL_CHARS_MAX: usize = 1024;
@@ -91,18 +91,18 @@ pub async fn dispatch(
             inside.call(call).await
         }
         SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address(caller, active), active, call)).await,
-        actors::system::SERVICE => {
-            if call.endpoint.name == OutcomeRequest::ENDPOINT {
-                check_outcome(caller, &call)?;
-            }
-            inside.call(call).await
+        actors::system::SERVICE if call.endpoint.name == OutcomeRequest::ENDPOINT => {
+            Box::pin(outcomes::answer(&**inside, caller, active, call)).await
         }
+        actors::system::SERVICE => inside.call(call).await,
         _ if scope::is_of_packages(&call.endpoint) && !call.endpoint.reads && route.target().is_none() => {
             let call =
                 if call.endpoint.kind == Kind::Handler { guest::with_context(caller, call, active)? } else { call };
             Box::pin(installations::change(&**inside, call)).await
         }
-        _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call, active)?).await,
+        _ if guest::takes_context(&call.endpoint) => {
+            inside.call(guest::with_context(caller, end_users::separate_request_id(caller, call), active)?).await
+        }
         _ => inside.call_with_key(call, key).await,
     }
 }
@@ -166,18 +166,6 @@ pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
         RequestId::Session { client, n, .. } => format!("{client} {n}"),
     };
     RequestId::Caller(sdk::hex(&secret::digest(&format!("{caller} {id}"))))
-}
-
-fn check_outcome(caller: &Caller, call: &Call) -> Result<(), Error> {
-    // `_.Outcome` can reveal the replies and fence the calls of every endpoint of the service, so the caller needs a
-    // scope that covers the whole service.
-    let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
-    scope::need(&caller.actor().scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
-    // Limit the id's length, because a fence stores the id once for each service in each group.
-    if asked.id.len() > REQUEST_ID_BYTES_MAX {
-        return Err(BAD_REQUEST_ID.refuse(format!("id: a request id has at most {REQUEST_ID_BYTES_MAX} bytes")));
-    }
-    Ok(())
 }
 
 /// The caller's address for the audit log. Older nodes cannot store it.

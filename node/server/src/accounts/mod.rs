@@ -15,6 +15,7 @@ pub(crate) mod guest;
 pub mod installations;
 pub(crate) mod interceptor;
 pub(crate) mod meter;
+mod outcomes;
 pub(crate) mod pause;
 pub mod private;
 pub(crate) mod quota;

@@ -75,7 +75,7 @@ impl ResolvedEndpoint {
 
     /// Gives an error this endpoint's id, unless it has one. The handler that runs a package's endpoints is never named.
     pub(super) fn identify(&self, error: Error) -> Error {
-        match crate::accounts::guest::runs_package(&self.endpoint) {
+        match crate::accounts::installations::runs_main(&self.endpoint) {
             true => Error { id: self.id.clone(), ..error },
             false => error.at(&self.id),
         }

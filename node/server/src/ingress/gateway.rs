@@ -2,7 +2,6 @@
 //! checked against the code's scopes.
 
 use super::{IngressResponse, IngressState, Items, ResolvedEndpoint, json, scopes};
-use crate::accounts::installations::Installations;
 use crate::deadline::time_for;
 use crate::request::IngressRequest;
 use actors::call::{Answer, Call};
@@ -10,7 +9,7 @@ use actors::call_id::{CallId, Origin};
 use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
 use futures::future::BoxFuture;
 use sdk::fetch::{Fetch, FetchOptions, OUTBOUND_OFF, Streamed};
-use service_support_guest::gateway::{Gateway, GuestCall, Invoker, NOT_GRANTED, Pieces, SharedGateway};
+use service_support_guest::gateway::{Gateway, GuestCall, Invoker, Pieces, SharedGateway};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 use wire::error::reasons;
@@ -115,21 +114,12 @@ impl Gateway for IngressGateway {
 
     fn check_grant(&self, account: Arc<str>, grant: String) -> BoxFuture<'static, Result<String, Error>> {
         let ingress = self.ingress();
-        Box::pin(async move {
-            let all = ingress?.access.installations(wire::installation::host(&account)).await?;
-            name_if_granted(&all, &account, &grant)
-        })
+        Box::pin(async move { ingress?.access.check_grant(&account, &grant).await })
     }
 
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error> {
         scopes::check_for_code(held, wanted, &self.ingress()?.catalogue)
     }
-}
-
-pub(super) fn name_if_granted(all: &Installations, account: &str, grant: &str) -> Result<String, Error> {
-    let installed = wire::installation::split(account).and_then(|(_, id)| all.with_id(id));
-    let granted = installed.filter(|it| !it.is_removed && it.grants.iter().any(|held| held == grant));
-    Ok(granted.ok_or_else(|| NOT_GRANTED.refuse(format!("this package lacks the grant {grant}")))?.name.clone())
 }
 
 async fn admit(ingress: &IngressState, call: GuestCall) -> Result<(), Error> {

@@ -26,7 +26,7 @@ pub use scopes::check_for_code;
 
 use crate::accounts::end_users::streams::StreamUser;
 use crate::accounts::quota::Share;
-use crate::accounts::{Access, Caller, end_users, guest, interceptor};
+use crate::accounts::{Access, Caller, end_users, installations, interceptor};
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
 use crate::status::Status;
@@ -258,7 +258,7 @@ impl IngressState {
     pub(crate) fn authorize(&self, caller: &Caller, endpoint: &Endpoint) -> Result<Option<&Arc<UserEntry>>, Error> {
         let entry = self.catalogue.user_entry(endpoint);
         // The resolver has admitted the end users of a package's endpoint.
-        if !caller.is_end_user() || guest::runs_package(endpoint) {
+        if !caller.is_end_user() || installations::runs_main(endpoint) {
             return caller.may(endpoint).map(|()| entry.filter(|entry| entry.audience == Audience::AnyToken));
         }
         let entry = entry.ok_or_else(|| end_user::closed(endpoint).at("v1.blocked"))?;

@@ -71,20 +71,6 @@ pub async fn stream(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: R
     Ok(Box::pin(futures::stream::try_unfold((resolved, items, 0), next)))
 }
 
-/// Does the work of `Gateway::check_grant`.
-pub async fn check_grant(
-    dispatcher: &dyn Dispatch,
-    account: &str,
-    grant: &str,
-    deadline: Instant,
-) -> Result<String, Error> {
-    gateway::name_if_granted(
-        &Installations::read(dispatcher, installation::host(account), deadline).await?,
-        account,
-        grant,
-    )
-}
-
 async fn resolve(
     catalogue: &Catalogue,
     dispatcher: &dyn Dispatch,
@@ -96,8 +82,7 @@ async fn resolve(
     if address.is_some() || of_code.is_some() {
         let all = Installations::read(dispatcher, installation::host(account), *now + *time).await?;
         if let Some((_, id)) = of_code {
-            let erased = || reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1");
-            route = Route::of_code(all.with_id(id).ok_or_else(erased)?.clone())?;
+            route = Route::of_code(all.with_id(id).ok_or_else(Route::removed)?.clone())?;
         }
         known.extend(all.iter().cloned());
     }
@@ -119,7 +104,9 @@ async fn enter(
     let mut entry = catalogue.user_entry(&found.endpoint);
     match user.as_ref().filter(|_| operation.declared().is_none()) {
         Some(user) => {
-            let open = entry.ok_or_else(|| end_user::closed(&found.endpoint).at("v1.blocked"))?;
+            let open = entry
+                .filter(|_| route.opened().is_none())
+                .ok_or_else(|| end_user::closed(&found.endpoint).at("v1.blocked"))?;
             route.allow(&scopes, &found.endpoint)?;
             open.admit(user).map_err(|error| error.at("v1"))?;
         }
@@ -149,7 +136,7 @@ async fn enter(
     let account = route.target().map_or_else(|| installation::host(&account).into(), |target| target.account.clone());
     let mut call =
         Call { account, endpoint, request_id, deadline: now + time, trace: Default::default(), body, stale_ok: false };
-    call = route.confine(&scopes, call)?;
+    call = route.confine(call)?;
     if guest::takes_context(&call.endpoint) {
         call = guest::add_context(call, route.scopes(scopes), depth, time, ACTIVE)?;
     }

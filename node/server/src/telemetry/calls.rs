@@ -44,6 +44,8 @@ const ABANDONED_CODE: u16 = 499;
 const ERROR_STATUS: &str = "error_status";
 /// The query that reads an app's files for a visit, which has its own record.
 const READ_CONTENT: Name = ("app", "ReadContent");
+/// The handlers that run the endpoints of packages.
+const RUN_PACKAGE: [Name; 2] = [("package", "Call"), ("package", "CallReadOnly")];
 
 /// A service name and an endpoint name.
 type Name = (&'static str, &'static str);
@@ -155,7 +157,7 @@ impl Calls {
         Observed {
             calls: self.clone(),
             name,
-            account: caller.account().clone(),
+            account: caller.host().clone(),
             client: caller.address(),
             record: self.new_record(name, caller, asked),
             reads: Reads::NONE,
@@ -184,15 +186,28 @@ impl Calls {
         record.endpoint = name.1;
         record.set(Field::Token, token);
         record.set(Field::User, &user);
+        record.set(Field::Installation, caller.route().target().map_or("", |installed| installed.name.as_str()));
         record
     }
 
     /// Records a request although it was never dispatched, because its scopes or its body were refused.
     pub(crate) fn refused(&self, caller: &Caller, endpoint: &Endpoint, error: &Error) {
-        let mut record = self.new_record((endpoint.service, endpoint.public_name()), caller, trace::NONE);
+        let record = self.new_record((endpoint.service, endpoint.public_name()), caller, trace::NONE);
+        self.remember_refusal(caller, record, error);
+    }
+
+    /// Like [`Calls::refused`], for an endpoint of an installation.
+    pub(crate) fn refused_by_name(&self, caller: &Caller, installation: &str, endpoint: &str, error: &Error) {
+        let mut record = self.new_record(RUN_PACKAGE[0], caller, trace::NONE);
+        record.set(Field::Installation, installation);
+        record.set(Field::Name, endpoint);
+        self.remember_refusal(caller, record, error);
+    }
+
+    fn remember_refusal(&self, caller: &Caller, mut record: Record, error: &Error) {
         record.code = error.code;
         record.set_reason(&error.reason);
-        self.remember(caller.account(), record, Some(Rank::Refused));
+        self.remember(caller.host(), record, Some(Rank::Refused));
     }
 
     /// Adds a call to the request log. Like the usage counts, it skips calls that manage accounts or the cluster.
@@ -247,6 +262,8 @@ impl Calls {
     fn count(&self, name: Name, code: u16, reason: &str, took: Duration) {
         let labels = || vec![("service", name.0.to_string()), ("endpoint", name.1.to_string())];
         if code >= 400 {
+            // A package chooses the reasons of its refusals.
+            let reason = if code < 500 && RUN_PACKAGE.contains(&name) { "refused" } else { reason };
             let mut labels = labels();
             labels.extend([("code", code.to_string()), ("reason", reason.to_string())]);
             self.errors.get_or_create(&labels).inc();

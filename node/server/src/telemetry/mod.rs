@@ -8,6 +8,7 @@ mod calls;
 mod certificates;
 mod fsyncs;
 mod health;
+mod installations;
 mod logs;
 mod metrics;
 mod otlp;

@@ -63,9 +63,14 @@ impl Observer {
         let minutes = async { if asked.minutes { self.minutes(&asked.account).await } else { vec![] } };
         let ((mut calls, unreachable), minutes) =
             futures::future::join(self.ask::<RecentCall>(self.nodes(), &question), minutes).await;
+        if let Some(by_id) = self.with_ids(&asked).await {
+            calls.extend(self.ask::<RecentCall>(self.nodes(), &Question::RecentCalls(by_id)).await.0);
+        }
         calls.retain(|call| !call.id.is_empty() || passes_newer_filters(call, &asked));
         calls.sort_by_key(|call| Reverse(call.at));
         calls.truncate(page(asked.limit));
+        let targets = calls.iter_mut().map(|call| &mut call.target).collect();
+        self.name_targets(&asked.account, targets).await;
         RecentCallsResponse { calls, unreachable, minutes }
     }
 
@@ -84,7 +89,7 @@ impl Observer {
     }
 
     pub(crate) async fn trace_of_account(&self, asked: ReadTraceRequest) -> Result<ReadTraceResponse, Error> {
-        let question = Question::AccountTrace(asked.account, parse_id(&asked.id)?);
+        let question = Question::AccountTrace(asked.account.clone(), parse_id(&asked.id)?);
         let (parts, unreachable) = self.ask::<ReadTraceResponse>(self.nodes(), &question).await;
         let truncated = parts.iter().any(|part| part.truncated);
         let mut spans: Vec<TraceSpan> = parts.into_iter().flat_map(|part| part.spans).collect();
@@ -92,11 +97,18 @@ impl Observer {
             return Err(no_such_trace(&asked.id, &unreachable));
         }
         spans.sort_by_key(|span| span.at);
+        let targets = spans.iter_mut().map(|span| &mut span.target).collect();
+        self.name_targets(&asked.account, targets).await;
+        spans.iter_mut().filter(|span| span.kind == "code").for_each(|span| span.name.clone_from(&span.target));
         let (held, mut missing) = (asked.by.unwrap_or_default().scopes, BTreeSet::new());
         for span in spans.iter_mut().filter(|span| !span.logs.is_empty() || !span.key.is_empty()) {
             let service = span.target.split(':').next().unwrap_or_default();
-            if ["read", "Logs"].iter().all(|verb| scope::need(&held, &format!("{service}:{verb}")).is_err()) {
-                missing.insert(format!("{service}:Logs"));
+            let enough = match service.contains('.') {
+                true => vec![scope::PACKAGE.to_string()],
+                false => vec![format!("{service}:Logs"), format!("{service}:read")],
+            };
+            if enough.iter().all(|wanted| scope::need(&held, wanted).is_err()) {
+                missing.insert(enough[0].clone());
                 (span.logs, span.key) = Default::default();
             }
         }
@@ -111,10 +123,12 @@ impl Observer {
             (record.is_root || record.kind == Kind::Call && !asked.requests)
                 && record.took >= shortest
                 && (asked.code == 0 || asked.code == i32::from(record.code))
-                && (asked.service.is_empty() || asked.service == record.service)
+                && (asked.service.is_empty()
+                    || asked.service == record.service_name()
+                    || asked.service == record.get(Field::Installation))
                 && asked.since.is_none_or(|since| time(record.began + record.took) >= since)
                 && (asked.user.is_empty() || asked.user == record.get(Field::User))
-                && (asked.target.is_empty() || target == Some((record.service, record.get(Field::Target))))
+                && (asked.target.is_empty() || target == Some((&*record.service_name(), record.get(Field::Target))))
                 && (asked.path.is_empty() || record.get(Field::Path).starts_with(&asked.path))
                 && (!asked.failed || record.code >= 400 || asked.requests && has_failed())
         };

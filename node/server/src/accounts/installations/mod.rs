@@ -13,4 +13,5 @@ pub(super) use cache::Cache;
 pub(crate) use cache::connect_egress;
 pub(super) use changes::{change, check_deployer};
 pub use installed::{Installations, Installed, hold};
+pub(crate) use route::runs_main;
 pub use route::{Route, SERVICES};

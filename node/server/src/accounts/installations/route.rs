@@ -158,7 +158,8 @@ impl Route {
     }
 }
 
-fn runs_main(endpoint: &Endpoint) -> bool {
+/// Returns whether this is a handler that runs the endpoints of packages.
+pub(crate) fn runs_main(endpoint: &Endpoint) -> bool {
     scope::is_of_packages(endpoint) && ["Call", "CallReadOnly"].contains(&endpoint.name)
 }
 
