@@ -58,6 +58,12 @@ pub fn bundle(file: &Path, code: &[u8]) -> Result<Option<Vec<u8>>, String> {
     Ok(None)
 }
 
+/// Returns whether a script cannot run without a bundler.
+pub fn has_imports(file: &Path, code: &[u8]) -> bool {
+    let has_markup = file.extension().unwrap_or_default().to_string_lossy().ends_with(['x', 'X']);
+    has_markup || Syntax::of(&String::from_utf8_lossy(code)).imports
+}
+
 /// Returns the canonical paths of the files that [`bundle`] has read for `file`.
 pub fn inputs(file: &Path) -> std::io::Result<Vec<PathBuf>> {
     // esbuild lists its inputs only if it writes the bundle to a file.

@@ -82,6 +82,15 @@ impl Deploy {
     }
 
     pub fn prepare(self) -> Result<Prepared, Failure> {
+        self.read(true)
+    }
+
+    /// Works like [`Deploy::prepare`], but runs no bundler and reads no other file.
+    pub fn prepare_unbundled(self) -> Result<Prepared, Failure> {
+        self.read(false)
+    }
+
+    fn read(self, may_bundle: bool) -> Result<Prepared, Failure> {
         let usage = |why: String| Failure::Usage(format!("{}: {why}", self.file.display()));
         let part = |part: Option<&std::ffi::OsStr>| part.unwrap_or_default().to_string_lossy().to_lowercase();
         let by_extension = match part(self.file.extension()).as_str() {
@@ -105,7 +114,7 @@ impl Deploy {
         let runtime = self.runtime.as_deref().or(by_extension);
         let mut runtime =
             runtime.ok_or_else(|| usage("the extension is not .js, .ts, .wasm or .wat: pass --runtime".into()))?;
-        if matches!(runtime, "js" | "ts")
+        if may_bundle && matches!(runtime, "js" | "ts")
             && let Some(bundle) = crate::bundle::bundle(&self.file, &code).map_err(Failure::Usage)?
         {
             (code, runtime) = (bundle, "js");

@@ -18,12 +18,15 @@ use tokio::runtime::Runtime;
 const DEPLOYMENT_WAITS: [u64; 6] = [0, 30, 30, 30, 30, 0];
 const LEASE_READ_EVERY: Duration = Duration::from_millis(200);
 
+#[derive(Clone)]
 pub enum Backend {
     Cluster(Client),
     /// One sandbox for each service, by name.
     Rehearsal(BTreeMap<&'static str, Sandbox>),
     /// The cluster of `commons test`.
-    Simulation(super::simulated::Call),
+    Simulation(Arc<super::simulated::Call>),
+    /// The installation of this name in another backend's account.
+    Installation(String, Box<Backend>),
 }
 
 pub struct Api {
@@ -65,7 +68,21 @@ impl Api {
     }
 
     pub fn is_simulation(&self) -> bool {
-        matches!(self.backend, Backend::Simulation(_))
+        matches!(self.route("").0, Backend::Simulation(_))
+    }
+
+    /// Returns the API of one of the account's installations.
+    pub fn inside(&self, name: &str) -> Api {
+        let backend = Backend::Installation(name.into(), Box::new(self.backend.clone()));
+        Api { runtime: self.runtime.clone(), backend, lease: self.lease.clone() }
+    }
+
+    /// Returns the backend that takes the calls of a service, and the service's name there.
+    pub fn route(&self, service: &str) -> (&Backend, String) {
+        match &self.backend {
+            Backend::Installation(name, host) => (&**host, format!("{name}.{service}")),
+            backend => (backend, service.into()),
+        }
     }
 
     /// Awaits a call to the cluster, but neither starts nor retries it once the lease has ended.
@@ -83,7 +100,10 @@ impl Api {
     }
 
     pub async fn send(&self, service: &str, endpoint: &str, request: Value) -> Result<Value, Error> {
-        match &self.backend {
+        let (backend, service) = self.route(service);
+        let service = service.as_str();
+        match backend {
+            Backend::Installation(..) => Err(Error::Unsendable("an installation has no installations".into())),
             Backend::Cluster(client) => self.guarded(client.call_json(service, endpoint, &request)).await,
             Backend::Simulation(call) => {
                 super::simulated::send(call, service, endpoint, request).await.map_err(Error::Answered)

@@ -32,6 +32,8 @@ impl Entries {
         if root.shift_remove("test").is_some_and(|test| !test.as_object().is_some_and(is_valid)) {
             entries.mistakes.push(file.mistake(&["test".into()], "its only key is strict, which is true or false"));
         }
+        // Reading a package checks these.
+        root.retain(|key, _| !file.is_package() || (key != "service" && key != "endpoints"));
         entries.walk(file, &[], &root, &ALL);
         entries.all.sort_by_key(|entry| ALL.iter().position(|kind| kind.id == entry.kind.id));
         entries
@@ -90,7 +92,7 @@ impl Entries {
     }
 }
 
-fn unknown(key: &str, mut known: Vec<&str>) -> String {
+pub fn unknown(key: &str, mut known: Vec<&str>) -> String {
     known.dedup();
     match did_you_mean(key, known.iter().copied()).as_str() {
         "" => format!("unknown key, expected one of {}", known.join(", ")),

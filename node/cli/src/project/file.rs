@@ -4,13 +4,17 @@ use super::{Object, Result};
 use crate::failure::Failure;
 use node_server::ingress::catalogue::did_you_mean;
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use toml::de::{DeTable, DeValue};
 
 pub const NAME: &str = "commons.toml";
+/// The table that lists a project's packages, and the folder that holds them.
+pub const SERVICES: &str = "services";
 const ENVIRONMENTS: &str = "environments";
 const BYTES_MAX: u64 = 8 << 20;
 
+#[derive(Clone)]
 pub struct File {
     /// The folder that the paths in the file are relative to.
     pub folder: PathBuf,
@@ -19,6 +23,8 @@ pub struct File {
     pub environments: Object,
     /// The environment whose values are part of `root`, or the empty text.
     pub environment: String,
+    /// The folders of the packages that are not in [`SERVICES`], by the name of their installation.
+    pub packages: BTreeMap<String, PathBuf>,
     /// The path of each key, and its line. Positions in arrays are not part of a path.
     lines: Vec<(Vec<String>, usize)>,
 }
@@ -48,14 +54,29 @@ impl File {
         let root = DeTable::parse(&text).map_err(|why| (why.span().unwrap_or_default().start, why.message().into()));
         match root.and_then(|root| reader.table(root.get_ref())) {
             Ok(root) => {
-                let (environments, environment) = Default::default();
-                File { folder: folder.into(), root, environments, environment, lines: reader.lines }
+                let (environments, environment, packages) = Default::default();
+                File { folder: folder.into(), root, environments, environment, packages, lines: reader.lines }
                     .without_environments()
             }
             Err((at, why)) => {
                 Err(Failure::Usage(format!("{}:{}: {why}", folder.join(NAME).display(), reader.line(at))))
             }
         }
+    }
+
+    pub fn is_package(&self) -> bool {
+        self.root.contains_key("service")
+    }
+
+    /// Returns the folder of the package that this project installs as `name`.
+    pub fn package_folder(&self, name: &str) -> Result<PathBuf> {
+        service_package::check_name(name).map_err(|error| Failure::Usage(error.detail))?;
+        let folder = self.packages.get(name).cloned().unwrap_or_else(|| self.folder.join(SERVICES).join(name));
+        if folder.join(NAME).exists() {
+            return Ok(folder);
+        }
+        let source = self.root.get(SERVICES).and_then(|all| all[name]["source"].as_str()).unwrap_or("SOURCE");
+        Err(Failure::Usage(format!("{} has no package. Run `commons add {source} --as {name}`", folder.display())))
     }
 
     fn without_environments(mut self) -> Result<File> {

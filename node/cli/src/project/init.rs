@@ -37,6 +37,11 @@ const PLAIN: &[(&str, &str)] = &[
     ("site/main.js", include_str!("template/main.js.txt")),
     ("tests/tasks.test.js", include_str!("template/tasks.test.js.txt")),
 ];
+const SERVICE: &[(&str, &str)] = &[
+    ("commons.toml", include_str!("template/service/commons.toml.txt")),
+    ("api.js", include_str!("template/service/api.js.txt")),
+    ("tests/book.test.js", include_str!("template/service/book.test.js.txt")),
+];
 /// The allowed lengths of a project's name. The minimum is that of an app's name, and the maximum leaves room to append
 /// a table's name.
 const NAME_CHARS: std::ops::RangeInclusive<usize> = 3..=40;
@@ -47,6 +52,8 @@ pub enum Template {
     Plain,
     /// React, Vite and TypeScript, with a function; needs node
     React,
+    /// A package: a service with typed endpoints, which other projects install
+    Service,
 }
 
 #[derive(Args)]
@@ -66,7 +73,10 @@ pub fn run(asked: &Init) -> Result<()> {
         return write_react(asked, &files);
     }
     pull::write(&asked.folder, &files, Err("choose another folder"))?;
-    output::remark("with `commons dev` running, run `commons push` in the project's folder");
+    output::remark(match asked.template {
+        Template::Service => "run `commons test` in its folder. To install it, run `commons add FOLDER --as NAME` in a project",
+        _ => "with `commons dev` running, run `commons push` in the project's folder",
+    });
     Ok(())
 }
 
@@ -86,6 +96,10 @@ pub fn files(folder: &str, template: Template) -> Files {
     let name = words.collect::<Vec<_>>().join("-").to_lowercase();
     let name = if NAME_CHARS.contains(&name.len()) { &name } else { "tasks" };
     let fill = |text: &str| text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"));
-    let files = if template == Template::React { REACT } else { PLAIN };
+    let files = match template {
+Template::Plain => PLAIN,
+Template::React => REACT,
+Template::Service => SERVICE,
+};
     files.iter().map(|(path, text)| (path.into(), fill(text).into())).collect()
 }

@@ -7,6 +7,7 @@
 //!
 //! This module uses only public endpoints. What they cannot return, it remembers in [`notes`].
 
+mod add;
 mod api;
 mod build;
 mod diff;
@@ -15,9 +16,11 @@ mod environments;
 mod file;
 mod globals;
 mod init;
+mod installation;
 mod kinds;
 mod migrations;
 mod notes;
+mod package;
 mod plan;
 mod pull;
 mod push;
@@ -46,6 +49,10 @@ type Result<T, E = Failure> = std::result::Result<T, E>;
 pub enum Verb {
     /// Write a small working project: a page, a database and its rules
     Init(init::Init),
+    /// Copy a package into the project, or upgrade it
+    Add(add::Add),
+    /// Bundle the scripts of a package with what they import
+    Bundle(package::bundles::Bundle),
     /// Set up the account as commons.toml describes it
     Push(push::Push),
     /// List the account's pushes and rollbacks
@@ -61,6 +68,8 @@ pub enum Verb {
 pub fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<()> {
     match verb {
         Verb::Init(asked) => init::run(&asked),
+        Verb::Add(asked) => add::run(&asked),
+        Verb::Bundle(asked) => package::bundles::run(&asked),
         Verb::Push(asked) => push::run(target, &asked, format),
         Verb::Releases => release::history::list(target, format),
         Verb::Rollback(asked) => release::rollback::run(target, &asked, format),

@@ -54,12 +54,15 @@ pub struct Step {
     pub declared: Object,
     /// If the step restores an earlier state, this is the note that the entry had then.
     pub restored: Option<Note>,
+    /// For an installation, the steps inside it, and its migrations in the release that is rolled back.
+    pub inner: Vec<Step>,
+    pub undone_migrations: Vec<String>,
 }
 
 impl Step {
     pub fn new(entry: Entry, stored: Option<Note>) -> Step {
-        let (details, is_provisional, inputs, declared, restored) = Default::default();
-        Step { action: Action::Leave, entry, details, is_provisional, stored, inputs, declared, restored }
+        let (details, is_provisional, inputs, declared, restored, inner, undone_migrations) = Default::default();
+        Step { action: Action::Leave, entry, details, is_provisional, stored, inputs, declared, restored, inner, undone_migrations }
     }
 
     pub fn is_change(&self) -> bool {
@@ -85,7 +88,10 @@ impl Step {
                 (entry.note.is_applied, entry.note.is_only_found) =
                     self.restored.as_ref().map_or((true, false), |note| (note.is_applied, note.is_only_found));
             }
-            Action::Leave => entry.note.is_only_found |= self.stored.is_none(),
+            Action::Leave => {
+                self.inner.iter_mut().try_for_each(|inner| inner.apply(&api.inside(&entry.name[0])))?;
+                entry.note.is_only_found |= self.stored.is_none();
+            }
         }
         let seen = entry.live.as_ref().map(|live| live.digest()).unwrap_or_default();
         entry.note.is_applied &= self.action != Action::Leave || entry.note.seen == seen;
@@ -215,6 +221,12 @@ impl Planner<'_> {
     /// Sets the step's action to `Create`, `Update` or `Leave`.
     fn compare(&self, step: &mut Step, other: Option<&Note>) -> Result<()> {
         let (kind, entry) = (step.entry.kind, &mut step.entry);
+        let shared = other.map(|note| format!("the project {:?} also pushes this entry", note.project));
+        // An installation is compared later, by a plan of its own.
+        if entry.is_installation() {
+            entry.warnings.extend(shared);
+            return Ok(());
+        }
         step.declared = entry.value.clone();
         if let Some(Value::Object(env)) = step.declared.get_mut("env") {
             env.retain(|_, value| secrets::named(value).is_some());
@@ -278,7 +290,7 @@ impl Planner<'_> {
             return Ok(());
         }
         step.action = Action::Update;
-        entry.warnings.extend(other.map(|note| format!("the project {:?} also pushes this entry", note.project)));
+        entry.warnings.extend(shared);
         (kind.check_change)(entry, &self.context)
     }
 
@@ -310,9 +322,7 @@ impl Planner<'_> {
                     }
                     continue;
                 };
-                let absent = wrong(&format!(
-                    "the account has no secret {secret}. Store it with `commons call secret Set --key {secret} --value-file FILE`"
-                ));
+                let absent = wrong(&secrets::absent(&secret));
                 let is_placeholder = *leaf == secrets::placeholder(&path, last);
                 match (self.secrets.read(self.context.api, &secret)?, old.and_then(Value::as_str)) {
                     (Some(_), _) if is_env => {}

@@ -6,7 +6,8 @@ use super::file::{self, dotted};
 use super::kinds::{ALL, Entry, Files, Kind, Live};
 use super::notes::Note;
 use super::secrets::{self, Secrets, may_hold_key, placeholder};
-use super::{Object, Result, rehearsal, render, variables};
+use super::package::{self, tree};
+use super::{Object, Result, installation, rehearsal, render, variables};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output;
@@ -53,12 +54,7 @@ pub fn write(folder: &Path, files: &Files, may_replace: Result<(), &str>) -> Res
             return Err(Failure::Usage(format!("{} exists: {advice}", path.display())));
         }
     }
-    for (path, content) in files {
-        let path = folder.join(path);
-        let written =
-            std::fs::create_dir_all(path.parent().unwrap_or(folder)).and_then(|()| std::fs::write(&path, content));
-        written.map_err(|why| Failure::Run(format!("{}: {why}", path.display())))?;
-    }
+    tree::write(folder, files)?;
     files.keys().for_each(|path| output::line(&output::one_line(&format!("wrote {}", folder.join(path).display()))));
     Ok(())
 }
@@ -68,8 +64,54 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
     let (notes, empty) = (Note::all(api)?, rehearsal::start(&api.runtime, &[], &Secrets::default()));
     let (mut files, mut warnings) = (Files::new(), vec![]);
     let apps = api.list("app.List", serde_json::json!({}), "services")?;
-    let mut sections: Vec<(&Kind, Vec<String>, Object)> = vec![];
-    for kind in ALL {
+    let is_denied = notes.iter().any(|note| note.kind == "service") && lacks_package_scope(api);
+    if is_denied {
+        warnings.push("the installations are left out, because the token lacks the scope package".to_string());
+    }
+    let kinds = ALL.into_iter().filter(|kind| !is_denied || kind.id != "service");
+    let mut entries = read(api, kinds.collect(), &notes, &empty, &mut files)?;
+    for entry in &mut entries {
+        if entry.is_installation() {
+            add_package(api, entry, &notes, &empty, &mut files)?;
+        }
+        warnings.extend(entry.warnings.iter().map(|warning| format!("{}: {warning}", dotted(&entry.path))));
+        variables::restore(&mut entry.value, &apps);
+    }
+    let mut text = String::from("# The set-up of a Commons account. `commons push` applies it.\n");
+    match Vec::from_iter(notes.iter().map(|note| &note.project).collect::<BTreeSet<_>>())[..] {
+        [project] if !project.is_empty() => render::pair(&mut text, &["name".into()], &project.as_str().into()),
+        [] | [_] => {}
+        _ => warnings.push("the file merges several projects, so push it only to another account".into()),
+    }
+    files.insert(file::NAME.into(), (text + &sections(entries)).into());
+    Ok((files, warnings))
+}
+
+fn lacks_package_scope(api: &Api) -> bool {
+    let listed = api.call("package.List", Object::new());
+    matches!(listed, Err(Failure::Call(client::Error::Answered(error))) if error.code == 403)
+}
+
+/// Adds the folder of an installation's package.
+fn add_package(api: &Api, entry: &mut Entry, notes: &[Note], empty: &Api, files: &mut Files) -> Result<()> {
+    let (inside, mut own) = (api.inside(&entry.name[0]), Files::new());
+    let kinds = ALL.into_iter().filter(|kind| package::may_have(kind.path[0])).collect();
+    let mut inner = read(&inside, kinds, &Note::all(&inside)?, empty, &mut own)?;
+    for Entry { path, warnings, .. } in &inner {
+        entry.warnings.extend(warnings.iter().map(|warning| format!("{}: {warning}", dotted(path))));
+    }
+    let note = notes.iter().find(|note| note.kind == entry.kind.id && note.name == entry.name);
+    let start = installation::pull::split(entry, &note.cloned().unwrap_or_default().declared, &mut inner);
+    own.insert(file::NAME.into(), (start + &sections(inner)).trim_start().into());
+    let folder = Path::new(file::SERVICES).join(&entry.name[0]);
+    files.extend(own.into_iter().map(|(path, content)| (folder.join(path), content)));
+    Ok(())
+}
+
+/// Returns the account's entries in the form of a project file, and adds their files. `empty` is an empty account.
+fn read(api: &Api, kinds: Vec<&'static Kind>, notes: &[Note], empty: &Api, files: &mut Files) -> Result<Vec<Entry>> {
+    let mut entries = vec![];
+    for kind in kinds {
         let lives = match (kind.list)(api).and_then(|names| (kind.read)(api, &names)) {
             // The cluster runs an earlier release, which does not support this kind of entry.
             Err(Failure::Call(error)) if error.answer().is_some_and(is_unknown_endpoint) => continue,
@@ -79,7 +121,7 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
             let path = kind.path_of(&name);
             let about: Vec<&Note> = notes.iter().filter(|note| note.kind == kind.id && note.name == name).collect();
             let note = about.iter().find(|note| note.seen == live.digest()).or(about.first()).copied();
-            let built_in = kind.read_one(&empty, &name)?.map(|live| live.value).filter(|value| !value.is_empty());
+            let built_in = kind.read_one(empty, &name)?.map(|live| live.value).filter(|value| !value.is_empty());
             let is_built_in = built_in.is_some() || (kind.keys)().is_empty();
             let mut value = without_defaults(live.value.clone(), &built_in.map_or_else(kind.defaults, Value::from));
             let hidden = hide(kind, &path, &mut value, &live, note);
@@ -90,24 +132,23 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
             }
             let note = note.filter(|note| note.is_applied && note.seen == live.digest()).cloned().unwrap_or_default();
             let mut entry = Entry { live: Some(live), note, ..Entry::new(kind, name, value) };
-            (kind.pull)(api, &mut entry, &mut files)?;
+            (kind.pull)(api, &mut entry, files)?;
             if !hidden.is_empty() {
                 entry.warnings.push(format!("placeholders hide these possibly secret values: {}", hidden.join(", ")));
             }
-            warnings.extend(entry.warnings.iter().map(|warning| format!("{}: {warning}", dotted(&path))));
-            let mut value = entry.value;
-            variables::restore(&mut value, &apps);
-            match sections.iter_mut().find(|(_, other, _)| *other == path) {
-                Some((_, _, section)) => section.extend(value),
-                None => sections.push((kind, path, value)),
-            }
+            entries.push(entry);
         }
     }
-    let mut text = String::from("# The set-up of a Commons account. `commons push` applies it.\n");
-    match Vec::from_iter(notes.iter().map(|note| &note.project).collect::<BTreeSet<_>>())[..] {
-        [project] if !project.is_empty() => render::pair(&mut text, &["name".into()], &project.as_str().into()),
-        [] | [_] => {}
-        _ => warnings.push("the file merges several projects, so push it only to another account".into()),
+    Ok(entries)
+}
+
+fn sections(entries: Vec<Entry>) -> String {
+    let (mut text, mut sections) = (String::new(), Vec::<(&Kind, Vec<String>, Object)>::new());
+    for Entry { kind, path, value, .. } in entries {
+        match sections.iter_mut().find(|(_, other, _)| *other == path) {
+            Some((_, _, section)) => section.extend(value),
+            None => sections.push((kind, path, value)),
+        }
     }
     for (kind, path, value) in sections {
         let is_section = |inner: &[String]| {
@@ -119,8 +160,7 @@ pub fn pull(api: &Api) -> Result<(Files, Vec<String>)> {
         };
         render::section(&mut text, &path, &value, &is_section);
     }
-    files.insert(file::NAME.into(), text.into());
-    Ok((files, warnings))
+    text
 }
 
 fn is_unknown_endpoint(error: &wire::Error) -> bool {

@@ -2,6 +2,7 @@
 
 use super::api::{Api, strings};
 use super::file::File;
+use super::installation::plan::{Installer, Migrations};
 use super::kinds::{ALL, Context, declared};
 use super::migrations::{self, Migration, Pending};
 use super::plan::{Action, Plan, Planner, Step};
@@ -38,6 +39,9 @@ pub struct Push {
     /// Remove what this project pushed earlier but no longer lists; records, files and events are kept
     #[arg(long)]
     prune: bool,
+    /// Accept a package whose new interface can break its callers
+    #[arg(long)]
+    breaking: bool,
     /// Run an unfinished migration again, even though some of its writes may then happen twice
     #[arg(long)]
     rerun: bool,
@@ -55,7 +59,14 @@ fn url(text: &str) -> Result<String, &'static str> {
 }
 
 pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
-    let read = || File::read(&asked.folder)?.in_environment(asked.env.as_deref());
+    let read = || {
+        let file = File::read(&asked.folder)?.in_environment(asked.env.as_deref())?;
+        if file.is_package() {
+            let advice = "Try it with `commons test`, or run `commons add FOLDER --as NAME` in a project and push that";
+            return Err(Failure::Usage(format!("a project with [service] is a package, which is not pushed itself. {advice}")));
+        }
+        Ok(file)
+    };
     let file = read();
     if !asked.watch {
         let file = file?;
@@ -91,14 +102,14 @@ pub fn silently(api: &Api, file: &File) -> Result<()> {
 /// `me` is the reply of `account.Whoami`.
 fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) -> Result<()> {
     let (account, scopes) = (&text(me, "account"), &strings(&me["scopes"]));
-    let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes };
+    let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes, code: None };
     let pusher = Pusher { context, file, asked, report };
     let lock = if asked.dry_run { None } else { Lock::take(api)? };
     if !asked.force {
         environments::check(api, file)?;
     }
     let mut history = History::read(api)?;
-    let (mut plan, mut pending) = pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
+    let (mut plan, mut pending, inner) = pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
     pending.warnings.iter().for_each(|warning| report.warn(warning));
     // With --watch, migrations do not run, because a file is saved many times before it is finished.
     if asked.watch && !pending.migrations.is_empty() {
@@ -113,10 +124,10 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
         pusher.check_age(&plan, &pending, &history)?;
     }
     if asked.dry_run {
-        return pusher.preview(&plan.steps, &pending.migrations);
+        return pusher.preview(api, plan.steps, &pending.migrations, &inner);
     }
-    for step in plan.steps.iter().filter(|step| !asked.force && step.entry.kind.id == "database") {
-        drops::check(api, &step.entry, &pending.migrations)?;
+    if !asked.force {
+        check_drops(api, &plan.steps, &pending.migrations, &inner)?;
     }
     if lock.is_some() {
         environments::remember(api, file)?;
@@ -132,21 +143,29 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     let is_final = plan.steps.iter().all(|step| !step.is_provisional);
     plan.steps.retain(|step| is_final || !waits_for_address(step));
     plan.steps.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
-    let mut switched = rollout.switch(plan.steps, pending.migrations);
+    let mut switched = rollout.switch(plan.steps, pending.migrations, inner);
     if !is_final && switched.is_ok() {
-        switched = pusher.plan(|_, _| Ok(Pending::default())).and_then(|(plan, _)| rollout.switch(plan.steps, vec![]));
+        switched = pusher.plan(|_, _| Ok(Pending::default())).and_then(|(plan, _, inner)| rollout.switch(plan.steps, vec![], inner));
     }
     rollout.end(switched)
 }
 
+fn check_drops(api: &Api, steps: &[Step], migrations: &[Migration], inner: &Migrations) -> Result<()> {
+    steps.iter().try_for_each(|Step { entry, inner: steps, .. }| match entry.kind.id {
+        "database" => drops::check(api, entry, migrations),
+        "service" if !steps.is_empty() => check_drops(&api.inside(&entry.name[0]), steps, &inner[&entry.name[0]], inner),
+        _ => Ok(()),
+    })
+}
+
 /// Returns whether a step waits for a second plan, in which the new apps have their addresses. New apps do not wait,
-/// since creating them yields the address. Neither do databases, which migrations need before any app is created.
+/// since creating them yields the address. Neither do databases and installations, which migrations need earlier.
 fn waits_for_address(step: &Step) -> bool {
     match step.entry.kind.id {
         // Removals wait too, because a postponed entry may still use what they remove.
         _ if step.action == Action::Remove => true,
         "app" => step.is_provisional && step.entry.live.is_some(),
-        "database" => false,
+        "database" | "service" => false,
         _ => step.is_provisional,
     }
 }
@@ -168,16 +187,18 @@ struct Pusher<'a> {
 
 impl Pusher<'_> {
     /// Plans the push with the migrations that `pending` finds, and fails if the project has mistakes.
-    fn plan(&self, pending: impl FnOnce(&Planner, &str) -> Result<Pending>) -> Result<(Plan, Pending)> {
+    fn plan(&self, pending: impl FnOnce(&Planner, &str) -> Result<Pending>) -> Result<(Plan, Pending, Migrations)> {
         let (context, secrets, spinner) = (self.context, &self.report.secrets, Spinner::start("checking"));
         let rehearsal = rehearsal::start(&context.api.runtime, context.scopes, secrets);
         let planner = Planner { context, rehearsal: &rehearsal, secrets };
         let mut plan = planner.plan(self.file)?;
         let mut pending = pending(&planner, &plan.project)?;
+        let Push { breaking, force, rerun, watch, .. } = *self.asked;
+        let inner = Installer { host: &planner, file: self.file, breaking, force, rerun, watch }.complete(&mut plan)?;
         drop(spinner);
         plan.mistakes.append(&mut pending.mistakes);
         if plan.mistakes.is_empty() {
-            return Ok((plan, pending));
+            return Ok((plan, pending, inner));
         }
         plan.mistakes.iter().for_each(|mistake| self.report.remark(mistake));
         let mistakes = count(plan.mistakes.len(), "mistake");
@@ -215,12 +236,16 @@ impl Pusher<'_> {
     }
 
     /// Prints what a push would do, and what it would find in the real data.
-    fn preview(&self, steps: &[Step], migrations: &[Migration]) -> Result<()> {
-        let (api, report, mut samples) = (self.context.api, self.report, BTreeMap::new());
-        let (removals, steps): (Vec<_>, Vec<_>) = steps.iter().partition(|step| step.action == Action::Remove);
+    fn preview(&self, api: &Api, steps: Vec<Step>, migrations: &[Migration], inner: &Migrations) -> Result<()> {
+        let (report, mut samples) = (self.report, BTreeMap::new());
+        let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
-        for step in data {
-            report.step(step)?;
+        for mut step in data {
+            if !step.inner.is_empty() {
+                let name = &step.entry.name[0];
+                self.preview(&api.inside(name), std::mem::take(&mut step.inner), &inner[name], inner)?;
+            }
+            report.step(&step)?;
             let entry = &step.entry;
             let found = match (entry.kind.id, step.action) {
                 ("database", Action::Update | Action::Leave) => {
@@ -229,13 +254,13 @@ impl Pusher<'_> {
                 ("table", Action::Update) => survey::table(api, &entry.name[0], entry.get("indexes"))?,
                 _ => continue,
             };
-            report.warn_of(step, &[found.misfits, found.duplicates, found.failures, found.remarks].concat());
+            report.warn_of(&step, &[found.misfits, found.duplicates, found.failures, found.remarks].concat());
             samples.extend(found.samples);
         }
         for migration in migrations {
             let details = [migration.details(), samples.remove(&migration.path).unwrap_or_default()].concat();
             report.change("run", &migration.path, &details, "")?;
         }
-        code.into_iter().chain(removals.into_iter().rev()).try_for_each(|step| report.step(step))
+        code.into_iter().chain(removals.into_iter().rev()).try_for_each(|step| report.step(&step))
     }
 }

@@ -3,7 +3,7 @@
 //! A value that `commons pull` must not write is replaced by a *placeholder*, a reference to a secret that need not
 //! exist. Pushing it to the same account keeps the value. Any other account needs that secret.
 
-use super::Result;
+use super::{Object, Result};
 use super::api::Api;
 use crate::function::text;
 use serde_json::{Value, json};
@@ -16,13 +16,28 @@ const HIDDEN_BYTES_MIN: usize = 4;
 /// A part of a URL's path that is this long may be a key, as in Slack's webhooks.
 const KEY_BYTES_MIN: usize = 20;
 
-/// The values that have been read so far, by key.
+/// The start of the message for a missing secret. Its key follows.
+pub const ABSENT: &str = "the account has no secret ";
+
 #[derive(Clone, Default)]
-pub struct Secrets(Arc<Mutex<BTreeMap<String, String>>>);
+pub struct Secrets {
+    /// The values that have been read so far, by key.
+    read: Arc<Mutex<BTreeMap<String, String>>>,
+    assumed: BTreeMap<String, (String, String)>,
+}
 
 impl Secrets {
+    /// Returns secrets that include the values and versions which a push is going to store.
+    pub fn assuming(assumed: BTreeMap<String, (String, String)>) -> Secrets {
+        Secrets { assumed, ..Secrets::default() }
+    }
+
     /// Returns the value and the version of a secret, if it exists.
     pub fn read(&self, api: &Api, key: &str) -> Result<Option<(String, String)>> {
+        if let Some(assumed) = self.assumed.get(key) {
+            self.remember(key, &assumed.0);
+            return Ok(Some(assumed.clone()));
+        }
         let Some(found) = api.find("secret.Get", json!({ "key": key }))? else { return Ok(None) };
         self.remember(key, &text(&found, "value"));
         Ok(Some((text(&found, "value"), text(&found, "version"))))
@@ -47,13 +62,22 @@ impl Secrets {
     }
 
     fn values(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.read.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Returns the key of the secret that a value names, if it names one.
 pub fn named(value: &Value) -> Option<&str> {
     value.as_str()?.strip_prefix(SECRET_PREFIX)
+}
+
+/// Returns the keys of all secrets that a table names, at any depth.
+pub fn all_named(table: &Object) -> Vec<&str> {
+    table.values().flat_map(|value| value.as_object().map_or_else(|| Vec::from_iter(named(value)), all_named)).collect()
+}
+
+pub fn absent(key: &str) -> String {
+    format!("{ABSENT}{key}. Store it with `commons call secret Set --key {key} --value-file FILE`")
 }
 
 /// Returns the placeholder for the key `last` of the entry at `path`.

@@ -52,7 +52,7 @@ impl Project {
 
     /// Stores the secrets, and then does what `commons push` does.
     pub fn push(&self, runtime: &Arc<Runtime>, given: &BTreeMap<String, String>, call: Call) -> Result<()> {
-        let api = Api { runtime: runtime.clone(), backend: Backend::Simulation(call), lease: Arc::default() };
+        let api = Api { runtime: runtime.clone(), backend: Backend::Simulation(call.into()), lease: Arc::default() };
         let mut keys: BTreeSet<&str> = given.keys().map(String::as_str).collect();
         self.0.root.values().for_each(|value| add_secrets(value, &mut keys));
         let mut stored = keys.into_iter().map(|key| (key, given.get(key).map_or(DEFAULT_SECRET, String::as_str)));

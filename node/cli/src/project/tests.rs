@@ -10,7 +10,7 @@ use std::path::Path;
 
 /// The write endpoints that have no place in a project file, because they act on data or are one-off operations. Only
 /// the services that a project file configures are listed.
-const NOT_SET_UP: [(&str, &str); 12] = [
+const NOT_SET_UP: [(&str, &str); 13] = [
     ("actor", "Call Send Signal Delete ReplayDeadLetters DeleteDeadLetters Rollback Take Commit"),
     ("app", "Reserve Rollback"),
     ("cron", "Trigger Pause Resume RotateSecret"),
@@ -18,6 +18,7 @@ const NOT_SET_UP: [(&str, &str); 12] = [
     ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters"),
     ("function", "Call Reserve Rollback"),
     ("image", "Upload Resize Convert Delete Link"),
+    ("package", "Erase"),
     ("search", "Index IndexMany Delete DeleteIndex"),
     ("space", "Create Update Delete Upload Copy Move DeleteMany"),
     ("spam", "Train Forget"),
@@ -127,7 +128,7 @@ fn a_diff_shows_no_private_value() {
 #[test]
 fn a_folder_of_any_name_gives_a_valid_project() {
     for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
-        for template in [init::Template::Plain, init::Template::React] {
+        for template in [init::Template::Plain, init::Template::React, init::Template::Service] {
             let text = String::from_utf8(init::files(folder, template)[Path::new("commons.toml")].clone()).unwrap();
             let entries = Entries::of(&parse(&text));
             assert_eq!((entries.project.as_str(), entries.mistakes), (name, vec![]));

@@ -35,6 +35,7 @@ pub fn follow(folder: &Path, environment: Option<&str>, push: impl Fn()) -> ! {
 fn stamps(folder: &Path, environment: Option<&str>) -> Stamps {
     let mut stamps = Stamps::new();
     add(&mut stamps, &folder.join(super::file::NAME), &|_| true);
+    add(&mut stamps, &folder.join(super::file::SERVICES), &|path| path.ends_with(super::file::NAME));
     let is_code = |path: &Path| {
         let extension = path.extension().unwrap_or_default().to_string_lossy();
         ["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "wasm", "wat"].contains(&&*extension)

@@ -2,7 +2,7 @@
 //! environment variables and scopes.
 
 use super::{BASE, Context, Entry, Files, Kind, Live, TRIAL_PREFIX, each, fields_of, mistake, simple};
-use crate::function::deploy::{Deploy, Prepared, STATUS_READ_EVERY};
+use crate::function::deploy::{Prepared, STATUS_READ_EVERY};
 use crate::function::text;
 use crate::project::api::{Api, detail, strings};
 use crate::project::migrations;
@@ -91,7 +91,7 @@ pub fn read_code(entry: &mut Entry, context: &Context) -> Result<()> {
     let Some(Value::String(file)) = entry.value.shift_remove("file") else {
         return mistake("file: give the path of the code, relative to commons.toml");
     };
-    let prepared = Deploy::of_file(context.folder.join(file)).prepare();
+    let prepared = context.read_code(&context.folder.join(file));
     let Prepared { mut request, upload } = prepared.or_else(|why| mistake(format!("file: {}", detail(&why))))?;
     entry.value.extend(["runtime", "source"].iter().filter_map(|key| request.shift_remove_entry(*key)));
     entry.upload = upload;

@@ -10,6 +10,7 @@ mod events;
 pub mod functions;
 mod rules;
 mod schedules;
+pub mod services;
 mod tables;
 mod users;
 mod workflows;
@@ -17,12 +18,13 @@ mod workflows;
 use super::api::Api;
 use super::notes::{Note, digest};
 use super::{Object, Result};
+use crate::function::deploy::{Deploy, Prepared};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The kinds in the order in which a push applies them. Migrations run before the first kind that has code.
-pub static ALL: [&Kind; 16] = [
+pub static ALL: [&Kind; 17] = [
     &databases::DATABASES,
     &tables::TABLES,
     &tables::SEARCH,
@@ -33,6 +35,7 @@ pub static ALL: [&Kind; 16] = [
     &users::SIGN_IN,
     &users::PROVIDERS,
     &rules::SPAM,
+    &services::SERVICES,
     &functions::FUNCTIONS,
     &actors::ACTORS,
     &workflows::WORKFLOWS,
@@ -223,6 +226,10 @@ impl Entry {
         }
     }
 
+    pub fn is_installation(&self) -> bool {
+        self.kind.id == services::SERVICES.id
+    }
+
     pub fn get(&self, key: &str) -> &Value {
         self.value.get(key).unwrap_or(&Value::Null)
     }
@@ -267,6 +274,18 @@ pub struct Context<'a> {
     pub urls: &'a [String],
     /// The scopes of the token that pushes.
     pub scopes: &'a [String],
+    /// If the project is a package, this has the file to deploy for each script, and no other code may be read.
+    pub code: Option<&'a BTreeMap<PathBuf, PathBuf>>,
+}
+
+impl Context<'_> {
+    pub fn read_code(&self, path: &Path) -> Result<Prepared> {
+        match self.code.map(|code| code.get(path)) {
+            None => Deploy::of_file(path.into()).prepare(),
+            Some(Some(checked)) => Deploy::of_file(checked.clone()).prepare_unbundled(),
+            Some(None) => mistake(format!("{} is not among the package's files", path.display())),
+        }
+    }
 }
 
 /// Returns the fields of an endpoint's request without `except`, followed by `more`. A new field of the endpoint
@@ -312,6 +331,6 @@ fn number(value: &Value) -> Value {
     value.as_str().and_then(|text| text.parse::<i64>().ok()).map_or_else(|| value.clone(), Value::from)
 }
 
-fn mistake<T>(why: impl Into<String>) -> Result<T> {
+pub fn mistake<T>(why: impl Into<String>) -> Result<T> {
     Err(crate::failure::Failure::Usage(why.into()))
 }

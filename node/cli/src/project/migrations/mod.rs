@@ -16,7 +16,6 @@ use super::notes::{self, digest};
 use super::plan::{Planner, is_mistake};
 use super::{Object, Result};
 use crate::failure::Failure;
-use crate::function::deploy::Deploy;
 use converter::LazyEngine;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -105,6 +104,11 @@ pub fn is_function(name: &str) -> bool {
     name.starts_with(FUNCTION_PREFIX)
 }
 
+/// Returns whether a path in a project is that of a migration.
+pub fn is_file(path: &Path) -> bool {
+    path.parent() == Some(Path::new(FOLDER)) && EXTENSIONS.iter().any(|known| path.extension().is_some_and(|is| is == *known))
+}
+
 fn number(name: &str) -> Option<u64> {
     name.split(|letter: char| !letter.is_ascii_digit()).next()?.parse().ok()
 }
@@ -168,7 +172,7 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
             let Some((progress, version)) = resumed(new, &notes, &names, rerun, &mut pending)? else {
                 return Ok(None);
             };
-            let request = Deploy::of_file(file.into()).prepare()?.request;
+            let request = planner.context.read_code(file)?.request;
             let migration = Migration { path: path.clone(), request, progress, version, converter: None };
             migration.checked(planner, &engine).map(Some)
         });
@@ -192,7 +196,7 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
                  give it up with `{}`",
                 old.name,
                 old.table,
-                cancel_command(&old.table)
+                cancel_command(planner.context.api, &old.table)
             ));
         }
         // A conversion that failed before it changed anything has left no trace.
@@ -203,16 +207,16 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     Ok(pending)
 }
 
-fn cancel_command(table: &str) -> String {
-    format!("commons call db Convert --table {table} --step cancel")
+fn cancel_command(api: &Api, table: &str) -> String {
+    format!("commons call {} Convert --table {table} --step cancel", api.route("db").1)
 }
 
 /// Says how to go on with a table that is held.
-fn advice(table: &str) -> String {
+fn advice(api: &Api, table: &str) -> String {
     format!(
         "{table} takes no writes, because a migration has begun to change its values in place. To finish, correct the \
          cause and push again: no record is converted twice. To open the table as it is, run `{}`",
-        cancel_command(table)
+        cancel_command(api, table)
     )
 }
 
@@ -367,6 +371,11 @@ impl Migration {
         self.request.extend(fields.map(|(key, value)| (key.to_string(), value)));
         planner.need(&["function:write".into(), "secret:Set".into()])?;
         self.deploy(planner.rehearsal).map(|()| self)
+    }
+
+    /// Gives a script environment variables.
+    pub fn set_env(&mut self, env: &Object) {
+        self.request.insert("env_vars".into(), env.clone().into());
     }
 
     pub fn name(&self) -> &str {

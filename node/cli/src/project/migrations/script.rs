@@ -48,10 +48,10 @@ impl Migration {
             if !converting.is_empty() {
                 request["request"]["converting"] = json!(converting);
             }
-            let mut reply = match &api.backend {
-                Backend::Cluster(client) => {
+            let mut reply = match api.route("function") {
+                (Backend::Cluster(client), service) => {
                     let client = client.with_request_id(&self.progress.request_id);
-                    api.runtime.block_on(api.guarded(client.call_json("function", "Call", &request)))?
+                    api.runtime.block_on(api.guarded(client.call_json(&service, "Call", &request)))?
                 }
                 // A simulation does not send the random request id: the ids of new records derive from it, and a test
                 // must be repeatable.

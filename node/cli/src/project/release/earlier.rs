@@ -7,6 +7,8 @@ use crate::failure::Failure;
 use crate::function::text;
 use crate::project::api::{Api, detail, items, strings};
 use crate::project::file::dotted;
+use crate::project::installation::{self, Inside};
+use crate::project::migrations::Migration;
 use crate::project::kinds::{ALL, Entry, Live, Name, declared, functions};
 use crate::project::notes::Note;
 use crate::project::plan::{Action, Plan, Planner, Step, is_mistake};
@@ -19,7 +21,7 @@ use std::collections::BTreeMap;
 const SOURCE_BYTES_MAX: usize = 256 << 10;
 const PREFIXES: &str = "prefixes";
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Earlier {
     entries: Vec<Saved>,
@@ -29,7 +31,7 @@ pub struct Earlier {
     pub is_first: bool,
 }
 
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Saved {
     kind: String,
@@ -50,6 +52,9 @@ pub struct Saved {
     state_version: Option<u64>,
     /// How many records of each table did not fit.
     misfits: BTreeMap<String, u64>,
+    /// The state inside an installation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    inner: Option<Earlier>,
 }
 
 /// Returns how many records of each table of a database do not fit, or have not been checked yet.
@@ -70,15 +75,33 @@ impl Earlier {
 
     /// Saves the entry that a step changes, unless an older state of it is known.
     pub fn add(&mut self, step: &Step) {
-        if self.find(&step.entry).is_none() {
-            self.entries.push(Saved::of(step));
+        self.keep(Saved::of(step));
+    }
+
+    fn keep(&mut self, new: Saved) {
+        match self.entries.iter_mut().find(|old| old.kind == new.kind && old.name == new.name) {
+            Some(old) => old.inner.iter_mut().zip(new.inner).for_each(|(old, new)| old.absorb(new)),
+            None => self.entries.push(new),
         }
     }
 
+    pub fn add_migrations(&mut self, migrations: &[Migration]) {
+        self.migrations.retain(|name| migrations.iter().all(|migration| migration.name() != name));
+        self.migrations.extend(migrations.iter().map(|migration| migration.name().to_string()));
+    }
+
+    pub fn add_inner_migrations(&mut self, installation: &str, migrations: &[Migration]) {
+        let named = self.entries.iter_mut().filter(|saved| saved.name == [installation]);
+        named.filter_map(|saved| saved.inner.as_mut()).for_each(|inner| inner.add_migrations(migrations));
+    }
+
+    pub fn inside(&self, installation: &Entry) -> Option<&Earlier> {
+        self.find(installation)?.inner.as_ref()
+    }
+
     /// Adds what a later, unfinished release has saved.
-    pub fn absorb(&mut self, mut later: Earlier) {
-        later.entries.retain(|new| !self.entries.iter().any(|old| old.kind == new.kind && old.name == new.name));
-        self.entries.extend(later.entries);
+    pub fn absorb(&mut self, later: Earlier) {
+        later.entries.into_iter().for_each(|saved| self.keep(saved));
         self.migrations.extend(later.migrations);
         self.is_first |= later.is_first;
     }
@@ -123,6 +146,7 @@ impl Earlier {
                 let note = stored.clone().unwrap_or(new);
                 let mut step = Step::new(Entry { live, note, ..Entry::new(kind, name, Object::new()) }, stored);
                 let planned = match &saved.value {
+                    Some(value) if step.entry.is_installation() => saved.reinstall(planner, &mut step, value),
                     Some(value) => saved.restore(planner, &mut step, value),
                     None => {
                         planner.plan_removal(&mut step, about().find(|it| it.project != project && !it.is_only_found))
@@ -146,8 +170,14 @@ impl Earlier {
 impl Saved {
     fn of(step: &Step) -> Saved {
         let (entry, kind) = (&step.entry, step.entry.kind);
-        let absent = Saved { kind: kind.id.into(), name: entry.name.clone(), ..Saved::default() };
-        let Some(live) = &entry.live else { return absent };
+        let inner = entry.is_installation().then(|| Earlier {
+            entries: step.inner.iter().filter(|inner| inner.is_change()).map(Saved::of).collect(),
+            ..Earlier::default()
+        });
+        let absent = Saved { kind: kind.id.into(), name: entry.name.clone(), inner, ..Saved::default() };
+        // An unfinished installation has never answered a call.
+        let live = entry.live.as_ref().filter(|live| !entry.is_installation() || live.problem.is_none());
+        let Some(live) = live else { return absent };
         let (mut value, mut private, mut note) = (live.value.clone(), live.value.clone(), step.stored.clone());
         let hidden = pull::hide(kind, &kind.path_of(&entry.name), &mut value, live, note.as_ref());
         private.retain(|key, _| kind.private.contains(&key.as_str()));
@@ -171,6 +201,27 @@ impl Saved {
             misfits: misfits(live),
             ..absent
         }
+    }
+
+    /// Makes `step` restore an installation that existed.
+    fn reinstall(&self, planner: &Planner, step: &mut Step, value: &Object) -> Result<()> {
+        let (note, earlier) = (self.note.clone().unwrap_or_default(), self.inner.clone().unwrap_or_default());
+        let inside = Inside::open(planner, &self.name[0], &note.declared)?;
+        if inside.stored.as_ref().is_none_or(|stored| stored.version != self.version) {
+            return Err(Failure::Run("it has been erased since. Push the earlier commit instead".into()));
+        }
+        let plan = earlier.plan(&inside.planner(planner.context), installation::PROJECT)?;
+        if !plan.mistakes.is_empty() {
+            return Err(Failure::Run(plan.mistakes.join("; ")));
+        }
+        installation::nest(step, plan.steps);
+        let entry = &mut step.entry;
+        (entry.value, entry.canonical) = (value.clone(), value.clone());
+        entry.warnings.extend(earlier.migrations.iter().map(|name| format!("what the migration {name} has written stays")));
+        step.details = entry.live.iter().flat_map(|live| diff::lines(&live.value, value, &|_| false)).collect();
+        step.action = if entry.live.is_some() { Action::Update } else { Action::Create };
+        (step.declared, step.undone_migrations) = (note.declared, earlier.migrations);
+        Ok(())
     }
 
     /// Makes `step` restore an entry that existed.

@@ -31,6 +31,7 @@ impl Report {
     }
 
     pub fn step(&self, step: &Step) -> Result<()> {
+        step.inner.iter().try_for_each(|inner| self.step(inner))?;
         let (entry, path) = (&step.entry, dotted(&step.entry.path));
         if let Some(verb) = step.action.verb() {
             let access = super::access::changes(step).into_iter().filter(|_| self.is_dry);

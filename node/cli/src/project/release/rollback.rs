@@ -13,8 +13,8 @@ use crate::project::api::{Api, strings};
 use crate::project::entries::Entries;
 use crate::project::file::{self, File, dotted};
 use crate::project::kinds::Context;
-use crate::project::plan::{Action, Plan, Planner};
-use crate::project::{Result, migrations, rehearsal, survey};
+use crate::project::plan::{Action, Planner, Step};
+use crate::project::{Result, installation, migrations, rehearsal, survey};
 use clap::Args;
 use serde_json::json;
 use std::path::{Path, PathBuf};
@@ -48,10 +48,10 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     let project = project(asked, &history)?;
     let (number, earlier) = previous(api, &history, &project)?;
 
-    let context = Context { api, account: &account, folder: Path::new(""), prune: true, urls: &[], scopes: &scopes };
+    let context = Context { api, account: &account, folder: Path::new(""), prune: true, urls: &[], scopes: &scopes, code: None };
     let rehearsal = rehearsal::start(&api.runtime, &scopes, &report.secrets);
     let plan = earlier.plan(&Planner { context, rehearsal: &rehearsal, secrets: &report.secrets }, &project)?;
-    let objections = objections(api, &plan, &earlier)?;
+    let objections = objections(api, &project, &plan.steps, &earlier)?;
     if !plan.mistakes.is_empty() || (!objections.is_empty() && !asked.force) {
         plan.mistakes.iter().chain(&objections).for_each(|why| report.remark(why));
         let why = match plan.mistakes.is_empty() {
@@ -68,7 +68,7 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
         migrations::reopen(api, &project, &earlier.migrations)?;
         let release = Release { project, token: text(&me, "token"), undoes: Some(number), ..Release::default() };
         let mut rollout = Rollout::begin(context, &report, lock.as_ref(), history, release)?;
-        let mut switched = rollout.switch(plan.steps, vec![]);
+        let mut switched = rollout.switch(plan.steps, vec![], Default::default());
         if !earlier.migrations.is_empty() {
             switched = switched.and_then(|()| migrations::release_holds(api, &plan.project));
         }
@@ -109,9 +109,12 @@ fn previous(api: &Api, history: &History, project: &str) -> Result<(u64, Earlier
 }
 
 /// Returns the reasons why today's data does not fit the earlier set-up.
-fn objections(api: &Api, plan: &Plan, earlier: &Earlier) -> Result<Vec<String>> {
-    let mut found = earlier.changes_in_place(api, &plan.project)?;
-    for entry in plan.steps.iter().filter(|step| step.action == Action::Update).map(|step| &step.entry) {
+fn objections(api: &Api, project: &str, steps: &[Step], earlier: &Earlier) -> Result<Vec<String>> {
+    let mut found = earlier.changes_in_place(api, project)?;
+    for Step { entry, inner, .. } in steps.iter().filter(|step| step.action == Action::Update) {
+        if let Some(earlier) = earlier.inside(entry) {
+            found.extend(objections(&api.inside(&entry.name[0]), installation::PROJECT, inner, earlier)?);
+        }
         let reasons = match entry.kind.id {
             "database" => {
                 let mut survey = survey::database(api, &entry.name[0], &entry.value, &[])?;

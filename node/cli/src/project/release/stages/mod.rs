@@ -3,12 +3,15 @@
 //! | Stage | What changes | Rules and code |
 //! |---|---|---|
 //! | prepare | WebAssembly is compiled. Tables, defaults and indexes are added, and validation is [relaxed](relax). | old |
+//! | install | The [`installations`] get their new versions. | old |
 //! | migrate | Records | old |
 //! | check | Nothing. Unique indexes must be ready, and apps must pass their [`trial`]. | old |
 //! | switch | Rules, settings and then code, one entry at a time | either |
 //! | tighten | Validation becomes that of the new release, and fields and entries are removed. | new |
 //!
 //! No progress is stored. Every stage starts from what the account has, so the next push finishes a killed one.
+
+mod installations;
 
 use super::earlier::{self, Earlier};
 use super::history::{ENDED_ACCESS_MAX, History, Release, Status};
@@ -18,6 +21,7 @@ use super::{access, relax, trial};
 use crate::failure::Failure;
 use crate::project::api::{Api, detail};
 use crate::project::file::dotted;
+use crate::project::installation::plan::Migrations;
 use crate::project::kinds::{Context, Entry};
 use crate::project::migrations::{Migration, Runner};
 use crate::project::plan::{Action, Planner, Step};
@@ -92,27 +96,38 @@ impl<'a> Rollout<'a> {
     }
 
     /// Takes steps through every stage but the last. A second call adds those that needed the address of a new app.
-    pub fn switch(&mut self, mut steps: Vec<Step>, migrations: Vec<Migration>) -> Result<()> {
+    pub fn switch(&mut self, mut steps: Vec<Step>, migrations: Vec<Migration>, inner: Migrations) -> Result<()> {
         let is_same = |a: &Step, b: &Step| a.entry.kind.id == b.entry.kind.id && a.entry.name == b.entry.name;
         self.deferred.retain(|old| !old.is_provisional);
         steps.retain(|step| !self.deferred.iter().any(|old| is_same(old, step)));
         // A single deployment needs no trial, because it changes nothing if it fails.
         let changes = steps.iter().filter(|step| step.is_change()).count() + migrations.len();
-        let is_first_call = self.stages.is_empty();
-        let tries = changes > 1 && is_first_call && self.lock.is_some();
+        let tries = changes > 1 && self.stages.is_empty() && self.lock.is_some();
         let tried = steps.iter().filter(|step| tries && trial::is_needed(step, &steps));
         let tried: Vec<Entry> = tried.map(|step| step.entry.clone()).collect();
-        self.record(&steps, &migrations, &tried)?;
+        self.record(&steps, &migrations, &inner, &tried)?;
+        self.run(steps, migrations, inner, &tried)
+    }
+
+    /// `inner` has the migrations of the installations.
+    fn run(&mut self, steps: Vec<Step>, migrations: Vec<Migration>, inner: Migrations, tried: &[Entry]) -> Result<()> {
+        let is_first_call = self.stages.is_empty();
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
+        let (installed, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.is_installation());
         let (code, mut data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|it| it.entry.kind.is_after_migrations());
 
         self.enter("prepare");
-        self.try_code(&tried, "function")?;
+        self.try_code(tried, "function")?;
         let migrates = !migrations.is_empty();
         for step in &mut data {
             at(&dotted(&step.entry.path), self.prepare(step, migrates))?;
             self.report.step(step)?;
         }
+
+        // In a rollback, an installation keeps its new endpoints until the code that calls them has gone.
+        let is_rollback = self.history.0[0].undoes.is_some();
+        let (late, early): (Vec<_>, Vec<_>) = installed.into_iter().partition(|step| is_rollback && step.action == Action::Update);
+        self.install_all(early, inner)?;
 
         for migration in migrations {
             self.enter("migrate");
@@ -124,7 +139,7 @@ impl<'a> Rollout<'a> {
         self.enter("check");
         self.runner.catch_up()?;
         self.check_indexes(&mut data, migrates)?;
-        self.try_code(&tried, "app")?;
+        self.try_code(tried, "app")?;
         self.runner.catch_up()?;
 
         self.enter("switch");
@@ -144,12 +159,13 @@ impl<'a> Rollout<'a> {
                 applied => applied.and_then(|()| self.report.step(&step))?,
             }
         }
+        self.install_all(late, Migrations::new())?;
         self.deferred.extend(removals.into_iter().rev());
         Ok(())
     }
 
     /// Stores the release and the state before it, ahead of any change.
-    fn record(&mut self, steps: &[Step], migrations: &[Migration], tried: &[Entry]) -> Result<()> {
+    fn record(&mut self, steps: &[Step], migrations: &[Migration], inner: &Migrations, tried: &[Entry]) -> Result<()> {
         let is_complete = |old: &Release| old.project == self.history.0[0].project && old.status == Status::Done;
         let is_new = self.stages.is_empty() && steps.iter().all(|step| step.stored.is_none());
         self.earlier.is_first |= is_new && !self.history.0.iter().any(is_complete);
@@ -162,9 +178,11 @@ impl<'a> Rollout<'a> {
                 release.add_change(format!("{verb} {}", dotted(&step.entry.path)));
             }
         }
+        for (name, migrations) in inner {
+            self.earlier.add_inner_migrations(name, migrations);
+        }
+        self.earlier.add_migrations(migrations);
         for migration in migrations {
-            self.earlier.migrations.retain(|name| name != migration.name());
-            self.earlier.migrations.push(migration.name().into());
             release.add_change(format!("run migrations/{}", migration.name()));
         }
         release.trials.extend(tried.iter().map(|entry| entry.kind.service().to_string()));
@@ -319,7 +337,10 @@ impl<'a> Rollout<'a> {
             Some(advice) => advice,
             None if has_switched => format!("The new release is serving. {again}"),
             None => match self.undo() {
-                Ok(()) => "The previous release keeps serving".into(),
+                Ok(is_complete) => {
+                    self.history.0[0].earlier.take_if(|_| is_complete);
+                    "The previous release keeps serving".into()
+                }
                 Err(why) => format!("The previous release is not fully restored: {}. {again}", detail(&why)),
             },
         };
@@ -329,8 +350,8 @@ impl<'a> Rollout<'a> {
         Err(Failure::Run(format!("the {command} stopped at the stage {stage}. {outcome}")))
     }
 
-    /// Restores as many entries as it can.
-    fn undo(&mut self) -> Result<()> {
+    /// Restores as many entries as it can. Returns `false` if [`Rollout::restore`] does for one.
+    fn undo(&self) -> Result<bool> {
         let (api, secrets, project) = (self.api, &self.report.secrets, self.history.0[0].project.clone());
         let rehearsal = rehearsal::start(&api.runtime, self.context.scopes, secrets);
         let planner = Planner { context: Context { prune: true, ..self.context }, rehearsal: &rehearsal, secrets };
@@ -351,7 +372,7 @@ impl<'a> Rollout<'a> {
         let (removals, mut steps): (Vec<_>, Vec<_>) =
             plan.steps.into_iter().partition(|it| it.action == Action::Remove);
         steps.extend(removals.into_iter().rev());
-        steps.sort_by_key(|step| step.entry.kind.id == "database");
+        steps.sort_by_key(|step| (step.entry.kind.id == "database", step.entry.is_installation()));
         let mut is_complete = true;
         for step in &mut steps {
             match at(&dotted(&step.entry.path), self.restore(step)) {
@@ -362,8 +383,7 @@ impl<'a> Rollout<'a> {
         if !plan.mistakes.is_empty() {
             return Err(Failure::Run(plan.mistakes.join("; ")));
         }
-        self.history.0[0].earlier.take_if(|_| is_complete);
-        Ok(())
+        Ok(is_complete)
     }
 
     /// Applies a step of [`Rollout::undo`]. Returns `false` if a database keeps its relaxed validation, because the old
@@ -371,6 +391,9 @@ impl<'a> Rollout<'a> {
     fn restore(&self, step: &mut Step) -> Result<bool> {
         if let Some(why) = self.earlier.newer_state(&step.entry) {
             return Err(Failure::Run(why));
+        }
+        if is_set(step, &["service"]) {
+            return self.restore_installation(step);
         }
         let relaxed = live_value(&step.entry);
         if !is_set(step, &["database"]) || relaxed == step.entry.canonical {

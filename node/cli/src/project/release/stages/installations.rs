@@ -1,0 +1,85 @@
+//! The stage that pushes installations. Each goes through all the stages itself, and its interface switches after its
+//! code. The host's release holds the lock and the earlier state for all of them.
+
+use super::{Rollout, at, is_set};
+use crate::failure::Failure;
+use crate::project::api::{Api, detail, strings};
+use crate::project::file::dotted;
+use crate::project::installation::{self, PROJECT};
+use crate::project::kinds::services;
+use crate::project::migrations::{self, Migration, Runner};
+use crate::project::plan::Step;
+use crate::project::release::history::{History, Release};
+use crate::project::Result;
+use serde_json::json;
+
+impl Rollout<'_> {
+    pub(super) fn install_all(&mut self, mut steps: Vec<Step>, mut pending: installation::plan::Migrations) -> Result<()> {
+        while !steps.is_empty() {
+            // An installation follows those that it calls.
+            let next = steps.iter().position(|step| !steps.iter().any(|other| calls(step, other)));
+            let mut step = steps.remove(next.unwrap_or_default());
+            if is_set(&step, &["service"]) {
+                self.enter("install");
+                let migrations = pending.remove(&step.entry.name[0]).unwrap_or_default();
+                self.install(&mut step, migrations)?;
+            } else {
+                self.apply(&mut step)?;
+            }
+            self.report.step(&step)?;
+        }
+        Ok(())
+    }
+
+    fn install(&self, step: &mut Step, pending: Vec<Migration>) -> Result<()> {
+        let (path, inside) = (dotted(&step.entry.path), self.api.inside(&step.entry.name[0]));
+        at(&path, services::open(self.api, &mut step.entry, &step.declared))?;
+        let mut inner = self.nested(&inside, step);
+        if !step.undone_migrations.is_empty() {
+            migrations::reopen(&inside, PROJECT, &step.undone_migrations)?;
+        }
+        let steps = std::mem::take(&mut step.inner);
+        let mut switched = inner.run(steps, pending, Default::default(), &[]);
+        if !step.undone_migrations.is_empty() {
+            switched = switched.and_then(|()| migrations::release_holds(&inside, PROJECT));
+        }
+        let has_switched = switched.is_ok();
+        if let Err(why) = switched.and_then(|()| at(&path, self.apply(step))).and_then(|()| inner.tighten()) {
+            let lines: Vec<_> = [detail(&why)].into_iter().chain(inner.runner.abandon(has_switched)).collect();
+            return Err(Failure::Run(lines.join("\n")));
+        }
+        at(&path, delete_unused_copies(&inside, step))
+    }
+
+    /// Works like [`Rollout::restore`] for an installation.
+    pub(super) fn restore_installation(&self, step: &mut Step) -> Result<bool> {
+        let inside = self.api.inside(&step.entry.name[0]);
+        services::open(self.api, &mut step.entry, &step.declared)?;
+        let is_complete = self.nested(&inside, step).undo()?;
+        self.apply(step)?;
+        delete_unused_copies(&inside, step).map(|()| is_complete)
+    }
+
+    fn nested<'a>(&'a self, inside: &'a Api, step: &Step) -> Rollout<'a> {
+        Rollout {
+            api: inside,
+            context: installation::context(self.context, inside),
+            report: self.report,
+            lock: None,
+            history: History(vec![Release { project: PROJECT.into(), ..Release::default() }]),
+            earlier: self.earlier.inside(&step.entry).cloned().unwrap_or_default(),
+            runner: Runner::new(inside),
+            stages: vec![],
+            deferred: vec![],
+        }
+    }
+}
+
+fn calls(step: &Step, other: &Step) -> bool {
+    strings(step.entry.get("grants")).iter().any(|grant| grant.starts_with(&format!("{}:", other.entry.name[0])))
+}
+
+fn delete_unused_copies(inside: &Api, step: &Step) -> Result<()> {
+    let unused = services::unused_copies(inside, &step.declared)?;
+    unused.iter().try_for_each(|key| inside.find("secret.Delete", json!({ "key": key })).map(drop))
+}
