@@ -31,6 +31,7 @@ mod npm_clients;
 mod observe;
 mod operations;
 mod outcome;
+mod packages;
 mod parked;
 mod pauses;
 mod people;

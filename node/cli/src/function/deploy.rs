@@ -114,7 +114,8 @@ impl Deploy {
         let runtime = self.runtime.as_deref().or(by_extension);
         let mut runtime =
             runtime.ok_or_else(|| usage("the extension is not .js, .ts, .wasm or .wat: pass --runtime".into()))?;
-        if may_bundle && matches!(runtime, "js" | "ts")
+        if may_bundle
+            && matches!(runtime, "js" | "ts")
             && let Some(bundle) = crate::bundle::bundle(&self.file, &code).map_err(Failure::Usage)?
         {
             (code, runtime) = (bundle, "js");

@@ -74,7 +74,9 @@ pub fn run(asked: &Init) -> Result<()> {
     }
     pull::write(&asked.folder, &files, Err("choose another folder"))?;
     output::remark(match asked.template {
-        Template::Service => "run `commons test` in its folder. To install it, run `commons add FOLDER --as NAME` in a project",
+        Template::Service => {
+            "run `commons test` in its folder. To install it, run `commons add FOLDER --as NAME` in a project"
+        }
         _ => "with `commons dev` running, run `commons push` in the project's folder",
     });
     Ok(())
@@ -97,9 +99,9 @@ pub fn files(folder: &str, template: Template) -> Files {
     let name = if NAME_CHARS.contains(&name.len()) { &name } else { "tasks" };
     let fill = |text: &str| text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"));
     let files = match template {
-Template::Plain => PLAIN,
-Template::React => REACT,
-Template::Service => SERVICE,
-};
+        Template::Plain => PLAIN,
+        Template::React => REACT,
+        Template::Service => SERVICE,
+    };
     files.iter().map(|(path, text)| (path.into(), fill(text).into())).collect()
 }

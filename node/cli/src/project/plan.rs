@@ -62,7 +62,18 @@ pub struct Step {
 impl Step {
     pub fn new(entry: Entry, stored: Option<Note>) -> Step {
         let (details, is_provisional, inputs, declared, restored, inner, undone_migrations) = Default::default();
-        Step { action: Action::Leave, entry, details, is_provisional, stored, inputs, declared, restored, inner, undone_migrations }
+        Step {
+            action: Action::Leave,
+            entry,
+            details,
+            is_provisional,
+            stored,
+            inputs,
+            declared,
+            restored,
+            inner,
+            undone_migrations,
+        }
     }
 
     pub fn is_change(&self) -> bool {

@@ -63,7 +63,9 @@ pub fn run(target: &ConnectArgs, asked: &Push, format: Format) -> Result<()> {
         let file = File::read(&asked.folder)?.in_environment(asked.env.as_deref())?;
         if file.is_package() {
             let advice = "Try it with `commons test`, or run `commons add FOLDER --as NAME` in a project and push that";
-            return Err(Failure::Usage(format!("a project with [service] is a package, which is not pushed itself. {advice}")));
+            return Err(Failure::Usage(format!(
+                "a project with [service] is a package, which is not pushed itself. {advice}"
+            )));
         }
         Ok(file)
     };
@@ -102,14 +104,16 @@ pub fn silently(api: &Api, file: &File) -> Result<()> {
 /// `me` is the reply of `account.Whoami`.
 fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) -> Result<()> {
     let (account, scopes) = (&text(me, "account"), &strings(&me["scopes"]));
-    let context = Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes, code: None };
+    let context =
+        Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes, code: None };
     let pusher = Pusher { context, file, asked, report };
     let lock = if asked.dry_run { None } else { Lock::take(api)? };
     if !asked.force {
         environments::check(api, file)?;
     }
     let mut history = History::read(api)?;
-    let (mut plan, mut pending, inner) = pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
+    let (mut plan, mut pending, inner) =
+        pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
     pending.warnings.iter().for_each(|warning| report.warn(warning));
     // With --watch, migrations do not run, because a file is saved many times before it is finished.
     if asked.watch && !pending.migrations.is_empty() {
@@ -145,7 +149,9 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     plan.steps.sort_by_key(|step| (ALL.iter().position(|kind| kind.id == step.entry.kind.id), step.is_provisional));
     let mut switched = rollout.switch(plan.steps, pending.migrations, inner);
     if !is_final && switched.is_ok() {
-        switched = pusher.plan(|_, _| Ok(Pending::default())).and_then(|(plan, _, inner)| rollout.switch(plan.steps, vec![], inner));
+        switched = pusher
+            .plan(|_, _| Ok(Pending::default()))
+            .and_then(|(plan, _, inner)| rollout.switch(plan.steps, vec![], inner));
     }
     rollout.end(switched)
 }
@@ -153,7 +159,9 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
 fn check_drops(api: &Api, steps: &[Step], migrations: &[Migration], inner: &Migrations) -> Result<()> {
     steps.iter().try_for_each(|Step { entry, inner: steps, .. }| match entry.kind.id {
         "database" => drops::check(api, entry, migrations),
-        "service" if !steps.is_empty() => check_drops(&api.inside(&entry.name[0]), steps, &inner[&entry.name[0]], inner),
+        "service" if !steps.is_empty() => {
+            check_drops(&api.inside(&entry.name[0]), steps, &inner[&entry.name[0]], inner)
+        }
         _ => Ok(()),
     })
 }

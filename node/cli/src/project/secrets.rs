@@ -3,8 +3,8 @@
 //! A value that `commons pull` must not write is replaced by a *placeholder*, a reference to a secret that need not
 //! exist. Pushing it to the same account keeps the value. Any other account needs that secret.
 
-use super::{Object, Result};
 use super::api::Api;
+use super::{Object, Result};
 use crate::function::text;
 use serde_json::{Value, json};
 use service_support_guest::settings::SECRET_PREFIX;

@@ -19,73 +19,70 @@ use tests::cli::{CommandOutput, commons_in};
 use tests::http::Http;
 use tests::{Node, Setup, Verb, binary};
 
-async fn node() -> Result<Node> {
+pub async fn node() -> Result<Node> {
     Setup::new(Verb::Start)?.arg("--groups").arg("2").arg("--outbound").arg("private").start().await
 }
 
 /// A project's folder, and the account that it is pushed to.
 #[derive(Clone)]
-struct Project {
-    folder: PathBuf,
-    node: String,
-    http: Http,
+pub struct Project {
+    pub folder: PathBuf,
+    pub node: String,
+    pub http: Http,
 }
 
 impl Project {
     /// Makes a folder and an account of this name.
-    async fn new(node: &Node, name: &str) -> Result<Project> {
+    pub async fn new(node: &Node, name: &str) -> Result<Project> {
         node.caller().call_account("Create", json!({ "account": name })).await?;
         let http = node.caller().new_token(name, &["*", "account"]).await?;
         Ok(Project { folder: node.path(name), node: node.listen().to_string(), http })
     }
 
     /// Returns another folder for the same account.
-    fn with_folder(&self, name: &str) -> Project {
+    pub fn with_folder(&self, name: &str) -> Project {
         Project { folder: self.folder.with_file_name(name), ..self.clone() }
     }
 
-    fn write(&self, path: &str, content: impl AsRef<[u8]>) -> Result<()> {
+    pub fn write(&self, path: &str, content: impl AsRef<[u8]>) -> Result<()> {
         let path = self.folder.join(path);
         std::fs::create_dir_all(path.parent().context("the path has no parent")?)?;
         Ok(std::fs::write(path, content)?)
     }
 
-    fn arguments(&self, command: &str) -> Vec<String> {
+    pub fn arguments(&self, command: &str) -> Vec<String> {
         let token = self.http.token.clone().unwrap_or_default();
         let rest = [self.folder.display().to_string(), "--node".into(), self.node.clone(), "--token".into(), token];
         command.split(' ').map(String::from).chain(rest).collect()
     }
 
-    fn run(&self, command: &str) -> Result<CommandOutput> {
+    pub fn run(&self, command: &str) -> Result<CommandOutput> {
         let env = vec![("COMMONS_WASM_CACHE", binary::wasm_cache()?.into())];
         commons_in(env, self.arguments(command).iter().map(String::as_str))
     }
 
     /// Runs a command that must succeed, and returns its output with single spaces between the words.
-    fn done(&self, command: &str) -> Result<String> {
+    pub fn done(&self, command: &str) -> Result<String> {
         let output = self.run(command)?;
         ensure!(output.code == Some(0), "{command}: {output:#?}");
         Ok(output.out.split_whitespace().collect::<Vec<_>>().join(" "))
     }
 
     /// Runs a command that must fail, and returns its errors.
-    fn refused(&self, command: &str) -> Result<String> {
+    pub fn refused(&self, command: &str) -> Result<String> {
         let output = self.run(command)?;
         ensure!(matches!(output.code, Some(1 | 2)), "{command}: {output:#?}");
         Ok(output.err)
     }
 
-    async fn call(&self, endpoint: &str, request: Value) -> Result<Value> {
-        self.http
-            .call(&format!("/v1/{}", endpoint.replace('.', "/")), &request)
-            .await?
-            .done()
-            .context(endpoint.to_string())
+    pub async fn call(&self, endpoint: &str, request: Value) -> Result<Value> {
+        let (service, name) = endpoint.rsplit_once('.').context("expected SERVICE.Endpoint")?;
+        self.http.call(&format!("/v1/{service}/{name}"), &request).await?.done().context(endpoint.to_string())
     }
 }
 
 #[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
+pub fn assert_has(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "no {part:?} in:\n{text}");
     }

@@ -26,14 +26,16 @@ fn git(repository: &Path, args: &[&str]) -> Result<Vec<u8>> {
 /// Returns the files and their commit. `fragment` is `REF` or `REF:FOLDER`, and an empty `REF` is the default branch.
 pub fn read(url: &str, fragment: &str) -> Result<(Files, String)> {
     let (reference, folder) = fragment.split_once(':').unwrap_or((fragment, ""));
-    let temporary = tempfile::tempdir().map_err(|why| Failure::Run(format!("cannot make a temporary folder: {why}")))?;
+    let temporary =
+        tempfile::tempdir().map_err(|why| Failure::Run(format!("cannot make a temporary folder: {why}")))?;
     let repository = temporary.path();
     let commit = fetch(repository, url, if reference.is_empty() { "HEAD" } else { reference })?;
     let listed = git(repository, &["ls-tree", "-r", "-l", "-z", &format!("{commit}:{folder}")]);
     let listed = listed.map_err(|_| Failure::Usage(format!("the commit {commit:.8} has no folder {folder}")))?;
     let (mut files, mut bytes) = (Files::new(), 0);
     for (about, name) in String::from_utf8_lossy(&listed).split('\0').filter_map(|line| line.split_once('\t')) {
-        let path = tree::inside(name).ok_or_else(|| Failure::Usage(format!("{name} is outside the package's folder")))?;
+        let path =
+            tree::inside(name).ok_or_else(|| Failure::Usage(format!("{name} is outside the package's folder")))?;
         if tree::is_ignored(&path) {
             continue;
         }

@@ -123,7 +123,9 @@ fn grants(host: &File, name: &str, package: &Package, new: &[String]) -> Result<
     grants.iter().chain(&package.needs).try_for_each(|grant| services::check_grant(grant))?;
     let flags: String = package.ungranted(&grants).iter().map(|need| format!(" --grant {need}")).collect();
     if !flags.is_empty() {
-        return Err(Failure::Usage(format!("the package needs grants, so nothing was changed. To give them, add{flags}")));
+        return Err(Failure::Usage(format!(
+            "the package needs grants, so nothing was changed. To give them, add{flags}"
+        )));
     }
     Ok(grants)
 }
@@ -159,8 +161,10 @@ fn replace(staged: &Path, target: &Path, file: &Path, text: &str) -> io::Result<
     if target.symlink_metadata().is_ok() {
         std::fs::rename(target, &old)?;
     }
-    std::fs::rename(staged, target).and_then(|()| edited.persist(file).map(drop).map_err(|why| why.error)).inspect_err(|_| {
-        let _ = std::fs::rename(target, staged);
-        let _ = std::fs::rename(&old, target);
-    })
+    std::fs::rename(staged, target).and_then(|()| edited.persist(file).map(drop).map_err(|why| why.error)).inspect_err(
+        |_| {
+            let _ = std::fs::rename(target, staged);
+            let _ = std::fs::rename(&old, target);
+        },
+    )
 }

@@ -100,9 +100,12 @@ impl Installer<'_> {
 
     /// Gives the entry the form in which the account has it, and lets the cluster check a change.
     fn compare_interface(&self, step: &mut Step, package: &Package, grants: Vec<String>) -> Result<()> {
-        let (entry, interface) = (&mut step.entry, json!({ "summary": package.summary, "endpoints": package.endpoints }));
-        let interface: Interface = serde_json::from_value(interface).or_else(|why| mistake(format!("endpoints: {why}")))?;
-        entry.value = Object::from_iter([("grants".into(), services::sorted(grants)), ("interface".into(), json!(interface))]);
+        let (entry, interface) =
+            (&mut step.entry, json!({ "summary": package.summary, "endpoints": package.endpoints }));
+        let interface: Interface =
+            serde_json::from_value(interface).or_else(|why| mistake(format!("endpoints: {why}")))?;
+        entry.value =
+            Object::from_iter([("grants".into(), services::sorted(grants)), ("interface".into(), json!(interface))]);
         entry.canonical = entry.value.clone();
         if let Some(live) = &entry.live {
             let origin = diff::lines(&entry.note.declared, &step.declared, &|_| false);
@@ -112,10 +115,14 @@ impl Installer<'_> {
         let mut request = entry.request("name");
         (request["breaking"], request["dry_run"]) = (true.into(), true.into());
         // New code gets the old grants too, so the token is checked even if they stay the same.
-        let breaking = strings(&self.host.context.api.call("package.Prepare", request)?["breaking_changes"]);
+        let checked = self.host.context.api.call("package.Prepare", request)?;
+        entry.warnings.extend(strings(&checked["warnings"]));
+        let breaking = strings(&checked["breaking_changes"]);
         if !breaking.is_empty() && !self.breaking {
             let changes = breaking.join("; ");
-            return mistake(format!("the new interface can break its callers: {changes}. To accept that, pass --breaking"));
+            return mistake(format!(
+                "the new interface can break its callers: {changes}. To accept that, pass --breaking"
+            ));
         }
         entry.warnings.extend(breaking.iter().map(|change| format!("this can break callers: {change}")));
         Ok(())
@@ -136,7 +143,9 @@ impl Installer<'_> {
     fn review_migrations(&self, step: &mut Step, pending: &mut Pending, mut env: Object) -> Result<()> {
         step.entry.warnings.append(&mut pending.warnings);
         if let Some(name) = pending.missing.as_ref().filter(|_| !self.force) {
-            return mistake(format!("this version lacks the migration {name}, which has run. Add a newer one, or pass --force"));
+            return mistake(format!(
+                "this version lacks the migration {name}, which has run. Add a newer one, or pass --force"
+            ));
         }
         if pending.migrations.is_empty() {
             return Ok(());
@@ -178,7 +187,11 @@ fn for_installer(why: &str, name: &str, inside: &Inside) -> String {
     let why = inside.secrets.hide(why).replace(&format!("functions.{MAIN_FUNCTION}"), "service");
     let Some((place, rest)) = why.split_once(secrets::ABSENT) else { return why };
     let key = rest.split(". ").next().unwrap_or_default();
-    let first = if inside.stored.is_some() { String::new() } else { format!("`commons call package Prepare --name {name}` and ") };
+    let first = if inside.stored.is_some() {
+        String::new()
+    } else {
+        format!("`commons call package Prepare --name {name}` and ")
+    };
     format!(
         "{place}the installation has no secret {key}. Set the variable in the env of [services.{name}], or store the \
          secret with {first}`commons call {name}.secret Set --key {key} --value-file FILE`"

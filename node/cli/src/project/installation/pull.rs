@@ -22,7 +22,8 @@ pub fn split(entry: &mut Entry, declared: &Object, inner: &mut Vec<Entry>) -> St
     let mut installers = Object::new();
     for name in declared.get("variables").map(strings).unwrap_or_default() {
         let value = env.insert(name.clone(), "".into()).unwrap_or_default();
-        let value = value.as_str().unwrap_or_default().replacen(&format!("{SECRET_PREFIX}{COPY_PREFIX}"), SECRET_PREFIX, 1);
+        let value =
+            value.as_str().unwrap_or_default().replacen(&format!("{SECRET_PREFIX}{COPY_PREFIX}"), SECRET_PREFIX, 1);
         installers.insert(name, value.into());
     }
     let (interface, grants) = (entry.old("interface").clone(), entry.old("grants").clone());
@@ -38,7 +39,10 @@ pub fn split(entry: &mut Entry, declared: &Object, inner: &mut Vec<Entry>) -> St
     let mut text = String::new();
     let mut write = |path: &[String], table: &Value| {
         let mut table = without_defaults(table.as_object().cloned().unwrap_or_default(), &Value::Null);
-        table.values_mut().filter(|it| !render::fits(it)).for_each(|it| *it = wire::exact::print(it.to_string()).into());
+        table
+            .values_mut()
+            .filter(|it| !render::fits(it))
+            .for_each(|it| *it = wire::exact::print(it.to_string()).into());
         render::section(&mut text, path, &table, &|_| false);
     };
     write(&["service".into()], &service);

@@ -106,7 +106,8 @@ pub fn is_function(name: &str) -> bool {
 
 /// Returns whether a path in a project is that of a migration.
 pub fn is_file(path: &Path) -> bool {
-    path.parent() == Some(Path::new(FOLDER)) && EXTENSIONS.iter().any(|known| path.extension().is_some_and(|is| is == *known))
+    path.parent() == Some(Path::new(FOLDER))
+        && EXTENSIONS.iter().any(|known| path.extension().is_some_and(|is| is == *known))
 }
 
 fn number(name: &str) -> Option<u64> {

@@ -92,7 +92,8 @@ impl<'a> Runner<'a> {
         }
         holding.retain(|open| !read(open).is_ok_and(|page| page["held"] == false));
         let tables: BTreeSet<_> = holding.iter().map(|open| &open.converter.table).collect();
-        (!tables.is_empty()).then(|| Vec::from_iter(tables.into_iter().map(|table| super::advice(self.api, table))).join("\n"))
+        (!tables.is_empty())
+            .then(|| Vec::from_iter(tables.into_iter().map(|table| super::advice(self.api, table))).join("\n"))
     }
 }
 

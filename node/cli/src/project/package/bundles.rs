@@ -5,8 +5,8 @@
 
 use super::{Package, tree};
 use crate::failure::Failure;
-use crate::project::kinds::Files;
 use crate::project::Result;
+use crate::project::kinds::Files;
 use crate::{bundle, output};
 use clap::Args;
 use serde_json::json;
@@ -97,7 +97,8 @@ pub fn run(asked: &Bundle) -> Result<()> {
     written.keys().for_each(|path| output::line(&output::one_line(&format!("wrote {}", folder.join(path).display()))));
     let old = index(&files).into_keys().map(|script| path_of(&script)).chain([INDEX.into()]);
     for unused in old.filter(|path| files.contains_key(path) && !written.contains_key(path)) {
-        std::fs::remove_file(folder.join(&unused)).map_err(|why| Failure::Run(format!("{}: {why}", unused.display())))?;
+        std::fs::remove_file(folder.join(&unused))
+            .map_err(|why| Failure::Run(format!("{}: {why}", unused.display())))?;
     }
     Ok(())
 }
@@ -116,5 +117,8 @@ fn inputs(folder: &Path, files: &Files, script: &Path) -> Result<BTreeMap<PathBu
             }
         }
     }
-    Ok(paths.into_iter().filter_map(|path| files.get(&path).map(|content| (path, tree::fingerprint(content)))).collect())
+    Ok(paths
+        .into_iter()
+        .filter_map(|path| files.get(&path).map(|content| (path, tree::fingerprint(content))))
+        .collect())
 }

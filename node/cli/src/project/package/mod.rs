@@ -37,7 +37,11 @@ const ENDPOINT_KEYS: [Key; 6] = [
     ("end_users", Value::is_boolean, "true or false"),
     ("request", Value::is_object, "a JSON Schema, as a table or as JSON text"),
     ("response", Value::is_object, "a JSON Schema, as a table or as JSON text"),
-    ("errors", |all| all.as_object().is_some_and(|all| all.values().all(Value::is_u64)), "a table such as { taken = 409 }"),
+    (
+        "errors",
+        |all| all.as_object().is_some_and(|all| all.values().all(Value::is_u64)),
+        "a table such as { taken = 409 }",
+    ),
 ];
 
 /// Returns whether a package's file may have this top-level key.
@@ -93,8 +97,12 @@ impl Package {
         let mut endpoints = file.root.get("endpoints").and_then(Value::as_object).cloned().unwrap_or_default();
         for (name, endpoint) in &mut endpoints {
             for key in ["request", "response"] {
-                let refuse = |why: String| Failure::Usage(file.mistake(&["endpoints".into(), name.clone(), key.into()], &why));
-                endpoint.get_mut(key).map_or(Ok(()), |it| schemas::complete(it, &service["schemas"])).map_err(refuse)?;
+                let refuse =
+                    |why: String| Failure::Usage(file.mistake(&["endpoints".into(), name.clone(), key.into()], &why));
+                endpoint
+                    .get_mut(key)
+                    .map_or(Ok(()), |it| schemas::complete(it, &service["schemas"]))
+                    .map_err(refuse)?;
             }
         }
         let mistakes = mistakes(&file, &service, &endpoints);

@@ -40,7 +40,11 @@ pub fn changes(step: &Step) -> Vec<Change> {
             let both = [&old, &new].map(|it| BTreeSet::from_iter(strings(&it["grants"])));
             for grant in both[0].symmetric_difference(&both[1]) {
                 let line = format!("access: it {} {grant}", if both[1].contains(grant) { "gets" } else { "loses" });
-                found.push(line, grant, both.each_ref().map(|all| if all.contains(grant) { "granted" } else { NOBODY }.into()));
+                found.push(
+                    line,
+                    grant,
+                    both.each_ref().map(|all| if all.contains(grant) { "granted" } else { NOBODY }.into()),
+                );
             }
         }
         "function" if step.action == Action::Update => found.add("call it", [&old, &new].map(callers)),

@@ -8,8 +8,8 @@ use crate::function::text;
 use crate::project::api::{Api, detail, items, strings};
 use crate::project::file::dotted;
 use crate::project::installation::{self, Inside};
-use crate::project::migrations::Migration;
 use crate::project::kinds::{ALL, Entry, Live, Name, declared, functions};
+use crate::project::migrations::Migration;
 use crate::project::notes::Note;
 use crate::project::plan::{Action, Plan, Planner, Step, is_mistake};
 use crate::project::{Object, Result, diff, migrations, pull};
@@ -217,7 +217,9 @@ impl Saved {
         installation::nest(step, plan.steps);
         let entry = &mut step.entry;
         (entry.value, entry.canonical) = (value.clone(), value.clone());
-        entry.warnings.extend(earlier.migrations.iter().map(|name| format!("what the migration {name} has written stays")));
+        entry
+            .warnings
+            .extend(earlier.migrations.iter().map(|name| format!("what the migration {name} has written stays")));
         step.details = entry.live.iter().flat_map(|live| diff::lines(&live.value, value, &|_| false)).collect();
         step.action = if entry.live.is_some() { Action::Update } else { Action::Create };
         (step.declared, step.undone_migrations) = (note.declared, earlier.migrations);

@@ -3,6 +3,7 @@
 
 use super::{Rollout, at, is_set};
 use crate::failure::Failure;
+use crate::project::Result;
 use crate::project::api::{Api, detail, strings};
 use crate::project::file::dotted;
 use crate::project::installation::{self, PROJECT};
@@ -10,11 +11,14 @@ use crate::project::kinds::services;
 use crate::project::migrations::{self, Migration, Runner};
 use crate::project::plan::Step;
 use crate::project::release::history::{History, Release};
-use crate::project::Result;
 use serde_json::json;
 
 impl Rollout<'_> {
-    pub(super) fn install_all(&mut self, mut steps: Vec<Step>, mut pending: installation::plan::Migrations) -> Result<()> {
+    pub(super) fn install_all(
+        &mut self,
+        mut steps: Vec<Step>,
+        mut pending: installation::plan::Migrations,
+    ) -> Result<()> {
         while !steps.is_empty() {
             // An installation follows those that it calls.
             let next = steps.iter().position(|step| !steps.iter().any(|other| calls(step, other)));

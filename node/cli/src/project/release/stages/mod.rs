@@ -126,7 +126,8 @@ impl<'a> Rollout<'a> {
 
         // In a rollback, an installation keeps its new endpoints until the code that calls them has gone.
         let is_rollback = self.history.0[0].undoes.is_some();
-        let (late, early): (Vec<_>, Vec<_>) = installed.into_iter().partition(|step| is_rollback && step.action == Action::Update);
+        let (late, early): (Vec<_>, Vec<_>) =
+            installed.into_iter().partition(|step| is_rollback && step.action == Action::Update);
         self.install_all(early, inner)?;
 
         for migration in migrations {
