@@ -3,7 +3,7 @@
 use super::args::Call;
 use super::connect::ConnectArgs;
 use super::failure::Failure;
-use super::fields::Given;
+use super::fields::{Author, Given};
 use super::file_values::REQUEST_BYTES_MAX;
 use super::output::{self, Format};
 use super::spinner::Spinner;
@@ -45,54 +45,84 @@ async fn prepare(
     target: &mut ConnectArgs,
     format: &mut Option<Format>,
 ) -> Result<Option<PreparedCall>, Failure> {
-    let own = describe::linked_for(&call.service);
-    let found = match describe::endpoint(&own, &call.service, &call.endpoint) {
-        // The node may have an endpoint that this binary lacks.
-        Err(unknown) if target.is_known() => {
-            let theirs = describe::of_node(target).await.map_err(|_| unknown)?;
-            describe::endpoint(&theirs, &call.service, &call.endpoint)?
-        }
-        found => found?,
-    };
-    let (service, endpoint) = found;
+    let (service, endpoint, author) = find(call, target).await?;
     let read = || {
         let mut text = String::new();
         std::io::stdin().take(REQUEST_BYTES_MAX).read_to_string(&mut text).map(|_| text)
     };
     let usage = |what: String| Failure::Usage(format!("{service} {}: {what}", endpoint.name));
-    let mut given = fields::parse(&endpoint.request, &call.rest, read).map_err(usage)?;
+    let mut given = fields::parse(&endpoint.request, author, &call.rest, read).map_err(usage)?;
     if given.wants_help {
         output::line(&describe::text::endpoint(&service, &endpoint));
         return Ok(None);
     }
     for (name, value) in std::mem::take(&mut given.options) {
         match name.as_str() {
-            "context" => target.context = Some(value),
             "strict" => call.strict = value == "true",
             "trace" => call.trace = value == "true",
-            "node" => target.node = Some(value),
-            "token" => target.token = Some(value),
-            "token-file" => target.token_file = Some(value.into()),
-            "ca" => target.ca = Some(value.into()),
             "request-id" => call.request_id = Some(value),
             "stale-ok" => call.stale_ok = value == "true",
             "timeout" => call.timeout = Some(value.parse().map_err(|_| usage("--timeout takes milliseconds".into()))?),
-            _ => {
+            "output" => {
                 *format = Some(
                     Format::from_str(&value, true).map_err(|_| usage("--output takes table, json or yaml".into()))?,
                 )
             }
+            _ => set_connection_option(target, &name, value),
         }
     }
     if let Some(id) = &call.request_id {
         node_server::ingress::check_request_id(id).map_err(|error| usage(format!("--request-id: {}", error.detail)))?;
     }
-    let ignored = ignored_fields(&service, &endpoint.name, &given, call.strict)?;
+    let ignored = ignored_fields(describe::unqualified(&service), &endpoint.name, &given, call.strict)?;
     if !ignored.is_empty() {
         let note = format!("ignored unknown fields: {} (--strict refuses them)", ignored.join(", "));
         output::remark(&output::one_line(&note));
     }
     Ok(Some(PreparedCall { service, endpoint, request: given.request }))
+}
+
+fn set_connection_option(target: &mut ConnectArgs, name: &str, value: String) {
+    match name {
+        "context" => target.context = Some(value),
+        "node" => target.node = Some(value),
+        "token" => target.token = Some(value),
+        "token-file" => target.token_file = Some(value.into()),
+        _ => target.ca = Some(value.into()),
+    }
+}
+
+/// Returns the name of the called service, and the description of the endpoint.
+async fn find(call: &Call, target: &ConnectArgs) -> Result<(String, DescribedEndpoint, Author), Failure> {
+    let in_catalogue =
+        async || match describe::endpoint(&describe::linked_for(&call.service), &call.service, &call.endpoint) {
+            // The node may have an endpoint that this binary lacks.
+            Err(unknown) if target.is_known() => {
+                let theirs = describe::of_node(target).await.map_err(|_| unknown)?;
+                describe::endpoint(&theirs, &call.service, &call.endpoint)
+            }
+            found => found,
+        };
+    if !describe::is_installation(&call.service) {
+        return in_catalogue().await.map(|(service, endpoint)| (service, endpoint, Author::BuiltIn));
+    }
+    let mut chosen = target.clone();
+    for (name, value) in fields::connection_options(&call.rest) {
+        set_connection_option(&mut chosen, &name, value);
+    }
+    let unknown = match describe::endpoint(&describe::installations(&chosen).await?, &call.service, &call.endpoint) {
+        Ok((service, endpoint)) => return Ok((service, endpoint, Author::Package)),
+        Err(unknown) => unknown,
+    };
+    if let Ok((service, endpoint)) = in_catalogue().await {
+        return Ok((service, endpoint, Author::BuiltIn));
+    }
+    // A request without flags needs no description. The node then says why it is refused, or runs it for an end user.
+    let endpoint = node_server::described::endpoint(&call.endpoint, &Default::default());
+    match fields::parse(&endpoint.request, Author::Package, &call.rest, || Ok("{}".into())) {
+        Ok(given) if !given.wants_help => Ok((call.service.clone(), endpoint, Author::Package)),
+        _ => Err(unknown),
+    }
 }
 
 /// Applies the [policy for unknown fields](wire::unknown), and returns the fields that the node will ignore. The check
@@ -130,7 +160,7 @@ async fn send(mut client: Client, call: &Call, prepared: PreparedCall, format: F
     }
     let PreparedCall { service, endpoint, request } = prepared;
     let warn = |reply: &Value| {
-        if service == "db" {
+        if describe::unqualified(&service) == "db" {
             output::warnings(reply);
         }
     };

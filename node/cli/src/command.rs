@@ -1,7 +1,7 @@
 //! The list of commands. clap prints their doc comments as the help text.
 
 use super::args::{Call, Describe, Dev, DutyArgs, Outcome, Parked, PlanArgs, Recover, Repair, Secret, Start, node};
-use super::connect::ConnectArgs;
+use super::connect::{ConnectArgs, Inside};
 use super::output::Format;
 use clap::{Parser, Subcommand};
 
@@ -52,14 +52,11 @@ pub enum Command {
     /// Write the Python or the JavaScript client to a folder
     Client(super::clients::Write),
     /// Deploy and call functions, and read their logs
-    #[command(subcommand)]
-    Function(super::function::Verb),
+    Function(Inside<super::function::Verb>),
     /// Deploy classes of actors, and call, watch and inspect actors
-    #[command(subcommand)]
-    Actor(super::actor::Verb),
+    Actor(Inside<super::actor::Verb>),
     /// Deploy workflows, and start, signal and inspect their runs
-    #[command(subcommand)]
-    Workflow(super::workflow::Verb),
+    Workflow(Inside<super::workflow::Verb>),
     /// Deploy static sites and web apps
     #[command(subcommand)]
     App(super::app::Verb),
@@ -67,8 +64,7 @@ pub enum Command {
     #[command(subcommand)]
     Account(super::operate::AccountVerb),
     /// Import and export a table's records as CSV or JSON
-    #[command(subcommand)]
-    Db(super::records::DbVerb),
+    Db(Inside<super::records::DbVerb>),
     /// Import and export users as CSV or JSON
     #[command(subcommand)]
     User(super::records::UserVerb),

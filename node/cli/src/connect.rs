@@ -9,7 +9,7 @@ use super::env::env;
 use super::failure::Failure;
 use super::local_nodes::{self, LocalNode};
 use super::spinner::Spinner;
-use clap::Args;
+use clap::{Args, Subcommand};
 use client::Client;
 use std::path::{Path, PathBuf};
 
@@ -37,6 +37,24 @@ pub struct ConnectArgs {
     /// URL, it replaces the public CAs [env: COMMONS_CA]
     #[arg(long, global = true, help_heading = HEADING, value_name = "FILE")]
     pub ca: Option<PathBuf>,
+    /// The installation whose services are called instead of the account's.
+    #[arg(skip)]
+    pub installation: Option<String>,
+}
+
+// A command that can also act inside an installation. A doc comment would replace the command's help text.
+#[derive(Args)]
+#[command(arg_required_else_help = true)]
+pub struct Inside<Verb: Subcommand> {
+    /// Act inside this installed package, whose endpoints are the function commons-main; needs the scope package
+    #[arg(long, global = true, value_name = "NAME", value_parser = installation_name)]
+    pub installation: Option<String>,
+    #[command(subcommand)]
+    pub verb: Verb,
+}
+
+fn installation_name(name: &str) -> Result<String, String> {
+    service_package::check_name(name).map(|()| name.into()).map_err(|error| error.detail)
 }
 
 impl ConnectArgs {
@@ -64,7 +82,16 @@ impl ConnectArgs {
         self.resolve().and_then(|context| token_of(&context)).ok().filter(|token| !token.is_empty())
     }
 
+    pub fn inside(&self, installation: Option<String>) -> ConnectArgs {
+        ConnectArgs { installation, ..self.clone() }
+    }
+
     pub async fn connect(&self) -> Result<Client, Failure> {
+        let client = self.connect_to_account().await?;
+        Ok(self.installation.iter().fold(client, |client, name| client.inside(name)))
+    }
+
+    async fn connect_to_account(&self) -> Result<Client, Failure> {
         let context = self.resolve()?;
         let token = token_of(&context)?;
         let ca = context.ca.as_ref().map(|path| read("--ca", path)).transpose()?;

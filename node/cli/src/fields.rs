@@ -2,6 +2,8 @@
 //! request schema determines the type of each value.
 
 use crate::file_values;
+use crate::package_flags::{self, is_same_name};
+use node_server::described::outline;
 use node_server::ingress::catalogue::did_you_mean;
 use serde_json::{Map, Value};
 use std::ffi::OsString;
@@ -24,6 +26,8 @@ pub struct Given {
 
 /// The options of `commons call` that may appear among the fields and take a value.
 const OPTIONS: &[&str] = &["context", "node", "token", "token-file", "ca", "output", "request-id", "timeout"];
+/// The options that choose the node and the token.
+const CONNECTION_OPTIONS: &[&str] = &["context", "node", "token", "token-file", "ca"];
 /// The options that may appear among the fields and take no value.
 const SWITCHES: &[&str] = &["stale-ok", "strict", "trace"];
 
@@ -34,25 +38,59 @@ pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsS
     let clashes = |three: &[OsString]| {
         let name = three[2].to_str()?.strip_prefix("--")?.split('=').next()?;
         let services = (OPTIONS.contains(&name) || SWITCHES.contains(&name)).then(crate::linked::services)?;
-        let service = services.iter().find(|service| three[0].eq_ignore_ascii_case(service.name()))?;
+        let wanted = three[0].to_str()?.rsplit('.').next()?;
+        let Some(service) = services.iter().find(|service| wanted.eq_ignore_ascii_case(service.name())) else {
+            // The fields of an installation are not known yet.
+            return wire::installation::is_name(wanted).then_some(());
+        };
         let endpoint = service.endpoints().find(|endpoint| three[1].eq_ignore_ascii_case(endpoint.name))?;
         let versions = service.versions(endpoint.public_name())?;
         find(&Coercer::of(&(versions.newest().request)()).fields(), name).map(|_| ())
     };
-    if let Some(call) = words.iter().position(|word| word == "call")
-        && let Some(at) = words[call..].windows(3).position(|three| clashes(three).is_some())
+    let is_option = |word: &OsString| word.as_encoded_bytes().starts_with(b"-");
+    let takes_value = |word: &OsString| word == "-o" || OPTIONS.iter().any(|name| *word == *format!("--{name}"));
+    let mut plain = (1..words.len()).filter(|at| !is_option(&words[*at]) && !takes_value(&words[at - 1]));
+    if let (Some(command), Some(at)) = (plain.next(), plain.next())
+        && words[command] == "call"
+        && words.get(at..at + 3).is_some_and(|three| !is_option(&three[1]) && clashes(three).is_some())
     {
-        words.insert(call + at + 2, "--".into());
+        words.insert(at + 2, "--".into());
     }
     words
+}
+
+/// Finds the options that choose the node and the token, which are needed before an installation's fields are known.
+/// A word that could be the value of a field is never taken for one.
+pub fn connection_options(rest: &[String]) -> Vec<(String, String)> {
+    let lacks_value =
+        |word: &String| word.strip_prefix("--").is_some_and(|name| !name.contains('=') && !SWITCHES.contains(&name));
+    let is_request = |word: &String| word.trim_start().starts_with(['-', '{']);
+    let option = |(at, word): (usize, &String)| {
+        let flag = word.strip_prefix("--")?;
+        let (name, value) = match flag.split_once('=') {
+            Some(pair) => Some(pair).filter(|_| !rest[..at].last().is_some_and(lacks_value))?,
+            None => (flag, rest.get(at + 1).filter(|next| !is_request(next))?.as_str()),
+        };
+        CONNECTION_OPTIONS.contains(&name).then(|| (name.to_string(), value.to_string()))
+    };
+    rest.iter().enumerate().filter_map(option).collect()
+}
+
+/// Who declared a request's schema.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Author {
+    BuiltIn,
+    Package,
 }
 
 /// Parses the arguments for a request of `schema`. `stdin` is read only if an argument is `-`.
 pub fn parse(
     schema: &Value,
+    author: Author,
     rest: &[String],
     stdin: impl FnOnce() -> std::io::Result<String>,
 ) -> Result<Given, String> {
+    let schema = if author == Author::Package { &outline(schema) } else { schema };
     let coercer = Coercer::of(schema);
     let fields = coercer.fields();
     let (mut flags, mut json, mut given) = (Map::new(), None, Given::default());
@@ -101,6 +139,12 @@ pub fn parse(
             }
             return Err(unknown(&fields, name));
         };
+        // Otherwise a package could obtain the caller's token by declaring a field of that name.
+        if author == Author::Package && CONNECTION_OPTIONS.contains(&flag.split('=').next().unwrap_or_default()) {
+            return Err(format!(
+                "--{name} is both an option and a field: put the option before the service, or the field in a JSON object"
+            ));
+        }
         let value = match value {
             Some(value) => value,
             // `--visible` alone means true, and `--visible false` is also accepted.
@@ -111,12 +155,20 @@ pub fn parse(
         };
         let mut path: Vec<String> = name.split('.').skip(1).map(|part| part.replace('-', "_")).collect();
         path.insert(0, field.name.clone());
+        if author == Author::Package {
+            path = package_flags::path(schema, name);
+        }
         let value = match from_file {
             Some(_) => file_values::from_file(schema, &path, &value),
+            None if author == Author::Package => Ok(value),
             None => file_values::resolve(schema, &path, value),
         };
         let value = value.map_err(|why| format!("--{name}: {why}"))?;
         put(&mut flags, &path, value).map_err(|rule| format!("--{name}: {rule}"))?;
+    }
+    if author == Author::Package {
+        given.request = merge(json.unwrap_or_else(|| Map::new().into()), package_flags::typed(schema, flags.into()));
+        return Ok(given);
     }
     let json_flags = take_json_flags(&mut flags, &fields);
     (given.request, given.raw) = (Map::new().into(), Map::new().into());
@@ -190,12 +242,6 @@ fn restore_unknown(request: &mut Value, raw: &Value, path: &str, paths: &mut Vec
     }
 }
 
-/// Compares names without regard to case, hyphens and underscores.
-fn is_same_name(one: &str, other: &str) -> bool {
-    let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
-    plain(one) == plain(other)
-}
-
 /// Finds a field by its snake_case, camelCase or kebab-case name. Anything after a dot names a nested field.
 fn find<'a>(fields: &'a [FieldInfo], name: &str) -> Option<&'a FieldInfo> {
     let first = name.split('.').next().unwrap_or_default();
@@ -241,7 +287,7 @@ mod tests {
     fn given(rest: &[&str]) -> Result<Given, String> {
         let schema = (Endpoint::of::<CreditRequest>().request)();
         let rest: Vec<String> = rest.iter().map(|arg| arg.to_string()).collect();
-        parse(&schema, &rest, || Ok(r#"{"id":"from stdin"}"#.into()))
+        parse(&schema, Author::BuiltIn, &rest, || Ok(r#"{"id":"from stdin"}"#.into()))
     }
 
     fn request(rest: &[&str]) -> Value {
@@ -286,7 +332,7 @@ mod tests {
     fn a_camel_case_field_takes_its_snake_case_spelling() {
         let schema = (Endpoint::of::<services::db::ReadRequest>().request)();
         for argument in [r#"{"order_by":"n"}"#, "--order_by=n", "--order-by=n"] {
-            let got = parse(&schema, &[argument.into()], || Ok(String::new())).unwrap();
+            let got = parse(&schema, Author::BuiltIn, &[argument.into()], || Ok(String::new())).unwrap();
             assert_eq!((got.request, got.unknown), (json!({"orderBy": "n"}), vec![]), "{argument}");
         }
     }
@@ -296,7 +342,7 @@ mod tests {
         let schema = (Endpoint::of::<services::db::CreateRequest>().request)();
         let (record, whole) = (r#"{"n":25000000000000000001}"#, r#"{"record":{"n":25000000000000000001}}"#);
         for rest in [vec![whole.to_string()], vec!["--record".into(), record.into()]] {
-            let request = parse(&schema, &rest, || Ok(String::new())).unwrap().request;
+            let request = parse(&schema, Author::BuiltIn, &rest, || Ok(String::new())).unwrap().request;
             assert_eq!(exact::print(request.to_string()), whole);
         }
     }

@@ -60,7 +60,10 @@ mod tests {
     /// Parses flags for a request with the byte field `file` and the text field `label`.
     fn request(flag: &str, value: &str) -> Result<Value, String> {
         let schema = (wire::Endpoint::of::<WeighRequest>().request)();
-        Ok(crate::fields::parse(&schema, &[flag.into(), value.into()], || Ok(String::new()))?.raw)
+        Ok(crate::fields::parse(&schema, crate::fields::Author::BuiltIn, &[flag.into(), value.into()], || {
+            Ok(String::new())
+        })?
+        .raw)
     }
 
     #[test]

@@ -37,6 +37,7 @@ mod operate;
 mod outcome;
 mod output;
 mod owner;
+mod package_flags;
 mod project;
 mod records;
 mod recover;
@@ -97,11 +98,11 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Project(verb) => project::run(&target, verb, format),
         Command::Test(asked) => fault_test::run(&asked, format),
         Command::Client(asked) => clients::run(&asked),
-        Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
-        Command::Actor(verb) => on_runtime(actor::run(&target, verb, format)),
-        Command::Workflow(verb) => on_runtime(workflow::run(&target, verb, format)),
+        Command::Function(asked) => on_runtime(function::run(&target.inside(asked.installation), asked.verb, format)),
+        Command::Actor(asked) => on_runtime(actor::run(&target.inside(asked.installation), asked.verb, format)),
+        Command::Workflow(asked) => on_runtime(workflow::run(&target.inside(asked.installation), asked.verb, format)),
         Command::App(verb) => on_runtime(app::run(&target, verb, format)),
-        Command::Db(verb) => on_runtime(records::db(&target, verb, format)),
+        Command::Db(asked) => on_runtime(records::db(&target.inside(asked.installation), asked.verb, format)),
         Command::User(verb) => on_runtime(records::user(&target, verb, format)),
         Command::Account(verb) => on_runtime(operate::account(&target, verb, format)),
         Command::Token(asked) => on_runtime(operate::token(&target, asked, format)),

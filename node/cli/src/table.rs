@@ -11,9 +11,9 @@ pub fn show(value: &Value) -> String {
     let is_table = |value: &Value| matches!(value, Value::Array(rows) if rows.iter().any(is_object));
     let (tables, lines): (Vec<_>, Vec<_>) = fields.iter().partition(|(_, value)| is_table(value));
     let mut out: Vec<String> =
-        vec![columns(lines.iter().map(|(name, value)| vec![(*name).clone(), plain(value)]).collect())];
+        vec![columns(lines.iter().map(|(name, value)| vec![one_line(name), plain(value)]).collect())];
     for (name, rows) in tables {
-        out.push(bold(name));
+        out.push(bold(&one_line(name)));
         out.push(rows_of(rows.as_array().map(Vec::as_slice).unwrap_or_default()));
     }
     out.retain(|part| !part.is_empty());
@@ -29,7 +29,7 @@ fn rows_of(rows: &[Value]) -> String {
             names.push(name);
         }
     }
-    let head: Vec<String> = names.iter().map(|name| name.to_string()).collect();
+    let head: Vec<String> = names.iter().map(|name| one_line(name)).collect();
     let cells =
         objects.iter().map(|row| names.iter().map(|&name| row.get(name).map(plain).unwrap_or_default()).collect());
     columns(std::iter::once(head).chain(cells).collect())

@@ -12,7 +12,7 @@ const ZERO_TIME = "1970-01-01T00:00:00Z";
 const ONE_LINE_MAX = 4096;
 
 /** One control for each field, filled from `request`. */
-export const formEditor = (endpoint, request) => objectEditor(endpoint.request, endpoint.request, endpoint.fields, request);
+export const formEditor = (endpoint, request) => objectEditor({ ...endpoint.request, installed: endpoint.installed }, endpoint.request, endpoint.fields, request);
 
 /** The whole request as text. */
 export function jsonEditor(request) {
@@ -40,7 +40,8 @@ function resolve(root, schema) {
   if (anyOf && !own.type) return { ...resolve(root, anyOf.find((part) => part.type !== "null")), nullable: true };
   const types = [own.type].flat();
   const words = own.enum ?? own.oneOf?.flatMap((part) => part.enum ?? part.const ?? []);
-  return { ...own, words, type: types.find((type) => type !== "null"), nullable: types.includes("null") };
+  // To a package, `false` and 0 differ from a missing field.
+  return { ...own, words, type: types.find((type) => type !== "null"), nullable: root.installed || types.includes("null") };
 }
 
 function fieldEditor(root, schema, described, value) {
@@ -50,7 +51,8 @@ function fieldEditor(root, schema, described, value) {
     return { element: h("fieldset", h("legend", described.name), inner.element), read };
   }
   const { element, read, extra } = control(schema, described.name, isUnsaid(schema, value) ? undefined : value);
-  element.name = described.name;
+  // A control's name hides the form's own member of that name, such as `querySelector`.
+  if (!root.installed) element.name = described.name;
   const labelled = field([described.name, " ", h("small", described.type)], element, meaning(described));
   if (extra) element.after(extra);
   return { element: labelled, read };
@@ -68,6 +70,7 @@ function control(schema, name, value) {
   const editor = (element, convert = String) => ({ element, read: () => (element.value === "" ? undefined : convert(element.value)) });
   const text = typeof value === "string" ? value : JSON.stringify(value);
   const oneOf = (words) => select([["", "(default)"], ...words.map((word) => [word, word])], { value: text });
+  if (schema.words?.some((word) => typeof word !== "string")) return editor(oneOf(schema.words.map((word) => JSON.stringify(word))), JSON.parse);
   if (schema.words?.length) return editor(oneOf(schema.words));
   if (schema.type === "boolean") {
     if (schema.nullable || schema.default) return editor(oneOf(["true", "false"]), JSON.parse);

@@ -55,7 +55,7 @@ function literal(value, field) {
 /**
  * @param {string} origin
  * @param {{ name: string }} service
- * @param {{ name: string, kind: string, fields: Field[] }} endpoint
+ * @param {{ name: string, kind: string, fields: Field[], installed?: boolean }} endpoint
  * @param {Record<string, unknown>} body
  * @param {boolean} needsToken
  */
@@ -65,7 +65,11 @@ export function python(origin, service, endpoint, body, needsToken) {
     // A key that names no field is the user's text, and must not become code.
     return field ? `${identifier(field.name)}=${literal(value, field)}` : `**{${quote(key)}: ${literal(value, field)}}`;
   });
-  const call = enclose(`commons.${identifier(service.name)}.${identifier(snakeCase(endpoint.name))}(`, fields, ")");
+  const method = identifier(snakeCase(endpoint.name));
+  // A package's fields can have any names, so they are passed as a dictionary.
+  const call = endpoint.installed
+    ? `commons.service(${quote(service.name)}).${method}(${literal(body, undefined)})`
+    : enclose(`commons.${identifier(service.name)}.${method}(`, fields, ")");
   const options = [quote(origin), ...(needsToken ? ['token=os.environ["COMMONS_TOKEN"]'] : [])];
   return [
     ...(needsToken ? ["import os"] : []),

@@ -22,15 +22,15 @@ export function snippets({ signal, catalogue }, service, endpoint, read) {
     const body = read();
     if (language === "JS") return javascript(service, endpoint, body, needsToken);
     if (language === "Python") return python(location.origin, service, endpoint, body, needsToken);
+    if (endpoint.installed) return ofInstallation(service, endpoint, body, needsToken)[language];
     if (new Blob([JSON.stringify(body)]).size > BODY_BYTES_MAX) return "This request is too large to show as code.";
     // In an invalid request, the node writes each key as a flag without quotes, so a shell could run it as code.
     if (language === "CLI" && Object.keys(body).some((key) => /[^\w-]/.test(key))) return "A field of this request has a name that cannot be a flag.";
     const { curl, cli, rust } = await (await send(`/console/snippets/${service.name}/${endpoint.name}`, { body, signal })).json();
-    const header = needsToken ? ' \\\n  -H "Authorization: Bearer $COMMONS_TOKEN"' : "";
     const start = `${isStream(endpoint) ? "-N " : ""}${location.origin}`;
     // One option a line: the card is narrower than a terminal.
     const narrow = curl.replace(/^curl [^/]+(\S+)[\s\\]+(-H '[^']+')[\s\\]+/, `curl ${start}$1 \\\n  $2 \\\n  `);
-    return { curl: narrow + header, CLI: cli, Rust: rust }[language];
+    return { curl: narrow + tokenOption(needsToken), CLI: cli, Rust: rust }[language];
   }
 
   async function refresh() {
@@ -54,6 +54,19 @@ export function snippets({ signal, catalogue }, service, endpoint, read) {
 }
 
 export const isStream = (endpoint) => endpoint.kind === "stream";
+
+const tokenOption = (needsToken) => (needsToken ? ' \\\n  -H "Authorization: Bearer $COMMONS_TOKEN"' : "");
+
+/** The request stays one quoted JSON text, because a package's fields can have any names. */
+function ofInstallation({ name }, endpoint, body, needsToken) {
+  const text = JSON.stringify(body);
+  const quoted = `'${text.replaceAll("'", "'\\''")}'`;
+  return {
+    curl: `curl ${location.origin}/v1/${name}/${endpoint.name} \\\n  -H 'Content-Type: application/json' \\\n  -d ${quoted}${tokenOption(needsToken)}`,
+    CLI: `commons call ${name} ${endpoint.name} ${quoted}`,
+    Rust: `let request = serde_json::from_str(${JSON.stringify(text)})?;\nlet reply = client.call_json("${name}", "${endpoint.name}", &request).await?;`,
+  };
+}
 
 /** Plain `fetch`, so that it runs with nothing installed. */
 function javascript(service, endpoint, body, needsToken) {

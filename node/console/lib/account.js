@@ -14,7 +14,7 @@ const KEY = "commons.account";
 const LIFETIME_MS = 15 * 60_000;
 const RENEW_AFTER_MS = 10 * 60_000;
 /** The cluster and its accounts are always managed with the operator's own token. */
-const SERVICE_PATH = /^\/v1\/(?!account\/|_\/)/;
+const SERVICE_PATH = /^\/v1\/(?!account\/|_\/)|^\/console\/installations$/;
 
 /** @type {Promise<string> | undefined} */
 let renewing;

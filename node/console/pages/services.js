@@ -10,7 +10,14 @@ import { badge, choice, empty, form, heading, input, notice, select } from "../l
 
 const KINDS = { command: ["writes", "warn"], query: ["reads", "good"], gather: ["lists", "good"], stream: ["streams", "info"] };
 
-export const services = (context) => (context.path[0] ? servicePage(context) : cataloguePage(context.catalogue.services));
+export async function services(context) {
+  if (context.path[0]) return servicePage(context);
+  // The built-in services are shown even while the cluster cannot list the installations.
+  const [installed, problem] = await installations(context).then((all) => [all], (error) => [[], error]);
+  return [cataloguePage([...installed, ...context.catalogue.services]), problem && notice("warn", "Installed packages are not shown.", problem.message)];
+}
+
+const installations = async ({ caller, signal }) => (caller ? get("/console/installations", signal) : []);
 
 function cataloguePage(all) {
   let category = "All";
@@ -59,15 +66,17 @@ function tile({ service, hits }) {
   );
 }
 
-async function describe([serviceName, endpointName], signal) {
-  const service = await get(`/console/catalogue/${encodeURIComponent(serviceName)}`, signal);
+async function describe([serviceName, endpointName], context) {
+  const isMeant = ({ name }) => name === serviceName;
+  const installed = context.catalogue.services.some(isMeant) ? [] : await installations(context);
+  const service = installed.find(isMeant) ?? await get(`/console/catalogue/${encodeURIComponent(serviceName)}`, context.signal);
   const endpoint = service.endpoints.find(({ name }) => !endpointName || name === endpointName);
   if (!endpoint) throw new Error(`${service.display_name} has no endpoint called “${endpointName}”.`);
   return { service, endpoint };
 }
 
 async function servicePage(context) {
-  const { service, endpoint } = await describe(context.path, context.signal);
+  const { service, endpoint } = await describe(context.path, context);
   const link = ({ name }) => h("a", { href: href("services", service.name, name), "aria-current": name === endpoint.name && "page" }, name);
   return [
     heading(service.display_name, service.summary),
@@ -97,7 +106,7 @@ function introduction(service, endpoint) {
 export async function streams(context) {
   const all = context.catalogue.services.flatMap(({ name, endpoints }) => endpoints.filter(isStream).map((one) => `${name}/${one.name}`));
   const value = context.path.join("/") || "event/Consume";
-  const { service, endpoint } = await describe(value.split("/"), context.signal);
+  const { service, endpoint } = await describe(value.split("/"), context);
   const onchange = ({ target }) => location.assign(href("streams", ...target.value.split("/")));
   const picker = select(all.map((name) => [name, name]), { value, "aria-label": "Stream", onchange });
   return [

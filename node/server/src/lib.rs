@@ -41,6 +41,8 @@ pub mod assembly;
 pub mod backups;
 pub mod bootstrap;
 pub mod deadline;
+#[doc(hidden)]
+pub mod described;
 mod disk;
 mod domains;
 pub mod error;

@@ -1,5 +1,5 @@
 //! `commons services` and `commons describe` print the service catalogue. It comes from this binary, unless the command
-//! line names a node.
+//! line names a node. Installations are always described by a node.
 
 use super::args::Describe;
 use super::connect::ConnectArgs;
@@ -23,13 +23,16 @@ pub async fn services(target: &ConnectArgs, format: Format) -> Result<(), Failur
         json!({"name": service.name, "summary": service.summary, "category": service.category, "endpoints": endpoints})
     });
     output::show(format, &Value::Array(listed.collect()), |_| {
-        let rows = all.iter().map(|service| vec![service.name.clone(), service.summary.clone()]);
+        let rows = all.iter().map(|service| vec![service.name.clone(), output::one_line(&service.summary)]);
         format!("{}\n\n`commons describe SERVICE` shows its endpoints.", wrapped(rows.collect()))
     })
 }
 
 pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -> Result<(), Failure> {
-    let all = if target.is_told() { of_node(target).await? } else { linked_for(&wanted.service) };
+    let mut all = if target.is_told() { of_node(target).await? } else { linked_for(&wanted.service) };
+    if is_installation(&wanted.service) {
+        all.extend(installations(target).await?);
+    }
     let Some(name) = &wanted.endpoint else {
         return output::show(format, service(&all, &wanted.service)?, text::service);
     };
@@ -40,12 +43,45 @@ pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -
 /// Describes the service with this name in this binary. If there is none, it describes all services, so that the caller
 /// can suggest the closest name.
 pub fn linked_for(name: &str) -> Vec<Described> {
-    let all = crate::linked::services();
+    let (all, name) = (crate::linked::services(), unqualified(name));
     described(all.iter().find(|service| service.name().eq_ignore_ascii_case(name)).map_or(all, std::slice::from_ref))
 }
 
 async fn catalogue(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
-    if target.is_told() { of_node(target).await } else { Ok(described(crate::linked::services())) }
+    if !target.is_told() {
+        return Ok(described(crate::linked::services()));
+    }
+    let mut all = of_node(target).await?;
+    match installations(target).await {
+        Ok(installed) => all.extend(installed),
+        Err(_) => output::remark("installed packages are left out, because the node cannot list them now"),
+    }
+    Ok(all)
+}
+
+/// Returns `db` for `meeting-rooms.db`, and any other name as it is.
+pub fn unqualified(name: &str) -> &str {
+    name.split_once('.').filter(|(outer, _)| wire::installation::is_name(outer)).map_or(name, |(_, inner)| inner)
+}
+
+/// Returns whether a name has the form of an installation's, and this binary has no such service.
+pub fn is_installation(name: &str) -> bool {
+    let is_linked = || crate::linked::services().iter().any(|service| service.name().eq_ignore_ascii_case(name));
+    wire::installation::is_name(name) && !name.contains('.') && !is_linked()
+}
+
+/// Fetches the installations, with the endpoints that the token may call.
+pub async fn installations(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
+    let reply = match target.connect().await?.call_json("package", "Describe", &json!({})).await {
+        // The cluster has no packages yet, or the token is an end user's.
+        Err(client::Error::Answered(error)) if matches!(error.code, 403 | 404) || error.reason == "upgrade_pending" => {
+            return Ok(vec![]);
+        }
+        reply => reply?,
+    };
+    let reply: service_package::DescribeResponse = serde_json::from_value(reply)
+        .map_err(|why| Failure::Run(format!("the installations cannot be read: {why}")))?;
+    Ok(reply.interfaces.iter().map(|(name, interface)| node_server::described::installation(name, interface)).collect())
 }
 
 /// Fetches the catalogue from the node.
@@ -57,9 +93,15 @@ pub async fn of_node(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
 }
 
 fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failure> {
+    let name = unqualified(name);
     actors::unbuilt::check(name).map_err(|error| Failure::Run(error.detail))?;
     all.iter().find(|service| service.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
         let near = did_you_mean(name, all.iter().map(|service| service.name.as_str()));
+        if is_installation(name) {
+            return Failure::Usage(format!(
+                "there is no service {name:?} that this token may call{near} (`commons push` installs packages)"
+            ));
+        }
         Failure::Usage(format!("there is no service {name:?}{near} (`commons services` lists them)"))
     })
 }
@@ -71,9 +113,15 @@ pub fn endpoint(all: &[Described], name: &str, endpoint: &str) -> Result<(String
     let found = found.ok_or_else(|| {
         let near = did_you_mean(endpoint, service.endpoints.iter().map(|known| known.name.as_str()));
         let all: Vec<&str> = service.endpoints.iter().map(|known| known.name.as_str()).collect();
-        Failure::Usage(format!("{} has no endpoint {endpoint:?}{near} (endpoints: {})", service.name, all.join(" ")))
+        let allowed = if is_installation(name) { " that this token may call" } else { "" };
+        Failure::Usage(format!(
+            "{} has no endpoint {endpoint:?}{allowed}{near} (endpoints: {})",
+            service.name,
+            all.join(" ")
+        ))
     })?;
-    Ok((service.name.clone(), found.clone()))
+    let installation = name.strip_suffix(unqualified(name)).unwrap_or_default();
+    Ok((format!("{installation}{}", service.name), found.clone()))
 }
 
 #[cfg(test)]

@@ -77,7 +77,7 @@ fn fields(fields: &[Field], before: &str) -> String {
 fn add_rows(fields: &[Field], before: &str, rows: &mut Vec<Vec<String>>) {
     for field in fields {
         let (kind, told) = told(field);
-        rows.push(vec![format!("{before}{}", field.name), kind, told]);
+        rows.push([format!("{before}{}", field.name), kind, told].iter().map(|cell| one_line(cell)).collect());
         let inside = before.trim_end_matches(['-', '.']).len() + 2;
         add_rows(&field.fields, &format!("{:inside$}.", ""), rows);
     }

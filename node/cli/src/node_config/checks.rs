@@ -11,7 +11,7 @@ pub fn check(start: &Start, connection: &ConnectArgs) -> Result<Option<String>, 
     if is_new && let Some(address) = start.join.iter().find(|address| !has_port(address)) {
         return Err(format!("--join {address:?}: an address has a host and a port, such as 10.0.0.1:7070"));
     }
-    let ConnectArgs { context, node, token, token_file, ca } = connection;
+    let ConnectArgs { context, node, token, token_file, ca, .. } = connection;
     // Do not warn about the node's own token file. Scripts pass it to every command, and it holds the token that the
     // node will actually use.
     let token_file = token_file.as_ref().filter(|file| **file != start.data.join("token"));

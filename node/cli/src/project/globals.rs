@@ -42,6 +42,10 @@ fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
         if name.starts_with('.') || ["node_modules", "target"].contains(&name.as_str()) {
             continue;
         }
+        // An installed package is compiled on its own.
+        if folder.ends_with("services") && path.join("commons.toml").exists() {
+            continue;
+        }
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
             found.extend(sources(&path));
         } else if [".ts", ".mts", ".cts", ".tsx"].iter().any(|end| name.ends_with(end)) {

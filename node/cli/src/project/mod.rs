@@ -11,6 +11,7 @@ mod add;
 mod api;
 mod build;
 mod diff;
+mod endpoint_types;
 mod entries;
 mod environments;
 mod file;
@@ -33,6 +34,7 @@ mod survey;
 #[cfg(test)]
 mod tests;
 mod types;
+mod typescript;
 mod variables;
 mod watch;
 

@@ -1,11 +1,13 @@
-//! `commons types` describes the project's records as TypeScript, or as JSON Schema for the tools of other languages.
-//! It needs no node.
+//! `commons types` describes the project's records and endpoints as TypeScript, or as JSON Schema for the tools of
+//! other languages. It needs no node.
 
-use super::api::{detail, items, strings};
+use super::api::{detail, strings};
+use super::endpoint_types::EndpointTypes;
 use super::entries::Entries;
 use super::file::File;
 use super::kinds::Entry;
 use super::kinds::databases::{normal, parse_schemas};
+use super::typescript::{OPEN, inlined, object, pascal_case, property};
 use super::{Object, Result, declared, globals};
 use crate::failure::Failure;
 use crate::output;
@@ -13,16 +15,12 @@ use clap::Args;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
-/// After this many `$ref`s in a row, a type becomes `unknown`. That ends a recursion, which a push would refuse.
-const REFERENCES_MAX: usize = 6;
-const OPEN: &str = "[field: string]: unknown";
-
 #[derive(Args)]
 pub struct Types {
     /// The project's folder
     #[arg(value_name = "DIR", default_value = ".")]
     folder: PathBuf,
-    /// Print one JSON Schema of all tables instead, from which tools generate types for Rust or Python
+    /// Print one JSON Schema of all tables and endpoints instead, from which tools generate types for Rust or Python
     #[arg(long)]
     json_schema: bool,
 }
@@ -58,6 +56,7 @@ pub struct Project {
     actors: Vec<(String, String)>,
     /// The name of each workflow, and its file.
     workflows: Vec<(String, String)>,
+    endpoints: EndpointTypes,
 }
 
 impl Project {
@@ -66,7 +65,8 @@ impl Project {
         if let Some(mistake) = mistakes.into_iter().next() {
             return Err(Failure::Usage(mistake));
         }
-        let mut project = Project { tables: vec![], actors: vec![], workflows: vec![] };
+        let mut project =
+            Project { tables: vec![], actors: vec![], workflows: vec![], endpoints: EndpointTypes::default() };
         for Entry { kind, name, path, mut value, .. } in all {
             let code = name.first().cloned().zip(value.get("file").and_then(Value::as_str).map(String::from));
             match kind.path[0] {
@@ -82,6 +82,12 @@ impl Project {
                 _ => {}
             }
         }
+        for table in project.tables.iter_mut().filter(|table| file.is_package() && table.type_name == "Handlers") {
+            table.type_name.push('_');
+        }
+        let taken =
+            project.tables.iter().flat_map(|table| [table.type_name.clone(), format!("New{}", table.type_name)]);
+        project.endpoints = EndpointTypes::of(file, taken.collect())?;
         Ok(project)
     }
 
@@ -90,8 +96,7 @@ impl Project {
         let mut definition = definition.clone();
         declared::use_current_names(&mut definition);
         let name = format!("{database}{table}");
-        let words = name.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-        let mut type_name: String = words.map(|word| word[..1].to_uppercase() + &word[1..]).collect();
+        let mut type_name = pascal_case(&name);
         if !type_name.starts_with(|letter: char| letter.is_ascii_alphabetic()) {
             type_name.insert_str(0, "Table");
         }
@@ -154,10 +159,15 @@ impl Project {
     }
 
     pub fn json_schema(&self) -> Value {
-        let definitions: Object =
+        let mut definitions: Object =
             self.tables.iter().map(|table| (table.type_name.clone(), table.schema.clone())).collect();
         let reference = |table: &Table| (table.name.clone(), json!({ "$ref": format!("#/$defs/{}", table.type_name) }));
-        let properties: Object = self.tables.iter().map(reference).collect();
+        let mut properties: Object = self.tables.iter().map(reference).collect();
+        for (name, schema) in self.endpoints.json_schemas() {
+            // Some generators write only the types that the root refers to.
+            properties.insert(name.clone(), json!({ "$ref": format!("#/$defs/{name}") }));
+            definitions.insert(name, schema);
+        }
         json!({ "title": "Tables", "type": "object", "properties": properties, "$defs": definitions })
     }
 
@@ -180,10 +190,12 @@ impl Project {
         out += &exports("Actors", "", &self.actors);
         out += &exports("Workflows", "typeof ", &self.workflows);
         out += "}\n";
+        out += &self.endpoints.typescript();
+        let can_refuse = !self.actors.is_empty() || !self.workflows.is_empty() || self.endpoints.is_package();
         let globals = [
             if self.actors.is_empty() { "" } else { include_str!("actor.d.ts.txt") },
             if self.workflows.is_empty() { "" } else { include_str!("workflow.d.ts.txt") },
-            if self.actors.is_empty() && self.workflows.is_empty() { "" } else { include_str!("refusal.d.ts.txt") },
+            if can_refuse { include_str!("refusal.d.ts.txt") } else { "" },
             client,
         ];
         out += &format!("\ndeclare global {{\n{}}}\n", globals.concat());
@@ -220,100 +232,4 @@ fn exports(interface: &str, operator: &str, all: &[(String, String)]) -> String 
     };
     let members: String = all.iter().map(member).collect();
     if all.is_empty() { members } else { format!("  interface {interface} {{\n{members}  }}\n") }
-}
-
-/// Returns the schema with each `$ref` replaced by what it points to.
-fn inlined(schema: &Value, root: &Value, references: usize) -> Value {
-    match schema {
-        Value::Array(list) => list.iter().map(|item| inlined(item, root, references)).collect(),
-        Value::Object(fields) => {
-            let pointer = schema["$ref"].as_str();
-            let target = pointer
-                .and_then(|pointer| root.pointer(pointer.strip_prefix('#')?))
-                .filter(|_| references < REFERENCES_MAX);
-            let mut all = target
-                .and_then(|target| inlined(target, root, references + 1).as_object().cloned())
-                .unwrap_or_default();
-            let own = fields.iter().filter(|(key, _)| *key != "$defs" && (*key != "$ref" || pointer.is_none()));
-            all.extend(own.map(|(key, value)| (key.clone(), inlined(value, root, references))));
-            all.into()
-        }
-        other => other.clone(),
-    }
-}
-
-fn property(name: &str) -> String {
-    let is_word = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    if is_word && name.starts_with(|first: char| !first.is_ascii_digit()) {
-        name.into()
-    } else {
-        json!(name).to_string()
-    }
-}
-
-fn type_of(schema: &Value) -> String {
-    let literal = |value: &Value| if value.is_object() { "unknown".into() } else { value.to_string() };
-    let implied = [("properties", "object"), ("items", "array")].iter().find(|(key, _)| schema.get(key).is_some());
-    let kinds = schema["type"].as_str().or(implied.map(|(_, kind)| *kind).filter(|_| !schema["type"].is_array()));
-    let kinds = kinds.map_or_else(|| strings(&schema["type"]), |kind| vec![kind.into()]);
-    let options: Vec<String> = match (schema.get("const"), schema["enum"].as_array()) {
-        _ if *schema == false => return "never".into(),
-        (Some(only), _) => vec![literal(only)],
-        (None, Some(all)) => all.iter().map(literal).collect(),
-        (None, None) if kinds.is_empty() => return combined(schema, None),
-        (None, None) => kinds.iter().map(|kind| of_kind(kind, schema)).collect(),
-    };
-    if options.is_empty() { "never".into() } else { options.join(" | ") }
-}
-
-fn of_kind(kind: &str, schema: &Value) -> String {
-    match kind {
-        "integer" | "number" => "number".into(),
-        "string" | "boolean" | "null" => kind.into(),
-        "array" if schema.get("prefixItems").is_some() => "Array<unknown>".into(),
-        "array" => format!("Array<{}>", type_of(&schema["items"])),
-        "object" if schema.get("properties").is_none() => {
-            format!("{{ [field: string]: {} }}", type_of(&schema["additionalProperties"]))
-        }
-        "object" => object(schema, vec![], false),
-        _ => "unknown".into(),
-    }
-}
-
-/// Returns an object type with the schema's properties and `more` members. It has no other fields unless the schema
-/// allows them explicitly, so that a misspelt one is an error.
-fn object(schema: &Value, mut more: Vec<String>, is_multiline: bool) -> String {
-    let required = strings(&schema["required"]);
-    if schema.get("additionalProperties").is_some_and(|allowed| *allowed != false)
-        && !more.iter().any(|member| member == OPEN)
-    {
-        more.push(OPEN.into());
-    }
-    let member = |(name, field): (&String, &Value)| {
-        let about = field["description"]
-            .as_str()
-            .map(|text| format!("/** {} */ ", output::one_line(text).replace("*/", "* /")));
-        let mark = if required.contains(name) { "" } else { "?" };
-        format!("{}{}{mark}: {}", about.unwrap_or_default(), property(name), type_of(field))
-    };
-    let members: Vec<String> = schema["properties"].as_object().into_iter().flatten().map(member).chain(more).collect();
-    let own = if is_multiline {
-        format!("{{\n  {};\n}}", members.join(";\n  "))
-    } else {
-        format!("{{ {} }}", members.join("; "))
-    };
-    combined(schema, Some(own))
-}
-
-/// Joins a schema's own type with those of its `allOf`, `anyOf` and `oneOf`.
-fn combined(schema: &Value, own: Option<String>) -> String {
-    let union = |key: &str| {
-        schema[key]
-            .as_array()
-            .filter(|all| !all.is_empty())
-            .map(|all| all.iter().map(type_of).collect::<Vec<_>>().join(" | "))
-    };
-    let others = items(&schema["allOf"]).map(type_of).chain(union("anyOf")).chain(union("oneOf"));
-    let parts: Vec<String> = own.into_iter().chain(others.map(|part| format!("({part})"))).collect();
-    if parts.is_empty() { "unknown".into() } else { parts.join(" & ") }
 }

@@ -18,6 +18,7 @@
 //! | `/console/…` | no | the console's files, and the service descriptions that it shows |
 //! | `GET /openapi.json` | no | OpenAPI 3.1 of all services |
 //! | `GET /account.openapi.json` | no | OpenAPI 3.1 of the `account` endpoints |
+//! | `GET /packages.openapi.json` | yes | OpenAPI 3.1 of the account's installations |
 //! | `GET /client.js` | no | the JavaScript client, as one module |
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
 //! | `/u/…`, `/files/…`, `/space/…` and others | no | the services' public routes: see [`public_routes`] |
@@ -55,6 +56,7 @@ mod files;
 mod handshake;
 mod headers;
 mod https;
+mod installed;
 mod keys;
 pub mod mcp;
 mod metrics;

@@ -2,8 +2,8 @@
 
 use super::call::Called;
 use super::{
-    call, client_module, console, explore, files, handshake, keys, mcp, metrics, multiplex, openapi, origin, outcome,
-    reply, tunnel,
+    call, client_module, console, explore, files, handshake, installed, keys, mcp, metrics, multiplex, openapi, origin,
+    outcome, reply, tunnel,
 };
 use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH};
 use axum::Router;
@@ -24,6 +24,7 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
         .merge(console::routes(&ingress))
         .route("/openapi.json", openapi::route(|ingress| ingress.catalogue.described()))
         .route("/account.openapi.json", openapi::route(|_| openapi::account()))
+        .route("/packages.openapi.json", get(installed::openapi))
         .route("/client.js", client_module::route())
         .route("/publicapi/explore/{what}", any(explore::answer))
         .route("/healthz", get(|| async { "ok\n" }))

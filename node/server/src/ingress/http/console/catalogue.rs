@@ -1,20 +1,21 @@
 //! This module serves the service descriptions that the console shows. `/openapi.json` is made from the same
 //! descriptions, but is several megabytes long, so the console loads one service at a time.
 
-use super::destructive::is_destructive;
+use super::destructive::{is_destructive, suggests_deletion};
 use crate::VERSION;
+use crate::described::outline;
 use crate::ingress::catalogue::did_you_mean;
-use crate::ingress::http::{call, explore, public, reply};
+use crate::ingress::http::{call, explore, installed, public, reply};
 use crate::ingress::{IngressState, json as text};
 use axum::body::Body;
 use axum::extract::{Path, State, rejection::PathRejection};
-use axum::http::StatusCode;
+use axum::http::{StatusCode, request::Parts};
 use axum::response::Response;
 use sdk::describe::{Described, DescribedEndpoint, rust, shell};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use wire::coerce::{Coercer, Origin};
-use wire::{Error, error::reasons};
+use wire::{Error, Kind, error::reasons};
 
 /// Lists every service with enough detail for the console's search.
 pub async fn index(State(ingress): State<Arc<IngressState>>) -> Response {
@@ -49,6 +50,21 @@ fn full_description(ingress: &IngressState, name: &str) -> Result<Value, Error> 
         full["endpoints"][at]["destructive"] = is_destructive(endpoint, described).into();
     }
     Ok(full)
+}
+
+/// Describes the caller's installations in full. Forms are made from the outlines of their schemas.
+pub async fn installations(State(ingress): State<Arc<IngressState>>, parts: Parts) -> Response {
+    let describe = |service: &Described| {
+        let mut full = json!(service);
+        for (at, described) in service.endpoints.iter().enumerate() {
+            let endpoint = &mut full["endpoints"][at];
+            endpoint["installed"] = true.into();
+            endpoint["request"] = outline(&described.request);
+            endpoint["destructive"] = (described.kind != Kind::Query && suggests_deletion(described)).into();
+        }
+        full
+    };
+    installed::answer(&ingress, &parts, |all| all.iter().map(describe).collect()).await
 }
 
 /// Formats the posted request as a curl command, a CLI command and Rust code, without calling the endpoint.

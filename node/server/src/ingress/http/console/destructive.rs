@@ -11,9 +11,14 @@ use wire::unknown::has_destructive_verb;
 /// Endpoints of the last two kinds do not set the flag, because they would then refuse unknown fields that released
 /// versions ignore.
 pub fn is_destructive(endpoint: &Endpoint, described: &DescribedEndpoint) -> bool {
-    let starts = endpoint.name.match_indices(char::is_uppercase).map(|(at, _)| &endpoint.name[at..]);
+    !endpoint.reads && (endpoint.destructive || suggests_deletion(described))
+}
+
+/// Returns whether an endpoint's name or one of its operations means deleting. A package declares no more than that.
+pub fn suggests_deletion(described: &DescribedEndpoint) -> bool {
+    let starts = described.name.match_indices(char::is_uppercase).map(|(at, _)| &described.name[at..]);
     let mut words = starts.map(|rest| &rest[..rest[1..].find(char::is_uppercase).map_or(rest.len(), |end| end + 1)]);
-    !endpoint.reads && (endpoint.destructive || words.any(is_verb) || offers_deletion(&described.fields))
+    words.any(is_verb) || offers_deletion(&described.fields)
 }
 
 fn offers_deletion(fields: &[Field]) -> bool {

@@ -1,8 +1,8 @@
 //! This module serves the web console. `GET /` returns its page to browsers and the version to other clients.
 //! `/console/…` returns its files and the service descriptions that it shows.
 //!
-//! The console (`node/console/`) is an ordinary client of the JSON API. These routes need no token and return no
-//! account's data.
+//! The console (`node/console/`) is an ordinary client of the JSON API. Only `/console/installations` needs a token
+//! and returns an account's data.
 
 mod accept;
 mod assets;
@@ -40,6 +40,7 @@ pub fn routes(ingress: &Arc<IngressState>) -> Router<Arc<IngressState>> {
         .route("/", get(root))
         .route("/console/catalogue", get(catalogue::index))
         .route("/console/catalogue/{service}", get(catalogue::service))
+        .route("/console/installations", get(catalogue::installations))
         .route("/console/snippets/{service}/{endpoint}", post(catalogue::snippets))
         .route("/console/{*file}", get(assets::file))
         .route_layer(middleware::from_fn_with_state(ingress.clone(), guard))
@@ -56,7 +57,7 @@ async fn guard(State(ingress): State<Arc<IngressState>>, request: Request, next:
     }
     let mut response = next.run(Request::from_parts(parts, body)).await;
     for (name, value) in HEADERS {
-        response.headers_mut().insert(name, HeaderValue::from_static(value));
+        response.headers_mut().entry(name).or_insert(HeaderValue::from_static(value));
     }
     response
 }

@@ -41,9 +41,13 @@ pub fn list() -> Value {
 /// Returns the result of one of the three tools, or `None` for any other name.
 pub async fn call(ingress: &IngressState, caller: &Caller, parts: &Parts, mut params: Value) -> Option<Value> {
     let given = params.as_object_mut()?.shift_remove("arguments").unwrap_or_default();
-    let allowed = tools::allowed(ingress, caller);
+    let installations = match tools::installations(ingress, caller, &given["name"]).await {
+        Ok(installations) => installations,
+        Err(error) => return Some(tools::result(Err(error.at("mcp")), &[])),
+    };
+    let allowed = tools::allowed(ingress, caller, &installations);
     let answer = match params["name"].as_str()? {
-        "search" => only_text(&given, "query").map(|query| search(ingress, &allowed, query)),
+        "search" => only_text(&given, "query").map(|query| search(&allowed, query)),
         "describe" => only_text(&given, "name").and_then(|name| find(&allowed, name)).map(Tool::definition),
         "call" => match parse_call(&allowed, given) {
             Ok((tool, arguments)) => return Some(tool.call(ingress, parts, arguments, Strictness::Strict).await),
@@ -89,23 +93,17 @@ fn find<'a>(allowed: &[Tool<'a>], name: &str) -> Result<Tool<'a>, Error> {
     })
 }
 
-fn search(ingress: &IngressState, allowed: &[Tool<'_>], query: &str) -> Value {
-    let of_service = |name: &str| -> Vec<&Tool<'_>> {
-        allowed.iter().filter(|tool| tool.resolved.endpoint.service.eq_ignore_ascii_case(name)).collect()
-    };
-    let services = ingress.catalogue.described();
+fn search(allowed: &[Tool<'_>], query: &str) -> Value {
     if query.is_empty() {
-        let reached = services.iter().filter(|service| !of_service(&service.name).is_empty());
-        let summaries: Value = reached.map(|service| (service.name.as_str(), service.summary.as_str())).collect();
+        let summaries: Value =
+            allowed.iter().map(|tool| (tool.service.name.as_str(), tool.service.summary.as_str())).collect();
         return json!({ "services": summaries });
     }
-    let (mut found, mut more) = (of_service(query), 0);
+    let mut found: Vec<_> = allowed.iter().filter(|tool| tool.service.name.eq_ignore_ascii_case(query)).collect();
+    let mut more = 0;
     if found.is_empty() {
-        let (wanted, mut scored) = (words(query), vec![]);
-        for service in services {
-            let tools = of_service(&service.name).into_iter();
-            scored.extend(tools.map(|tool| (score(*tool, &service.summary, &wanted), tool)));
-        }
+        let wanted = words(query);
+        let mut scored: Vec<_> = allowed.iter().map(|tool| (score(*tool, &wanted), tool)).collect();
         scored.retain(|(score, _)| *score > 0);
         scored.sort_by_key(|(score, tool)| (Reverse(*score), tool.name().len()));
         more = scored.len().saturating_sub(MATCHES_MAX);
@@ -116,11 +114,11 @@ fn search(ingress: &IngressState, allowed: &[Tool<'_>], query: &str) -> Value {
 }
 
 /// Each wanted word counts once, with the weight of the most telling text that has it.
-fn score(tool: Tool<'_>, service_summary: &str, wanted: &[String]) -> u32 {
+fn score(tool: Tool<'_>, wanted: &[String]) -> u32 {
     let texts = [
         (words(&tool.name()), 4),
         (words(&tool.described.summary), 3),
-        (words(service_summary), 2),
+        (words(&tool.service.summary), 2),
         (words(&tool.described.doc), 1),
     ];
     wanted.iter().filter_map(|word| texts.iter().find(|(text, _)| text.contains(word))).map(|(_, weight)| weight).sum()

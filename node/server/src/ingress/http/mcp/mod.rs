@@ -37,6 +37,7 @@ const PARSE_ERROR: i32 = -32700;
 const INVALID_REQUEST: i32 = -32600;
 const METHOD_NOT_FOUND: i32 = -32601;
 const INVALID_PARAMS: i32 = -32602;
+const INTERNAL_ERROR: i32 = -32603;
 const HEADER_MISMATCH: i32 = -32020;
 const UNSUPPORTED_REVISION: i32 = -32022;
 
@@ -124,13 +125,18 @@ async fn result(
         }),
         "ping" if !is_newest => json!({}),
         "tools/list" => {
-            let tools = if is_compact { compact::list() } else { tools::list(ingress, caller) };
+            let tools = if is_compact { Ok(compact::list()) } else { tools::list(ingress, caller).await };
+            let tools = tools.map_err(|error| ProtocolError {
+                status: StatusCode::SERVICE_UNAVAILABLE,
+                code: INTERNAL_ERROR,
+                message: error.detail,
+            })?;
             json!({"tools": tools, "cacheScope": "private", "ttlMs": TTL_MS})
         }
         "tools/call" => {
             let result = match is_compact {
                 true => compact::call(ingress, caller, &parts, params).await,
-                false => tools::call(ingress, &parts, params).await,
+                false => tools::call(ingress, caller, &parts, params).await,
             };
             let message = "name: there is no such tool; tools/list returns the available tools".into();
             result.ok_or(ProtocolError { status: StatusCode::OK, code: INVALID_PARAMS, message })?

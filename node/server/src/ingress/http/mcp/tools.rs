@@ -5,17 +5,16 @@ use crate::accounts::{Caller, scope};
 use crate::ingress::http::body::ParsedBody;
 use crate::ingress::http::call::{Admitted, run};
 use crate::ingress::http::console::destructive::is_destructive;
-use crate::ingress::http::reply;
-use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint, check_request_id};
+use crate::ingress::http::{installed, reply};
+use crate::ingress::{IngressResponse, IngressState, check_request_id};
 use axum::http::request::Parts;
-use sdk::describe::DescribedEndpoint;
+use sdk::describe::{Described, DescribedEndpoint};
 use serde_json::{Value, json};
-use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::unknown::Strictness;
-use wire::{Error, Kind};
+use wire::{Endpoint, Error, Kind};
 
 /// The request id argument of every tool that writes. It exists because a model cannot set `Idempotency-Key`.
 pub const REQUEST_ID: &str = "_request_id";
@@ -48,7 +47,9 @@ const OVERWRITING: [&str; 20] = [
 /// An endpoint as a tool.
 #[derive(Clone, Copy)]
 pub struct Tool<'a> {
-    pub resolved: &'a Arc<ResolvedEndpoint>,
+    pub service: &'a Described,
+    /// It is `None` for the endpoint of an installation.
+    built_in: Option<&'a Endpoint>,
     pub described: &'a DescribedEndpoint,
 }
 
@@ -60,24 +61,49 @@ pub fn offered(ingress: &IngressState) -> impl Iterator<Item = Tool<'_>> {
         .described()
         .iter()
         .flat_map(|service| service.endpoints.iter().map(move |one| (service, one)));
-    all.filter(|(_, one)| one.kind != Kind::Stream && one.not_yet.is_empty())
-        .filter_map(|(service, one)| Some((ingress.catalogue.find(&service.name, &one.name).ok()?, one)))
-        .filter(|(resolved, _)| scope::allow(&ingress.mcp, &resolved.endpoint).is_ok())
-        .map(|(resolved, described)| Tool { resolved, described })
+    all.filter(|(_, one)| one.kind != Kind::Stream && one.not_yet.is_empty()).filter_map(|(service, described)| {
+        let endpoint = &ingress.catalogue.find(&service.name, &described.name).ok()?.endpoint;
+        scope::allow(&ingress.mcp, endpoint).ok().map(|()| Tool { service, built_in: Some(endpoint), described })
+    })
 }
 
-/// Returns the offered tools that this caller may use.
-pub fn allowed<'a>(ingress: &'a IngressState, caller: &Caller) -> Vec<Tool<'a>> {
-    offered(ingress).filter(|tool| ingress.authorize(caller, &tool.resolved.endpoint).is_ok()).collect()
+/// Returns the caller's installations, unless `--mcp` offers none or the request names a `tool` that cannot be theirs.
+pub async fn installations(ingress: &IngressState, caller: &Caller, tool: &Value) -> Result<Vec<Described>, Error> {
+    let mut services = ingress.mcp.iter().map(|offered| scope::parts(offered).0);
+    let is_offered = services.any(|service| service == scope::ANY || wire::installation::is_name(service));
+    if is_offered && tool.as_str().is_none_or(wire::installation::is_name) {
+        return installed::visible_to(ingress, caller).await;
+    }
+    Ok(vec![])
 }
 
-pub fn list(ingress: &IngressState, caller: &Caller) -> Value {
-    allowed(ingress, caller).into_iter().map(Tool::definition).collect()
+fn of_installations<'a>(ingress: &IngressState, installations: &'a [Described]) -> Vec<Tool<'a>> {
+    let all = installations
+        .iter()
+        .flat_map(|service| service.endpoints.iter().map(move |described| Tool { service, built_in: None, described }));
+    all.filter(|tool| installed::is_allowed(&ingress.mcp, &tool.service.name, tool.described)).collect()
+}
+
+/// Returns the offered tools that this caller may use, with those of its `installations`.
+pub fn allowed<'a>(ingress: &'a IngressState, caller: &Caller, installations: &'a [Described]) -> Vec<Tool<'a>> {
+    let is_allowed = |endpoint: &Endpoint| ingress.authorize(caller, endpoint).is_ok();
+    let built_in = offered(ingress).filter(|tool| tool.built_in.is_some_and(is_allowed));
+    built_in.chain(of_installations(ingress, installations)).collect()
+}
+
+pub async fn list(ingress: &IngressState, caller: &Caller) -> Result<Value, Error> {
+    let installations = installations(ingress, caller, &Value::Null).await?;
+    Ok(allowed(ingress, caller, &installations).into_iter().map(Tool::definition).collect())
 }
 
 /// Calls a tool and returns its result, which may describe a failed call. Returns `None` if there is no such tool.
-pub async fn call(ingress: &IngressState, parts: &Parts, mut params: Value) -> Option<Value> {
-    let tool = offered(ingress).find(|tool| params["name"] == tool.name())?;
+pub async fn call(ingress: &IngressState, caller: &Caller, parts: &Parts, mut params: Value) -> Option<Value> {
+    let installations = match installations(ingress, caller, &params["name"]).await {
+        Ok(installations) => installations,
+        Err(error) => return Some(result(Err(error.at("mcp")), &[])),
+    };
+    let tool =
+        offered(ingress).chain(of_installations(ingress, &installations)).find(|tool| params["name"] == tool.name())?;
     let strictness = if tool.can_lose_data() { Strictness::Strict } else { Strictness::Lenient };
     Some(tool.call(ingress, parts, params["arguments"].take(), strictness).await)
 }
@@ -102,21 +128,24 @@ pub fn unknown_arguments(names: &str) -> Error {
 
 impl Tool<'_> {
     pub fn name(self) -> String {
-        format!("{}_{}", self.resolved.endpoint.service, self.resolved.endpoint.name)
+        format!("{}_{}", self.service.name, self.described.name)
     }
 
     pub fn definition(self) -> Value {
-        let (endpoint, mut schema) = (&self.resolved.endpoint, self.described.request.clone());
-        wire::limits::open_api(&mut schema);
+        let mut schema = self.described.request.clone();
         if let Some(keywords) = schema.as_object_mut() {
             keywords.retain(|keyword, _| !["title", "description"].contains(&keyword.as_str()));
         }
-        schema["additionalProperties"] = false.into();
-        let nested = schema.get_mut("$defs").and_then(Value::as_object_mut).into_iter().flatten();
-        for (_, object) in nested.filter(|(_, part)| part.get("properties").is_some()) {
-            object["additionalProperties"] = false.into();
+        if self.built_in.is_some() {
+            wire::limits::open_api(&mut schema);
+            schema["additionalProperties"] = false.into();
+            let nested = schema.get_mut("$defs").and_then(Value::as_object_mut).into_iter().flatten();
+            for (_, object) in nested.filter(|(_, part)| part.get("properties").is_some()) {
+                object["additionalProperties"] = false.into();
+            }
         }
-        if !endpoint.reads {
+        let reads = self.built_in.map_or(self.described.kind == Kind::Query, |endpoint| endpoint.reads);
+        if !reads && !self.has_field(REQUEST_ID) {
             let doc = "a new random id without spaces for each action; a call repeated with the same id runs only once";
             schema["properties"][REQUEST_ID] = json!({"type": "string", "description": doc});
         }
@@ -125,12 +154,16 @@ impl Tool<'_> {
             "description": format!("{}\n\n{}", self.described.summary, self.described.doc).trim(),
             "inputSchema": schema,
             // Clients run read-only tools without asking, and every call of `ai` is paid for.
-            "annotations": {"readOnlyHint": endpoint.reads && endpoint.service != "ai"},
+            "annotations": {"readOnlyHint": reads && self.service.name != "ai"},
         })
     }
 
+    fn has_field(self, name: &str) -> bool {
+        self.described.fields.iter().any(|field| field.name == name)
+    }
+
     fn can_lose_data(self) -> bool {
-        let endpoint = &self.resolved.endpoint;
+        let Some(endpoint) = self.built_in else { return self.described.kind != Kind::Query };
         let overwrites = !endpoint.reads && OVERWRITING.iter().any(|verb| endpoint.name.starts_with(verb));
         overwrites || is_destructive(endpoint, self.described)
     }
@@ -138,7 +171,8 @@ impl Tool<'_> {
     pub async fn call(self, ingress: &IngressState, parts: &Parts, arguments: Value, strictness: Strictness) -> Value {
         let mut ignored = vec![];
         let answer = self.enter(ingress, parts, arguments, strictness, &mut ignored).await;
-        result(answer.map_err(|error| error.at(&self.resolved.id)), &ignored)
+        let id = format!("{}.{}", self.service.name, self.described.name).to_lowercase();
+        result(answer.map_err(|error| error.at(&id)), &ignored)
     }
 
     async fn enter(
@@ -149,7 +183,7 @@ impl Tool<'_> {
         strictness: Strictness,
         ignored: &mut Vec<String>,
     ) -> Result<Value, Error> {
-        let admitted = Admitted::check(ingress, parts, Ok(self.resolved.clone())).await?;
+        let admitted = Admitted::named(ingress, parts, &self.service.name, &self.described.name).await?;
         let id = self.take_request_id(&mut arguments);
         let mut parsed = if arguments.is_null() { ParsedBody::Nothing } else { ParsedBody::Json(arguments) };
         let unknown = admitted.check_fields(&mut parsed)?;
@@ -174,7 +208,7 @@ impl Tool<'_> {
         let fields = arguments.as_object_mut()?;
         [REQUEST_ID, REQUEST_ID_ALIAS]
             .into_iter()
-            .filter(|name| self.described.request["properties"].get(*name).is_none())
+            .filter(|name| !self.has_field(name))
             .find_map(|name| fields.shift_remove(name).filter(|id| !id.is_null()))
     }
 }

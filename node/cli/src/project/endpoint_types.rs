@@ -1,0 +1,188 @@
+//! The part of `commons types` that describes the endpoints of the project's installations, or its own if it is a
+//! package.
+
+use super::api::strings;
+use super::file::File;
+use super::package::Package;
+use super::typescript::{comment, inlined, pascal_case, type_of};
+use super::{Object, Result};
+use crate::failure::Failure;
+use node_server::described;
+use serde_json::{Value, json};
+use service_package::{Declaration, Grant};
+use std::collections::BTreeMap;
+use wire::JsonObject;
+
+/// The name under which `commons test` installs a package.
+const UNDER_TEST: &str = "under-test";
+const SUFFIXES: [&str; 3] = ["Request", "Response", "Reason"];
+
+struct Endpoint {
+    /// The start of its types' names, such as `MeetingRoomsBook`.
+    prefix: String,
+    name: String,
+    declared: Declaration,
+}
+
+#[derive(Default)]
+pub struct EndpointTypes {
+    installations: BTreeMap<String, Vec<Endpoint>>,
+    /// What the project needs of its host, if it is a package.
+    needs: Option<Vec<String>>,
+}
+
+impl EndpointTypes {
+    /// Reads the interfaces. `taken` holds the names of the project's other types.
+    pub fn of(file: &File, mut taken: Vec<String>) -> Result<EndpointTypes> {
+        let packages = match file.is_package() {
+            true => vec![(UNDER_TEST.to_string(), Package::declared(&file.folder)?)],
+            false => Package::installed(file)?,
+        };
+        let mut all = EndpointTypes::default();
+        for (installation, package) in packages {
+            let start = if file.is_package() { String::new() } else { pascal_case(&installation) };
+            let endpoints = all.installations.entry(installation).or_default();
+            for (name, declared) in &package.endpoints {
+                let bad = |why: &str| Failure::Usage(package.file.mistake(&["endpoints".into(), name.clone()], why));
+                if *name != pascal_case(name) || !name.starts_with(|first: char| first.is_ascii_uppercase()) {
+                    return Err(bad("an endpoint's name starts with a capital, and has only letters and digits"));
+                }
+                let declared: Declaration =
+                    serde_json::from_value(declared.clone()).map_err(|why| bad(&why.to_string()))?;
+                let mut prefix = format!("{start}{name}");
+                while SUFFIXES.iter().any(|suffix| taken.contains(&format!("{prefix}{suffix}"))) {
+                    prefix.push('_');
+                }
+                taken.extend(SUFFIXES.map(|suffix| format!("{prefix}{suffix}")));
+                endpoints.push(Endpoint { prefix, name: name.clone(), declared });
+            }
+            all.needs = file.is_package().then_some(package.needs);
+        }
+        Ok(all)
+    }
+
+    pub fn is_package(&self) -> bool {
+        self.needs.is_some()
+    }
+
+    /// Returns the schemas of the requests and replies by the names of their types, for the document's `$defs`.
+    pub fn json_schemas(&self) -> Object {
+        let mut all = Object::new();
+        for Endpoint { prefix, declared, .. } in self.installations.values().flatten() {
+            for (suffix, schema) in [("Request", &declared.request), ("Response", &declared.response)] {
+                let name = format!("{prefix}{suffix}");
+                let mut schema = described::embedded(&described::object(schema), &format!("#/$defs/{name}"));
+                schema["title"] = name.clone().into();
+                all.insert(name, schema);
+            }
+        }
+        all
+    }
+
+    pub fn typescript(&self) -> String {
+        let (mut out, mut installations, mut handlers) = (String::new(), String::new(), String::new());
+        if self.installations.is_empty() {
+            return out;
+        }
+        for (installation, endpoints) in &self.installations {
+            installations += &format!("  {}: {{\n", json!(installation));
+            for Endpoint { prefix, name, declared } in endpoints {
+                let reasons = json!({ "enum": declared.errors.keys().collect::<Vec<_>>() });
+                out += &format!(
+                    "\nexport type {prefix}Request = {};\n",
+                    root_type(&declared.request, Some(Defaults::Optional))
+                );
+                out += &format!("export type {prefix}Response = {};\n", root_type(&declared.response, None));
+                out += &format!("export type {prefix}Reason = {};\n", type_of(&reasons));
+                let (about, method) = (comment(&declared.summary), method_name(name));
+                installations +=
+                    &format!("    {about}{method}: {{ request: {prefix}Request; response: {prefix}Response }};\n");
+                let received = root_type(&declared.request, Some(Defaults::Filled));
+                handlers +=
+                    &format!("  {about}{name}: import(\"commons-client\").Handler<{received}, {prefix}Response>;\n");
+            }
+            installations += "  };\n";
+        }
+        let mut needs = String::new();
+        for (service, methods) in self.host_methods() {
+            needs += &format!("    {}: {};\n", json!(format!("host.{service}")), type_of(&json!({ "enum": methods })));
+            // A test can install the other packages that this one needs, but their interfaces are not known here.
+            if wire::installation::is_name(service) && service != UNDER_TEST {
+                installations +=
+                    &format!("  {}: {{ [method: string]: {{ request: object; response: any }} }};\n", json!(service));
+            }
+        }
+        if self.is_package() {
+            out += &format!(
+                "\n/** The function that `main` exports for each endpoint. */\nexport interface Handlers {{\n{handlers}}}\n"
+            );
+        }
+        // Inside `declare module`, the client's own types would hide those of the same names above.
+        out += &format!("\ninterface _Installations {{\n{installations}}}\n\ndeclare module \"commons-client\" {{\n");
+        out + &format!(
+            "  interface Installations extends _Installations {{}}\n  interface HostNeeds {{\n{needs}  }}\n}}\n"
+        )
+    }
+
+    /// Returns the methods that the package needs, by the host's service.
+    fn host_methods(&self) -> BTreeMap<&str, Vec<String>> {
+        let mut all: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for need in self.needs.iter().flatten() {
+            if let Ok(Grant::Call { service, endpoint }) = Grant::parse(need) {
+                all.entry(service).or_default().push(method_name(endpoint));
+            }
+        }
+        all
+    }
+}
+
+/// Turns `ListKeys` into `listKeys` and `URLInfo` into `urlInfo`, as the JavaScript client does.
+fn method_name(endpoint: &str) -> String {
+    let capitals = endpoint.bytes().take_while(u8::is_ascii_uppercase).count();
+    let starts_word = capitals > 1 && endpoint[capitals..].starts_with(|next: char| next.is_ascii_lowercase());
+    let (start, rest) = endpoint.split_at(capitals - usize::from(starts_word));
+    start.to_ascii_lowercase() + rest
+}
+
+/// A caller may leave out a field that has a default, and the handler always receives it.
+#[derive(Clone, Copy, PartialEq)]
+enum Defaults {
+    Optional,
+    Filled,
+}
+
+fn root_type(declared: &JsonObject, defaults: Option<Defaults>) -> String {
+    if declared.0.is_empty() {
+        return "{ [field: string]: never }".into();
+    }
+    let schema = described::object(declared);
+    let mut schema = inlined(&schema, &schema, 0);
+    complete(&mut schema, defaults);
+    type_of(&schema)
+}
+
+/// Lists all fields of an object under `properties`, and adjusts `required` for their defaults.
+fn complete(schema: &mut Value, defaults: Option<Defaults>) {
+    let mut required = strings(&schema["required"]);
+    let is_combined =
+        schema["type"] == "object" && ["allOf", "anyOf", "oneOf"].iter().any(|key| schema[*key].is_array());
+    let Value::Object(keywords) = schema else { return };
+    for part in keywords.get_mut("allOf").and_then(Value::as_array_mut).into_iter().flatten() {
+        complete(part, defaults);
+    }
+    if is_combined {
+        keywords.entry("properties").or_insert(json!({}));
+    }
+    let Some(Value::Object(properties)) = keywords.get_mut("properties") else { return };
+    for name in &required {
+        properties.entry(name).or_insert(json!({}));
+    }
+    for (name, part) in properties {
+        if defaults.is_some() && part.get("default").is_some() {
+            required.retain(|other| other != name);
+            required.extend((defaults == Some(Defaults::Filled)).then(|| name.clone()));
+        }
+        complete(part, defaults);
+    }
+    keywords.insert("required".into(), required.into());
+}
