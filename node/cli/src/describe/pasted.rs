@@ -31,7 +31,8 @@ fn check_command(endpoint: &Endpoint, example: &DescribedExample) {
     };
     assert_eq!((call.service.as_str(), call.endpoint.as_str()), (endpoint.service, endpoint.public_name()));
     let given =
-        fields::parse(&(endpoint.request)(), &call.rest, || panic!("no example reads stdin")).expect(&example.cli);
+        fields::parse(&(endpoint.request)(), fields::Author::BuiltIn, &call.rest, || panic!("no example reads stdin"))
+            .expect(&example.cli);
     assert!(given.options.is_empty(), "{}: {:?}", example.cli, given.options);
     assert_eq!(read(endpoint, given.request), read(endpoint, example.request.clone()), "{}", example.cli);
 }

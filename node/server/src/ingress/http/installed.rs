@@ -2,8 +2,7 @@
 //! or cached.
 
 use super::{origin, public, reply};
-use crate::accounts::Caller;
-use crate::accounts::installations::Route;
+use crate::accounts::{Caller, scope};
 use crate::ingress::IngressState;
 use crate::{VERSION, described};
 use axum::extract::State;
@@ -26,7 +25,7 @@ pub async fn visible_to(ingress: &IngressState, caller: &Caller) -> Result<Vec<D
         return Ok(vec![]);
     }
     let (installations, mut all) = (ingress.access.installations(caller.host()).await?, vec![]);
-    for installed in installations.iter().filter(|installed| installed.is_active()) {
+    for installed in installations.iter().filter(|installed| installed.is_active) {
         let mut service = described::installation(&installed.name, &installed.interface);
         service.endpoints.retain(|endpoint| is_allowed(&caller.scopes(), &installed.name, endpoint));
         all.extend((!service.endpoints.is_empty()).then_some(service));
@@ -37,7 +36,7 @@ pub async fn visible_to(ingress: &IngressState, caller: &Caller) -> Result<Vec<D
 
 /// Returns whether `scopes` allow this endpoint of the installation `name`.
 pub fn is_allowed(scopes: &[String], name: &str, endpoint: &DescribedEndpoint) -> bool {
-    Route::default().may_call(scopes, name, &endpoint.name, endpoint.kind == Kind::Query).is_ok()
+    scope::allow_named(scopes, name, &endpoint.name, endpoint.kind == Kind::Query).is_ok()
 }
 
 /// Authenticates a request, and answers it with what `write` makes of the installations that its caller may see.
