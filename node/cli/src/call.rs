@@ -76,7 +76,9 @@ async fn prepare(
     }
     let ignored = ignored_fields(describe::unqualified(&service), &endpoint.name, &given, call.strict)?;
     if !ignored.is_empty() {
-        let note = format!("ignored unknown fields: {} (--strict refuses them)", ignored.join(", "));
+        // A package receives the whole request.
+        let verb = if author == Author::Package { "sending" } else { "ignored" };
+        let note = format!("{verb} unknown fields: {} (--strict refuses them)", ignored.join(", "));
         output::remark(&output::one_line(&note));
     }
     Ok(Some(PreparedCall { service, endpoint, request: given.request }))
@@ -118,7 +120,8 @@ async fn find(call: &Call, target: &ConnectArgs) -> Result<(String, DescribedEnd
         return Ok((service, endpoint, Author::BuiltIn));
     }
     // A request without flags needs no description. The node then says why it is refused, or runs it for an end user.
-    let endpoint = node_server::described::endpoint(&call.endpoint, &Default::default());
+    let mut endpoint = node_server::described::endpoint(&call.endpoint, &Default::default());
+    endpoint.request["additionalProperties"] = true.into();
     match fields::parse(&endpoint.request, Author::Package, &call.rest, || Ok("{}".into())) {
         Ok(given) if !given.wants_help => Ok((call.service.clone(), endpoint, Author::Package)),
         _ => Err(unknown),

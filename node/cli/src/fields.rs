@@ -2,8 +2,7 @@
 //! request schema determines the type of each value.
 
 use crate::file_values;
-use crate::package_flags::{self, is_same_name};
-use node_server::described::outline;
+use node_server::described::{self, outline};
 use node_server::ingress::catalogue::did_you_mean;
 use serde_json::{Map, Value};
 use std::ffi::OsString;
@@ -156,7 +155,7 @@ pub fn parse(
         let mut path: Vec<String> = name.split('.').skip(1).map(|part| part.replace('-', "_")).collect();
         path.insert(0, field.name.clone());
         if author == Author::Package {
-            path = package_flags::path(schema, name);
+            path = path_in_outline(schema, name);
         }
         let value = match from_file {
             Some(_) => file_values::from_file(schema, &path, &value),
@@ -167,7 +166,8 @@ pub fn parse(
         put(&mut flags, &path, value).map_err(|rule| format!("--{name}: {rule}"))?;
     }
     if author == Author::Package {
-        given.request = merge(json.unwrap_or_else(|| Map::new().into()), package_flags::typed(schema, flags.into()));
+        given.request = merge(json.unwrap_or_else(|| Map::new().into()), described::typed(schema, flags.into()));
+        given.unknown = described::unknown_fields(schema, &given.request);
         return Ok(given);
     }
     let json_flags = take_json_flags(&mut flags, &fields);
@@ -240,6 +240,25 @@ fn restore_unknown(request: &mut Value, raw: &Value, path: &str, paths: &mut Vec
         }
         _ => {}
     }
+}
+
+/// Returns the path of the field that a flag such as `address.post-code` names. The keys of a map stay as they are.
+fn path_in_outline(mut outline: &Value, flag: &str) -> Vec<String> {
+    let mut path = vec![];
+    for part in flag.split('.') {
+        let mut names = outline["properties"].as_object().into_iter().flat_map(|properties| properties.keys());
+        let is_exact = outline["properties"].get(part).is_some();
+        let name = names.find(|name| !is_exact && is_same_name(name, part)).map_or(part, String::as_str);
+        path.push(name.to_string());
+        outline = outline["properties"].get(name).unwrap_or(&outline["additionalProperties"]);
+    }
+    path
+}
+
+/// Compares names without regard to case, hyphens and underscores.
+fn is_same_name(one: &str, other: &str) -> bool {
+    let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
+    plain(one) == plain(other)
 }
 
 /// Finds a field by its snake_case, camelCase or kebab-case name. Anything after a dot names a nested field.

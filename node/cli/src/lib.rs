@@ -37,7 +37,6 @@ mod operate;
 mod outcome;
 mod output;
 mod owner;
-mod package_flags;
 mod project;
 mod records;
 mod recover;

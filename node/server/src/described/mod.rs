@@ -1,8 +1,10 @@
 //! Describes an installation in the same form as a built-in service, for the CLI, the console, MCP and OpenAPI.
 
 mod outline;
+mod request;
 
 pub use outline::outline;
+pub use request::{typed, unknown_fields};
 
 use sdk::describe::{Described, DescribedEndpoint, DescribedError, Field};
 use serde_json::{Value, json};

@@ -38,6 +38,9 @@ fn reduce(root: &Value, schema: &Value, depth: usize) -> Value {
     for key in ["items", "additionalProperties"].into_iter().filter(|key| schema[*key].is_object()) {
         own[key] = inner(&schema[key]);
     }
+    if schema["additionalProperties"] == true || schema["patternProperties"].is_object() {
+        own["additionalProperties"] = json!({});
+    }
     let values: Vec<&Value> = list(&schema["enum"]).chain(schema.get("const")).filter(|one| !one.is_null()).collect();
     let types: Vec<&str> = list(&schema["type"]).chain([&schema["type"]]).filter_map(Value::as_str).collect();
     match types.into_iter().filter(|name| *name != "null").collect::<Vec<_>>()[..] {

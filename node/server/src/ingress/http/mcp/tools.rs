@@ -2,6 +2,7 @@
 //! the same path as any HTTP call.
 
 use crate::accounts::{Caller, scope};
+use crate::described::{outline, unknown_fields};
 use crate::ingress::http::body::ParsedBody;
 use crate::ingress::http::call::{Admitted, run};
 use crate::ingress::http::console::destructive::is_destructive;
@@ -163,7 +164,8 @@ impl Tool<'_> {
     }
 
     fn can_lose_data(self) -> bool {
-        let Some(endpoint) = self.built_in else { return self.described.kind != Kind::Query };
+        // Nothing is known about what a package does with an unknown argument.
+        let Some(endpoint) = self.built_in else { return true };
         let overwrites = !endpoint.reads && OVERWRITING.iter().any(|verb| endpoint.name.starts_with(verb));
         overwrites || is_destructive(endpoint, self.described)
     }
@@ -185,8 +187,9 @@ impl Tool<'_> {
     ) -> Result<Value, Error> {
         let admitted = Admitted::named(ingress, parts, &self.service.name, &self.described.name).await?;
         let id = self.take_request_id(&mut arguments);
+        let undeclared = self.built_in.is_none().then(|| unknown_fields(&outline(&self.described.request), &arguments));
         let mut parsed = if arguments.is_null() { ParsedBody::Nothing } else { ParsedBody::Json(arguments) };
-        let unknown = admitted.check_fields(&mut parsed)?;
+        let unknown = undeclared.map_or_else(|| admitted.check_fields(&mut parsed), Ok)?;
         if strictness == Strictness::Strict && !unknown.is_empty() {
             return Err(unknown_arguments(&unknown.join(", ")));
         }
