@@ -8,5 +8,7 @@ mod app;
 mod cron;
 #[path = "../function/tests/function/main.rs"]
 mod function;
+#[path = "../package/tests/package/main.rs"]
+mod package;
 #[path = "../workflow/tests/workflow/main.rs"]
 mod workflow;

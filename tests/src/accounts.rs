@@ -16,6 +16,12 @@ impl Http {
         self.new_token(name, &["*"]).await
     }
 
+    /// Like [`Http::new_account`], but the token may also install packages.
+    pub async fn new_owner(&self, name: &str) -> Result<Http> {
+        self.call_account("Create", json!({"account": name})).await?;
+        self.new_token(name, &["*", "package"]).await
+    }
+
     /// Returns a client of the same node with a new token.
     pub async fn new_token(&self, account: &str, scopes: &[&str]) -> Result<Http> {
         let created = self.call_account("CreateToken", json!({"account": account, "scopes": scopes})).await?;

@@ -18,6 +18,7 @@ const GUIDES: &[(&[&str], &str, &str)] = &[
     (&["event"], "Events", "guides/events.md"),
     (&["file", "image", "space"], "Files and pictures", "guides/files.md"),
     (&["function"], "Functions", "functions.md"),
+    (&["package"], "Packages", "guides/packages.md"),
     (&["search"], "Search", "guides/search.md"),
     (&["user"], "Users and login", "guides/users.md"),
     (&["wallet"], "Payments", "guides/payments.md"),

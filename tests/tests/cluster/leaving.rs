@@ -320,7 +320,7 @@ const NEEDS_MORE: &str = "app/Update app/Rollback user/VerifyEmail user/ResetPas
     user/StartOidc user/FinishOidc user/SignInWithLink user/LinkProvider";
 /// The services whose examples must leave rows.
 const STORE_ROWS: &str = "actor analytics app cache chat comments contact cron db email event file function id image \
-    lists location memegen notes otp price qr rss search secret sms space spam stream url user wallet wordle";
+    lists location memegen notes otp package price qr rss search secret sms space spam stream url user wallet wordle";
 
 /// Records the values that a node generated in place of those in an example's response.
 fn learn_ids(example: &Value, real: &Value, ids: &mut BTreeMap<String, String>) {
@@ -376,7 +376,7 @@ fn exported_rows(dir: &Path, service: &str, until_ns: u64) -> Result<BTreeSet<St
 #[tokio::test]
 async fn the_example_data_of_every_service_survives_export_and_import() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--outbound=off").arg("--mail=outbox").start().await?;
-    let mut failures = run_examples(&node.caller().new_account("acme").await?).await?;
+    let mut failures = run_examples(&node.caller().new_owner("acme").await?).await?;
     let [first, second] = ["first", "second"].map(|name| node.setup.folder().join(name));
     // The suspension keeps timers from changing rows between the two exports.
     cli(&node, "export --account acme --suspend", &first)?;

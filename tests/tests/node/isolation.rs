@@ -124,8 +124,8 @@ async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: 
         return Ok(());
     }
     let name = format!("intruder-{:x}", rand::random::<u64>());
-    let on_shared = send(&nodes[0].new_account(&name).await?, endpoint, request, step).await?;
-    let on_control = send(&nodes[1].new_account(&name).await?, endpoint, request, step).await?;
+    let on_shared = send(&nodes[0].new_owner(&name).await?, endpoint, request, step).await?;
+    let on_control = send(&nodes[1].new_owner(&name).await?, endpoint, request, step).await?;
     // Values are compared only for refusals and for reads of stored data. Created objects get different ids and times,
     // and a stateless endpoint has no data to leak.
     let is_fixed = !on_control.done || (endpoint.reads && endpoint.kind != Kind::Local);
@@ -150,7 +150,7 @@ async fn no_endpoint_reveals_or_changes_another_accounts_data() -> Result<()> {
     // Deploy a function to get the JavaScript engine compiled. The nodes share their compiled code, so no example has
     // to wait for the compiler after this.
     nodes[0].deploy("first", "exports.first = () => ({})", json!({})).await?;
-    let (owner, undisturbed) = (nodes[0].new_account("owner").await?, nodes[1].new_account("owner").await?);
+    let (owner, undisturbed) = (nodes[0].new_owner("owner").await?, nodes[1].new_owner("owner").await?);
     let (mut refused, mut tried, mut leaks) = (vec![], 0, vec![]);
     for (index, service) in services::all().into_iter().enumerate() {
         // Restart the nodes regularly. A node polls each account for minutes after its last call, and with thousands of
@@ -218,13 +218,18 @@ async fn a_stream_receives_only_its_own_accounts_items() -> Result<()> {
 async fn an_insufficient_scope_is_rejected_at_every_endpoint() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let (root, all) = (node.caller(), services::all());
-    let (reader, writer) = (root.new_token("", &["*:read"]).await?, root.new_token("", &["*:write"]).await?);
+    let (reader, writer) = (
+        root.new_token("", &["*:read", "package:read"]).await?,
+        root.new_token("", &["*:write", "package:write"]).await?,
+    );
     for service in &all {
         let others: Vec<_> = all.iter().map(|other| other.name()).filter(|name| *name != service.name()).collect();
         let other_scopes = root.new_token("", &others).await?.token.unwrap_or_default();
         let other_scopes =
             client::Client::builder().node(node.listen().to_string()).token(other_scopes).connect().await?;
-        for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal) {
+        // Every token may call `package.Describe`, which shows only what its scopes allow.
+        for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal && endpoint.id() != "package.describe")
+        {
             let (may, may_not) = if endpoint.reads { (&reader, &writer) } else { (&writer, &reader) };
             // The body is not an object, so an authorised call fails with 400 when it is parsed.
             assert_eq!(may.call(&path(endpoint), &json!(1)).await?.code, 400, "{}", endpoint.id());

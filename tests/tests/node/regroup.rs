@@ -12,7 +12,7 @@ use wire::Kind;
 
 /// The examples of endpoints whose names begin with these words are not run, so that each service still has data to
 /// compare afterwards.
-const REMOVALS: [&str; 6] = ["Delete", "Drop", "Truncate", "Remove", "Logout", "Clear"];
+const REMOVALS: [&str; 7] = ["Delete", "Drop", "Erase", "Truncate", "Remove", "Logout", "Clear"];
 
 /// The path and the body of a call that only reads.
 type ReadCall = (String, Value);

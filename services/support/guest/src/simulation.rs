@@ -1,6 +1,7 @@
 //! A seeded simulation of the journal. Two attempts of one invocation run at a time. They are interleaved, killed and
 //! made to fail at random, until one succeeds. Each program must then have had its effects exactly once.
 
+use crate::endpoint::Contract;
 use crate::engine::{Engine, Failure, Host, HostCall, Invocation, Program, Report, SharedEngine};
 use crate::gateway::{Context, Gateway, GuestCall, Invoker, SharedGateway};
 use crate::http::{HttpRequest, HttpResponse};
@@ -17,6 +18,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Poll, Waker};
 use wire::Outcome;
 use wire::error::reasons::{ID_REUSED, NO_LEADER};
+use wire::failed_at::FailedAt;
 
 /// Each program, with the effects that it may end with.
 const PROGRAMS: [(&str, &[&str]); 12] = [
@@ -33,6 +35,9 @@ const PROGRAMS: [(&str, &[&str]); 12] = [
     ("read marker", &[r#"Send mail, Set {"key":"k"}"#]),
     ("plain", &["Debit ann, Send mail"]),
 ];
+/// Programs that handle or call the endpoint of a package.
+const ENDPOINTS: [(&str, &[&str]); 2] =
+    [("endpoint", &["Create order, Debit ann, Send mail"]), ("refused by endpoint", &["Book room"])];
 const READS: [&str; 2] = ["Read", "Get"];
 const KEY: &str = r#"{"key":"k"}"#;
 /// The number of steps after which there are no more faults.
@@ -76,6 +81,9 @@ impl State {
             false => Ok(String::new()),
         };
         self.effects.extend(reply.is_ok().then(|| format!("{endpoint} {}", key.0.trim_end_matches(char::is_numeric))));
+        // This endpoint refuses after it has had its effect.
+        let late = || FailedAt::attach(Reason::conflict("late").because(""), true, |at| at.status = Some(409));
+        let reply = if endpoint == "Book" { Err(late()) } else { reply };
         self.records.insert(key, (json, reply.clone()));
         reply
     }
@@ -121,8 +129,12 @@ impl World {
         };
         let unpaid: Vec<_> = ["a", "b", "c"].into_iter().filter(|one| !seen.contains(&format!("Mark {one}"))).collect();
         match name {
-            "checkout" if seen.contains("order") => {}
-            "checkout" => {
+            "refused by endpoint" => match call("Book", "room").await {
+                Err(error) if error.is_refusal() => {}
+                other => drop(other?),
+            },
+            "checkout" | "endpoint" if seen.contains("order") => {}
+            "checkout" | "endpoint" => {
                 let id = random();
                 call("Create", &format!("order{id}")).await?;
                 call("Debit", &format!("ann/{id}")).await?;
@@ -191,6 +203,17 @@ impl Engine for World {
     }
 }
 
+impl Contract for World {
+    fn only_reads(&self) -> bool {
+        false
+    }
+
+    fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse> {
+        let response = response.status(if has_acted { 200 } else { 204 });
+        if self.lock().strikes(2) { Err(NO_LEADER.refuse("the reply does not fit")) } else { Ok(response) }
+    }
+}
+
 impl Gateway for World {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
         let world = self.clone();
@@ -229,14 +252,22 @@ async fn attempt(cx: &Cx, program: &str) -> Result<HttpResponse> {
     let context = &Context { request_id: Invoker::Trigger.request_id("one"), ..Context::default() };
     let (settings, code) = (Settings::default(), || async { Ok(vec![]) }.boxed());
     let guest = &Guest { label: "guest".into(), settings: &settings, digest: program, code: &code };
-    let invocation = Retriable::<World>::new(cx, "guest", context).for_trigger();
+    let invocation = Retriable::<World>::new(cx, "guest", context);
+    let invocation = match program {
+        "endpoint" => invocation.for_endpoint(cx.node_context().resource::<World>().unwrap()),
+        _ => invocation.for_trigger(),
+    };
     invocation
         .run(|effects| async move { guest.run_recording(cx, context, HttpRequest::default(), &effects).await.result })
         .await
 }
 
 fn simulate(seed: u64) -> Result<(), String> {
-    let (program, expected) = PROGRAMS[seed as usize % PROGRAMS.len()];
+    simulate_one_of(&PROGRAMS, seed)
+}
+
+fn simulate_one_of(programs: &[(&str, &[&str])], seed: u64) -> Result<(), String> {
+    let (program, expected) = programs[seed as usize % programs.len()];
     let world = World(Arc::new(Mutex::new(State { seed, changes_at: (seed % 41) as u32, ..State::default() })));
     let sandbox = Sandbox::new(replies::declare::<World>(Service::new(World::NAME, "")).handler(enter));
     sandbox.provide(Arc::new(world.clone()));
@@ -255,6 +286,9 @@ fn simulate(seed: u64) -> Result<(), String> {
         let polled = running.poll_unpin(&mut std::task::Context::from_waker(Waker::noop()));
         if polled.is_ready() || world.lock().strikes(10) {
             *slot = None;
+        }
+        if matches!(&polled, Poll::Ready(Ok(response)) if response.status != 200) {
+            return Err(format!("seed {seed}: {program} did not know of its effects"));
         }
         successes += u32::from(matches!(polled, Poll::Ready(Ok(_))));
         let mut effects = world.lock().effects.clone();
@@ -282,4 +316,12 @@ fn the_mutant_of_each_rule_is_detected() {
         ACTIVE.set(Some(mutant));
         assert!((0..800).try_for_each(simulate).is_err(), "{mutant:?} was not detected");
     }
+}
+
+#[test]
+fn an_endpoint_takes_effect_once_even_if_its_reply_is_rejected_or_it_refuses() {
+    let simulate = || (0..200).try_for_each(|seed| simulate_one_of(&ENDPOINTS, seed));
+    simulate().unwrap();
+    ACTIVE.set(Some(Mutant::RenewAfterEffect));
+    assert!(simulate().is_err(), "the mutant was not detected");
 }

@@ -1,5 +1,7 @@
 //! Tests packages against a real node.
 
+mod handlers;
+
 use crate::projects::{Project, assert_has, node};
 use anyhow::Result;
 use tests::Node;

@@ -24,6 +24,8 @@ pub enum Mutant {
     WriteAfterConflict,
     /// Rule 7: a `cache.Set` may be skipped although the code reads its key.
     SkipReadMarker,
+    /// A call gets a new request id although its endpoint refused only after it had written.
+    RenewAfterEffect,
 }
 
 #[cfg(test)]

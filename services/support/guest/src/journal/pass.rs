@@ -367,7 +367,7 @@ impl Pass {
     /// Notes the error of a write. After any error but a refusal, a concurrent attempt may still make the write.
     pub fn fail_write(&mut self, begun: Begun, request: RequestKey, short_id: String, error: &Error) {
         // The endpoint of a package marks a refusal that follows an effect, which a new request id would repeat.
-        if FailedAt::detach(error.clone()).1.status.is_some() {
+        if FailedAt::detach(error.clone()).1.status.is_some() && !Mutant::RenewAfterEffect.is_on() {
             return;
         }
         // An exception of an actor is stored like a refusal, but that of a function is not.

@@ -1,0 +1,91 @@
+//! Tests what is kept under the request id of an endpoint's call.
+
+use super::*;
+use sdk::end_user::EndUser;
+use service_support_guest::engine::{HostCall, Report};
+use service_support_guest::http::HttpResponse;
+use service_support_guest::testing::{engine, responded};
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// An installation whose code makes one payment, and then refuses if the request says so.
+struct Installed {
+    package: Sandbox,
+    functions: Sandbox,
+    gateway: FakeGateway,
+}
+
+impl Installed {
+    fn new() -> Installed {
+        let (functions, gateway) =
+            (Sandbox::new(service_function::service()).account("acme.1"), FakeGateway::default());
+        let package = Sandbox::new(service()).account("acme.1").beside(&functions);
+        let engine = Arc::new(engine(|_, invocation| {
+            let Some(request) = &invocation.request else { return (vec![], responded("{}")) };
+            let body: Value = serde_json::from_slice(&request.body.0).unwrap();
+            let response = match body[1]["refuse"] == true {
+                true => HttpResponse::json(400, r#"["taken","it is taken"]"#),
+                false => HttpResponse::json(200, r#"{"paid":true}"#),
+            };
+            let (service, endpoint) = ("wallet".into(), "Debit".into());
+            let pay = HostCall::Call { service, endpoint, json: "{}".into(), key: String::new() };
+            (vec![pay], Report { result: Ok(response), logs: vec![] })
+        }));
+        for sandbox in [&functions, &package] {
+            sandbox.provide(Arc::new(gateway.shared()));
+            sandbox.provide(engine.clone());
+        }
+        let main = service_function::DeployRequest::default().name(MAIN_FUNCTION.into()).runtime("js".into());
+        functions.call(main.source("code".into()).private(true)).unwrap();
+        Installed { package, functions, gateway }
+    }
+
+    /// Returns how many payments were sent, and under how many request ids.
+    fn payments(&self) -> (usize, usize) {
+        let calls = self.gateway.calls();
+        (calls.len(), calls.iter().map(|call| &call.request_id).collect::<BTreeSet<_>>().len())
+    }
+}
+
+fn book(declaration: Value, json: &str) -> CallRequest {
+    let context = Context { request_id: "one".into(), ..Context::default() };
+    CallRequest::default()
+        .endpoint("Book".into())
+        .declaration(declaration.to_string())
+        .json(json.into())
+        .context(context)
+}
+
+#[test]
+fn a_refusal_is_kept_for_a_day_even_if_the_interface_changes() {
+    let (rooms, request) = (Installed::new(), r#"{"refuse":true,"slot":9}"#);
+    let refused = rooms.package.call(book(json!({"errors": {"taken": 409}}), request)).unwrap_err();
+    assert!(refused.is_refusal() && (refused.code, &*refused.reason) == (409, "taken"), "{refused:?}");
+    let retry = |request| rooms.package.call(book(json!({"request": {"required": ["day"]}}), request)).unwrap_err();
+    rooms.functions.advance(Duration::from_secs(86_399));
+    assert_eq!(retry(r#"{ "slot": 9, "refuse": true }"#), refused);
+    assert_eq!(retry(r#"{"day":1}"#).reason, "request_id_reused");
+    rooms.functions.advance(Duration::from_secs(1));
+    assert_eq!((&*retry(request).reason, rooms.payments()), ("bad_field", (1, 1)));
+}
+
+#[test]
+fn a_reply_that_does_not_fit_is_not_kept_and_its_retry_pays_under_the_same_id() {
+    let rooms = Installed::new();
+    let misfit = rooms.package.call(book(json!({"response": {"required": ["place"]}}), "")).unwrap_err();
+    assert!(misfit.code == 500 && misfit.detail.contains("place"), "{misfit:?}");
+    for _ in 0..2 {
+        assert_eq!(rooms.package.call(book(json!({}), "{}")).unwrap().json, r#"{"paid":true}"#);
+        assert_eq!(rooms.payments(), (2, 1));
+    }
+}
+
+#[test]
+fn endpoints_and_users_do_not_share_a_request_id() {
+    let (rooms, call) = (Installed::new(), || book(json!({}), "{}"));
+    let by = |user: &str| call().user(Some(EndUser::default().id(user.into())));
+    for request in [call(), call().endpoint("Hold".into()), by("ann"), by("bob"), by("ann"), call()] {
+        rooms.package.call(request).unwrap();
+    }
+    assert_eq!(rooms.payments(), (4, 4));
+}
