@@ -1,6 +1,8 @@
 //! Tests packages against a real node.
 
+mod adding;
 mod handlers;
+mod pushing;
 
 use crate::projects::{Project, assert_has, node};
 use anyhow::Result;

@@ -7,6 +7,7 @@ pub mod pull;
 
 use super::api::Api;
 use super::kinds::{Context, Entry, Live, services};
+use super::notes::{Note, digest};
 use super::plan::{Planner, Step};
 use super::secrets::Secrets;
 use super::{Object, Result, rehearsal};
@@ -50,6 +51,11 @@ impl Inside {
     pub fn planner<'a>(&'a self, host: Context<'a>) -> Planner<'a> {
         Planner { context: context(host, &self.api), rehearsal: &self.rehearsal, secrets: &self.secrets }
     }
+}
+
+/// Returns a digest of everything that has been pushed into an installation.
+pub fn contents(host: &Api, name: &str) -> Result<String> {
+    Ok(digest(Note::all(&host.inside(name))?.into_iter().map(|note| note.seen).collect::<String>()))
 }
 
 fn is_main(entry: &Entry) -> bool {

@@ -42,6 +42,10 @@ impl Installer<'_> {
                 Err(why) => return Err(why),
             }
         }
+        // The rollback of a removal must find the installation as it was.
+        for step in plan.steps.iter_mut().filter(|step| step.entry.is_installation() && step.action == Action::Remove) {
+            step.inputs = super::contents(self.host.context.api, &step.entry.name[0])?;
+        }
         Ok(all)
     }
 

@@ -107,7 +107,7 @@ impl Package {
         }
         let mistakes = mistakes(&file, &service, &endpoints);
         if !mistakes.is_empty() {
-            return Err(Failure::Usage(mistakes.join("\n")));
+            return Err(Failure::Usage(mistakes.join("; ")));
         }
         Ok(Package {
             file,

@@ -55,6 +55,9 @@ pub struct Saved {
     /// The state inside an installation.
     #[serde(skip_serializing_if = "Option::is_none")]
     inner: Option<Earlier>,
+    /// The [`installation::contents`] of one that the release removes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    contents: Option<String>,
 }
 
 /// Returns how many records of each table of a database do not fit, or have not been checked yet.
@@ -199,6 +202,7 @@ impl Saved {
             prefixes: prefixes(&entry.note),
             state_version: live.reply["state_version"].as_u64().filter(|_| kind.id == "actor"),
             misfits: misfits(live),
+            contents: Some(step.inputs.clone()).filter(|digest| entry.is_installation() && !digest.is_empty()),
             ..absent
         }
     }
@@ -209,6 +213,11 @@ impl Saved {
         let inside = Inside::open(planner, &self.name[0], &note.declared)?;
         if inside.stored.as_ref().is_none_or(|stored| stored.version != self.version) {
             return Err(Failure::Run("it has been erased since. Push the earlier commit instead".into()));
+        }
+        if let Some(contents) = self.contents.as_ref().filter(|_| earlier.entries.is_empty())
+            && *contents != installation::contents(planner.context.api, &self.name[0])?
+        {
+            return Err(Failure::Run("it has had another version since. Push the earlier commit instead".into()));
         }
         let plan = earlier.plan(&inside.planner(planner.context), installation::PROJECT)?;
         if !plan.mistakes.is_empty() {

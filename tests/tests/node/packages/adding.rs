@@ -1,0 +1,136 @@
+//! `commons add`, which needs no node.
+
+use super::assert_has;
+use anyhow::{Result, ensure};
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+/// A folder with the template's package in `rooms`, and a project in `app`.
+struct Folder(tempfile::TempDir);
+
+impl Folder {
+    fn new(project: &str) -> Result<Folder> {
+        let folder = Folder(tempfile::tempdir()?);
+        let made = tests::cli::commons(["init", "--template", "service", &*folder.path("rooms").to_string_lossy()])?;
+        ensure!(made.code == Some(0), "{made:?}");
+        fs::create_dir(folder.path("app"))?;
+        fs::write(folder.path("app/commons.toml"), project)?;
+        Ok(folder)
+    }
+
+    fn path(&self, path: &str) -> PathBuf {
+        self.0.path().join(path)
+    }
+
+    fn read(&self, path: &str) -> Result<String> {
+        Ok(fs::read_to_string(self.path(path))?)
+    }
+
+    fn edit(&self, path: &str, old: &str, new: &str) -> Result<()> {
+        Ok(fs::write(self.path(path), self.read(path)?.replace(old, new))?)
+    }
+
+    /// `ROOT` in the arguments stands for the folder. A failed command must leave the project as it was.
+    fn add(&self, arguments: &str) -> Result<()> {
+        let line = format!("add {arguments} ROOT/app").replace("ROOT", &self.0.path().to_string_lossy());
+        let state = || {
+            let texts = ["app/commons.toml", "app/services/a-b/api.js"].map(|path| self.read(path).ok());
+            (texts, self.path("app").read_dir().map(Iterator::count).ok())
+        };
+        let (before, output) = (state(), tests::cli::commons(line.split(' '))?);
+        assert!(output.code == Some(0) || state() == before, "{output:?}");
+        ensure!(output.code == Some(0), "{}", output.err);
+        Ok(())
+    }
+
+    #[track_caller]
+    fn refuses(&self, arguments: &str, why: &str) {
+        assert_has(&self.add(arguments).expect_err(why).to_string(), &[why]);
+    }
+
+    /// Commits the whole folder, and returns the commit.
+    fn commit(&self, tag: &str) -> Result<String> {
+        let commit = "git -c user.name=A -c user.email=a@example.com commit -qm Change";
+        let script = format!("git init -q && git add -f rooms && {commit} && git tag {tag} && git rev-parse HEAD");
+        let ran = Command::new("sh")
+            .args(["-c", &script])
+            .env("GIT_CONFIG_GLOBAL", "/dev/null")
+            .current_dir(self.0.path())
+            .output()?;
+        ensure!(ran.status.success(), "{ran:?}");
+        Ok(String::from_utf8(ran.stdout)?.trim().into())
+    }
+}
+
+#[test]
+fn an_upgrade_from_git_keeps_comments_grants_and_env_and_notices_local_edits() -> Result<()> {
+    let folder = Folder::new("\u{feff}# Mine\r\nname = 'app'\r\n")?;
+    folder.edit("rooms/commons.toml", "needs = []", "needs = ['event:Publish']")?;
+    fs::write(folder.path("rooms/.env"), "KEY=private")?;
+    let first = folder.commit("v1")?;
+    folder.edit("rooms/api.js", "const table", "/* second */ const table")?;
+    let second = folder.commit("v2")?;
+    let (v1, v2) = ("file://ROOT#v1:rooms --as a-b", "file://ROOT#v2:rooms --as a-b");
+    folder.refuses("ROOT/rooms", "--as");
+    folder.refuses("ROOT/rooms --as ../a-b", "must start with a letter");
+    folder.refuses("file://ROOT#v3 --as a-b", "no branch, tag or commit v3");
+    folder.refuses(v1, "--grant event:Publish");
+    folder.refuses(&format!("{v1} --grant secret:Get"), "cannot be granted");
+    folder.add(&format!("{v1} --grant event:Publish"))?;
+    assert!(
+        !folder.read("app/services/a-b/api.js")?.contains("second") && !folder.path("app/services/a-b/.env").exists()
+    );
+
+    folder.edit("app/commons.toml", "Publish\"]", "Publish\", # Why\r\n]\r\nenv.PLACE = 'roof' # Where")?;
+    let written = folder.read("app/commons.toml")?;
+    assert_has(&written, &["\u{feff}# Mine\r\nname = 'app'\r\n\r\n[services.a-b]\r\nsource = ", &first]);
+    folder.edit("app/services/a-b/api.js", "\n", "\r\n")?;
+    folder.add(&format!("{v2} --grant db:Read"))?;
+    let expected = written.replace(&first, &second).replace("#v1", "#v2").replace(", # Why", ", \"db:Read\", # Why");
+    assert_eq!(folder.read("app/commons.toml")?, expected);
+
+    folder.edit("app/services/a-b/api.js", "second", "mine")?;
+    folder.refuses(v1, "local edits, such as in api.js");
+    folder.add(&format!("file://ROOT#{second:.10}:rooms --as a-b --force"))?;
+    assert_eq!(folder.read("app/services/a-b/api.js")?, folder.read("rooms/api.js")?);
+
+    for entry in
+        ["[services.a-b.env]\nA = 'kept'", "[services]\na-b = { env.A = 'kept' }", "services.a-b.env.A = 'kept'"]
+    {
+        fs::write(folder.path("app/commons.toml"), entry)?;
+        folder.add("ROOT/rooms --as a-b --grant event:Publish")?;
+        assert_has(&folder.read("app/commons.toml")?, &["A = 'kept'", "grants = [\"event:Publish\"]"]);
+    }
+    Ok(())
+}
+
+#[test]
+fn a_package_that_reaches_outside_its_folder_or_is_malformed_is_refused() -> Result<()> {
+    let folder = Folder::new("")?;
+    fs::write(folder.path("outside.js"), "export const key = 1")?;
+    let last = "[databases.main.tables.slots]";
+    for (path, old, new, why) in [
+        ("commons.toml", "\"api.js\"", "'../outside.js'", "outside the package's folder"),
+        ("commons.toml", last, "[actors.a]\nfile = '/outside.js'", "outside the package's folder"),
+        ("commons.toml", last, "[apps.site]\nfolder = '.'\nbuild = 'true'", "a package can have only"),
+        ("commons.toml", last, "[services.other-one]", "a package can have only"),
+        ("commons.toml", last, "[endpoints.A]\nread = true", "did you mean \"reads\""),
+        (
+            "commons.toml",
+            last,
+            "[service.schemas]\na.'$ref' = 'a'\n[endpoints.A]\nrequest.'$ref' = 'a'",
+            "includes itself",
+        ),
+        ("api.js", "const table", "import '../outside.js'; const table", "commons bundle"),
+    ] {
+        folder.edit(&format!("rooms/{path}"), old, new)?;
+        folder.refuses("ROOT/rooms --as a-b", why);
+        folder.edit(&format!("rooms/{path}"), new, old)?;
+    }
+    std::os::unix::fs::symlink("../outside.js", folder.path("rooms/link.js"))?;
+    folder.commit("v1")?;
+    folder.refuses("ROOT/rooms --as a-b", "no symlinks");
+    folder.refuses("file://ROOT#:rooms --as a-b", "no symlinks");
+    Ok(())
+}
