@@ -98,6 +98,21 @@ class Packages(PeerTest):
     def test_utilities_compute_the_same(self):
         self.assertEqual(self.compare("utilities.js")["session"], {"user": "ann"})
 
+    def test_a_bundled_package_is_installed_without_its_libraries(self):
+        package, host = self.project / "package", self.folder / "host"
+        package.mkdir()
+        host.mkdir()
+        (host / "commons.toml").write_text("")
+        endpoint = "[endpoints.Check]\nresponse.properties.fits.type = 'boolean'"
+        (package / "commons.toml").write_text(f"[service]\nmain = 'api.ts'\n{endpoint}")
+        (package / "api.ts").write_text('export { check as Check } from "./check.ts";')
+        check = "export const check = () => ({ fits: z.email().safeParse('ann@example.com').success });"
+        (package / "check.ts").write_text(f'import {{ z }} from "zod"; {check}')
+        self.node.cli("bundle", package)
+        self.node.cli("add", package, host, "--as", "mail-checks")
+        self.node.cli("push", host)
+        self.assertEqual(self.node.call("mail-checks/Check"), {"fits": True})
+
     def test_a_stack_names_the_line_of_the_source(self):
         detail = self.node.error("function/Call", name=self.deploy("thrower.ts"))["detail"]
         self.assertRegex(detail, r"(?s)out of tea.*thrower\.ts:4")

@@ -7,11 +7,11 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// A folder with the template's package in `rooms`, and a project in `app`.
-struct Folder(tempfile::TempDir);
+struct Folder(tests::TempDir);
 
 impl Folder {
     fn new(project: &str) -> Result<Folder> {
-        let folder = Folder(tempfile::tempdir()?);
+        let folder = Folder(tests::TempDir::new()?);
         let made = tests::cli::commons(["init", "--template", "service", &*folder.path("rooms").to_string_lossy()])?;
         ensure!(made.code == Some(0), "{made:?}");
         fs::create_dir(folder.path("app"))?;
@@ -102,6 +102,24 @@ fn an_upgrade_from_git_keeps_comments_grants_and_env_and_notices_local_edits() -
         folder.add("ROOT/rooms --as a-b --grant event:Publish")?;
         assert_has(&folder.read("app/commons.toml")?, &["A = 'kept'", "grants = [\"event:Publish\"]"]);
     }
+    Ok(())
+}
+
+#[test]
+fn a_bundle_is_refused_once_one_of_its_inputs_has_changed() -> Result<()> {
+    let (folder, mut digests) = (Folder::new("")?, serde_json::Map::new());
+    fs::create_dir(folder.path("rooms/bundles"))?;
+    fs::copy(folder.path("rooms/api.js"), folder.path("rooms/bundles/api.js.js"))?;
+    fs::copy(folder.path("rooms/api.js"), folder.path("rooms/slots.js"))?;
+    fs::write(folder.path("rooms/api.js"), "export * from './slots.js'")?;
+    for path in ["api.js", "slots.js", "bundles/api.js.js"] {
+        let printed = Command::new("sha256sum").arg(folder.path("rooms").join(path)).output()?.stdout;
+        digests.insert(path.into(), String::from_utf8_lossy(&printed[..64]).into());
+    }
+    fs::write(folder.path("rooms/bundles/digests.json"), serde_json::json!({ "api.js": digests }).to_string())?;
+    folder.add("ROOT/rooms --as a-b")?;
+    folder.edit("rooms/slots.js", "main/slots", "main/other")?;
+    folder.refuses("ROOT/rooms --as a-b", "stale, because slots.js has changed");
     Ok(())
 }
 

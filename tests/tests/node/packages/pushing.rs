@@ -139,11 +139,12 @@ async fn a_package_gets_only_the_secrets_that_its_installer_names_and_runs_no_bu
     assert_eq!(host.call("a-one.db.Read", json!({ "table": "main/runs" })).await?["records"][0]["at"], "roof");
     for (endpoint, request) in [
         ("a-one.function.Call", json!({ "name": "job", "request": {} })),
-        ("a-one.actor.Call", json!({ "class": "Room", "id": "a", "method": "key" })),
-        ("a-one.workflow.Start", json!({ "name": "flow", "wait_ms": 20_000 })),
+        ("a-one.actor.Call", json!({ "class": "Room", "key": "a", "method": "key" })),
     ] {
         assert_has(&host.call(endpoint, request).await?.to_string(), &["first-value"]);
     }
+    let flow = host.call("a-one.workflow.Describe", json!({ "name": "flow" })).await?;
+    assert_eq!(flow["env_vars"], json!({ "KEY": "secret:commons-host/key", "PLACE": "roof" }));
     set("second-value").await?;
     assert_eq!(host.done("push --env live")?, "update services.a-one the secret key is copied in");
     assert_eq!(about(&host, "a-one").await?, "v1 1 roof second-value");
