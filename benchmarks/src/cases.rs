@@ -109,6 +109,10 @@ pub const CASES: &[Case] = &[
         ..case("fncall", "function.Call with a request id", Functions, Functions, TRIVIAL).by(&[16])
     },
     Case {
+        ours: (Package, Work::CallPackage),
+        ..case("package", "a package's trivial endpoint", Package, Package, Work::Invoke).by(&[16]).aim(0.84, 1.0)
+    },
+    Case {
         ours: (Functions, Work::Visit(Function::FiveReads)),
         ..case("fnreads", "a function with five reads", Functions, Functions, TRIVIAL).by(&[16]).aim_cpu(0.6, 0.3)
     },

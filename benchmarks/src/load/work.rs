@@ -45,6 +45,8 @@ pub enum Work {
     Compute,
     /// Call a trivial function with `function.Call` and a request id.
     Invoke,
+    /// Call a package's trivial endpoint with a request id.
+    CallPackage,
     /// Call a function at its public URL.
     Visit(Function),
 }
@@ -112,6 +114,7 @@ impl<W: Writer> Worker<W> {
             | Work::Records(_)
             | Work::Compute
             | Work::Invoke
+            | Work::CallPackage
             | Work::Visit(_) => {}
         }
         for &number in &wallets {
@@ -167,6 +170,7 @@ impl<W: Writer> Worker<W> {
             }
             Work::Compute => self.writer.compute(chance % ACTORS as u64).await,
             Work::Invoke => self.writer.invoke().await,
+            Work::CallPackage => self.writer.call_package().await,
             Work::Visit(function) => self.writer.visit(function).await,
             Work::Resize => self.writer.resize().await,
         }

@@ -61,6 +61,11 @@ pub trait Writer {
         bail!("this store has no functions")
     }
 
+    /// Calls an endpoint of a package that does nothing.
+    async fn call_package(&mut self) -> Result<()> {
+        bail!("this store has no packages")
+    }
+
     /// Calls a function at its public URL.
     async fn visit(&mut self, _function: Function) -> Result<()> {
         bail!("this store has no functions")

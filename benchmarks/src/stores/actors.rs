@@ -37,6 +37,25 @@ impl Actors {
         Ok(actors)
     }
 
+    /// Also installs a package whose endpoint does what the trivial function does.
+    pub async fn with_package(bench: &Bench, binary: &Path) -> Result<Actors> {
+        let actors = Actors::in_scripts(bench, binary).await?;
+        let root = actors.commons.client(&actors.commons.token).await?;
+        let installer = json!({"account": "bench", "scopes": ["*", "package"]});
+        let made = root.call_json("account", "CreateToken", &installer).await?;
+        let client = actors.commons.client(made["secret"].as_str().context("the reply has no token")?).await?;
+        let endpoints = json!({"Ping": {"response": {"properties": {"done": {"type": "boolean"}}}}});
+        let package = json!({"name": "my-package", "interface": {"summary": "Answers", "endpoints": endpoints}});
+        let main = json!({
+            "name": "commons-main", "entrypoint": "commons:endpoints", "runtime": "js", "private": true,
+            "source": "export const Ping = () => ({ done: true })", "env_vars": {"COMMONS_ENDPOINTS": "Ping"},
+        });
+        client.call_json("package", "Prepare", &package).await?;
+        client.call_json("my-package.function", "Deploy", &main).await?;
+        client.call_json("package", "Activate", &package).await?;
+        Ok(actors)
+    }
+
     pub async fn on_workers(bench: &Bench, binary: &Path, count: usize, is_capped: bool) -> Result<Actors> {
         let mut actors = Actors { commons: Commons::start(bench, binary, 1).await?, workers: Vec::new() };
         // A capped worker computes on one thread, so it takes only enough work at once to keep that thread busy.
@@ -80,6 +99,12 @@ impl Writer for Caller {
 
     async fn compute(&mut self, actor: u64) -> Result<()> {
         self.call(&actor.to_string(), "compute", Value::Null).await.map(drop)
+    }
+
+    async fn call_package(&mut self) -> Result<()> {
+        let reply = self.0.post_once("/v1/my-package/Ping", rand::random(), "{}").await?;
+        ensure!(reply.starts_with(br#"{"done":true}"#), "the package answered {}", String::from_utf8_lossy(reply));
+        Ok(())
     }
 
     async fn invoke(&mut self) -> Result<()> {

@@ -52,6 +52,8 @@ pub enum Kind {
     Functions,
     /// Actors in JavaScript and a trivial function, over HTTP.
     Scripts,
+    /// An installed package with a trivial endpoint, over HTTP.
+    Package,
     /// Actors on one Rust worker, over HTTP.
     Worker,
     /// Actors on this many Rust workers, each capped to a share of a core.
@@ -79,6 +81,7 @@ impl fmt::Display for Kind {
             Kind::Records { is_end_user: false } => "our token, no rule",
             Kind::Watchers => "our watchers",
             Kind::Scripts | Kind::Functions => "our function",
+            Kind::Package => "our package",
             Kind::Workerd => "workerd",
             Kind::Worker | Kind::CappedWorkers(1) => "one worker",
             Kind::CappedWorkers(_) => "workers",
@@ -127,6 +130,7 @@ impl Store {
             Kind::Functions => Store::Functions(functions::start(bench, binary).await?),
             Kind::Workerd => Store::Workerd(workerd::Workerd::start(&bench.scratch).await?),
             Kind::Scripts => Store::Actors(actors::Actors::in_scripts(bench, binary).await?),
+            Kind::Package => Store::Actors(actors::Actors::with_package(bench, binary).await?),
             Kind::Worker => Store::Actors(actors::Actors::on_workers(bench, binary, 1, false).await?),
             Kind::CappedWorkers(count) => Store::Actors(actors::Actors::on_workers(bench, binary, count, true).await?),
             Kind::Restate => Store::Restate(restate::Restate::start(&bench.scratch).await?),
