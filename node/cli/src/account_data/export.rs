@@ -15,6 +15,7 @@ use actors::system::tables::JobsRequest;
 use client::Client;
 use node_server::accounts::TRUSTED;
 use node_server::accounts::api::{UpdateRequest, UpdateV2Request, WhoamiRequest};
+use node_server::accounts::installations::SERVICES;
 use sdk::runtime::account_key::AccountKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -100,7 +101,7 @@ async fn each(client: &Client, asked: &Export, services: Vec<String>) -> Result<
             Some(any) => Some(read_replies(client, &account, any, |_| Ok(())).await?),
             None => None,
         };
-        for name in &services {
+        for name in services.iter().filter(|name| id.is_empty() || is_inside(name)) {
             let shown = installations::qualified(&installed, id, name);
             exported.extend(service(client, asked, id, name.clone(), &shown, with_replies.as_ref()).await?);
         }
@@ -111,6 +112,11 @@ async fn each(client: &Client, asked: &Export, services: Vec<String>) -> Result<
     // The format is read after the rows, because it may be raised during the export.
     Ok(Manifest::new(asked.account.clone(), super::active_format(client).await?, exported)
         .with_installations(installed))
+}
+
+/// Returns whether an installation can have rows or stored replies in this service.
+fn is_inside(service: &str) -> bool {
+    SERVICES.contains(&service) || service == "package"
 }
 
 /// Suspends the account. It is not resumed afterwards, because later writes would be missing from the export.

@@ -119,7 +119,8 @@ impl Client {
                 let (client, request, id) = (client.clone(), request.clone(), RequestId::Caller(id.clone()));
                 Box::pin(async move { client.attempt(client.admit(request, id).await?).await })
             };
-            let goes_on = world.endpoint(&request.service, &request.endpoint).is_some_and(|one| is_invocation(&one));
+            let goes_on = world.endpoint(&request.service, &request.endpoint).is_some_and(|one| is_invocation(&one))
+                || world.installations().named(&request.service).is_some();
             let reply = retry(&world, Attempts { writes, goes_on }, attempt).await;
             world.note(&format!("{who} gets {}", timeline::result(&reply)));
             world.hop().await;
@@ -134,7 +135,7 @@ impl Client {
 
     /// Calls an endpoint such as `user.Read` as the owner, without retries or a line in the timeline.
     pub async fn ask(&self, endpoint: &str, body: Value) -> Result<Value> {
-        let (service, endpoint) = endpoint.split_once('.').unwrap_or_default();
+        let (service, endpoint) = endpoint.rsplit_once('.').unwrap_or_default();
         let request = Request { service: service.into(), endpoint: endpoint.into(), body, ..Request::default() };
         let request =
             simulated::Request { strictness: Strictness::Lenient, ..self.entering(request, None, RequestId::None) };
@@ -152,7 +153,7 @@ impl Client {
             Identity { token: Some(token), .. } => {
                 let (_, credential) = parse_access_token(&token).ok_or_else(unauthorized)?;
                 let asked = encode(&AuthenticateRequest::default().credential(credential.into()))?;
-                match self.inside(Endpoint::of::<AuthenticateRequest>(), asked).await? {
+                match self.inside(LOCAL, Endpoint::of::<AuthenticateRequest>(), asked).await? {
                     Answer::Reply(reply) | Answer::Stale(reply) => Some(decode(&reply)?),
                     Answer::Items(_) => {
                         return Err(reasons::PANICKED.refuse("expected a single reply, but got a stream"));
@@ -166,6 +167,7 @@ impl Client {
 
     fn entering(&self, request: Request, user: Option<EndUser>, request_id: RequestId) -> simulated::Request {
         simulated::Request {
+            account: LOCAL.into(),
             scopes: if user.is_some() { self.publishable.to_vec() } else { vec!["admin".into()] },
             user,
             depth: 0,
@@ -194,15 +196,16 @@ impl Client {
     }
 
     /// Calls an internal endpoint, as the node itself does.
-    async fn inside(&self, endpoint: Endpoint, body: Vec<u8>) -> Result<Answer> {
-        let (account, request_id, deadline) = (LOCAL.into(), RequestId::None, self.world.instant() + ATTEMPT_TIME);
+    async fn inside(&self, account: &str, endpoint: Endpoint, body: Vec<u8>) -> Result<Answer> {
+        let (account, request_id, deadline) = (account.into(), RequestId::None, self.world.instant() + ATTEMPT_TIME);
         let (trace, body) = (Default::default(), body.into());
         self.world.dispatch(Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false }).await
     }
 
     /// Reads the whole response to a visit. Unless the test is strict, it also waits for the code to end.
-    async fn response(&self, endpoint: Endpoint, serve: Serve) -> Result<HttpResponse> {
-        let Answer::Items(mut parts) = self.inside(endpoint, encode(&visit::Visit::default().serve(serve))?).await?
+    async fn response(&self, account: &str, endpoint: Endpoint, serve: Serve) -> Result<HttpResponse> {
+        let Answer::Items(mut parts) =
+            self.inside(account, endpoint, encode(&visit::Visit::default().serve(serve))?).await?
         else {
             return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
         };
@@ -227,10 +230,11 @@ impl Client {
                 "a visitor sends {} {} to {} {} {body}",
                 visit.method, visit.path, visit.service, visit.name
             ));
-            let (endpoint, serve) = client.serve_request(visit).await?;
+            let (account, endpoint, serve) = client.serve_request(visit).await?;
             let attempt = || -> BoxFuture<'static, Result<HttpResponse>> {
-                let (client, endpoint, serve) = (client.clone(), endpoint.clone(), serve.clone());
-                Box::pin(async move { client.response(endpoint, serve).await })
+                let (client, account, endpoint, serve) =
+                    (client.clone(), account.clone(), endpoint.clone(), serve.clone());
+                Box::pin(async move { client.response(&account, endpoint, serve).await })
             };
             let response = retry(&world, Attempts { writes: true, goes_on: false }, attempt)
                 .await
@@ -244,7 +248,8 @@ impl Client {
         })
     }
 
-    async fn serve_request(&self, visit: Visit) -> Result<(Endpoint, Serve)> {
+    /// Returns the account of the code that is visited, and the call that serves the visit.
+    async fn serve_request(&self, visit: Visit) -> Result<(String, Endpoint, Serve)> {
         let Visit { service, name, method, path, headers, body, user } = visit;
         let known = SERVICES.iter().find(|(known, _)| *known == service);
         let endpoint = known.and_then(|(service, _)| self.world.program.services.get(service)?.run(VISIT));
@@ -252,7 +257,13 @@ impl Client {
             endpoint.ok_or_else(|| reasons::NO_SUCH_SERVICE.refuse("only functions and apps have URLs"))?;
         let (describe, field) =
             if service == "app" { ("app.Get", "service") } else { ("function.Describe", "function") };
-        let id = crate::function::text(&self.ask(describe, json!({ "name": name })).await?[field], "id");
+        let (account, id, name) = match self.world.public_function(&name).filter(|_| service == "function") {
+            Some(owned) => (owned.account, name, owned.name),
+            None => {
+                let described = self.ask(describe, json!({ "name": name })).await?;
+                (LOCAL.into(), crate::function::text(&described[field], "id"), name)
+            }
+        };
         // Only the node sets the headers that start with `commons-`.
         let headers = headers.into_iter().map(|(name, value)| Header::new(name.to_lowercase(), value));
         let mut headers: Vec<_> = headers.filter(|header| !header.name.starts_with("commons-")).collect();
@@ -267,7 +278,7 @@ impl Client {
         let has_key = request.headers.iter().any(|header| header.name == "idempotency-key");
         let request_id = if has_key { sdk::hex(&Sha256::digest(encode(&request)?)) } else { String::new() };
         let context = Context { request_id, time_ms: ATTEMPT_TIME.as_millis() as u64, ..Context::default() };
-        Ok((endpoint.clone(), Serve::default().id(id).name(name).request(request).context(context)))
+        Ok((account, endpoint.clone(), Serve::default().id(id).name(name).request(request).context(context)))
     }
 }
 

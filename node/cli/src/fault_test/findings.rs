@@ -80,37 +80,56 @@ fn without_numbers(text: &str) -> String {
 
 /// Looks for new failures at once, because they may expire, or be retried, before the test ends.
 pub fn survey(world: &World) {
-    let survey = Survey(Client::owner(world));
-    drop(world.executor.spawn(Role::Observer, "", async move {
-        let results = [survey.runs().await, survey.actors().await, survey.topics().await];
-        for error in results.into_iter().filter_map(Result::err) {
-            survey.add(format!("cannot look for failed runs and dead letters: {}", error.detail), "", &error.detail);
-        }
-    }));
+    for prefix in world.prefixes() {
+        let survey = Survey(Client::owner(world), prefix);
+        drop(world.executor.spawn(Role::Observer, "", async move {
+            let results = [survey.runs().await, survey.actors().await, survey.topics().await];
+            for error in results.into_iter().filter_map(Result::err) {
+                survey.add(
+                    format!("cannot look for failed runs and dead letters: {}", error.detail),
+                    "",
+                    &error.detail,
+                );
+            }
+        }));
+    }
 }
 
 /// Adds the warnings of the newest runs, such as failures that nothing has awaited.
 pub async fn add_warnings_of_runs(client: Client) -> Result<()> {
-    for run in client.ask("workflow.List", json!({})).await?["runs"].as_array().into_iter().flatten() {
-        let (name, id) = (text(run, "name"), text(run, "id"));
-        let status = client.ask("workflow.Status", json!({ "name": name, "id": id })).await?;
-        for warning in status["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-            let text = format!("the run {id} of {name}: {}", warning.lines().next().unwrap_or_default());
-            lock(&client.world.findings).all.push(Finding { text, cause: without_numbers(warning), is_failure: false });
+    for prefix in client.world.prefixes() {
+        for run in
+            client.ask(&format!("{prefix}workflow.List"), json!({})).await?["runs"].as_array().into_iter().flatten()
+        {
+            let (name, id) = (text(run, "name"), text(run, "id"));
+            let status = client.ask(&format!("{prefix}workflow.Status"), json!({ "name": name, "id": id })).await?;
+            for warning in status["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+                let text = format!("the run {id} of {prefix}{name}: {}", warning.lines().next().unwrap_or_default());
+                lock(&client.world.findings).all.push(Finding {
+                    text,
+                    cause: without_numbers(warning),
+                    is_failure: false,
+                });
+            }
         }
     }
     Ok(())
 }
 
-struct Survey(Client);
+/// Looks at the services that have this [prefix](World::prefix).
+struct Survey(Client, String);
 
 impl Survey {
+    async fn ask(&self, endpoint: &str, request: Value) -> Result<Value> {
+        self.0.ask(&format!("{}{endpoint}", self.1), request).await
+    }
+
     /// Returns the items of a listing that are new, or that differ in one of the fields of `identity`.
     async fn news(&self, endpoint: &str, mut request: Value, list: &str, identity: &[&str]) -> Result<Vec<Value>> {
-        let (mut news, listing) = (vec![], format!("{endpoint} {request}"));
+        let (mut news, listing) = (vec![], format!("{}{endpoint} {request}", self.1));
         request["limit"] = PAGE.into();
         loop {
-            let page = self.0.ask(endpoint, request.clone()).await?;
+            let page = self.ask(endpoint, request.clone()).await?;
             for item in page[list].as_array().into_iter().flatten() {
                 let fields: Value = identity.iter().map(|field| item[*field].clone()).collect();
                 if lock(&self.0.world.findings).seen.insert(format!("{listing} {fields}")) {
@@ -127,8 +146,9 @@ impl Survey {
     fn add(&self, text: String, name: &str, error: &str) {
         // One line has the message and the first place in the code.
         let text = text.lines().take(2).map(str::trim).collect::<Vec<_>>().join(" ");
+        let text = self.1.strip_suffix('.').map(|name| format!("in {name}, ")).unwrap_or_default() + text.as_str();
         self.0.world.note(&quote(&text));
-        let cause = format!("{name} {}", without_numbers(error));
+        let cause = format!("{}{name} {}", self.1, without_numbers(error));
         lock(&self.0.world.findings).all.push(Finding { text, cause, is_failure: true });
     }
 
@@ -136,7 +156,7 @@ impl Survey {
         for run in self.news("workflow.List", json!({ "status": "failed" }), "runs", &["name", "id", "error"]).await? {
             let [name, id, error] = ["name", "id", "error"].map(|field| text(&run, field));
             // The failure of a child run is thrown in its parent, as that of a step is.
-            if text(&self.0.ask("workflow.Status", json!({ "name": name, "id": id })).await?, "parent").is_empty() {
+            if text(&self.ask("workflow.Status", json!({ "name": name, "id": id })).await?, "parent").is_empty() {
                 self.add(format!("the run {id} of {name} failed: {error}"), &name, &error);
             }
         }

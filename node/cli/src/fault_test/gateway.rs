@@ -9,6 +9,7 @@ use super::timeline::{self, quote};
 use super::world::World;
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
+use node_server::accounts::installations::Route;
 use node_server::deadline::time_for;
 use node_server::ingress::{check_for_code, simulated};
 use rand::Rng;
@@ -33,7 +34,7 @@ impl World {
 
     /// Returns the fields of a call that its endpoint does not have, if there are any.
     fn unknown_fields(&self, call: &GuestCall) -> Option<Vec<String>> {
-        let found = self.program.catalogue.find(&call.service, &call.endpoint).ok()?;
+        let found = self.program.catalogue.built_in(&call.service, &call.endpoint)?;
         let compile = || self.program.services.get(found.endpoint.service)?.versions(found.endpoint.name);
         let mut schemas = lock(&self.program.schemas);
         let schema = schemas.entry(found.id.clone()).or_insert_with(compile).as_ref()?;
@@ -43,7 +44,7 @@ impl World {
 
     /// Makes a call, unless its service has an outage. A write during which one begins may still take effect.
     async fn call_unless_down(&self, request: simulated::Request, writes: bool) -> Result<String> {
-        let (service, now) = (request.service.to_lowercase(), self.executor.now());
+        let (service, now) = (super::redeploy::built_in(&request.service).to_lowercase(), self.executor.now());
         let error = NO_LEADER.refuse(format!("{service} has no quorum (an injected fault)")).retry_after_ms(1000);
         let (down, until) = lock(&self.outage).clone();
         if down == service && now < until && self.chance().is_on(Fault::Outage) {
@@ -64,10 +65,22 @@ impl World {
     }
 
     fn request_of(&self, call: GuestCall) -> simulated::Request {
-        let GuestCall { scopes, depth, service, endpoint, json, request_id, time, .. } = call;
+        let GuestCall { account, scopes, depth, service, endpoint, json, request_id, time, .. } = call;
         let (request_id, now, time) = (simulated::guest_request_id(&request_id), self.instant(), time_for(Some(time)));
         let (user, strictness) = (None, Strictness::Lenient);
-        simulated::Request { scopes, user, depth, strictness, service, endpoint, json, request_id, now, time }
+        simulated::Request {
+            account: account.into(),
+            scopes,
+            user,
+            depth,
+            strictness,
+            service,
+            endpoint,
+            json,
+            request_id,
+            now,
+            time,
+        }
     }
 }
 
@@ -75,10 +88,12 @@ impl Gateway for World {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
         let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
         let ignored = self.unknown_fields(&call).map(|fields| format!(" (ignored: {})", fields.join(", ")));
-        let line = format!("  {} calls {name} {}{}", call.guest, quote(&call.json), ignored.unwrap_or_default());
+        let prefix = self.prefix(&call.account);
+        let line =
+            format!("  {prefix}{} calls {name} {}{}", call.guest, quote(&call.json), ignored.unwrap_or_default());
         let writes = self.writes(&call.service, &call.endpoint);
         if let Some((service @ ("function" | "app"), guest)) = call.guest.split_once(':').filter(|_| writes) {
-            self.may_redeploy(service, guest);
+            self.may_redeploy(&format!("{prefix}{service}"), guest);
         }
         let request = self.request_of(call);
         Box::pin(async move {
@@ -122,11 +137,16 @@ impl Gateway for World {
     }
 
     fn writes(&self, service: &str, endpoint: &str) -> bool {
-        self.program.catalogue.find(service, endpoint).is_ok_and(|found| !found.endpoint.reads)
+        self.program.catalogue.writes(service, endpoint)
     }
 
     fn endpoint(&self, service: &str, endpoint: &str) -> Option<wire::Endpoint> {
-        Some(self.program.catalogue.find(service, endpoint).ok()?.endpoint.clone())
+        Some(self.program.catalogue.built_in(service, endpoint)?.endpoint.clone())
+    }
+
+    fn check_grant(&self, account: Arc<str>, grant: String) -> BoxFuture<'static, Result<String>> {
+        let installed = self.installation(&account).and_then(|found| found.ok_or_else(Route::removed));
+        Box::pin(async move { installed.and_then(|installed| installed.need(&grant).map(|()| installed.name.clone())) })
     }
 
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<()> {

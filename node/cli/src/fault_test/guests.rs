@@ -59,7 +59,7 @@ impl World {
         }
         let caller_leaves = self.executor.now().plus(invocation.time);
         let slot = self.take_slot(program, &invocation, host).await?;
-        let name = self.note_turn(&invocation);
+        let name = self.note_turn(&invocation, &self.prefix(&program.account));
         let (began, wall) = (self.executor.now(), invocation.limits.wall.min(invocation.time));
         let left = || self.executor.now().until(began.plus(wall).min(caller_leaves).plus(host.time_waited()));
         let (mut requests, mut logs) = (Requests::default(), vec![]);
@@ -194,27 +194,27 @@ impl World {
 
     /// Adds to the timeline the messages that an actor is about to handle, or the workflow step that is about to begin.
     /// Returns the name of the class or the workflow.
-    fn note_turn(&self, invocation: &Invocation) -> String {
-        let Some(request) = invocation.request.as_ref().filter(|_| invocation.entrypoint.starts_with("commons:"))
-        else {
+    fn note_turn(&self, invocation: &Invocation, prefix: &str) -> String {
+        let is_turn = invocation.entrypoint.starts_with("commons:") && invocation.entrypoint != "commons:endpoints";
+        let Some(request) = invocation.request.as_ref().filter(|_| is_turn) else {
             return String::new();
         };
         let turn: Value = serde_json::from_slice(&request.body.0).unwrap_or_default();
         let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
         if let Some(step) = turn["step"]["name"].as_str() {
             let (name, id, attempt) = (text(&turn["name"]), text(&turn["id"]), &turn["step"]["attempt"]);
-            self.note(&format!("{name} {id} begins the step {step}, attempt {attempt}"));
+            self.note(&format!("{prefix}{name} {id} begins the step {step}, attempt {attempt}"));
         }
         for message in turn["messages"].as_array().into_iter().flatten() {
             let (class, key, method) = (text(&turn["class"]), text(&turn["key"]), text(&message["method"]));
-            self.note(&format!("  {class} {key} handles {method} {}", quote(&message["args"].to_string())));
+            self.note(&format!("  {prefix}{class} {key} handles {method} {}", quote(&message["args"].to_string())));
         }
         let (service, field) = if turn["class"].is_string() { ("actor", "class") } else { ("workflow", "name") };
         let name = text(&turn[field]);
         if !name.is_empty() {
-            self.may_redeploy(service, &name);
+            self.may_redeploy(&format!("{prefix}{service}"), &name);
         }
-        name
+        format!("{prefix}{name}")
     }
 }
 

@@ -13,7 +13,7 @@ import { differences, show } from "./values.js";
  * @property {typeof import("../../../../client/typescript/transaction.js").runTransaction} runTransaction
  * @property {typeof import("../../../../wasm/prelude/client.js").withPaging} withPaging
  */
-/** @typedef {{ test: string | null, streams?: string[], strict?: boolean }} Input */
+/** @typedef {{ test: string | null, streams?: string[], strict?: boolean, is_package?: boolean }} Input */
 /** @typedef {(request: Request) => Response | Promise<Response>} FetchHandler */
 
 /** @type {Record<string, number>} */
@@ -65,7 +65,7 @@ class Run {
     const { stack } = new Error();
     const [option] = Object.keys(others);
     if (option) throw new TypeError(`${option}: a call in a test has no such option`);
-    const isStream = this.streams.includes(`${service}.${endpoint}`);
+    const isStream = this.streams.includes(`${service.split(".").pop()}.${endpoint}`);
     if (isStream && signal) throw new TypeError("signal: a stream in a test has no such option");
     this.calls++;
     try {
@@ -200,9 +200,15 @@ function clientOf(run, as) {
     const workflow = workflowRun.bind(null, run.host, caller("workflow"));
     return withAnyMember(service === "actor" ? actor : service === "workflow" ? workflow : {}, method);
   };
+  /** @param {unknown} name */
+  const installation = (name) => {
+    if (typeof name !== "string" || !name) throw new TypeError('service needs the name of an installation, such as "under-test"');
+    return methodsOf(name);
+  };
   /** @param {string} name */
   const member = (name) => {
     if (name === "transaction") return transaction;
+    if (name === "service") return withAnyMember(installation, (method) => Reflect.get(methodsOf(name), method));
     if (name === "auth") throw new TypeError("a test has no auth: make users with t.createUser, and call as them with t.as");
     return methodsOf(name);
   };
@@ -278,7 +284,7 @@ async function visit(host, address, init) {
   const request = new Request(new URL(address, "http://localhost"), init);
   const { hostname, pathname, search } = new URL(request.url);
   const [, app] = /^([^.]+)\.localhost$/.exec(hostname) ?? [];
-  const [, name, path] = (hostname === "localhost" && /^\/fn\/([^/]+)(.*)$/.exec(pathname)) || [];
+  const [, name, path] = (["localhost", "commons.test"].includes(hostname) && /^\/fn\/([^/]+)(.*)$/.exec(pathname)) || [];
   if (!app && !name) throw new TypeError(`t.fetch reaches /fn/NAME/… and http://NAME.localhost/…, but not ${address}`);
   const user = Reflect.get(init ?? {}, "as");
   if (user && (!app || typeof user.id !== "string")) throw new TypeError("as: needs an app's URL, and a user from await t.createUser(name)");
@@ -440,7 +446,12 @@ export default async function run(exports, host, input) {
   /** @type {Fields} */
   const tests = typeof exports === "function" ? { default: exports } : exports;
   if (input.test === null) {
-    return { tests: Object.keys(tests).filter((name) => typeof tests[name] === "function"), secrets: tests.secrets ?? {} };
+    const isTest = (/** @type {string} */ name) => typeof tests[name] === "function";
+    const names = (input.is_package ? ["secrets", "env", "services"] : ["secrets"]).filter((name) => tests[name] && !isTest(name));
+    const isTexts = (/** @type {any} */ all) => typeof all === "object" && Object.values(all).every((one) => one === undefined || typeof one === "string");
+    const wrong = names.find((name) => Array.isArray(tests[name]) || !isTexts(tests[name]));
+    if (wrong) return { failure: `${wrong}: must be an object whose values are texts` };
+    return { tests: Object.keys(tests).filter(isTest), setup: Object.fromEntries(names.map((name) => [name, tests[name]])) };
   }
   const one = new Run(host, input.streams ?? []);
   one.settles = Boolean(input.strict);

@@ -9,7 +9,7 @@
 //! | [`runner`] | the loaded project, and the loop over seeds |
 //! | [`session`] | the test as a guest, and the requests of `harness.js` |
 //! | [`client`], [`gateway`] | the calls of users, with their retries; the calls of guests |
-//! | [`world`], [`router`], [`shards`] | the simulated cluster |
+//! | [`world`], [`router`], [`shards`], [`installations`] | the simulated cluster |
 //! | [`guests`], [`outside`] | scripts under the virtual clock; outbound requests |
 //! | [`findings`], [`redeploy`] | failed runs, dead letters and changed values; deploys during a test |
 //! | [`executor`], [`chance`], [`timeline`] | tasks and the clock; what a seed decides; what happened |
@@ -20,6 +20,7 @@ mod executor;
 mod findings;
 mod gateway;
 mod guests;
+mod installations;
 mod outside;
 mod redeploy;
 mod router;
@@ -104,7 +105,7 @@ pub fn run(asked: &Test, format: Format) -> Result<(), Failure> {
         exports.tests.retain(|test| asked.name.as_ref().is_none_or(|name| name == test));
         drop(spinner);
         for test in &exports.tests {
-            let (snapshot, spinner) = (runner.load(&exports.secrets)?, Spinner::start("testing"));
+            let (snapshot, spinner) = (runner.load(&exports.setup)?, Spinner::start("testing"));
             let mut verdict = runner.test(&snapshot, script, test, seeds)?;
             drop(spinner);
             verdict.failure = verdict.failure.map(|why| if verdict.is_finding { why } else { in_file(&why, &file) });

@@ -6,7 +6,7 @@ use super::timeline::quote;
 use super::world::World;
 use futures::channel::oneshot;
 use rand::Rng;
-use sdk::fetch::{BAD_ANSWER, FetchOptions, NO_ANSWER, OUTBOUND_OFF, Policy, Redirects, Streamed, UNREACHABLE};
+use sdk::fetch::{BAD_ANSWER, FetchOptions, NO_ANSWER, OUTBOUND_OFF, Policy, Redirects, Streamed, UNREACHABLE, Url};
 use sdk::{Error, Fetch, Fetched, Result};
 use serde_json::json;
 use std::time::Duration;
@@ -28,7 +28,11 @@ pub async fn open(world: World, fetch: Fetch, options: FetchOptions) -> Result<S
 async fn follow(world: &World, mut fetch: Fetch, options: &FetchOptions) -> Result<Fetched> {
     let redirects_max = options.policy.redirects_max();
     for earlier in 0..=redirects_max {
-        let (url, sent) = (fetch.check_with(options)?, exchange(world, &fetch, options).await);
+        let url = fetch.check_with(options)?;
+        let sent = match check_grant(world, &url, options) {
+            Ok(()) => exchange(world, &fetch, options).await,
+            Err(error) => Err(error),
+        };
         let fetched = sent.map_err(|error| if earlier > 0 { error.with_outcome(Outcome::Unknown) } else { error })?;
         let location = fetched.header("location").filter(|_| options.redirects == Redirects::Follow);
         let next = location.map(|location| fetch.redirected_with(options.policy, &url, fetched.status, location));
@@ -38,6 +42,12 @@ async fn follow(world: &World, mut fetch: Fetch, options: &FetchOptions) -> Resu
         }
     }
     Err(broken(format!("more than {redirects_max} redirects")))
+}
+
+fn check_grant(world: &World, url: &Url, options: &FetchOptions) -> Result<()> {
+    let Some(installed) = world.installation(options.account.as_deref().unwrap_or_default())? else { return Ok(()) };
+    let note = |error: &Error| world.note(&format!("  a fetch is refused: {}", error.detail));
+    installed.check_fetch(&url.host).inspect_err(note)
 }
 
 async fn exchange(world: &World, fetch: &Fetch, options: &FetchOptions) -> Result<Fetched> {

@@ -10,11 +10,16 @@ use serde_json::{Value, json};
 
 /// Returns whether an endpoint replaces or deletes code. A test that calls one decides itself which version runs.
 pub fn changes_code(service: &str, endpoint: &str) -> bool {
-    match service {
+    match built_in(service) {
         "actor" | "workflow" => ["Deploy", "Rollback", "DeleteClass", "DeleteWorkflow"].contains(&endpoint),
         "function" | "app" => ["Deploy", "Run", "Update", "Rollback", "Delete"].contains(&endpoint),
         _ => false,
     }
+}
+
+/// Returns the name of a service without that of its installation.
+pub fn built_in(service: &str) -> &str {
+    service.rsplit('.').next().unwrap_or(service)
 }
 
 impl World {
@@ -35,7 +40,7 @@ impl World {
 }
 
 async fn redeploy(client: &Client, service: &str, name: &str) -> Result<Value> {
-    let (key, summary) = match service {
+    let (key, summary) = match built_in(service) {
         "actor" => ("class", "class"),
         "workflow" => ("name", "workflow"),
         _ => return client.ask(&format!("{service}.Update"), json!({ "name": name })).await,

@@ -54,6 +54,7 @@ impl World {
     }
 
     async fn run(&self, call: Call) -> Result<Answer> {
+        super::installations::check_simulated(&call)?;
         let run = self.find(&call.endpoint)?;
         if let Some(((claim, run), key)) = rules::claim_of(&self.program.services[call.endpoint.service], &call)
             && let Err(error) = self.command(claim, key, run).await
@@ -66,6 +67,8 @@ impl World {
                 let key = (call.endpoint.key_of)(&call.body)?;
                 return self.command(call, key, run.clone()).await.map(Answer::Reply);
             }
+            // A node has the installations cached.
+            Run::Query(run) if call.endpoint.service == super::installations::SERVICE => self.query(&call, &**run)?,
             Run::Query(run) => {
                 self.hop().await;
                 self.query(&call, &**run)?
@@ -151,6 +154,14 @@ impl World {
         run(&View::new(scope, lock(&self.shards).rows(group)).with_format(Formats::KNOWN.newest), &call.body)
     }
 
+    /// Runs a query without a delay.
+    pub fn read_at_once(&self, call: &Call) -> Result<Vec<u8>> {
+        match self.find(&call.endpoint)? {
+            Run::Query(run) => self.query(call, &**run),
+            _ => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is not a query", call.endpoint.id()))),
+        }
+    }
+
     /// Returns a query's reply once it differs from `seen`.
     async fn follow(&self, call: &Call, seen: &[u8]) -> Result<Bytes> {
         let (Run::Query(run), (_, address)) = (self.find(&call.endpoint)?, self.locate(call)?) else {
@@ -202,9 +213,12 @@ struct Handler {
     calls: AtomicU32,
 }
 
-/// The listeners of each bus and topic.
+/// An account, a bus and a topic.
+type Topic = (Arc<str>, &'static str, String);
+
+/// The listeners of each topic.
 #[derive(Default)]
-struct Buses(Mutex<BTreeMap<(&'static str, String), Vec<BusSender>>>, BusChannels);
+struct Buses(Mutex<BTreeMap<Topic, Vec<BusSender>>>, BusChannels);
 
 impl Handler {
     fn buses(&self) -> Arc<Buses> {
@@ -268,10 +282,10 @@ impl Caller for Handler {
     }
 
     fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<()>> {
-        let (world, buses) = (self.world.clone(), self.buses());
+        let (world, buses, account) = (self.world.clone(), self.buses(), self.call.account.clone());
         Box::pin(async move {
             world.hop().await;
-            if let Some(listeners) = lock(&buses.0).get_mut(&(bus, topic)) {
+            if let Some(listeners) = lock(&buses.0).get_mut(&(account, bus, topic)) {
                 listeners.retain(|listener| listener.send(message.clone()));
             }
             Ok(())
@@ -281,7 +295,7 @@ impl Caller for Handler {
     fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>> {
         let buses = self.buses();
         let (sender, receiver) = buses.1.channel();
-        lock(&buses.0).entry((bus, topic)).or_default().push(sender);
+        lock(&buses.0).entry((self.call.account.clone(), bus, topic)).or_default().push(sender);
         Box::pin(async { Ok(Box::new(receiver) as Box<dyn Subscription>) })
     }
 }

@@ -7,7 +7,7 @@ use super::findings::add_warnings_of_runs;
 use super::session::{self, Script};
 use super::world::{Program, Snapshot, World};
 use crate::failure::Failure;
-use crate::project::simulated::{self, Project};
+use crate::project::simulated::{self, Project, Setup};
 use node_server::ingress::Catalogue;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -35,7 +35,7 @@ pub enum Seeds {
 #[serde(default)]
 pub struct Exports {
     pub tests: Vec<String>,
-    pub secrets: BTreeMap<String, String>,
+    pub setup: Setup,
 }
 
 /// The result of one test.
@@ -70,8 +70,8 @@ pub struct Runner {
     /// The real time that one seed may take.
     timeout: Duration,
     is_strict: bool,
-    /// The loaded project for each set of secrets.
-    loaded: BTreeMap<BTreeMap<String, String>, Snapshot>,
+    /// The loaded project for each setup.
+    loaded: BTreeMap<Setup, Snapshot>,
 }
 
 impl Runner {
@@ -128,13 +128,14 @@ impl Runner {
         let client = self.start(Snapshot::default(), Chance::for_loading());
         // Allow extra time, because the first script that runs on a machine waits for the engine to be compiled.
         let time = if self.loaded.is_empty() { self.timeout + Duration::from_secs(60) } else { self.timeout };
-        let result = self.run(&client, script, json!({ "test": null }), time)?;
-        Ok(result.and_then(|result| serde_json::from_value(result).map_err(|why| format!("secrets: {why}"))))
+        let result =
+            self.run(&client, script, json!({ "test": null, "is_package": self.project.is_package() }), time)?;
+        Ok(result.and_then(|result| serde_json::from_value(result).map_err(|why| why.to_string())))
     }
 
-    /// Pushes the project to an empty cluster that has these secrets.
-    pub fn load(&mut self, secrets: &BTreeMap<String, String>) -> Result<Snapshot, Failure> {
-        if let Some(snapshot) = self.loaded.get(secrets) {
+    /// Pushes the project to an empty cluster.
+    pub fn load(&mut self, setup: &Setup) -> Result<Snapshot, Failure> {
+        if let Some(snapshot) = self.loaded.get(setup) {
             return Ok(snapshot.clone());
         }
         let client = self.start(Snapshot::default(), Chance::for_loading());
@@ -148,11 +149,11 @@ impl Runner {
             });
             settled.unwrap_or_else(|_| Err(wire::error::reasons::DEADLINE.refuse("the call did not end")))
         };
-        let pushed = self.project.push(&self.program.runtime, secrets, Box::new(call));
+        let pushed = self.project.push(&self.program.runtime, setup, Box::new(call));
         let snapshot = world.snapshot();
         world.stop();
         check_engine(&world).and(pushed)?;
-        Ok(self.loaded.entry(secrets.clone()).or_insert(snapshot).clone())
+        Ok(self.loaded.entry(setup.clone()).or_insert(snapshot).clone())
     }
 
     /// Runs a test until a seed fails.

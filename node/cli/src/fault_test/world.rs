@@ -11,6 +11,7 @@ use actors::messaging::{IncomingBatch, Launch, MessageBatch};
 use actors::shard::{Now, Shard, Step};
 use futures::channel::{mpsc, oneshot};
 use node_egress::Permits;
+use node_server::accounts::installations::Installations;
 use node_server::ingress::Catalogue;
 use rand::Rng;
 use sdk::runtime::{Due, Envelope, Stamps};
@@ -90,6 +91,8 @@ pub struct Parts {
     pub outside: OnceLock<mpsc::UnboundedSender<Outbound>>,
     /// The script engine's error, if it has failed. The result of the run is then invalid.
     pub broken: OnceLock<String>,
+    /// The installed packages, unless they may have changed since they were last read.
+    pub installations: Mutex<Option<Arc<Installations>>>,
     pub findings: Mutex<Findings>,
     /// The node's limits on guests and on their connections, which only a strict test applies.
     pub slots: OnceLock<Slots>,
@@ -129,6 +132,7 @@ impl World {
             guests: AtomicUsize::new(0),
             outside: OnceLock::new(),
             broken: OnceLock::new(),
+            installations: Mutex::default(),
             findings: Mutex::default(),
             slots: OnceLock::new(),
             permits: Permits::for_scripts(),
@@ -287,6 +291,9 @@ impl World {
             (&self.program.services[address.0], Now { time: self.executor.now(), instant: self.instant() });
         let act = |shard: &mut Shard, rows: &Memory| act(shard, rows, now, &mut || self.chance().random.random());
         let Work { batches, launches, alarm, may_have_failed } = lock(&self.shards).run(service, address.1, now, act);
+        if address.0 == super::installations::SERVICE {
+            *lock(&self.installations) = None;
+        }
         if may_have_failed && self.outside.get().is_some() {
             findings::survey(self);
         }

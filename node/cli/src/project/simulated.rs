@@ -2,8 +2,10 @@
 
 use super::api::{self, Api, Backend, strings};
 use super::file::{File, NAME};
-use super::{Result, push, rehearsal, secrets};
+use super::package::{Package, SERVICES};
+use super::{Object, Result, push, rehearsal, secrets};
 use crate::failure::Failure;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use service_support_guest::engine::SharedEngine;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,11 +15,24 @@ use tokio::runtime::Runtime;
 
 /// The value of a secret that the project names and the test does not give.
 const DEFAULT_SECRET: &str = "test-secret";
+/// The name under which a package is installed for its own tests.
+const UNDER_TEST: &str = "under-test";
 
 /// Calls an endpoint such as `db.Read`, and blocks until the cluster is idle again.
 pub type Call = Box<dyn Fn(String, Value) -> Result<Value, wire::Error> + Send + Sync>;
 
 pub struct Project(File);
+
+/// What a test file exports to change how the project is loaded.
+#[derive(Clone, Default, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+#[serde(default)]
+pub struct Setup {
+    secrets: BTreeMap<String, String>,
+    /// The `env` with which a package is installed.
+    env: BTreeMap<String, String>,
+    /// The folders of the packages that are installed beside it, by name.
+    services: BTreeMap<String, PathBuf>,
+}
 
 /// Returns the engine that runs scripts, and the runtime that it needs.
 pub fn engine() -> Result<(SharedEngine, Arc<Runtime>)> {
@@ -39,6 +54,10 @@ impl Project {
         File::read(folder).map(Project)
     }
 
+    pub fn is_package(&self) -> bool {
+        self.0.is_package()
+    }
+
     pub fn has_strict_tests(&self) -> bool {
         self.0.root.get("test").is_some_and(|test| test["strict"] == true)
     }
@@ -51,25 +70,40 @@ impl Project {
     }
 
     /// Stores the secrets, and then does what `commons push` does.
-    pub fn push(&self, runtime: &Arc<Runtime>, given: &BTreeMap<String, String>, call: Call) -> Result<()> {
+    pub fn push(&self, runtime: &Arc<Runtime>, setup: &Setup, call: Call) -> Result<()> {
         let api = Api { runtime: runtime.clone(), backend: Backend::Simulation(call.into()), lease: Arc::default() };
+        let host = self.is_package().then(|| self.host(setup)).transpose()?;
+        let (file, given) = (host.as_ref().unwrap_or(&self.0), &setup.secrets);
+        let packages = Package::installed(file)?;
         let mut keys: BTreeSet<&str> = given.keys().map(String::as_str).collect();
-        self.0.root.values().for_each(|value| add_secrets(value, &mut keys));
+        let files = packages.iter().map(|(_, package)| &package.file).chain([file]);
+        keys.extend(files.flat_map(|file| secrets::all_named(&file.root)));
         let mut stored = keys.into_iter().map(|key| (key, given.get(key).map_or(DEFAULT_SECRET, String::as_str)));
         let pushed =
             stored.try_for_each(|(key, value)| api.call("secret.Set", json!({ "key": key, "value": value })).map(drop));
         pushed
-            .and_then(|()| push::silently(&api, &self.0))
+            .and_then(|()| push::silently(&api, file))
             .map_err(|failure| Failure::Usage(format!("the project cannot be loaded: {}", api::detail(&failure))))
+    }
+
+    /// Returns a project that has only this package and those that the test names, each with its needs granted.
+    fn host(&self, setup: &Setup) -> Result<File> {
+        let (folder, mut entries) = (&self.0.folder, Object::new());
+        // Nothing exists in this folder, so the package's migrations are not taken for the host's.
+        let mut host = File::parse(&folder.join("(the test's host)"), "name = \"host\"")?;
+        host.packages.extend(setup.services.iter().map(|(name, path)| (name.clone(), folder.join(path))));
+        if host.packages.insert(UNDER_TEST.into(), folder.clone()).is_some() {
+            return Err(Failure::Usage(format!("services: {UNDER_TEST} is the name of the package itself")));
+        }
+        for (name, folder) in &host.packages {
+            let env = if name == UNDER_TEST { json!(setup.env) } else { json!({}) };
+            entries.insert(name.clone(), json!({ "grants": Package::declared(folder)?.needs, "env": env }));
+        }
+        host.root.insert(SERVICES.into(), entries.into());
+        Ok(host)
     }
 }
 
-fn add_secrets<'a>(value: &'a Value, keys: &mut BTreeSet<&'a str>) {
-    match value {
-        Value::Object(fields) => fields.values().for_each(|field| add_secrets(field, keys)),
-        value => keys.extend(secrets::named(value)),
-    }
-}
 
 /// Sends one of a push's calls to the simulated cluster. That cluster has no tokens, so calls about tokens get fake
 /// replies.
