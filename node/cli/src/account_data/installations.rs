@@ -20,7 +20,7 @@ pub async fn list(client: &Client, host: &str) -> Result<Installations, Failure>
         Err(error) if error.is(&BAD_FIELD) => Value::Null,
         listed => found(listed)?.unwrap_or_default(),
     };
-    let kept = items(&listed["installations"]).iter().filter(|one| one["status"] != "erasing");
+    let kept = items(&listed["installations"]).iter().filter(|one| one["status"] != service_package::ERASING);
     Ok(kept.map(|one| (text(&one["id"]).into(), text(&one["name"]).into())).collect())
 }
 

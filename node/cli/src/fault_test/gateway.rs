@@ -141,7 +141,7 @@ impl Gateway for World {
     }
 
     fn endpoint(&self, service: &str, endpoint: &str) -> Option<wire::Endpoint> {
-        Some(self.program.catalogue.built_in(service, endpoint)?.endpoint.clone())
+        self.program.catalogue.endpoint(service, endpoint)
     }
 
     fn check_grant(&self, account: Arc<str>, grant: String) -> BoxFuture<'static, Result<String>> {

@@ -195,7 +195,8 @@ impl World {
     /// Adds to the timeline the messages that an actor is about to handle, or the workflow step that is about to begin.
     /// Returns the name of the class or the workflow.
     fn note_turn(&self, invocation: &Invocation, prefix: &str) -> String {
-        let is_turn = invocation.entrypoint.starts_with("commons:") && invocation.entrypoint != "commons:endpoints";
+        let is_turn =
+            invocation.entrypoint.starts_with("commons:") && invocation.entrypoint != service_package::MAIN_ENTRYPOINT;
         let Some(request) = invocation.request.as_ref().filter(|_| is_turn) else {
             return String::new();
         };

@@ -104,7 +104,6 @@ impl Project {
     }
 }
 
-
 /// Sends one of a push's calls to the simulated cluster. That cluster has no tokens, so calls about tokens get fake
 /// replies.
 pub(super) async fn send(call: &Call, service: &str, endpoint: &str, request: Value) -> Result<Value, wire::Error> {

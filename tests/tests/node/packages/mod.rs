@@ -3,6 +3,7 @@
 mod adding;
 mod handlers;
 mod pushing;
+pub(crate) mod simulated;
 
 use crate::projects::{Project, assert_has, node};
 use anyhow::Result;

@@ -1,0 +1,3 @@
+/* global commons */
+
+export default () => commons.db.count({ table: "main/slots" });
