@@ -1,4 +1,4 @@
-//! Runs `commons test` on the examples, and on the applications with a planted bug in `tests/applications`.
+//! Runs `commons test` on the examples and packages, and on the applications with a planted bug in `tests/applications`.
 
 use crate::binary;
 use crate::cli::CommandOutput;
@@ -45,13 +45,39 @@ fn check_passes_with(project: &Path, seeds: u32, args: &[&str]) -> Result<()> {
 
 /// Checks the tests of every example that is a project, with `--strict`.
 pub fn check_examples_pass(seeds: u32) -> Result<()> {
+    let sauna = sauna()?;
+    projects_in("examples")?.iter().try_for_each(|project| {
+        check_passes_with(if project.ends_with("sauna") { sauna.path() } else { project }, seeds, &["--strict"])
+    })
+}
+
+/// Checks the tests of every package in `packages`, with `--strict`.
+pub fn check_packages_pass(seeds: u32) -> Result<()> {
+    projects_in("packages")?.iter().try_for_each(|package| check_passes_with(package, seeds, &["--strict"]))
+}
+
+/// Returns the projects in a folder of the repository.
+pub fn projects_in(folder: &str) -> Result<Vec<PathBuf>> {
     let mut projects = vec![];
-    for entry in std::fs::read_dir(path("examples"))? {
+    for entry in std::fs::read_dir(path(folder))? {
         projects.extend(Some(entry?.path()).filter(|folder| folder.join("commons.toml").is_file()));
     }
-    ensure!(!projects.is_empty(), "no example was found");
+    ensure!(!projects.is_empty(), "no project was found in {folder}");
     projects.sort();
-    projects.iter().try_for_each(|project| check_passes_with(project, seeds, &["--strict"]))
+    Ok(projects)
+}
+
+/// Returns a copy of `examples/sauna` to which its packages have been added, as its README says.
+pub fn sauna() -> Result<TempDir> {
+    let copy = TempDir::new()?;
+    place::copy(&path("examples/sauna"), copy.path())?;
+    for name in ["bookings", "subscriptions", "notifications"] {
+        let mut add = Command::new(binary::commons()?);
+        add.arg("add").arg(path("packages").join(name)).args(["--as", &format!("club-{name}")]);
+        let output: CommandOutput = add.current_dir(copy.path()).env("COMMONS_CONFIG", "/dev/null").output()?.into();
+        ensure!(output.code == Some(0), "adding {name}: {output:#?}");
+    }
+    Ok(copy)
 }
 
 /// Returns a copy of a test application with its bug fixed: the files in its `corrected` folder replace the originals.

@@ -1,5 +1,5 @@
 //! Tests browser applications in headless Chromium: the JavaScript client that a node serves, the project of
-//! `commons init`, `examples/photos` and `examples/teams`. The steps and assertions are in `tests/clients/browser/`.
+//! `commons init`, and the examples `photos`, `teams` and `sauna`. The steps and assertions are in `tests/clients/browser/`.
 
 use super::browser::drive;
 use anyhow::Result;
@@ -23,20 +23,27 @@ async fn the_binary_alone_generates_typed_clients_and_a_working_project() -> Res
 
 #[tokio::test]
 async fn two_users_share_only_their_public_photos_while_a_node_is_killed() -> Result<()> {
-    drive_with_a_victim("photos").await
+    drive_with_a_victim("photos", &[], vec![]).await
 }
 
 #[tokio::test]
 async fn a_team_keeps_working_and_outsiders_are_denied_while_a_node_is_killed() -> Result<()> {
-    drive_with_a_victim("teams").await
+    drive_with_a_victim("teams", &[], vec![]).await
 }
 
-async fn drive_with_a_victim(example: &'static str) -> Result<()> {
+#[tokio::test]
+async fn fifty_users_who_race_for_five_places_get_five_bookings_while_a_node_is_killed() -> Result<()> {
+    let project = tests::applications::sauna()?;
+    drive_with_a_victim("sauna", &["--outbound=private"], vec![project.path().display().to_string()]).await
+}
+
+/// `flags` are for the nodes, and `args` are the script's first arguments.
+async fn drive_with_a_victim(example: &'static str, flags: &[&str], mut args: Vec<String>) -> Result<()> {
     let size = Size { nodes: 3, groups: 3 };
-    let cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--mail=outbox"))).await?;
+    let cluster = Cluster::start_with(size, None, |_, setup| Ok(flags.iter().fold(setup.arg("--mail=outbox"), |setup, flag| setup.arg(*flag)))).await?;
     cluster.settled(Duration::from_secs(120)).await?;
     let (nodes, victim) = (&cluster.nodes, &cluster.nodes[1]);
-    let mut args = vec![binary::commons()?.display().to_string(), nodes[0].listen().to_string()];
+    args.extend([binary::commons()?.display().to_string(), nodes[0].listen().to_string()]);
     // The pages connect to the victim node first, so it is serving their streams when it is killed.
     args.push(victim.pid().to_string());
     args.extend([victim, &nodes[2], &nodes[0]].map(|node| format!("http://{}", node.http())));

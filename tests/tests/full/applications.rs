@@ -1,7 +1,7 @@
 //! Checks that `commons test` finds no bug in correct applications, under many seeds.
 
 use anyhow::Result;
-use tests::applications::{check_examples_pass, check_passes, corrected};
+use tests::applications::{check_examples_pass, check_packages_pass, check_passes, corrected};
 
 const SEEDS: u32 = 1000;
 
@@ -14,6 +14,11 @@ fn the_corrected_applications_pass_a_thousand_seeds() -> Result<()> {
 #[test]
 fn the_examples_pass_a_thousand_seeds() -> Result<()> {
     check_examples_pass(SEEDS)
+}
+
+#[test]
+fn the_packages_pass_a_hundred_seeds() -> Result<()> {
+    check_packages_pass(100)
 }
 
 #[test]

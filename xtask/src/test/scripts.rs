@@ -8,6 +8,8 @@ use anyhow::Result;
 use std::process::Command;
 
 const EXEMPT: &str = include_str!("../../lint/exempt.txt");
+/// The TypeScript in these folders needs the output of `commons types`, so the black-box test `packages::shipped` type-checks it.
+const PROJECTS: [&str; 2] = ["packages/", "examples/sauna/"];
 
 pub fn check() -> Result<()> {
     let files = output(in_root("git").args(["ls-files", "--cached", "--others", "--exclude-standard"]))?;
@@ -25,7 +27,8 @@ fn select<'a>(files: &[&'a str], extensions: &[&str]) -> Vec<&'a str> {
 }
 
 fn sources<'a>(files: &[&'a str]) -> Vec<&'a str> {
-    files.iter().copied().filter(|file| !file.split('/').any(|part| part == "tests")).collect()
+    let is_in_project = |file: &str| file.ends_with(".ts") && PROJECTS.iter().any(|folder| file.starts_with(folder));
+    files.iter().copied().filter(|file| !is_in_project(file) && !file.split('/').any(|part| part == "tests")).collect()
 }
 
 fn javascript(files: &[&str]) -> Result<()> {

@@ -36,6 +36,7 @@ const SLOW: &[&str] = &[
     "leaving::an_account_is_moved_completely_and_erased_from_the_old_cluster",
     "lost_nodes::a_cluster_of_five_recovers_from_losing_any_two_nodes",
     "photos::a_team_keeps_working_and_outsiders_are_denied_while_a_node_is_killed",
+    "photos::fifty_users_who_race_for_five_places_get_five_bookings_while_a_node_is_killed",
     "recover::a_recovery_killed_at_any_point_is_rolled_back_or_completed",
     "regroup::every_service_answers_the_same_after_the_number_of_groups_changed_twice",
     "workflows::a_run_that_sleeps_for_thirty_days_holds_no_memory_and_survives_a_restore_and_an_export",
