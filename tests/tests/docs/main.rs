@@ -15,7 +15,7 @@ use shell::Shell;
 use std::path::{Path, PathBuf};
 
 /// These pages show commands that build or measure the source tree, which the test cannot run.
-const ABOUT_THE_SOURCE: [&str; 3] = ["performance.md", "reliability.md", "writing-a-service.md"];
+const ABOUT_THE_SOURCE: [&str; 2] = ["performance.md", "reliability.md"];
 
 #[tokio::test]
 async fn readme_examples_print_the_documented_output() -> Result<()> {
