@@ -40,8 +40,7 @@ async function startStripe() {
 async function deploy() {
   const file = join(project, "commons.toml");
   const granted = readFileSync(file, "utf8").replace('"fetch:api.stripe.com"', '$&, "fetch:127.0.0.1"');
-  assert.match(granted, /\{ STRIPE_KEY/);
-  writeFileSync(file, granted.replace("STRIPE_KEY", `STRIPE_URL = "${await startStripe()}", $&`));
+  writeFileSync(file, granted.replace("# env = {", `env = { STRIPE_URL = "${await startStripe()}",`));
   commons("config", "set", "app.domain", "localhost");
   commons("config", "set", "end_users.sign_ins_per_minute", "1000");
   for (const key of ["stripe-key", "stripe-webhook"]) commons("call", "secret", "Set", "--key", key, "--value", "test");

@@ -40,7 +40,10 @@ async fn fifty_users_who_race_for_five_places_get_five_bookings_while_a_node_is_
 /// `flags` are for the nodes, and `args` are the script's first arguments.
 async fn drive_with_a_victim(example: &'static str, flags: &[&str], mut args: Vec<String>) -> Result<()> {
     let size = Size { nodes: 3, groups: 3 };
-    let cluster = Cluster::start_with(size, None, |_, setup| Ok(flags.iter().fold(setup.arg("--mail=outbox"), |setup, flag| setup.arg(*flag)))).await?;
+    let cluster = Cluster::start_with(size, None, |_, setup| {
+        Ok(flags.iter().fold(setup.arg("--mail=outbox"), |setup, flag| setup.arg(*flag)))
+    })
+    .await?;
     cluster.settled(Duration::from_secs(120)).await?;
     let (nodes, victim) = (&cluster.nodes, &cluster.nodes[1]);
     args.extend([binary::commons()?.display().to_string(), nodes[0].listen().to_string()]);

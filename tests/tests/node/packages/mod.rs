@@ -3,6 +3,7 @@
 mod adding;
 mod handlers;
 mod pushing;
+mod shipped;
 pub(crate) mod simulated;
 
 use crate::projects::{Project, assert_has, node};
