@@ -116,7 +116,7 @@ function declarations(document) {
     'import type { CallOptions, Options } from "./transport.js";',
     'import type { Auth, Declared, StreamOptions, Transaction, WithBlobs } from "./types.js";',
     'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, Path, Row, Selected, TableName, TypedTransaction } from "./tables.js";',
-    'export type { Row, Selected, TableName } from "./tables.js";',
+    'export type { Row, Selected, TableName, TypedTransaction } from "./tables.js";',
     'export type { ServerClient, ServerError } from "./server.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
     'export type { Auth, StreamOptions, Transaction, User } from "./types.js";\n',

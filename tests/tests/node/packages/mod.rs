@@ -5,6 +5,7 @@ mod handlers;
 mod pushing;
 mod shipped;
 pub(crate) mod simulated;
+mod stripe;
 
 use crate::projects::{Project, assert_has, node};
 use anyhow::Result;

@@ -1,0 +1,271 @@
+import { createHmac } from "node:crypto";
+import type { Test } from "commons-client";
+import type { Session, Subscription } from "../api.js";
+
+export const secrets = { stripe: "sk_test_1", webhook: "whsec_1" };
+export const env = { STRIPE_KEY: "secret:stripe", STRIPE_WEBHOOK_SECRET: "secret:webhook", GRACE_DAYS: "0.125" };
+
+type Form = Record<string, string>;
+type Signing = { payload: string; secret: string; timestamp: number };
+
+/** CI supplies these from Stripe's library. Without them, the tests need no npm. */
+const library = globalThis as { signWebhook?: (signing: Signing) => Promise<string>; recordRequest?: (request: object) => void };
+const signByHand = ({ payload, secret, timestamp }: Signing) =>
+  `t=${timestamp},v1=${createHmac("sha256", secret).update(`${timestamp}.${payload}`).digest("hex")}`;
+const sign = (signing: Signing) => (library.signWebhook ?? signByHand)(signing);
+
+const return_url = "https://shop.example/account?a=1&b=2";
+const now = () => Math.floor(Date.now() / 1000);
+
+/** A mock of Stripe, whose billing periods last two hours. It collects its events, and the tests deliver them. */
+class Stripe {
+  customers: { id: string; deleted?: true }[] = [];
+  sessions: (Session & { form: Form })[] = [];
+  subscriptions: (Subscription & { customer: string })[] = [];
+  events: string[] = [];
+  isDown = false;
+  /** Runs once for a route, after its answer is decided and before it is sent. */
+  meanwhile = new Map<string, () => unknown>();
+  #answers = new Map<string, string | undefined>();
+
+  async answer(request: Request) {
+    if (this.isDown) return new Response("down", { status: 503 });
+    if (request.headers.get("Authorization") !== `Bearer ${secrets.stripe}`) return new Response("wrong key", { status: 401 });
+    const url = new URL(request.url);
+    const form = Object.fromEntries(request.method === "POST" ? await request.formData() : url.searchParams) as Form;
+    const id = url.pathname.match(/[a-z]+_\d+/)?.[0] ?? "ID";
+    const route = `${request.method} ${url.pathname.replace(id, "ID")}`;
+    library.recordRequest?.({ route, version: request.headers.get("Stripe-Version"), form });
+
+    const key = request.headers.get("Idempotency-Key") ?? crypto.randomUUID();
+    if (!this.#answers.has(key)) this.#answers.set(key, JSON.stringify(this.#run(route, id, form)));
+    const work = this.meanwhile.get(route);
+    this.meanwhile.delete(route);
+    await work?.();
+    const body = this.#answers.get(key);
+    return new Response(body ?? "invalid request", { status: body ? 200 : 400 });
+  }
+
+  #run(route: string, id: string, form: Form) {
+    const find = <Item extends { id: string }>(items: Item[]) => items.find((item) => item.id === id)!;
+    switch (route) {
+      case "POST /v1/customers":
+        this.customers.push({ id: `cus_${this.customers.length}` });
+        return this.customers.at(-1);
+      case "GET /v1/customers/ID":
+        return find(this.customers);
+      case "DELETE /v1/customers/ID":
+        return find(this.customers).deleted ? undefined : this.deleteCustomer(id);
+      case "POST /v1/checkout/sessions":
+        id = `cs_${this.sessions.length}`;
+        this.sessions.push({ id, status: "open", url: `https://checkout.example/${id}`, form });
+        return find(this.sessions);
+      case "GET /v1/checkout/sessions/ID":
+        return find(this.sessions);
+      case "POST /v1/checkout/sessions/ID/expire":
+        return find(this.sessions).status === "open" ? Object.assign(find(this.sessions), { status: "expired", url: null }) : undefined;
+      case "GET /v1/subscriptions":
+        return { data: this.subscriptions.filter((one) => one.customer === form.customer && (form.status === "all" || one.status !== "canceled")) };
+      case "POST /v1/subscriptions/ID":
+        return this.change({ cancel_at: form.cancel_at_period_end ? find(this.subscriptions).items.data[0].current_period_end : null });
+      case "DELETE /v1/subscriptions/ID":
+        return find(this.subscriptions).status === "canceled" ? undefined : this.change({ status: "canceled" });
+      case "POST /v1/billing_portal/sessions":
+        return { url: `https://portal.example/${form.customer}` };
+    }
+    throw new Error(`the mock has no route ${route}`);
+  }
+
+  /** Pays on a checkout page, and says whether that was possible. */
+  pay(url: string) {
+    const session = this.sessions.find((one) => one.url === url);
+    if (!session) return false;
+    Object.assign(session, { status: "complete", url: null });
+    const hasTrial = "subscription_data[trial_period_days]" in session.form;
+    this.subscriptions.unshift({
+      id: `sub_${this.subscriptions.length}`,
+      customer: session.form.customer,
+      status: "incomplete",
+      trial_start: hasTrial ? now() : null,
+      cancel_at: null,
+      items: items(session.form["line_items[0][price]"]),
+    });
+    this.change({});
+    this.change({ status: hasTrial ? "trialing" : "active" });
+    return true;
+  }
+
+  change(fields: Partial<Subscription>, subscription = this.subscriptions[0]) {
+    const object = { object: "subscription", description: "Crème brûlée", ...Object.assign(subscription, fields) };
+    const event = { id: `evt_${this.events.length}`, type: "customer.subscription.updated", created: now(), data: { object } };
+    this.events.push(JSON.stringify(event, null, 2));
+    return subscription;
+  }
+
+  deleteCustomer(id: string) {
+    for (const one of this.subscriptions) if (one.customer === id) this.change({ status: "canceled" }, one);
+    return Object.assign(this.customers.find((one) => one.id === id)!, { deleted: true });
+  }
+}
+
+const items = (price: string) => ({ data: [{ price: { id: price }, current_period_end: now() + 7200 }] });
+
+async function open(t: Test) {
+  const stripe = new Stripe();
+  t.onFetch("https://api.stripe.com/", (request) => stripe.answer(request));
+  const owner = t.owner.service("under-test");
+  const ann = t.as(await t.createUser("ann")).service("under-test");
+  const webhook = await t.withoutFaults(async () => {
+    await owner.setPlan({ id: "free", name: "Free", entitlements: { projects: 1 } });
+    await owner.setPlan({ id: "pro", name: "Pro", price: "price_pro", trial_days: 14, entitlements: { projects: 5, export: true } });
+    await owner.setPlan({ id: "max", name: "Max", price: "price_max", entitlements: { projects: 50 } });
+    return new URL((await owner.webhookUrl()).url).pathname;
+  });
+
+  /** Repeats what has failed because of an outage, as a person or Stripe would. */
+  async function persist<T>(call: () => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await call();
+      } catch (error) {
+        if (attempt === 5 || !((error as { code: number }).code >= 500)) throw error;
+        await t.sleep("10s");
+      }
+    }
+  }
+  const post = (body: string, signature: string) => t.fetch(webhook, { method: "POST", body, headers: { "Stripe-Signature": signature } });
+  const deliver = (payload = stripe.events.at(-1)!) =>
+    persist(async () => {
+      const { status } = await post(payload, await sign({ payload, secret: secrets.webhook, timestamp: now() }));
+      if (status !== 200) throw Object.assign(new Error(`the webhook answered ${status}`), { code: status });
+    });
+  const checkout = async (plan: string, client = ann) => (await persist(() => client.checkout({ plan, return_url }))).url;
+  const state = () => persist(() => ann.status()).then(({ plan, status }) => `${plan} ${status}`);
+  return { stripe, owner, ann, persist, post, deliver, checkout, state };
+}
+
+export async function webhooksMayComeTwiceLateAndOutOfOrder(t: Test) {
+  const { stripe, deliver, checkout, state } = await open(t);
+  // All these events have the same second.
+  stripe.pay(await t.withoutFaults(() => checkout("pro")));
+  stripe.change({ status: "active", items: items("price_max") });
+  const early = [...stripe.events];
+  await Promise.all([...early, early[1]].reverse().map((event) => deliver(event)));
+  t.equal(await state(), "max active");
+
+  // An answer that says "active" is overtaken by the cancellation and its webhook.
+  let overtaking;
+  stripe.meanwhile.set("GET /v1/subscriptions", () => {
+    stripe.change({ status: "canceled" });
+    return (overtaking = deliver());
+  });
+  await deliver(early[2]);
+  await overtaking;
+  t.equal(await state(), "free canceled");
+
+  await deliver(early[1]);
+  await t.advance("5m");
+  const { events } = await t.owner.event.read({ topic: "under-test.changed" });
+  t.equal(events.map(({ message }) => message), [
+    { user: "ann", plan: "max", status: "active", previous_plan: "free", previous_status: "none" },
+    { user: "ann", plan: "free", status: "canceled", previous_plan: "max", previous_status: "active" },
+  ]);
+}
+
+export async function ofManyCheckoutsOnlyOneCanBePaid(t: Test) {
+  const { stripe, checkout } = await open(t);
+  const urls = await Promise.all(["pro", "pro", "max"].map((plan) => checkout(plan)));
+  t.equal(urls.filter((url) => stripe.pay(url)).length, 1);
+  // No webhook has arrived yet.
+  await t.rejects(checkout("max"), "already_subscribed");
+}
+
+export async function aPaymentDuringACheckoutCountsAndThereIsOneTrial(t: Test) {
+  const { stripe, ann, persist, checkout, state } = await open(t);
+  const url = await checkout("pro");
+  t.equal(await checkout("pro"), url);
+  stripe.meanwhile.set("GET /v1/checkout/sessions/ID", () => stripe.pay(url));
+  await t.rejects(checkout("max"), "already_subscribed");
+  t.equal(await state(), "pro trialing");
+
+  // The trial stays used even if Stripe no longer knows of it.
+  stripe.deleteCustomer(stripe.subscriptions[0].customer);
+  stripe.pay(await checkout("pro"));
+  await persist(() => ann.refresh());
+  t.equal(await state(), "pro active");
+
+  // So does a trial of which no webhook has told.
+  const bob = t.as(await t.createUser("bob")).service("under-test");
+  stripe.pay(await checkout("pro", bob));
+  stripe.change({ status: "canceled" });
+  stripe.pay(await checkout("pro", bob));
+  t.equal(stripe.subscriptions[0].status, "active");
+}
+
+export async function gracePeriodsAndCancellationsEndWithoutAWebhook(t: Test) {
+  const { stripe, ann, persist, deliver, checkout, state } = await open(t);
+  stripe.pay(await checkout("max"));
+  stripe.change({ status: "past_due" });
+  await deliver();
+  await t.advance("2h30m");
+  t.equal(await state(), "max past_due");
+  await t.advance("5h");
+  t.equal(await state(), "free past_due");
+  await persist(() => ann.cancel());
+  t.equal(await state(), "free canceled");
+
+  stripe.pay(await checkout("max"));
+  await persist(() => ann.cancel());
+  const { plan, cancel_at, period_end } = await persist(() => ann.status());
+  t.ok(plan === "max" && cancel_at && cancel_at === period_end, "the plan lasts until the end of the period");
+  await t.advance("2h");
+  stripe.change({ status: "canceled" });
+  await t.advance("4h");
+  t.equal(await state(), "free canceled");
+}
+
+export async function aForgottenUserStopsPayingEvenIfStripeWasDown(t: Test) {
+  const { stripe, owner, persist, deliver, checkout, state } = await open(t);
+  const unpaid = await persist(() => owner.checkout({ user: "bob", plan: "max", return_url }));
+  stripe.pay(await checkout("max"));
+  await deliver();
+
+  stripe.isDown = true;
+  for (const user of ["ann", "bob", "nobody"]) await persist(() => owner.forgetUser({ user }));
+  t.equal(await state(), "free none");
+  await t.rejects(checkout("max"), "being_forgotten");
+  await t.advance("1h");
+  stripe.isDown = false;
+  await t.advance("4h");
+
+  await deliver(stripe.events[1]);
+  t.equal([stripe.subscriptions[0].status, stripe.pay(unpaid.url)], ["canceled", false]);
+  t.equal((await t.owner.service("under-test.db").count({ table: "main/customers" })).count, 0);
+}
+
+export const onlySignedEventsGiveEntitlements = (t: Test) =>
+  t.withoutFaults(async () => {
+    const { stripe, owner, ann, post, checkout } = await open(t);
+    const questions = [["export", 1], ["projects", 1], ["projects", 5], ["projects", 6], ["constructor", 1]] as const;
+    const allowed = () => Promise.all(questions.map(async ([entitlement, amount]) => (await ann.check({ entitlement, amount })).allowed));
+    stripe.pay(await checkout("pro"));
+    // Ann keeps her plan when its price changes.
+    await owner.setPlan({ id: "pro", name: "Pro", price: "price_new", entitlements: { projects: 5, export: true } });
+
+    const right = { payload: stripe.events[1], secret: secrets.webhook, timestamp: now() };
+    const wrong = [{ secret: "whsec_2" }, { payload: "{}" }, { timestamp: now() - 301 }].map((change) => sign({ ...right, ...change }));
+    for (const signature of ["", `t=${now()},v1=00`, ...wrong]) t.equal((await post(right.payload, await signature)).status, 400);
+    t.equal(await allowed(), [false, true, false, false, false]);
+    t.equal((await post(right.payload, `v1=${"0".repeat(64)},${await sign(right)}`)).status, 200);
+    t.equal(await allowed(), [true, true, true, false, false]);
+
+    t.equal((await ann.listPlans()).plans.map(({ id }) => id), ["free", "pro", "max"]);
+    t.equal(await ann.portal({ return_url }), { url: "https://portal.example/cus_0" });
+    await t.rejects(ann.portal({ user: "bob", return_url }), "not_allowed");
+    await t.rejects(owner.cancel({ user: "bob" }), "not_subscribed");
+    await t.rejects(owner.status(), "missing_user");
+    await t.rejects(checkout("free"), "unknown_plan");
+    await t.rejects(owner.setPlan({ id: "max", name: "Max", price: "price_pro", entitlements: {} }), "price_taken");
+    const closed = await t.together([ann.forgetUser({ user: "ann" }), ann.setPlan({ id: "free", name: "Mine", entitlements: {} })]);
+    t.equal(closed.map(({ error }) => error?.code), [403, 403]);
+  });
