@@ -82,7 +82,11 @@ impl Forwarder {
     /// Whether the node registry says that this node runs `service`. Every node runs the account service.
     pub(super) fn runs_locally(&self, service: &str) -> bool {
         service == ACCOUNT_SERVICE
-            || self.cluster.meta().node(self.cluster.me).is_none_or(|row| row.services.runs(service))
+            || self
+                .cluster
+                .meta()
+                .node(self.cluster.me)
+                .is_none_or(|row| hosting(service).any(|name| row.services.runs(name)))
     }
 
     /// Runs the call on a node that runs its service.
@@ -211,7 +215,10 @@ impl Forwarder {
 
     fn nodes_running(&self, service: &str) -> Vec<NodeId> {
         let meta = self.cluster.meta();
-        let rows = meta.nodes.iter().filter(|row| row.node != self.cluster.me && row.services.runs(service));
+        let rows = meta
+            .nodes
+            .iter()
+            .filter(|row| row.node != self.cluster.me && hosting(service).any(|name| row.services.runs(name)));
         rows.map(|row| row.node).collect()
     }
 
@@ -265,4 +272,9 @@ fn no_response(error: PeerError, node: NodeId, has_time_left: bool, service: &st
         }
         other => Failure::no_response(other, node, has_time_left),
     }
+}
+
+/// Returns the names in `--services` that make a node run `service`. The endpoints of packages are functions.
+fn hosting(service: &str) -> impl Iterator<Item = &str> {
+    std::iter::once(service).chain((service == "package").then_some("function"))
 }

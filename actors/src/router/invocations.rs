@@ -11,7 +11,7 @@ use wire::Kind;
 /// Returns whether the endpoint runs or deploys users' code. Such a call ends by itself, at its deadline.
 pub fn is_invocation(endpoint: &Endpoint) -> bool {
     let runs_code = if endpoint.kind == Kind::Stream { endpoint.name == "~Visit" } else { !endpoint.reads };
-    runs_code && ["function", "app"].contains(&endpoint.service)
+    runs_code && matches!((endpoint.service, endpoint.name), ("function" | "app", _) | ("package", "Call"))
 }
 
 /// How many invocations each account has running on this node. It is one of the node's resources.

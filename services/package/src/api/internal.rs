@@ -37,6 +37,20 @@ api_types! {
         pub installations: Vec<ReadResponse>,
     }
 
+    /// The timer that starts [`SweepRequest`].
+    pub struct BeginSweepRequest {
+        /// The installation's id.
+        #[schemars(transform = WORD.on())]
+        pub id: String,
+    }
+
+    /// The job that deletes what is left of an erased installation.
+    pub struct SweepRequest {
+        /// The installation's id.
+        #[schemars(transform = WORD.on())]
+        pub id: String,
+    }
+
     /// Deletes the record of an installation whose data has been erased.
     pub struct ForgetRequest {
         /// The id.

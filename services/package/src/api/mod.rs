@@ -25,6 +25,8 @@ endpoints! { package since(Format::V6):
     internal Command Store(StoreRequest) -> PrepareResponse, key(|_: &StoreRequest| entity(), "the account");
     internal Command Switch(SwitchRequest) -> ActivateResponse, key(|_: &SwitchRequest| entity(), "the account");
     internal Query Snapshot(SnapshotRequest) -> Snapshot, key(|_: &SnapshotRequest| entity(), "the account");
+    internal frees Command BeginSweep(BeginSweepRequest) -> Forgotten, key(|_: &BeginSweepRequest| entity(), "the account");
+    internal Handler Sweep(SweepRequest) -> Forgotten;
     internal frees Command Forget(ForgetRequest) -> Forgotten, key(|_: &ForgetRequest| entity(), "the account");
     internal body(2 << 20) Handler Call(CallRequest) -> CallResponse;
     internal reads body(2 << 20) Handler CallReadOnly(CallReadOnlyRequest) -> CallResponse;

@@ -36,6 +36,8 @@ pub fn service() -> Service {
         .command(install::store)
         .command(install::switch)
         .query(queries::snapshot)
+        .command(erase::begin_sweep)
+        .job(erase::sweep)
         .command(erase::forget)
         .handler(call::call)
         .handler(call::call_read_only)

@@ -2,10 +2,13 @@
 
 mod adding;
 mod handlers;
+mod isolation;
+mod probe;
 mod pushing;
 mod shipped;
 pub(crate) mod simulated;
 mod stripe;
+mod tenancy;
 
 use crate::projects::{Project, assert_has, node};
 use anyhow::Result;

@@ -12,10 +12,16 @@ const RELEASES: &str = "commons-project";
 
 /// Checks a call to one of the installation's own services.
 pub(super) fn check_own(call: &Call) -> Result<(), Error> {
-    if call.endpoint.service != "secret" || call.endpoint.reads {
-        return Ok(());
+    let read = || (call.endpoint.request_to_json)(&call.body);
+    match call.endpoint.service {
+        _ if call.endpoint.reads => Ok(()),
+        "secret" => check_not_releases(&read()?["key"]),
+        "space" if text(&read()?["visibility"]).trim().eq_ignore_ascii_case("public") => {
+            Err(FORBIDDEN
+                .refuse("visibility: the objects of a package are private; space.Download gives a signed link"))
+        }
+        _ => Ok(()),
     }
-    check_not_releases(&(call.endpoint.request_to_json)(&call.body)?["key"])
 }
 
 /// Checks and rewrites a call that leaves the installation.
