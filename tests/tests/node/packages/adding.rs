@@ -7,11 +7,11 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// A folder with the template's package in `rooms`, and a project in `app`.
-struct Folder(tests::TempDir);
+struct Folder(tests::place::TempDir);
 
 impl Folder {
     fn new(project: &str) -> Result<Folder> {
-        let folder = Folder(tests::TempDir::new()?);
+        let folder = Folder(tests::place::TempDir::new()?);
         let made = tests::cli::commons(["init", "--template", "service", &*folder.path("rooms").to_string_lossy()])?;
         ensure!(made.code == Some(0), "{made:?}");
         fs::create_dir(folder.path("app"))?;
