@@ -70,3 +70,10 @@ pub fn group_time(rows: &replica::Rows<'_>, service: &str, now: Time) -> Result<
     let mark = cluster::runtime::mark_in(rows, service).map_err(engine_error)?;
     Ok(mark.map_or(now, |mark| now.max(wire::Rfc3339(mark.now_ns))))
 }
+
+/// Turns a prefix that ends with an account's name and its terminator into the prefix of all its installations.
+pub(crate) fn of_installations(mut prefix: Vec<u8>) -> Vec<u8> {
+    prefix.truncate(prefix.len() - 2);
+    prefix.push(b'.');
+    prefix
+}

@@ -148,7 +148,7 @@ pub(super) fn parked(from: &ShardAddress, message: Message, why: Error, now: Tim
 /// Selects parked messages.
 pub(crate) struct ParkedFilter<'a> {
     pub(crate) service: &'a str,
-    /// An empty name matches all accounts.
+    /// An empty name matches all accounts. An account includes its installations.
     pub(crate) account: &'a str,
     /// Only messages after this one match.
     pub(crate) after: Option<&'a ParkedId>,
@@ -169,7 +169,8 @@ pub(crate) fn find(
     filter: &ParkedFilter<'_>,
 ) -> Result<(Vec<(ParkedId, Bytes)>, bool), Error> {
     let first = within(filter.service, filter.account);
-    let (mut from, end) = (first.clone(), keys::successor(&first));
+    let installations = (!filter.account.is_empty()).then(|| crate::rows::of_installations(first.clone()));
+    let mut from = first.clone();
     if let Some(after) = filter.after {
         let mut next = after.key();
         // The cursor's key may exist in several groups. Ties are ordered by group, so only later groups include it.
@@ -179,20 +180,24 @@ pub(crate) fn find(
         from = from.max(next);
     }
     let (mut found, mut bytes) = (Vec::new(), 0);
-    while from < end {
-        let some = rows.scan(&from, &end, Order::Ascending, ROWS_AT_ONCE)?;
-        let were_last = some.len() < ROWS_AT_ONCE;
-        for (key, value) in some {
-            if found.len() >= filter.limit.rows || bytes >= filter.limit.bytes {
-                return Ok((found, true));
+    for prefix in [first].into_iter().chain(installations) {
+        let end = keys::successor(&prefix);
+        from = from.max(prefix);
+        while from < end {
+            let some = rows.scan(&from, &end, Order::Ascending, ROWS_AT_ONCE)?;
+            let were_last = some.len() < ROWS_AT_ONCE;
+            for (key, value) in some {
+                if found.len() >= filter.limit.rows || bytes >= filter.limit.bytes {
+                    return Ok((found, true));
+                }
+                let broken = || reasons::STORAGE.refuse("a parked message's row has a malformed key");
+                bytes += value.len();
+                found.push((ParkedId::of_key(group, &key).ok_or_else(broken)?, value));
+                from = [&key[..], &[0]].concat();
             }
-            let broken = || reasons::STORAGE.refuse("a parked message's row has a malformed key");
-            bytes += value.len();
-            found.push((ParkedId::of_key(group, &key).ok_or_else(broken)?, value));
-            from = [&key[..], &[0]].concat();
-        }
-        if were_last {
-            break;
+            if were_last {
+                break;
+            }
         }
     }
     Ok((found, false))

@@ -4,6 +4,7 @@ use super::walk::walk;
 use super::{account_call, holding, portable_service};
 use crate::call::Call;
 use crate::protocol::AccountStep;
+use crate::rows::of_installations;
 use crate::shard::account_rows;
 use crate::system::System;
 use sdk::Error;
@@ -28,13 +29,6 @@ fn is_filled_by_visitors(service: &str, table: &str) -> bool {
 pub(super) fn prefixes(system: &System, account: &str) -> Vec<Vec<u8>> {
     let of_shards = system.services.iter().flat_map(|service| account_rows::prefixes(account, service.name()));
     keys::stored_by(account).into_iter().chain([keys::once_of(account)]).chain(of_shards).collect()
-}
-
-/// Turns a prefix that ends with an account's name and its terminator into the prefix of all its installations.
-fn of_installations(mut prefix: Vec<u8>) -> Vec<u8> {
-    prefix.truncate(prefix.len() - 2);
-    prefix.push(b'.');
-    prefix
 }
 
 pub(super) fn list_installations(system: &System, rows: &dyn Rows, host: &str) -> Result<AccountStep, Error> {

@@ -1,6 +1,7 @@
 //! Reads one group's part of a system table. These are pure functions of the group's rows.
 
 use super::{ChannelInfo, JobInfo, TimerInfo};
+use crate::rows::of_installations;
 use crate::shard::pending_channels;
 use sdk::runtime::keys::{self, RowKey};
 use sdk::runtime::{Gathered, JOBS, JobSummary, Order, PageRequest, Part, Rows, TIMERS, Timer};
@@ -67,7 +68,8 @@ impl Scan<'_> {
     /// next.
     fn jobs(&mut self) -> Result<(), Error> {
         let all = keys::rows_within(Some(self.select.account.as_str()).filter(|account| !account.is_empty()));
-        let (mut at, end) = (self.from.clone().max(all.clone()), keys::successor(&all));
+        let mut at = self.from.clone().max(all.clone());
+        let end = keys::successor(&if self.select.account.is_empty() { all } else { of_installations(all) });
         let mut last = vec![];
         for _ in 0..KEYS_MAX {
             if at >= end || self.part.lines.len() >= self.limit {
@@ -76,7 +78,8 @@ impl Scan<'_> {
             let Some((key, value)) = self.rows.scan(&at, &end, Order::Ascending, 1)?.pop() else { return Ok(()) };
             let (account, service, prefix) = keys::parse_service(&key).ok_or_else(corrupt_key)?;
             let jobs = RowKey::table(&account, &service, JOBS);
-            at = if !matches(&self.select.service, &service) || key[..] >= jobs.end()[..] {
+            let is_selected = includes(&self.select.account, &account) && matches(&self.select.service, &service);
+            at = if !is_selected || key[..] >= jobs.end()[..] {
                 keys::successor(prefix)
             } else if key.starts_with(jobs.as_bytes()) {
                 self.job(service, &key, JobSummary::decode(value)?)?;
@@ -127,7 +130,7 @@ impl Scan<'_> {
         for (index, _) in &found {
             let (due_ns, row) = keys::parse_timer(service, index).ok_or_else(corrupt_key)?;
             let (account, entity, name) = keys::parse_row(service, TIMERS, row).ok_or_else(corrupt_key)?;
-            if !matches(&self.select.account, &account) {
+            if !includes(&self.select.account, &account) {
                 continue;
             }
             // An index row may outlive its timer, or belong to a timer that has since been replaced.
@@ -177,6 +180,11 @@ impl Scan<'_> {
 
 fn key_after(place: &[u8]) -> Vec<u8> {
     [place, &[0]].concat()
+}
+
+/// Like `matches`, but an account includes its installations.
+fn includes(filter: &str, account: &str) -> bool {
+    matches(filter, account) || filter == wire::installation::host(account)
 }
 
 fn matches(filter: &str, value: &str) -> bool {

@@ -3,7 +3,7 @@
 use super::catalogue::{Catalogue, did_you_mean};
 use crate::accounts::SERVICE;
 use crate::accounts::api::BAD_SCOPE;
-use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, allow, need, parts};
+use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, PACKAGE, allow, need, parts};
 use wire::{Endpoint, Error};
 
 /// Rejects scopes and quotas that name a service or endpoint that is not in this node's catalogue.
@@ -14,6 +14,11 @@ pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> R
     let request = (endpoint.request_to_json)(body)?;
     let list = |field: &str| request[field].as_array().into_iter().flatten();
     list("scopes").filter_map(|scope| scope.as_str()).try_for_each(|wanted| check(wanted, catalogue))?;
+    let has_package = || list("scopes").filter_map(|scope| scope.as_str()).any(|scope| parts(scope).0 == PACKAGE);
+    // Only the catalogue knows whether `package` is the built-in service, or a user's own that had the name first.
+    if endpoint.name == "CreatePublishableToken" && has_package() && catalogue.exact(PACKAGE, "Prepare").is_some() {
+        return Err(BAD_SCOPE.refuse("scopes: a publishable token cannot have the scope package"));
+    }
     let mut services = list("quotas").filter_map(|quota| quota["service"].as_str()).filter(|name| !name.is_empty());
     services.try_for_each(|service| check_service("quotas", service, catalogue))
 }

@@ -183,6 +183,12 @@ async fn a_grant_allows_only_what_it_names_and_only_while_it_is_given() -> Resul
             assert_eq!(reply.code, code, "{scopes:?} {path}: {}", reply.text());
         }
     }
+    let publishable = host.http.call("/v1/account/CreatePublishableToken", &json!({"scopes": ["package"]})).await?;
+    assert_eq!(publishable.code, 400);
+    // This user signs in under a token that has the scope `package`.
+    let user = host.call("user.SignUp", json!({"email": "ann@example.com", "password": "a long password"})).await?;
+    let user = tests::http::Http::new(node.http(), user["access_token"].as_str().map(String::from));
+    assert_has(&user.call("/v1/b-two.db/Read", &json!({"table": "t"})).await?.text(), &["403", "closed"]);
     for grant in ["tunnel:Send", "event:SetWebhook", "db:SetRules", "function:Delete", "actor:Commit"] {
         let reply = host.http.call("/v1/package/Prepare", &json!({"name": "c-three", "grants": [grant]})).await?;
         assert_eq!(reply.json()?["reason"], "bad_grant", "{grant}");

@@ -63,8 +63,8 @@ async fn background_work_waits_during_a_removal_or_suspension_and_then_runs_once
     assert_eq!(status().await?, 403);
     clock.advance(HOUR)?;
     pass(Duration::from_secs(2)).await;
-    let timers = root.call("/v1/_/Timers", &json!({"account": rows_of(&installed)?, "service": "actor"})).await?;
-    assert_has(&timers.text(), &["Ring"]);
+    let timers = root.call("/v1/_/Timers", &json!({"account": ACCOUNT, "service": "actor"})).await?;
+    assert_has(&timers.text(), &["Ring", &rows_of(&installed)?]);
     root.call_account("Update", json!({"account": ACCOUNT, "suspended": false})).await?;
     wait_for(&host, "wallet.Balance", json!({}), r#""balance":"21""#).await?;
     assert_eq!(server.paths(), ["/hook"]);
