@@ -94,7 +94,7 @@ async fn every_service_answers_the_same_after_the_number_of_groups_changed_twice
     let mut original = setup()?.start().await?;
     let operator = original.caller();
     operator.call_account("Create", json!({"account": "owner"})).await?;
-    let token = operator.call_account("CreateToken", json!({"account": "owner", "scopes": ["*"]})).await?;
+    let token = operator.call_account("CreateToken", json!({"account": "owner", "scopes": ["*", "package"]})).await?;
     let token = token["secret"].as_str().context("no secret")?;
     let owner = Http::new(original.http(), Some(token.into()));
     let read_calls = run_examples(&owner).await?;

@@ -33,7 +33,8 @@ export async function Look() {
 const ACTOR: &str = r#"export class Till extends Actor {
   pay() { this.call("host.cache", "Increment", { key: "paid", value: 10 }); }
 }"#;
-const WORKFLOW: &str = r#"export default (flow) => flow.step("pay", () => commons.call("host.cache", "Increment", { key: "paid", value: 100 }));"#;
+const WORKFLOW: &str = r#"export const order = workflow((flow) =>
+  flow.step("pay", () => commons.call("host.cache", "Increment", { key: "paid", value: 100 })));"#;
 const TRIGGER: &str = r#"export default () => commons.call("host.cache", "Increment", { key: "paid", value: 1000 });"#;
 
 async fn call(http: &Http, path: &str, body: Value) -> Result<Value> {
