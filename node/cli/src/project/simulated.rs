@@ -1,8 +1,8 @@
 //! Pushes a project to the simulated cluster of `commons test`.
 
 use super::api::{self, Api, Backend, strings};
-use super::file::{File, NAME};
-use super::package::{Package, SERVICES};
+use super::file::{File, NAME, SERVICES};
+use super::package::Package;
 use super::{Object, Result, push, rehearsal, secrets};
 use crate::failure::Failure;
 use serde::Deserialize;
