@@ -5,6 +5,7 @@
 use super::{ResolvedEndpoint, json};
 use crate::accounts::callable;
 use crate::accounts::installations::Installed;
+use crate::described;
 use crate::suggest::did_you_mean;
 use bytes::Bytes;
 use sdk::EndUser;
@@ -69,44 +70,20 @@ impl Declared {
 
     /// Refuses a field that the schema does not name, unless the schema provides for other fields.
     pub(super) fn check_strictly(&self, request: &Value) -> Result<(), Error> {
-        let schema = &self.declaration().request.0;
-        let is_open = ["additionalProperties", "patternProperties", "allOf", "anyOf", "oneOf", "$ref"]
-            .iter()
-            .any(|keyword| schema.contains_key(*keyword));
-        let Some(properties) = schema.get("properties").and_then(Value::as_object).filter(|_| !is_open) else {
-            return Ok(());
-        };
-        let required = || schema.get("required").and_then(Value::as_array).into_iter().flatten();
-        let names = || properties.keys().map(String::as_str).chain(required().filter_map(Value::as_str));
-        let mut given = request.as_object().into_iter().flat_map(Map::keys);
-        let Some(unknown) = given.find(|field| names().all(|name| name != field.as_str())) else { return Ok(()) };
-        let hint = did_you_mean(unknown, names());
-        let detail = format!("unknown field `{unknown:.64}`: strict mode refuses every unknown field{hint}");
+        let outline = self.outline();
+        let Some(unknown) = described::unknown_fields(&outline, request).into_iter().next() else { return Ok(()) };
+        let names = outline["properties"].as_object().into_iter().flat_map(Map::keys);
+        let hint = did_you_mean(&unknown, names.map(String::as_str));
+        let detail = format!("unknown field `{unknown}`: strict mode refuses every unknown field{hint}");
         Err(reasons::UNKNOWN_FIELD.refuse(detail))
     }
 
     /// Gives the values of a query or a form, which are all text, their declared types.
     pub(super) fn parse_fields(&self, fields: Value) -> Value {
-        typed(&Value::Object(self.declaration().request.0.clone()), fields)
+        described::typed(&self.outline(), fields)
     }
-}
 
-/// Text that cannot be converted stays as it is, so that validation names its field.
-fn typed(schema: &Value, value: Value) -> Value {
-    let has_type = |name: &str| match &schema["type"] {
-        Value::Array(types) => types.iter().any(|one| one == name),
-        one => one == name,
-    };
-    match value {
-        Value::Object(fields) => {
-            fields.into_iter().map(|(name, value)| (name.clone(), typed(&schema["properties"][&name], value))).collect()
-        }
-        Value::String(text) if has_type("array") && !text.starts_with('[') => {
-            text.split_terminator(',').map(|item| typed(&schema["items"], item.into())).collect()
-        }
-        Value::String(text) if !has_type("string") && !schema["type"].is_null() => {
-            json::parse(&text).unwrap_or(Value::String(text))
-        }
-        value => value,
+    fn outline(&self) -> Value {
+        described::outline(&described::object(&self.declaration().request))
     }
 }

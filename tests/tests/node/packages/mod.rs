@@ -1,6 +1,7 @@
 //! Tests packages against a real node.
 
 mod adding;
+mod calls;
 mod handlers;
 mod isolation;
 mod probe;
