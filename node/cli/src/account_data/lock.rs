@@ -46,9 +46,9 @@ impl Lock {
         Ok(lock)
     }
 
-    /// Returns the same lock for writing the installation `id`, or the account itself if that is empty.
+    /// Returns the same lock for writing the installation `id`, or its host if that is empty.
     pub fn inside(&self, id: &str) -> Lock {
-        Lock { account: installations::account(&self.account, id), ..self.clone() }
+        Lock { account: installations::account(wire::installation::host(&self.account), id), ..self.clone() }
     }
 
     /// Renews the lock until `work` has ended, and then releases it.

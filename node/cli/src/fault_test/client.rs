@@ -119,8 +119,7 @@ impl Client {
                 let (client, request, id) = (client.clone(), request.clone(), RequestId::Caller(id.clone()));
                 Box::pin(async move { client.attempt(client.admit(request, id).await?).await })
             };
-            let goes_on = world.endpoint(&request.service, &request.endpoint).is_some_and(|one| is_invocation(&one))
-                || world.installations().named(&request.service).is_some();
+            let goes_on = world.endpoint(&request.service, &request.endpoint).is_some_and(|one| is_invocation(&one));
             let reply = retry(&world, Attempts { writes, goes_on }, attempt).await;
             world.note(&format!("{who} gets {}", timeline::result(&reply)));
             world.hop().await;

@@ -6,8 +6,7 @@ use tests::cli;
 use tests::place::TempDir;
 
 const DESK: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/node/packages/desk");
-const GRANTS: &str =
-    r#"["event:Publish", "email:Send", "wallet:Credit", "fetch:127.0.0.1", "public:hook", "the-ledger:Add"]"#;
+const GRANTS: &str = r#"["event:Publish", "email:Send", "wallet:Credit", "db:Create", "fetch:127.0.0.1", "public:hook", "the-ledger:Add"]"#;
 
 const APPLICATION_TESTS: &str = r#"
 export async function eachInstallationPaysOnce(t) {

@@ -117,7 +117,17 @@ async fn parts_of_an_installation_are_restored_even_after_it_was_erased() -> Res
     let site = Site::with_desk().await?;
     let (shop, flags) = (&site.shop, "--account shop --installation desk-a");
     call(shop, "desk-a.space/Create", json!({"name": "docs/a", "object": "aGk="})).await?;
+    let order = json!({"service": "host.db", "endpoint": "Create", "request": {"table": "orders", "record": {"n": 1}}});
+    let order = async |id: &str| -> Result<Value> { shop.call_with_id("/v1/desk-a/Try", &order, id).await?.done() };
+    order("first").await?;
     site.back_up()?;
+    order("second").await?;
+    site.restore("--account shop --table orders --replace")?;
+    for (id, orders) in [("first", 1), ("second", 2), ("second", 2)] {
+        order(id).await?;
+        assert_eq!(call(shop, "db/Count", json!({"table": "orders"})).await?["count"], orders, "after a retry of {id}");
+    }
+
     book(shop, "after").await?;
     site.refuses(&format!("{flags} --database main"), "installation desk-a of account shop has a database main")?;
     assert_eq!(site.command(&format!("restore {flags} --replace"))?.code, Some(2));
@@ -135,7 +145,7 @@ async fn parts_of_an_installation_are_restored_even_after_it_was_erased() -> Res
     }
     assert_eq!([count(shop, "main/slots").await?, count(shop, "old").await?], [1, 1]);
     call(shop, "desk-a.space/Head", json!({"name": "docs/a"})).await?;
-    assert_eq!(call(shop, "db/ListTables", json!({})).await?["tables"], json!([]));
+    assert_eq!(call(shop, "db/ListTables", json!({})).await?["tables"], json!(["orders"]));
     assert_eq!(call(&site.node.caller(), "_/Restores", json!({})).await?["unfinished"], json!([]));
     site.node.check_no_panic()
 }

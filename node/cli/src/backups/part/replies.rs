@@ -3,9 +3,10 @@
 
 use super::{Backup, Restorer};
 use crate::account_data::calls::{concurrently, read_rows};
-use crate::account_data::{batches, read_replies, send, sha256};
+use crate::account_data::{batches, installations, read_replies, send, sha256};
 use crate::failure::Failure;
 use actors::system::account_data::{ForgetRepliesRequest, ImportRequest, Portable, REPLIES};
+use client::Client;
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -56,14 +57,14 @@ pub async fn undo_invocations(
     part: &str,
 ) -> Result<BTreeSet<String>, Failure> {
     let (mut seen, mut begun) = (BTreeSet::<String>::new(), BTreeSet::<String>::new());
-    for service in GUESTS.into_iter().filter(|_| restorer.lock.is_upgraded) {
+    for (id, _, service) in writers(restorer, &backup.client).await? {
         let keep = |row: Portable| {
             if let Some(digest) = journal_digest(&row) {
                 seen.insert(digest);
                 begun.insert(row.entity);
             }
         };
-        read_rows(&backup.client, &backup.source, service, keep).await?;
+        read_rows(&backup.client, &installations::account(restorer.account, &id), service, keep).await?;
     }
     withdraw(restorer, &mut seen, part, |invocation| begun.contains(invocation)).await?;
     Ok(seen)
@@ -86,15 +87,15 @@ async fn withdraw(
     part: &str,
     keeps_writes: impl Fn(&str) -> bool,
 ) -> Result<(), Failure> {
-    let lock = restorer.lock;
-    for service in GUESTS.into_iter().filter(|_| lock.is_upgraded) {
+    for (id, prefix, service) in writers(restorer, &restorer.live).await? {
+        let (lock, part) = (&restorer.lock.inside(&id), format!("{prefix}{part}"));
         let mut later = BTreeSet::new();
         let keep_later = |row: Portable| {
             if journal_digest(&row).is_some_and(|digest| seen.insert(digest)) {
                 later.insert((row.entity, row.table == "visitor_journal"));
             }
         };
-        read_rows(&restorer.live, &restorer.lock.account, service, keep_later).await?;
+        read_rows(&restorer.live, &lock.account, service, keep_later).await?;
         let endpoint = &format!("{service}.~UndoWrites");
         let undo = |(invocation, is_visitor): (String, bool)| {
             let mut request = json!({ "invocation": invocation, "is_visitor": is_visitor, "part": part });
@@ -104,6 +105,25 @@ async fn withdraw(
         concurrently(later.into_iter().map(undo)).await?;
     }
     Ok(())
+}
+
+/// Returns where the code runs that can write to the restored part: the id of an installation or the empty one of the
+/// host, the prefix with which that code names the part's `db`, and the service that keeps its journals.
+async fn writers(restorer: &Restorer<'_>, client: &Client) -> Result<Vec<(String, String, &'static str)>, Failure> {
+    if !restorer.lock.is_upgraded {
+        return Ok(vec![]);
+    }
+    let target = restorer.asked.installation.as_ref();
+    let from_host = target.map(|name| format!("{name}.")).unwrap_or_default();
+    let mut all = GUESTS.map(|service| (String::new(), from_host.clone(), service)).to_vec();
+    for (id, name) in installations::list(client, restorer.account).await? {
+        match target {
+            None => all.push((id, "host.".into(), "function")),
+            Some(target) if *target == name => all.push((id, String::new(), "function")),
+            Some(_) => {}
+        }
+    }
+    Ok(all)
 }
 
 fn journal_digest(row: &Portable) -> Option<String> {

@@ -54,13 +54,14 @@ pub struct Changed {
 }
 
 impl Changed {
-    /// Adds a write to `service` with the request `json`.
+    /// Adds a write to `service` with the request `json`. A part in `host.db` or `NAME.db` keeps that prefix.
     pub fn add(&mut self, service: &str, json: &str) {
         #[derive(Deserialize)]
         struct Target {
             database: Option<String>,
             table: Option<String>,
         }
+        let (prefix, service) = service.split_at(service.rfind('.').map_or(0, |dot| dot + 1));
         let target = service.eq_ignore_ascii_case("db").then(|| serde_json::from_str::<Target>(json).ok()).flatten();
         let Some(Target { database, table }) = target else {
             self.has_other_effects = true;
@@ -68,7 +69,8 @@ impl Changed {
         };
         let path = database.map(|name| name + "/").or(table).unwrap_or_default();
         let part = path.split_inclusive('/').next().unwrap_or("default");
-        self.parts.insert(part.to_ascii_lowercase().replace('-', "_").chars().take(NAME_CHARS_MAX).collect());
+        let part: String = part.replace('-', "_").chars().take(NAME_CHARS_MAX).collect();
+        self.parts.insert(format!("{prefix}{part}").to_ascii_lowercase());
     }
 }
 
