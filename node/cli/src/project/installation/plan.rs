@@ -1,7 +1,6 @@
 //! Plans the installations of a push. Every mistake and breaking change is found before anything is changed.
 
 use super::{Inside, PROJECT, nest, project};
-use crate::failure::Failure;
 use crate::function::text;
 use crate::project::api::{Api, detail, strings};
 use crate::project::file::File;
