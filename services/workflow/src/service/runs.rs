@@ -27,7 +27,12 @@ pub async fn start(cx: Cx, StartRequest { name, id, input, context }: StartReque
         (false, _) => id,
         (true, "") => sdk::hex(&cx.node_context().random::<16>()),
         // Derive the run's id from the request id, so that a retry reaches the same run (P12).
-        (true, request_id) => digest(request_id.as_bytes())[..32].into(),
+        (true, request_id) => {
+            // Two installations may be called under one request id, and may pass the run's id to the same server.
+            let account = cx.account();
+            let installation = wire::installation::split(&account).map_or("", |(_, id)| id);
+            digest(format!("{request_id}{installation}").as_bytes())[..32].into()
+        }
     };
     let reply = send(&cx, message(name, id.clone(), "start", context).value(input)).await?;
     Ok(StartResponse { id, started: reply.started, status: reply.status })

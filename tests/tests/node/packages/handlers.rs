@@ -113,6 +113,7 @@ async fn two_installations_under_one_request_id_each_pay_once() -> Result<()> {
         let trigger = json!({"name": "sold", "runtime": "js", "source": TRIGGER, "topic": "sold", "private": true});
         call(&http, &format!("{name}.function/Deploy"), trigger).await?;
     }
+    let mut runs = std::collections::BTreeSet::new();
     for is_retry in [false, true] {
         if is_retry {
             node.stop().await?;
@@ -122,15 +123,17 @@ async fn two_installations_under_one_request_id_each_pay_once() -> Result<()> {
             for (path, body) in [
                 ("/Pay", json!({})),
                 (".actor/Call", json!({"class": "Till", "key": "1", "method": "pay"})),
-                (".workflow/Start", json!({"name": "order", "id": "1"})),
+                (".workflow/Start", json!({"name": "order"})),
                 (".event/Publish", json!({"topic": "sold", "message": {}})),
             ] {
-                http.call_with_id(&format!("/v1/{name}{path}"), &body, "one").await?.done()?;
+                let reply = http.call_with_id(&format!("/v1/{name}{path}"), &body, "one").await?.done()?;
+                runs.extend(path.contains("workflow").then(|| reply["id"].to_string()));
             }
         }
         let has_paid = || async { Ok((paid(&http).await? == "2222").then_some(())) };
         tests::wait::until("each installation to pay in four ways", Duration::from_secs(30), has_paid).await?;
     }
+    assert_eq!(runs.len(), 2, "each installation has a run with an id of its own");
 
     // Like a trigger, a migration repeats a refused write under a new id. It must not if the endpoint has paid.
     let (name, source) =
