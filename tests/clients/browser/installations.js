@@ -15,7 +15,6 @@ const run = (program, ...args) => execFileSync(program, args, { cwd: app, env, e
 const cli = (...args) => run(binary, ...args);
 const call = (...args) => JSON.parse(cli("call", ...args));
 const refusal = (...args) => spawnSync(binary, args, { env, encoding: "utf8" }).stderr;
-const newToken = (account, ...scopes) => call("account", "CreateToken", JSON.stringify({ account, scopes })).secret;
 const send = (path, token, body) => fetch(address + path, {
   method: body ? "POST" : "GET",
   body: JSON.stringify(body),
@@ -44,7 +43,7 @@ function commandLine({ owner, reader }) {
 
   const inside = ["--installation", "meeting-rooms"];
   assert.deepEqual(call("meeting-rooms.db", "Read", "--table", "main/slots").records, [{ id: "9" }]);
-  assert.equal(cli("db", "sql", "main", "SELECT id FROM slots", "--format", "csv", ...inside), "id\n9\n");
+  assert.equal(cli("db", "sql", "main", "SELECT id FROM slots", "--format", "csv", ...inside), '"id"\n"9"\n');
   assert.match(cli("function", "logs", "commons-main", ...inside), /booking 9/);
   assert.match(refusal("function", "list", ...inside, "--token", reader), /package/);
 }
@@ -146,9 +145,13 @@ async function consolePages(page) {
 
 withPage(async (page) => {
   mkdirSync(app);
-  call("account", "Create", "--account", "acme");
-  const tokens = { owner: newToken("acme", "*", "package"), reader: newToken("acme", "meeting-rooms:read") };
-  tokens.publishable = call("account", "CreatePublishableToken", "--account", "acme", "--scopes", "meeting-rooms").secret;
+  await send("/v1/account/Create", operator, { account: "acme" });
+  const create = async (kind, ...scopes) => (await json(`/v1/account/Create${kind}`, operator, { account: "acme", scopes })).secret ?? assert.fail(kind);
+  const tokens = {
+    owner: await create("Token", "*", "package"),
+    reader: await create("Token", "meeting-rooms:read"),
+    publishable: await create("PublishableToken", "meeting-rooms"),
+  };
   env.COMMONS_TOKEN = tokens.owner;
   cpSync(join(__dirname, "rooms"), join(folder, "rooms"), { recursive: true });
   writeFileSync(join(app, "commons.toml"), 'name = "app"\n');
