@@ -31,7 +31,7 @@ async fn about(host: &Project, name: &str) -> Result<Value> {
 }
 
 async fn status(host: &Project, path: &str) -> Result<u16> {
-    Ok(host.http.call(&format!("/v1/{path}"), &json!({})).await?.status)
+    Ok(host.http.call(&format!("/v1/{path}"), &json!({})).await?.code)
 }
 
 fn append(host: &Project, more: &str) -> Result<()> {
