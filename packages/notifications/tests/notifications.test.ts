@@ -43,7 +43,7 @@ const sleepUntil = (t: Test, time: number) => t.sleep(`${time - Date.now()}ms`);
 
 export async function eachNotificationIsStoredAndMailedOnce(t: Test) {
   const { ann, persist, notify, checkMailed } = await open(t);
-  const ship = () => persist(() => t.owner.call("my-orders", "Ship", {}));
+  const ship = () => persist(() => t.owner.service("my-orders").ship());
   const [first, second] = await Promise.all([notify("Paid"), notify("Paid"), ship(), ship()]);
   t.equal(first, second);
   await checkMailed(["Paid", "Shipped"]);
