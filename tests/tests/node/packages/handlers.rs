@@ -82,7 +82,7 @@ async fn a_handler_is_held_to_its_declaration() -> Result<()> {
     }
     let log = call(&http, "a-shop.function/Logs", json!({"name": "commons-main"})).await?;
     assert!(log.to_string().contains("does not fit its schema"), "{log}");
-    call(&http, "a-shop.db/SetSchema", json!({"database": "main", "schema": {"tables": {"slots": {}}}})).await?;
+    call(&http, "a-shop.db/SetSchema", json!({"database": "main", "tables": {"slots": {}}})).await?;
     let codes = json!({"read": 200, "check": 200, "write": 403, "transact": 403, "relay": 403, "consume": 403, "post": 403, "pay": 403});
     assert_eq!(http.call_with_id("/v1/a-shop/Look", &json!({}), "look").await?.done()?, codes);
     let lacking = json!({"name": "commons-main", "env_vars": {"COMMONS_ENDPOINTS": "Pay,Refund"}});
