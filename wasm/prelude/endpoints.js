@@ -18,6 +18,7 @@ export function checkEndpoints(exports, names = "") {
 
 /** Responds with the handler's reply, or with the status 400 and its refusal. @param {any} exports @param {string} body */
 export async function answerEndpoint(exports, body) {
+  if (body[0] !== "[") throw new TypeError("this function serves a package: call its endpoints instead");
   const [name, request, user] = JSON.parse(body);
   if (typeof exports?.[name] !== "function") throw new TypeError(`main does not export ${name}`);
   try {

@@ -10,7 +10,8 @@ use service_support_guest::http::user_header;
 use service_support_guest::run::hide_details;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, PoisonError};
-use wire::error::reasons::BAD_BODY;
+use wire::error::reasons::{BAD_BODY, BAD_FIELD};
+use wire::exact;
 
 const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
 
@@ -28,7 +29,8 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let (contract, request) = (compiled(&cx, declaration)?, parse(&json)?);
     let fingerprint = if context.request_id.is_empty() { String::new() } else { sorted(request.clone()) };
     let user_json = user.as_ref().map_or_else(|| "null".into(), |user| user_header(user).value);
-    let body = contract.admit(request).map(|request| format!("[\"{endpoint}\",{request},{user_json}]"));
+    let body =
+        contract.admit(request).map(|request| format!("[\"{endpoint}\",{request},{user_json}]")).map(exact::print);
     let user = user.as_ref().map(|user| user.id.as_str());
     let call =
         EndpointCall { function: MAIN_FUNCTION, endpoint: &endpoint, contract, user, fingerprint: &fingerprint, body };
@@ -55,11 +57,22 @@ fn compiled(cx: &Cx, declaration: String) -> Result<Arc<Compiled>> {
 
 fn parse(json: &str) -> Result<Map<String, Value>> {
     let not_an_object = |why| BAD_BODY.refuse(format!("the request must be a JSON object: {why}"));
-    // A script has only doubles, and it must get the number that is validated.
-    let mut request =
-        if json.trim().is_empty() { Map::new() } else { serde_json::from_str(json).map_err(not_an_object)? };
-    request.values_mut().for_each(wire::exact::round);
+    let request = exact::parse_object(if json.trim().is_empty() { "{}" } else { json }).map_err(not_an_object)?;
+    if let Some((name, _)) = request.iter().find(|(_, value)| loses_digits(value)) {
+        return Err(BAD_FIELD.refuse(format!("{name:.64}: JavaScript would round an integer of this size")));
+    }
     Ok(request)
+}
+
+/// Returns whether a value contains an integer that a double cannot hold.
+fn loses_digits(value: &Value) -> bool {
+    let changes = |digits: &str| digits.parse::<f64>().is_ok_and(|double| double.to_string() != digits);
+    match value {
+        Value::Number(number) => number.as_i128().is_some_and(|n| n.abs() > 1 << 53 && changes(&n.to_string())),
+        Value::Array(items) => items.iter().any(loses_digits),
+        Value::Object(fields) => exact::digits(value).map_or_else(|| fields.values().any(loses_digits), changes),
+        _ => false,
+    }
 }
 
 /// Prints a request so that the order of its fields does not matter.

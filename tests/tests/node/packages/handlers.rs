@@ -68,6 +68,7 @@ async fn a_handler_is_held_to_its_declaration() -> Result<()> {
     assert_eq!(call(&http, "a-shop/Echo", json!({})).await?, json!({"times": 1, "user": null}));
     for (request, code, reason, detail) in [
         (json!({"times": "two", "refuse": "taken"}), 400, "bad_field", "times"),
+        (json!({"times": i64::MAX}), 400, "bad_field", "times: JavaScript would round"),
         (json!({"refuse": "taken"}), 409, "taken", "it is no use"),
         (json!({"refuse": "other"}), 500, "function_failed", "do not declare the refusal other"),
         (json!({"reply": {"times": "two"}}), 500, "function_failed", "does not fit its schema: times"),
