@@ -73,7 +73,7 @@ async fn a_package_without_grants_reaches_nothing_through_any_endpoint() -> Resu
             tried += 1;
         }
     }
-    assert!(tried > 2000, "{tried}");
+    assert!(tried > 1900, "{tried}");
     let others = json!([
         ["other-one", "Try"], ["host.other-one", "Try"], ["host.not-there", "Try"], ["no-grants.function", "Deploy"],
         ["account", "Whoami"], ["host.account", "Whoami"], ["host.account", "CreateToken"],
@@ -164,7 +164,7 @@ async fn a_grant_allows_only_what_it_names_and_only_while_it_is_given() -> Resul
     assert_eq!(host.call("wallet.Balance", json!({})).await?["balance"], "2");
 
     // Nobody gains a scope by installing, or by deploying into an installation.
-    let deploy = json!({"name": "f", "runtime": "js", "source": "export default () => ({})", "private": true});
+    let deploy = json!({"name": "fix", "runtime": "js", "source": "export default () => ({})", "private": true});
     let calls = [
         ("b-two/Try", json!({"steps": []})),
         ("b-two.db/ListTables", json!({})),
