@@ -63,7 +63,7 @@ async fn install(http: &Http, name: &str, interface: &Value, grants: &[&str]) ->
 }
 
 async fn node(grants: &[&str]) -> Result<(Node, Http)> {
-    let node = Setup::new(Verb::Start)?.arg("--mail=outbox").start().await?;
+    let node = Setup::new(Verb::Start)?.arg("--mail=outbox").arg("--groups=2").start().await?;
     let owner = node.caller();
     install(&owner, "my-rooms", &interface(), grants).await?;
     Ok((node, owner))
@@ -134,6 +134,7 @@ async fn every_listener_reaches_an_installation_and_the_services_inside_it() -> 
 
     let credit = services::wallet::CreditRequest { amount: 5, reference: "tip".into(), ..Default::default() };
     assert_eq!((inside.call(credit.clone()).await?.balance, client.call(credit).await?.balance), (5, 5));
+    call(&owner, "my-rooms.db/SetSchema", json!({"database": "main", "tables": {"slots": {}}})).await?;
     call(&owner, "my-rooms.db/Create", json!({"table": "main/slots", "record": {"id": "nine"}})).await?;
     let query = json!({"database": "main", "sql": "select id from slots"});
     assert!(call(&owner, "my-rooms.db/Sql", query.clone()).await?.to_string().contains("nine"));
@@ -172,6 +173,7 @@ async fn errors_and_scopes_work_as_for_built_in_services() -> Result<()> {
         ("my-rooms/Bok", json!({}), 404, "v1", "did you mean \"Book\""),
         ("my-rooms.cach/Get", json!({}), 404, "v1", "did you mean \"cache\""),
         ("my-rooms.user/List", json!({}), 403, "v1.blocked", "no user of its own"),
+        ("my-rooms.space/Create", json!({"name": "a", "visibility": "public"}), 403, "space.create", "visibility"),
         ("host.db/Read", json!({}), 403, "v1.blocked", "host"),
         ("package/Call", json!({}), 404, "v1", "no endpoint"),
         ("my-rooms/Book", json!({}), 400, "my-rooms.book", "slot"),
@@ -196,7 +198,8 @@ async fn errors_and_scopes_work_as_for_built_in_services() -> Result<()> {
     }
 
     let calls = [("my-rooms", "Book"), ("my-rooms", "Echo"), ("my-rooms.wallet", "Balance")];
-    let source = "export default ({ to }) => commons.call(...to, { slot: '9' }).then(() => 200, (error) => error.code)";
+    let source = "export default ({ body }) => commons.call(...body.to, { slot: '9' })
+        .then(() => ({ status: 200 }), (error) => ({ status: error.code }))";
     let rows = [
         ("*", [200, 200, 403]),
         ("my-rooms", [200, 200, 403]),
@@ -215,7 +218,7 @@ async fn errors_and_scopes_work_as_for_built_in_services() -> Result<()> {
                 status,
                 "{scope} {to:?}"
             );
-            assert_eq!(owner.invoke(&function, json!({"to": to})).await?["result"], status, "{scope} {to:?}");
+            assert_eq!(owner.invoke(&function, json!({"to": to})).await?["status"], status, "{scope} {to:?}");
         }
         let suggests = token.call("/v1/my-room/Book", &json!({})).await?.text().contains("my-rooms");
         assert_eq!(suggests, expected[..2].contains(&200), "{scope}");

@@ -16,12 +16,19 @@ pub(super) fn check_own(call: &Call) -> Result<(), Error> {
     match call.endpoint.service {
         _ if call.endpoint.reads => Ok(()),
         "secret" => check_not_releases(&read()?["key"]),
-        "space" if text(&read()?["visibility"]).trim().eq_ignore_ascii_case("public") => {
-            Err(FORBIDDEN
-                .refuse("visibility: the objects of a package are private; space.Download gives a signed link"))
-        }
-        _ => Ok(()),
+        _ => check_not_public(call),
     }
+}
+
+/// Refuses to make an object public, also for the owner, because its link would not be served.
+pub(super) fn check_not_public(call: &Call) -> Result<(), Error> {
+    if call.endpoint.service == "space"
+        && text(&(call.endpoint.request_to_json)(&call.body)?["visibility"]).trim().eq_ignore_ascii_case("public")
+    {
+        let detail = "visibility: the objects of a package are private; space.Download gives a signed link";
+        return Err(FORBIDDEN.refuse(detail));
+    }
+    Ok(())
 }
 
 /// Checks and rewrites a call that leaves the installation.

@@ -151,6 +151,7 @@ impl Route {
     /// Applies the rules that depend on the request, to a call that [`Route::allow`] has allowed.
     pub fn confine(&self, call: Call) -> Result<Call, Error> {
         match (&self.code, &self.target) {
+            (None, Target::Inside(_)) => requests::check_not_public(&call).map(|()| call),
             (None, _) => Ok(call),
             (Some(_), Target::Own(_)) => requests::check_own(&call).map(|()| call),
             (Some(code), _) => requests::for_host(code, call),
