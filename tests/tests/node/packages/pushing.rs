@@ -110,9 +110,9 @@ async fn a_package_gets_only_the_secrets_that_its_installer_names_and_runs_no_bu
     let set = async |value: &str| host.call("secret.Set", json!({ "key": "key", "value": value })).await;
     set("first-value").await?;
     let file = FIRST.replace("KEY = ''", "KEY = 'secret:key'")
-        + "[functions.job]\nfile = 'job.js'\n[workflows.flow]\nfile = 'job.js'\n[actors.Room]\nfile = 'room.js'";
+        + "[functions.job]\nfile = 'job.js'\n[workflows.flow]\nfile = 'flow.js'\n[actors.Room]\nfile = 'room.js'";
     let job = "export default () => ({ key: process.env.KEY ?? require('../../private.js') })";
-    let room = "export default class extends Actor { key() { return process.env.KEY } }";
+    let room = "export default class Room extends Actor { key() { return process.env.KEY } }";
     let code = api("v1");
     add(
         &host,
@@ -121,6 +121,7 @@ async fn a_package_gets_only_the_secrets_that_its_installer_names_and_runs_no_bu
             ("commons.toml", &file),
             ("api.js", &code),
             ("job.js", job),
+            ("flow.js", "export const flow = workflow(async () => 1)"),
             ("room.js", room),
             ("migrations/1.js", MIGRATION),
         ],

@@ -53,6 +53,8 @@ fn edits(text: &str, name: &str, key: &str, old: &Value, value: &Value) -> Optio
         edits.extend(prefixes.map(|prefix| (line_end..line_end, format!("\n{prefix}{pair}"))));
         edits.push((end..end, format!(", {pair}")));
     }
+    let brace = entry.map(|entry| entry.span().start).filter(|at| text[*at..].starts_with('{'));
+    edits.extend(brace.map(|at| (at + 1..at + 1, format!(" {pair},"))));
     edits.push((text.len()..text.len(), format!("\n[{SERVICES}.{name}]\n{pair}\n")));
     Some(edits)
 }

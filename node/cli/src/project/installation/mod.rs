@@ -66,6 +66,8 @@ fn is_main(entry: &Entry) -> bool {
 pub fn nest(step: &mut Step, mut steps: Vec<Step>) {
     steps.sort_by_key(|inner| is_main(&inner.entry));
     for Step { entry, .. } in &mut steps {
+        // Only the package writes to its tables, so this warning of `db` does not apply.
+        entry.warnings.retain(|warning| !warning.ends_with("even without the scope event"));
         let own = if is_main(entry) { vec!["main".into()] } else { entry.path.clone() };
         entry.path = [step.entry.path.clone(), own].concat();
     }
