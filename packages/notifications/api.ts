@@ -1,6 +1,5 @@
 // The endpoints. A notification and its mail are stored in one transaction, and `deliver.ts` sends the mail.
 
-import { createHash } from "node:crypto";
 import type { Row, ServerError } from "commons-client";
 import type { Handlers, PreferencesResponse } from "./commons.js";
 
@@ -11,7 +10,7 @@ const WRITES_MAX = 100;
 
 export const Notify: Handlers["Notify"] = async ({ user, title, body = "", url = "", category = "general", key, essential }) => {
   await checkExists(user);
-  const id = key ? createHash("sha256").update(JSON.stringify([user, category, key])).digest("hex") : crypto.randomUUID();
+  const id = key ? await digest([user, category, key]) : crypto.randomUUID();
   await commons.transaction("main", async (tx) => {
     if (key && (await tx.get("notifications", id))) return;
     const record = await tx.get("users", user);
@@ -103,6 +102,11 @@ async function checkExists(id: string) {
   await commons.service("host.user").read({ id }).catch((error: ServerError) => {
     throw error.reason === "not_found" ? new Refusal("unknown_user", "No user has this id.") : error;
   });
+}
+
+async function digest(value: unknown) {
+  const bytes = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(JSON.stringify(value)));
+  return Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 function refuseBadCursor(error: ServerError): never {

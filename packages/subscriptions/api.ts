@@ -3,7 +3,6 @@
 // Stripe is always read inside a transaction that has read the customer's record first, and then writes it. Of two
 // transactions that overlap, one therefore starts again, so an older answer never replaces a newer one.
 
-import { createHash } from "node:crypto";
 import type { Row, TypedTransaction } from "commons-client";
 import type { Handlers } from "./commons.js";
 
@@ -92,14 +91,14 @@ export const Checkout: Handlers["Checkout"] = async (request, { user }) => {
       had_trial || !plan.trial_days ? offer : { ...offer, "subscription_data[trial_period_days]": String(plan.trial_days) };
 
     const open = await openSession(customer);
-    if (open && !isSubscribed(customer) && customer.offer === digest(withTrial(customer))) return open.url;
+    if (open && !isSubscribed(customer) && customer.offer === (await digest(withTrial(customer)))) return open.url;
     if (open) await expireSession(customer);
 
     const current = await withSubscriptions(tx, customer);
     if (isSubscribed(current)) return save(tx, current);
     const parameters = withTrial(current);
-    const session = await stripe<Session>("POST", "checkout/sessions", parameters, idempotencyKey(customer, parameters));
-    save(tx, { ...current, session: session.id, offer: digest(parameters), session_end: fromNow(DAY_MS) });
+    const session = await stripe<Session>("POST", "checkout/sessions", parameters, await idempotencyKey(customer, parameters));
+    save(tx, { ...current, session: session.id, offer: await digest(parameters), session_end: fromNow(DAY_MS) });
     return session.url;
   });
   if (!url) throw new Refusal("already_subscribed", "Use the portal to change the subscription.");
@@ -147,7 +146,11 @@ const beingForgotten = () => new Refusal("being_forgotten", "This user is being 
 const isSubscribed = ({ status }: { status: string }) => status !== "none" && !ENDED.includes(status);
 const fromNow = (ms: number) => new Date(Date.now() + ms).toISOString();
 const fromSeconds = (seconds?: number | null) => (seconds ? new Date(seconds * 1000).toISOString() : null);
-const digest = (value: unknown) => createHash("sha256").update(JSON.stringify(value)).digest("hex");
+
+async function digest(value: unknown) {
+  const bytes = await crypto.subtle.digest("SHA-256", new TextEncoder().encode(JSON.stringify(value)));
+  return Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
 
 function userId(request: { user?: string }, caller: { id: string } | null): string {
   const id = request.user ?? caller?.id;
@@ -170,7 +173,7 @@ async function register(id: string) {
     if (!customer || customer.forgotten) throw beingForgotten();
     if (await existsAtStripe(customer)) return;
     const parameters = { "metadata[user]": id };
-    const created = await stripe<{ id: string }>("POST", "customers", parameters, idempotencyKey(customer, parameters));
+    const created = await stripe<{ id: string }>("POST", "customers", parameters, await idempotencyKey(customer, parameters));
     tx.update("customers", id, { stripe_id: created.id, session: null });
   });
 }
@@ -215,7 +218,7 @@ async function withSubscriptions(tx: Transaction, customer: Customer): Promise<C
 /** Stores the record, with the next time at which it may be out of date if webhooks are lost. */
 function save(tx: Transaction, customer: Customer): undefined {
   const { id, period_end, cancel_at, grace_end, session_end } = customer;
-  // Stripe charges a renewal about an hour after the period has ended, so a subscriber is also checked once a week.
+  // A subscription can also change within a period, so it is checked at least once a week.
   const times = isSubscribed(customer) ? [period_end, cancel_at, grace_end, fromNow(7 * DAY_MS)] : [session_end];
   // A time that has only just passed is checked once more, because Stripe may not have acted on it yet.
   const recently = fromNow(-30 * MINUTE_MS);

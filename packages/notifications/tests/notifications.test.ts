@@ -33,7 +33,7 @@ async function open(t: Test) {
     t.equal(titles.filter((title) => records.filter((one) => one.title === title).length !== 1), [], "not once in the inbox");
     for (const { title, mail } of records) {
       const times = lines.filter((line) => line === title).length;
-      if (times > 0 || !mails.some(({ id }) => id === mail)) t.equal(times, titles.includes(title) ? 1 : 0, `mails with ${title}`);
+      if (times > 0 || !mails.some(({ id }) => id === mail)) t.equal(times, titles.includes(String(title)) ? 1 : 0, `mails with ${title}`);
     }
   }
   return { owner, ann, persist, notify, outbox, checkMailed };
@@ -43,7 +43,7 @@ const sleepUntil = (t: Test, time: number) => t.sleep(`${time - Date.now()}ms`);
 
 export async function eachNotificationIsStoredAndMailedOnce(t: Test) {
   const { ann, persist, notify, checkMailed } = await open(t);
-  const ship = () => persist(() => t.owner.service("my-orders").ship());
+  const ship = () => persist(() => t.owner.service("my-orders" as string).ship());
   const [first, second] = await Promise.all([notify("Paid"), notify("Paid"), ship(), ship()]);
   t.equal(first, second);
   await checkMailed(["Paid", "Shipped"]);

@@ -1,4 +1,3 @@
-import { createHmac } from "node:crypto";
 import type { Test } from "commons-client";
 import type { Session, Subscription } from "../api.js";
 
@@ -10,9 +9,14 @@ type Signing = { payload: string; secret: string; timestamp: number };
 
 /** CI supplies these from Stripe's library. Without them, the tests need no npm. */
 const library = globalThis as { signWebhook?: (signing: Signing) => Promise<string>; recordRequest?: (request: object) => void };
-const signByHand = ({ payload, secret, timestamp }: Signing) =>
-  `t=${timestamp},v1=${createHmac("sha256", secret).update(`${timestamp}.${payload}`).digest("hex")}`;
-const sign = (signing: Signing) => (library.signWebhook ?? signByHand)(signing);
+
+async function sign({ payload, secret, timestamp }: Signing) {
+  if (library.signWebhook) return library.signWebhook({ payload, secret, timestamp });
+  const utf8 = new TextEncoder();
+  const key = await crypto.subtle.importKey("raw", utf8.encode(secret), { name: "HMAC", hash: "SHA-256" }, false, ["sign"]);
+  const bytes = new Uint8Array(await crypto.subtle.sign("HMAC", key, utf8.encode(`${timestamp}.${payload}`)));
+  return `t=${timestamp},v1=${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
+}
 
 const return_url = "https://shop.example/account?a=1&b=2";
 const now = () => Math.floor(Date.now() / 1000);
@@ -254,7 +258,7 @@ export const onlySignedEventsGiveEntitlements = (t: Test) =>
 
     const right = { payload: stripe.events[1], secret: secrets.webhook, timestamp: now() };
     const wrong = [{ secret: "whsec_2" }, { payload: "{}" }, { timestamp: now() - 301 }].map((change) => sign({ ...right, ...change }));
-    for (const signature of ["", `t=${now()},v1=00`, ...wrong]) t.equal((await post(right.payload, await signature)).status, 400);
+    for (const signature of ["", `t=${now()},v1=`, ...wrong]) t.equal((await post(right.payload, await signature)).status, 400);
     t.equal(await allowed(), [false, true, false, false, false]);
     t.equal((await post(right.payload, `v1=${"0".repeat(64)},${await sign(right)}`)).status, 200);
     t.equal(await allowed(), [true, true, true, false, false]);

@@ -31,7 +31,8 @@ const METHODS = {
 const TESTS = `
   import Stripe from "stripe";
   const signWebhook = (signing) => Stripe.webhooks.generateTestHeaderStringAsync(signing);
-  const recordRequest = (request) => console.log("STRIPE", JSON.stringify(request));
+  // The timeline cuts long lines.
+  const recordRequest = (request) => (btoa(JSON.stringify(request)) + ";").match(/.{1,120}/g).forEach((part) => console.log("STRIPE", part));
   Object.assign(globalThis, { signWebhook, recordRequest });
   export * from "./subscriptions/tests/subscriptions.test.ts";`;
 
@@ -47,11 +48,12 @@ const FIELDS = `
 /** Runs the tests, and returns the distinct requests that the mock has received. */
 function runTests() {
   const outfile = path.join(project, "tests/signed.test.js");
-  esbuild.buildSync({ stdin: { contents: TESTS, resolveDir: folder }, outfile, bundle: true, format: "esm", minify: true, external: ["node:crypto"] });
+  esbuild.buildSync({ stdin: { contents: TESTS, resolveDir: folder }, outfile, bundle: true, format: "esm", minify: true });
   const env = { ...process.env, COMMONS_WASM_CACHE: cache, COMMONS_TEST_LOOPBACK_ONLY: "1", COMMONS_CONFIG: "/dev/null" };
   const { status, stdout, stderr } = spawnSync(commons, ["test", outfile, "--strict", "--seed", "1"], { env, encoding: "utf8", maxBuffer: 1 << 26 });
   assert.equal(status, 0, stdout + stderr);
-  return [...new Set(stdout.match(/(?<=STRIPE )\{.*/g))].map((line) => JSON.parse(line));
+  const logged = stdout.match(/(?<=STRIPE ).*/g).join("").match(/[^;]+/g);
+  return [...new Set(logged)].map((request) => JSON.parse(atob(request)));
 }
 
 /** Turns a form with keys such as `line_items[0][price]` into the object that the library takes. */
