@@ -163,6 +163,26 @@ async fn a_package_gets_only_the_secrets_that_its_installer_names_and_runs_no_bu
     node.check_no_panic()
 }
 
+#[tokio::test]
+async fn a_version_that_changed_values_in_place_stays_with_its_own_grants_if_the_push_fails() -> Result<()> {
+    let node = node().await?;
+    let host = host(&node, "converted").await?;
+    install(&host, "a-one", &[("commons.toml", FIRST), ("api.js", &api("v1"))], &["db:Read"])?;
+    host.call("a-one.db.Create", json!({ "table": "main/runs", "record": { "price": 1 } })).await?;
+    host.write("commons.toml", "name = 'host'\n")?;
+    let cents =
+        "export const table = 'main/runs'; export const convert = (run) => ({ ...run, price: run.price * 100 })";
+    add(&host, "a-one", &[("api.js", &api("v2")), ("migrations/1.js", cents)], &[])?;
+    host.write("migrations/1.js", "export function migrate() { throw new Error('the host fails') }")?;
+    for command in ["push", "rollback"] {
+        assert_has(&host.refused(command)?, &["services.a-one: the migration 1 has changed values in place"]);
+    }
+    assert_eq!(about(&host, "a-one").await?, "v2 1 office undefined");
+    assert_eq!(host.call("a-one.db.Read", json!({ "table": "main/runs" })).await?["records"][0]["price"], 100);
+    assert_eq!(host.call("package.Read", json!({ "name": "a-one" })).await?["installation"]["grants"], json!([]));
+    node.check_no_panic()
+}
+
 /// Kills a push during a migration that has made `count` records, and lets that migration end.
 async fn kill_push(host: &Project, count: u64) -> Result<()> {
     let mut command = tokio::process::Command::new(binary::commons()?);

@@ -59,9 +59,10 @@ pub fn deployable(files: &Files, script: &str) -> Result<PathBuf, String> {
         digests.entry(needed).or_default();
     }
     match digests.iter().find(|(input, digest)| files.get(*input).is_none_or(|it| tree::fingerprint(it) != **digest)) {
-        Some((input, _)) => {
-            Err(format!("the bundle of {script} is stale, because {} has changed. {advice}", input.display()))
-        }
+        Some((input, _)) => Err(format!(
+            "the bundle of {script} is stale, because {} has changed or is missing. {advice}",
+            input.display()
+        )),
         None => Ok(path_of(&path)),
     }
 }

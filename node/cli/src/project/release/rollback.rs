@@ -114,7 +114,9 @@ fn objections(api: &Api, project: &str, steps: &[Step], earlier: &Earlier) -> Re
     let mut found = earlier.changes_in_place(api, project)?;
     for Step { entry, inner, .. } in steps.iter().filter(|step| step.action == Action::Update) {
         if let Some(earlier) = earlier.inside(entry) {
-            found.extend(objections(&api.inside(&entry.name[0]), installation::PROJECT, inner, earlier)?);
+            let (path, inside) = (dotted(&entry.path), api.inside(&entry.name[0]));
+            let placed = |why: String| if why.starts_with(&path) { why } else { format!("{path}: {why}") };
+            found.extend(objections(&inside, installation::PROJECT, inner, earlier)?.into_iter().map(placed));
         }
         let reasons = match entry.kind.id {
             "database" => {

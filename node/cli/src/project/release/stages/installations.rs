@@ -58,8 +58,13 @@ impl Rollout<'_> {
     /// Works like [`Rollout::restore`] for an installation.
     pub(super) fn restore_installation(&self, step: &mut Step) -> Result<bool> {
         let inside = self.api.inside(&step.entry.name[0]);
+        let inner = self.nested(&inside, step);
+        // A version that has to stay must not get the earlier grants and secrets.
+        if let Some(why) = inner.earlier.changes_in_place(&inside, PROJECT)?.pop() {
+            return Err(Failure::Run(why));
+        }
         services::open(self.api, &mut step.entry, &step.declared)?;
-        let is_complete = self.nested(&inside, step).undo()?;
+        let is_complete = inner.undo()?;
         self.apply(step)?;
         delete_unused_copies(&inside, step).map(|()| is_complete)
     }
