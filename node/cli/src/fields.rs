@@ -31,7 +31,7 @@ const CONNECTION_OPTIONS: &[&str] = &["context", "node", "token", "token-file", 
 const SWITCHES: &[&str] = &["stale-ok", "strict", "trace"];
 
 /// Inserts `--` before the first field if it has the name of an option. Otherwise clap would take the `--token` of
-/// `call user VerifyEmail --token …` as the global option.
+/// `call user VerifyEmail --token …` as the global option, and would answer `--help` itself.
 pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsString> {
     let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
     let clashes = |three: &[OsString]| {
@@ -51,7 +51,9 @@ pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsS
     let mut plain = (1..words.len()).filter(|at| !is_option(&words[*at]) && !takes_value(&words[at - 1]));
     if let (Some(command), Some(at)) = (plain.next(), plain.next())
         && words[command] == "call"
-        && words.get(at..at + 3).is_some_and(|three| !is_option(&three[1]) && clashes(three).is_some())
+        && words.get(at..at + 3).is_some_and(|three| {
+            !is_option(&three[1]) && (three[2] == "--help" || three[2] == "-h" || clashes(three).is_some())
+        })
     {
         words.insert(at + 2, "--".into());
     }

@@ -123,6 +123,8 @@ function errorCards(rows, scriptOf) {
 /** @param {Row} span */
 function targetLink({ target, key }) {
   const [service, name] = target.split(":");
+  // The other pages show the account's own code, and not that of an installation.
+  if (service.includes(".")) return link("Open the package", "services", service.split(".")[0]);
   if (key) return link(service === "workflow" ? "Open the run" : "Open the actor", `${service}s`, name, key);
   return name && link(`Open ${targetName(target)}`, `${service}s`, name);
 }

@@ -10,16 +10,12 @@ import { badge, choice, empty, form, heading, input, notice, select } from "../l
 
 const KINDS = { command: ["writes", "warn"], query: ["reads", "good"], gather: ["lists", "good"], stream: ["streams", "info"] };
 
-export async function services(context) {
-  if (context.path[0]) return servicePage(context);
-  // The built-in services are shown even while the cluster cannot list the installations.
-  const [installed, problem] = await installations(context).then((all) => [all], (error) => [[], error]);
-  return [cataloguePage([...installed, ...context.catalogue.services]), problem && notice("warn", "Installed packages are not shown.", problem.message)];
-}
+export const services = (context) => (context.path[0] ? servicePage(context) : cataloguePage(context));
 
 const installations = async ({ caller, signal }) => (caller ? get("/console/installations", signal) : []);
 
-function cataloguePage(all) {
+function cataloguePage(context) {
+  const all = [...context.catalogue.services];
   let category = "All";
   const shelf = (service) => capital(service.category || "other");
   const [results, summary] = [h("div.services"), h("small", { role: "status" })];
@@ -30,6 +26,15 @@ function cataloguePage(all) {
     fill(summary, plural(found.length, "service"));
   }
   update();
+  // The built-in services are shown at once, even while the cluster cannot list the installations.
+  const problem = h("div");
+  installations(context).then(
+    (installed) => {
+      all.unshift(...installed);
+      if (installed.length) update();
+    },
+    (error) => fill(problem, notice("warn", "Installed packages are not shown.", error.message)),
+  );
   const categories = choice("Category", ["All", ...new Set(all.map(shelf).sort())], category, (chosen) => {
     category = chosen;
     update();
@@ -40,6 +45,7 @@ function cataloguePage(all) {
     form("search", () => results.querySelector("a")?.click(), box),
     h("div.row.apart", categories, summary),
     results,
+    problem,
   ];
 }
 

@@ -36,7 +36,7 @@ function commandLine({ owner, reader }) {
   assert.match(refusal("call", "meeting-rooms", "Book", "--slot", "8", "--token", reader), /that this token may call/);
   assert.match(refusal("call", "meeting-rooms", "ForgetUser", "--token", reader), /lacks the scope/);
 
-  const shown = [["services", "--node", listen], ...[[], ["Book"], ["URLEcho"]].map((rest) => ["describe", "meeting-rooms", ...rest])];
+  const shown = [["services", "--node", listen], ["describe", "meeting-rooms"], ["describe", "meeting-rooms", "Book"], ["call", "meeting-rooms", "URLEcho", "--help"]];
   const text = shown.map((args) => cli(...args)).join("");
   for (const part of [/meeting-rooms +Books slots/, /--slot +string +\(required\)/, /409 +taken/, /\.floor +integer/]) assert.match(text, part);
   assert.ok(!text.includes("\u001b"));

@@ -1,5 +1,6 @@
 //! Declares the global client of deployed code. TypeScript refuses a second declaration, so a project keeps its own.
 
+use super::file::File;
 use crate::output;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,9 +21,17 @@ const GLOBALS: [(&str, &str, &str); 2] = [
     ),
 ];
 
-/// Returns the declarations of the globals that no file in `folder` declares.
-pub fn declarations(folder: &Path) -> String {
-    let (mut out, sources) = (String::new(), sources(&Path::new(".").join(folder)));
+/// A package reads its settings from `process.env`. In this form, the declaration merges with that of `@types/node`.
+const PROCESS: &str = "  namespace NodeJS {
+    interface ProcessEnv extends globalThis.Record<string, string | undefined> {}
+    interface Process { env: ProcessEnv }
+  }
+  var process: NodeJS.Process;
+";
+
+/// Returns the declarations of the globals that no file of the project declares.
+pub fn declarations(project: &File) -> String {
+    let (mut out, sources) = (String::new(), sources(&Path::new(".").join(&project.folder)));
     for (name, type_name, description) in GLOBALS {
         match sources.iter().find(|(_, text)| declares(text, name)) {
             Some((file, _)) => {
@@ -30,6 +39,9 @@ pub fn declarations(folder: &Path) -> String {
             }
             None => out += &format!("  /** {description} */\n  const {name}: {type_name};\n"),
         }
+    }
+    if project.is_package() && !sources.iter().any(|(_, text)| declares(text, "process")) {
+        out += PROCESS;
     }
     out
 }

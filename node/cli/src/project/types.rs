@@ -31,7 +31,7 @@ pub fn run(asked: &Types) -> Result<()> {
     output::line(&if asked.json_schema {
         wire::exact::print(format!("{:#}", project.json_schema()))
     } else {
-        project.typescript(&globals::declarations(&file.folder))
+        project.typescript(&globals::declarations(&file))
     });
     Ok(())
 }

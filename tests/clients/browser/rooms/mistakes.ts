@@ -5,6 +5,7 @@ import type { BookReason, Handlers } from "./commons.js";
 
 // @ts-expect-error The reply lacks a required field.
 export const Book: Handlers["Book"] = () => ({ by: "ada" });
+export const place: string | undefined = process.env.PLACE;
 // @ts-expect-error The reason is not declared.
 export const reason: BookReason = "gone";
 // @ts-expect-error The endpoint is not among the needs.

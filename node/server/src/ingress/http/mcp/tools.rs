@@ -64,9 +64,9 @@ pub fn offered(ingress: &IngressState) -> impl Iterator<Item = Tool<'_>> {
         .flat_map(|service| service.endpoints.iter().map(move |one| (service, one)));
     all.filter(|(_, one)| one.kind != Kind::Stream && one.not_yet.is_empty()).filter_map(|(service, described)| {
         let endpoint = &ingress.catalogue.find(&service.name, &described.name).ok()?.endpoint;
-        // An endpoint that needs no scope, such as `package.Describe`, must still be named by the operator.
-        scope::allow_named(&ingress.mcp, endpoint.service, endpoint.name, endpoint.reads).ok()?;
-        Some(Tool { service, built_in: Some(endpoint), described })
+        // `package.Describe` needs no scope, and would show endpoints that the operator does not offer.
+        let is_offered = scope::allow(&ingress.mcp, endpoint).is_ok() && scope::allow(&[], endpoint).is_err();
+        is_offered.then_some(Tool { service, built_in: Some(endpoint), described })
     })
 }
 
