@@ -62,6 +62,8 @@ async function signUpCrowd() {
   for (let n = 0; n < 50; n++) {
     const client = new commons.constructor({ url: [...nodes.slice(n % 3), ...nodes.slice(0, n % 3)], token, storage: null });
     await client.auth.signUp({ email: `user${n}@example.com`, password: "correct horse battery" });
+    // As on the page, a user reads before booking, so each node has loaded the package when the race begins.
+    await client.service("club-bookings").resources({});
     globalThis.crowd.push(client);
   }
 }
