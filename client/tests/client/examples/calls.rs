@@ -2290,6 +2290,60 @@ example!(otp_send_1, "otp", "Send", r#"{"id":"asim@example.com","to":"","from":"
         .from("Example".into())).await?;
 });
 
+example!(package_prepare_1, "package", "Prepare", r#"{"name":"meeting-rooms","grants":["fetch:example.com"],"interface":{"summary":"Books rooms","endpoints":{"Book":{"summary":"","reads":false,"end_users":true,"request":{},"response":{},"errors":{"taken":409}}}},"breaking":false,"dry_run":false}"#, |client| {
+    let reply = client.call(package::PrepareRequest::default()
+        .name("meeting-rooms".into())
+        .grants(vec!["fetch:example.com".into()])
+        .interface(package::Interface::default()
+            .summary("Books rooms".into())
+            .endpoints([
+                (
+                    "Book".into(),
+                    package::Declaration::default()
+                        .end_users(true)
+                        .errors([("taken".into(), 409)].into()),
+                ),
+            ].into()))).await?;
+});
+
+example!(package_activate_1, "package", "Activate", r#"{"name":"meeting-rooms","interface":{"summary":"Books rooms","endpoints":{"Book":{"summary":"","reads":false,"end_users":true,"request":{},"response":{},"errors":{"taken":409}}}},"breaking":false}"#, |client| {
+    let reply = client.call(package::ActivateRequest::default()
+        .name("meeting-rooms".into())
+        .interface(package::Interface::default()
+            .summary("Books rooms".into())
+            .endpoints([
+                (
+                    "Book".into(),
+                    package::Declaration::default()
+                        .end_users(true)
+                        .errors([("taken".into(), 409)].into()),
+                ),
+            ].into()))).await?;
+});
+
+example!(package_read_1, "package", "Read", r#"{"name":"meeting-rooms"}"#, |client| {
+    let reply = client.call(package::ReadRequest::default()
+        .name("meeting-rooms".into())).await?;
+});
+
+example!(package_list_1, "package", "List", r#"{}"#, |client| {
+    let reply = client.call(package::ListRequest::default()).await?;
+});
+
+example!(package_describe_1, "package", "Describe", r#"{}"#, |client| {
+    let reply = client.call(package::DescribeRequest::default()).await?;
+});
+
+example!(package_remove_1, "package", "Remove", r#"{"name":"meeting-rooms"}"#, |client| {
+    let reply = client.call(package::RemoveRequest::default()
+        .name("meeting-rooms".into())).await?;
+});
+
+example!(package_erase_1, "package", "Erase", r#"{"name":"meeting-rooms"}"#, |client| {
+    let reply = client.call(package::EraseRequest::default()
+        .name("meeting-rooms".into())).await?;
+});
+
 example!(password_generate_1, "password", "Generate", r#"{"length":16,"lowercase":true,"uppercase":true,"numbers":true,"special":false,"exclude_ambiguous":false,"exclude":"","symbols":"","words":0,"separator":"","count":0}"#, |client| {
     let reply = client.call(password::GenerateRequest {
         length: 16,

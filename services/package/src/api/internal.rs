@@ -61,7 +61,9 @@ api_types! {
     /// The record is gone.
     pub struct Forgotten {}
 
-    /// Runs an endpoint. The server makes this call in the installation's account, once it has authorised the caller.
+    /// Runs an endpoint.
+    ///
+    /// The server makes this call in the installation's account, once it has authorised the caller.
     pub struct CallRequest {
         /// The endpoint's name, as it is declared.
         #[schemars(transform = WORD.on())]
@@ -96,7 +98,9 @@ api_types! {
 }
 
 impl Declaration {
-    /// Returns the form in which calls carry the declaration. It is also the key of the cache of compiled schemas.
+    /// Returns the form in which calls carry the declaration.
+    ///
+    /// It is also the key of the cache of compiled schemas.
     pub fn to_text(&self) -> String {
         serde_json::json!(self.clone().summary(String::new())).to_string()
     }

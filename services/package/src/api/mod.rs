@@ -125,7 +125,9 @@ api_types! {
 
     /// Creates an installation or replaces its grants. `commons push` calls this first.
     ///
-    /// Your token needs every scope that it grants. The interface is only checked, and `Activate` switches to it.
+    /// Your token needs every scope that it grants.
+    ///
+    /// The interface is only checked, and `Activate` switches to it.
     pub struct PrepareRequest {
         /// The name: 3 to 40 lower-case letters, digits and hyphens, with at least one hyphen.
         #[schemars(transform = WORD.on())]
@@ -155,7 +157,9 @@ api_types! {
         pub warnings: Vec<String>,
     }
 
-    /// Switches an installation to an interface, and opens it to calls. `commons push` calls this last.
+    /// Switches an installation to an interface, and opens it to calls.
+    ///
+    /// `commons push` calls this last.
     pub struct ActivateRequest {
         /// The installation's name.
         #[schemars(transform = WORD.on())]
@@ -193,7 +197,9 @@ api_types! {
         pub installations: Vec<Installation>,
     }
 
-    /// Shows the endpoints of installations that your token may call. It does not need the scope `package`.
+    /// Shows the endpoints of installations that your token may call.
+    ///
+    /// It does not need the scope `package`.
     pub struct DescribeRequest {
         /// Set by the server.
         #[serde(skip_serializing_if = "Context::is_empty")]
@@ -207,7 +213,9 @@ api_types! {
         pub interfaces: BTreeMap<String, Interface>,
     }
 
-    /// Stops an installation and keeps its data. Calls get 404, and background work waits until it is pushed again.
+    /// Stops an installation and keeps its data.
+    ///
+    /// Calls get 404, and background work waits until it is pushed again.
     pub struct RemoveRequest {
         /// The installation's name.
         #[schemars(transform = WORD.on())]

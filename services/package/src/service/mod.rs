@@ -50,7 +50,7 @@ pub fn service() -> Service {
 }
 
 fn examples(service: Service) -> Service {
-    let (name, id) = (|| "meeting-rooms".to_string(), || "8f90cc6ef63815c4".to_string());
+    let (name, id) = (|| "meeting-rooms".to_string(), || "ce67cf652df565e7".to_string());
     let grants = || vec!["fetch:example.com".to_string()];
     let book = Declaration::default().end_users(true).errors([("taken".into(), 409)].into());
     let interface = || Interface { summary: "Books rooms".into(), endpoints: [("Book".into(), book.clone())].into() };
