@@ -93,7 +93,8 @@ async fn a_package_without_grants_reaches_nothing_through_any_endpoint() -> Resu
     let steps = json!([["host.secret", "Get", {"key": "k"}], ["fetch", server.url("/")], ["upload", server.url("/")]]);
     let report = |key: &str| {
         format!(
-            "async () => commons.call('cache', 'Set', {{ key: '{key}', value: JSON.stringify(await run({{ steps: {steps} }})) }})"
+            "async () => commons.call('cache', 'Set',
+                {{ key: '{key}', value: JSON.stringify(await run({{ steps: {steps} }})) }})"
         )
     };
     let source = format!("{STEPS} export default {}", report("trigger"));

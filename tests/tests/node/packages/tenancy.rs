@@ -85,7 +85,11 @@ async fn installations_count_against_their_host_and_are_erased_even_across_a_cra
     names.iter().try_for_each(|name| add_probe(&host, name, &[]))?;
     host.done("push")?;
     for name in names {
-        let steps = json!([["cache", "Set", {"key": "k", "value": "v".repeat(100_000)}], ["db", "Create", {"table": "t", "record": {"id": "1"}}], ["db", "Truncate", {"table": "t"}]]);
+        let steps = json!([
+            ["cache", "Set", {"key": "k", "value": "v".repeat(100_000)}],
+            ["db", "Create", {"table": "t", "record": {"id": "1"}}],
+            ["db", "Truncate", {"table": "t"}],
+        ]);
         assert_eq!(codes(&attempt(&host, name, steps).await?), [200; 3]);
         rows.push(rows_of(&host.call("package.Read", json!({ "name": name })).await?)?);
     }
