@@ -104,8 +104,16 @@ pub fn silently(api: &Api, file: &File) -> Result<()> {
 /// `me` is the reply of `account.Whoami`.
 fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) -> Result<()> {
     let (account, scopes) = (&text(me, "account"), &strings(&me["scopes"]));
-    let context =
-        Context { api, account, folder: &file.folder, prune: asked.prune, urls: &asked.urls, scopes, code: None };
+    let context = Context {
+        api,
+        account,
+        folder: &file.folder,
+        prune: asked.prune,
+        urls: &asked.urls,
+        scopes,
+        code: None,
+        interface: None,
+    };
     let pusher = Pusher { context, file, asked, report };
     let lock = if asked.dry_run { None } else { Lock::take(api)? };
     if !asked.force {

@@ -22,13 +22,17 @@ pub struct EndpointCall<'a> {
     pub user: Option<&'a str>,
     /// What a retry must repeat.
     pub fingerprint: &'a str,
-    /// The body for the function, or why the request is not valid.
-    pub body: Result<String>,
 }
 
 impl EndpointCall<'_> {
-    /// Returns the response that is stored under the request id, or else runs the function.
-    pub async fn run(self, cx: &Cx, mut context: Context) -> Result<HttpResponse> {
+    /// Returns the response that is stored under the request id, or else runs the function. `body` makes the body for
+    /// the version that is about to run, or says why the request is not valid.
+    pub async fn run<F: Future<Output = Result<String>>>(
+        self,
+        cx: &Cx,
+        mut context: Context,
+        body: Result<impl FnOnce(Arc<Loaded>) -> F>,
+    ) -> Result<HttpResponse> {
         if let Some(user) = self.user {
             invoke::separate_user(&mut context, user);
         }
@@ -41,14 +45,22 @@ impl EndpointCall<'_> {
             invocation = invocation.for_end_user();
         }
         // A request that is not valid still gets its stored response, because an upgrade may have changed the schema.
-        let is_announced = self.user.is_none() && self.body.is_ok();
-        let (name, body) = (self.function.to_string(), self.body);
+        let is_announced = self.user.is_none() && body.is_ok();
+        let name = self.function.to_string();
         let attempt = |effects| async move {
-            let request = HttpRequest::post_json(format!("{}/", cx.node_context().public_url()), body?);
+            let body = body?;
             let loaded = inner::call(&cx.under(" load"), LoadRequest::default().name(name)).await.map_err(no_code)?;
+            let loaded = Arc::new(loaded);
+            let body = body(loaded.clone()).await?;
+            let request = HttpRequest::post_json(format!("{}/", cx.node_context().public_url()), body);
             invoke::run_as(cx, &context, label, &loaded, request, effects, None).await
         };
         if is_announced { invocation.announce_and_run(attempt).await } else { invocation.run(attempt).await }
+    }
+
+    /// Reads the code of a version.
+    pub async fn read_code(cx: &Cx, loaded: &Loaded) -> Result<Vec<u8>> {
+        invoke::read_code(cx, loaded).await
     }
 }
 

@@ -152,7 +152,7 @@ pub async fn check(cx: &Cx, context: &Context, loaded: &Loaded) -> Result<()> {
     Guest { label, settings: &loaded.settings, digest: &loaded.code.digest, code: &read }.check(cx, context).await
 }
 
-async fn read_code(cx: &Cx, loaded: &Loaded) -> Result<Vec<u8>> {
+pub async fn read_code(cx: &Cx, loaded: &Loaded) -> Result<Vec<u8>> {
     let (name, digest) = (&loaded.function.name, &loaded.code.digest);
     // Only some attempts read the code. Number these queries separately, so that later commands get the same request
     // ids in every attempt.

@@ -52,6 +52,8 @@ pub const MAIN_FUNCTION: &str = "commons-main";
 pub const MAIN_ENTRYPOINT: &str = "commons:endpoints";
 /// The environment variable of that function that lists the exports which it must have, separated by commas.
 pub const MAIN_EXPORTS_VARIABLE: &str = "COMMONS_ENDPOINTS";
+/// The start of a line in that function's code. The interface that the code was written for follows as JSON.
+pub const MAIN_INTERFACE_COMMENT: &str = "//# commonsInterface=";
 
 /// The most installations of one account.
 pub const INSTALLATIONS_MAX: usize = 500;

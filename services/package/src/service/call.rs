@@ -1,16 +1,17 @@
 //! Runs an endpoint of an installation.
 
-use super::contract::{Compiled, result_of};
+use super::contract::{Compiled, Declared, result_of};
+use super::versions;
 use crate::api::*;
 use lru::LruCache;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
-use service_function::EndpointCall;
+use service_function::{EndpointCall, Loaded};
 use service_support_guest::http::user_header;
 use service_support_guest::run::hide_details;
 use std::num::NonZeroUsize;
-use std::sync::{Arc, Mutex, PoisonError};
-use wire::error::reasons::{BAD_BODY, BAD_FIELD};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use wire::error::reasons::{BAD_BODY, BAD_FIELD, NOT_RUN};
 use wire::exact;
 
 const CACHED_MAX: NonZeroUsize = NonZeroUsize::new(1024).unwrap();
@@ -26,15 +27,23 @@ impl Default for Cache {
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let CallRequest { endpoint, declaration, json, user, context } = req;
-    let (contract, request) = (compiled(&cx, declaration)?, parse(&json)?);
+    let (active, request) = (compiled(&cx, declaration)?, parse(&json)?);
     let fingerprint = if context.request_id.is_empty() { String::new() } else { sorted(request.clone()) };
     let user_json = user.as_ref().map_or_else(|| "null".into(), |user| user_header(user).value);
-    let body =
-        contract.admit(request).map(|request| format!("[\"{endpoint}\",{request},{user_json}]")).map(exact::print);
     let user = user.as_ref().map(|user| user.id.as_str());
-    let call =
-        EndpointCall { function: MAIN_FUNCTION, endpoint: &endpoint, contract, user, fingerprint: &fingerprint, body };
-    match call.run(&cx, context).await {
+    let declared = Arc::new(Declared { active, of_code: OnceLock::new() });
+    let (cx, endpoint, contract) = (&cx, endpoint.as_str(), declared.clone());
+    let admitted = declared.active.admit(request);
+    let body = admitted.map(|mut request| {
+        move |main: Arc<Loaded>| async move {
+            if let Some(own) = other_declaration(cx, &main, endpoint, &declared.active, user.is_some()).await? {
+                request = declared.of_code.get_or_init(|| own).admit(parse(&json)?)?;
+            }
+            Ok::<_, Error>(exact::print(format!("[\"{endpoint}\",{request},{user_json}]")))
+        }
+    });
+    let call = EndpointCall { function: MAIN_FUNCTION, endpoint, contract, user, fingerprint: &fingerprint };
+    match call.run(cx, context, body).await {
         Err(error) if user.is_some() => Err(hide_details(error, "the endpoint failed: its log has the details")),
         response => result_of(response?),
     }
@@ -42,6 +51,24 @@ pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
 
 pub async fn call_read_only(cx: Cx, req: CallReadOnlyRequest) -> Result<CallResponse> {
     call(cx, req.call).await
+}
+
+/// Returns the declaration that `main` was written for, unless that is the active one.
+async fn other_declaration(
+    cx: &Cx,
+    main: &Loaded,
+    endpoint: &str,
+    active: &Compiled,
+    is_end_user: bool,
+) -> Result<Option<Arc<Compiled>>> {
+    let Some(all) = versions::declarations(cx, main).await? else { return Ok(None) };
+    let changing = || NOT_RUN.refuse(format!("a push or a rollback that changes {endpoint} has not finished"));
+    let text = all.get(endpoint).ok_or_else(changing)?;
+    if *text == active.comparable {
+        return Ok(None);
+    }
+    let own = compiled(cx, text.clone())?;
+    if own.reads == active.reads && (own.end_users || !is_end_user) { Ok(Some(own)) } else { Err(changing()) }
 }
 
 fn compiled(cx: &Cx, declaration: String) -> Result<Arc<Compiled>> {

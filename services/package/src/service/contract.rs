@@ -8,6 +8,7 @@ use service_support_guest::endpoint::Contract;
 use service_support_guest::http::HttpResponse;
 use service_support_guest::reasons::FAILED;
 use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::BAD_FIELD;
 use wire::failed_at::FailedAt;
@@ -15,9 +16,18 @@ use wire::failed_at::FailedAt;
 /// The status of a stored response whose body is an encoded refusal. It is below 400, so the journal takes it as final.
 const REFUSED: u16 = 299;
 
+/// Prints a declaration so that neither its summary nor the order of its keys matters.
+pub fn comparable(declared: &Declaration) -> String {
+    let mut json = serde_json::json!(declared.clone().summary(String::new()));
+    json.sort_all_objects();
+    json.to_string()
+}
+
 /// A declaration with its schemas compiled.
 pub struct Compiled {
-    reads: bool,
+    pub comparable: String,
+    pub reads: bool,
+    pub end_users: bool,
     request_schema: Value,
     request: Validator,
     response: Validator,
@@ -29,9 +39,12 @@ impl Compiled {
     pub fn new(text: &str) -> Result<Compiled> {
         let bad = |why: String| BAD_INTERFACE.refuse(format!("declaration: {why}"));
         let declared: Declaration = serde_json::from_str(text).map_err(|why| bad(why.to_string()))?;
+        let comparable = comparable(&declared);
         let request_schema = Value::Object(declared.request.0);
         Ok(Compiled {
+            comparable,
             reads: declared.reads,
+            end_users: declared.end_users,
             request: Validator::new(&request_schema).map_err(bad)?,
             response: Validator::new(&Value::Object(declared.response.0)).map_err(bad)?,
             request_schema,
@@ -59,14 +72,23 @@ impl Compiled {
     }
 }
 
-impl Contract for Compiled {
+/// The declarations that apply to one call.
+pub struct Declared {
+    /// The one in the active interface, under which the caller was admitted.
+    pub active: Arc<Compiled>,
+    /// The one that the code was written for, if it differs.
+    pub of_code: OnceLock<Arc<Compiled>>,
+}
+
+impl Contract for Declared {
     fn only_reads(&self) -> bool {
-        self.reads
+        self.active.reads
     }
 
     fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse> {
+        let declared = self.of_code.get().unwrap_or(&self.active);
         if response.status != 200 {
-            let mut refusal = self.refusal(&response.body.0)?;
+            let mut refusal = declared.refusal(&response.body.0)?;
             if has_acted {
                 // This tells the journal of a calling trigger or step not to repeat the call under a new request id.
                 let status = Some(refusal.code);
@@ -75,7 +97,7 @@ impl Contract for Compiled {
             return Ok(HttpResponse::default().status(REFUSED).body(Bytes(encode(&refusal)?)));
         }
         let problem = match serde_json::from_slice(&response.body.0) {
-            Ok(reply @ Value::Object(_)) => self.response.problem(reply),
+            Ok(reply @ Value::Object(_)) => declared.response.problem(reply),
             Ok(_) => Some("it must be an object".into()),
             Err(why) => Some(why.to_string()),
         };

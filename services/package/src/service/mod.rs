@@ -8,6 +8,7 @@ mod install;
 mod interface;
 mod queries;
 mod rows;
+mod versions;
 
 use crate::api::*;
 use sdk::Service;

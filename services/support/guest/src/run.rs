@@ -200,6 +200,10 @@ impl<'code> Guest<'code> {
             let can_wait = if effects.is_step() { host.counts().total == 0 } else { effects.policy.can_wait };
             result.map_err(|failure| if can_wait { failure.busy_if_memory_in_use() } else { failure }.into())
         });
+        // Clients retry an endpoint that a migration has held up, and so finish what it may have begun.
+        let held = host.counts().held.clone().filter(|_| effects.contract.is_some());
+        let result =
+            result.map_err(|error| held.map_or(error, |held| held.by_cluster().with_outcome(Outcome::Unknown)));
         let result = result.and_then(|response| effects.check(response));
         logged.extend(host.counts().warnings.iter().map(|warning| ("warn".into(), warning.clone())));
         let unfinished = host.counts().unfinished.join(", ");

@@ -9,6 +9,7 @@ mod pushing;
 mod shipped;
 pub(crate) mod simulated;
 mod stripe;
+mod switching;
 mod tenancy;
 
 use crate::projects::{Project, assert_has, node};

@@ -57,7 +57,9 @@ impl Installer<'_> {
         self.compare_interface(step, &package, grants)?;
 
         let inside = Inside::open(self.host, &name, &step.declared)?;
+        let interface = step.entry.get("interface").clone();
         let mut planner = inside.planner(self.host.context);
+        planner.context.interface = Some(&interface);
         (planner.context.folder, planner.context.code) = (project.folder.as_path(), Some(&package.code));
         let (mut plan, mut pending) = (planner.plan(&project)?, migrations::pending(&planner, PROJECT, self.rerun)?);
         plan.mistakes.append(&mut pending.mistakes);

@@ -8,6 +8,7 @@ use crate::project::api::{Api, detail, strings};
 use crate::project::migrations;
 use crate::project::{Object, Result};
 use serde_json::{Value, json};
+use service_package::{MAIN_FUNCTION, MAIN_INTERFACE_COMMENT};
 use service_support_guest::engine::Language;
 use service_support_guest::settings::language;
 
@@ -34,7 +35,7 @@ pub static FUNCTIONS: Kind = Kind {
         ))
     },
     read: |api, names| each(names, |name| read(api, &name[0])),
-    prepare: read_code,
+    prepare,
     apply,
     remove: Some(|api, entry| api.call("function.Delete", json!({ "name": entry.name[0] })).map(drop)),
     pull: |api, entry, files| {
@@ -84,6 +85,34 @@ pub fn add_code(live: &mut Live, runtime: &Value, source: &Value) {
         _ => "wasm",
     };
     live.value.extend([("runtime".into(), runtime.into()), ("source".into(), source.clone())]);
+}
+
+/// Reads a function's code. A package's `main` also gets its interface, so that each version runs under its own.
+fn prepare(entry: &mut Entry, context: &Context) -> Result<()> {
+    read_code(entry, context)?;
+    let is_main_script = entry.name[0] == MAIN_FUNCTION && *entry.get("runtime") != "wasm";
+    let Some(interface) = context.interface.filter(|_| is_main_script) else { return Ok(()) };
+    if let Some(Value::String(source)) = entry.value.get_mut("source") {
+        *source = with_interface(source, interface);
+    } else if let Some(script) = entry.upload.as_deref().and_then(|code| std::str::from_utf8(code).ok()) {
+        entry.upload = Some(with_interface(script, interface).into_bytes());
+    }
+    Ok(())
+}
+
+/// Ends a script with a comment that holds the interface. A pulled script already has one, which is replaced.
+fn with_interface(script: &str, interface: &Value) -> String {
+    let mut interface = interface.clone();
+    interface.sort_all_objects();
+    // These two characters would end the comment.
+    let json = interface.to_string().replace('\u{2028}', "\\u2028").replace('\u{2029}', "\\u2029");
+    let comment = format!("{MAIN_INTERFACE_COMMENT}{json}");
+    let mut lines: Vec<&str> = script.trim_end().split('\n').collect();
+    lines.retain(|line| !line.starts_with(MAIN_INTERFACE_COMMENT));
+    // A source map must stay in the last line.
+    let has_map = lines.last().is_some_and(|line| line.starts_with("//# sourceMappingURL="));
+    lines.insert(lines.len() - usize::from(has_map), &comment);
+    lines.join("\n") + "\n"
 }
 
 /// Replaces the key `file` by the code and its runtime.

@@ -276,6 +276,8 @@ pub struct Context<'a> {
     pub scopes: &'a [String],
     /// If the project is a package, this has the file to deploy for each script, and no other code may be read.
     pub code: Option<&'a BTreeMap<PathBuf, PathBuf>>,
+    /// The package's interface.
+    pub interface: Option<&'a Value>,
 }
 
 impl Context<'_> {

@@ -48,8 +48,16 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     let project = project(asked, &history)?;
     let (number, earlier) = previous(api, &history, &project)?;
 
-    let context =
-        Context { api, account: &account, folder: Path::new(""), prune: true, urls: &[], scopes: &scopes, code: None };
+    let context = Context {
+        api,
+        account: &account,
+        folder: Path::new(""),
+        prune: true,
+        urls: &[],
+        scopes: &scopes,
+        code: None,
+        interface: None,
+    };
     let rehearsal = rehearsal::start(&api.runtime, &scopes, &report.secrets);
     let plan = earlier.plan(&Planner { context, rehearsal: &rehearsal, secrets: &report.secrets }, &project)?;
     let objections = objections(api, &project, &plan.steps, &earlier)?;
