@@ -18,7 +18,8 @@ const refusal = (...args) => spawnSync(binary, args, { env, encoding: "utf8" }).
 const send = (path, token, body) => fetch(address + path, {
   method: body ? "POST" : "GET",
   body: JSON.stringify(body),
-  headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
+  // While this process waits for a command, it would not notice that the node has closed an idle connection.
+  headers: { Connection: "close", "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
 });
 const json = async (...args) => (await send(...args)).json();
 
