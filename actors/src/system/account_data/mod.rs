@@ -69,6 +69,8 @@ enum Task {
     CountAllRows,
     /// Returns the ids of the installations that have rows, as the keys of `counted`.
     ListInstallations,
+    /// Like `Erase`, but only for the account's rows in shared entities, such as its public ids.
+    EraseShared,
 }
 
 pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error> {
@@ -139,6 +141,10 @@ impl<'a> AccountTasks<'a> {
     /// erase is repeated until a pass begins without undelivered messages and finds no rows.
     async fn erase(&self) -> Result<u64, Error> {
         let mut rows = 0;
+        // An installation is found by its own rows, so they must outlast its shared ones if this call is interrupted.
+        if wire::installation::split(&self.call.account).is_some() && self.system.cluster.meta().active >= Format::V6 {
+            rows += self.run_everywhere(Task::EraseShared).await?.total_rows();
+        }
         loop {
             let had_messages = self.has_messages("").await?;
             let erased = self.run_everywhere(Task::Erase).await?.total_rows();
@@ -277,7 +283,12 @@ impl<'a> AccountTasks<'a> {
         }
         let writes = matches!(
             task,
-            Task::Erase | Task::Import(..) | Task::ImportPaused(..) | Task::ResumeTimers | Task::ForgetReplies(_)
+            Task::Erase
+                | Task::EraseShared
+                | Task::Import(..)
+                | Task::ImportPaused(..)
+                | Task::ResumeTimers
+                | Task::ForgetReplies(_)
         );
         let operation = RunStep { system: self.system, writes };
         let call = Call { body: encode(&(task, from))?.into(), ..self.call.clone() };
@@ -345,7 +356,10 @@ impl GroupOperation for RunStep<'_> {
                 Task::Export(service) => read::export(system, group, call, service, &from, until).await?,
                 Task::ExportReplies(service) => replies::export(system, group, call, service, &from, until).await?,
                 Task::ForgetReplies(request) => replies::forget(system, group, call, request).await?,
-                Task::Erase => write::erase(system, group, call, &from, until).await?,
+                Task::Erase => {
+                    write::erase(system, group, call, &read::prefixes(system, account), &from, until).await?
+                }
+                Task::EraseShared => write::erase(system, group, call, &[], &from, until).await?,
                 Task::Import(request, id) => write::import(system, group, call, request, id, vec![]).await?,
                 Task::ImportPaused(request, id) => {
                     write::import(system, group, call, request, id, paused::index_entries(request)).await?

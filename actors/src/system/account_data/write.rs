@@ -1,7 +1,7 @@
 //! The steps that write. Each is a command of the shard that owns the rows, and is ordered with its other commands.
 
 use super::walk::walk;
-use super::{ImportRequest, account_call, holding, portable_service, read, replies};
+use super::{ImportRequest, account_call, holding, portable_service, replies};
 use crate::call::Call;
 use crate::groups::view::no_leader;
 use crate::protocol::AccountStep;
@@ -27,16 +27,18 @@ struct Deletions {
     shared: Vec<Bytes>,
 }
 
+/// Erases the rows under `prefixes`, and the account's rows in shared entities.
 pub(super) async fn erase(
     system: &System,
     group: GroupId,
     call: &Call,
+    prefixes: &[Vec<u8>],
     from: &[u8],
     until: Instant,
 ) -> Result<AccountStep, Error> {
     let System { services, local, .. } = system;
     let ((step, deletions), _) =
-        local.read(group, call, until, |rows, _| find_deletions(system, rows, call, from)).await?;
+        local.read(group, call, until, |rows, _| find_deletions(system, rows, call, prefixes.to_vec(), from)).await?;
     for (name, Deletions { own, shared }) in deletions {
         // No shard writes the rows of a service that this binary lacks, so any shard may delete them.
         let service = services.get(&name).map(Arc::as_ref).or_else(|| services.iter().next()).ok_or_else(no_leader)?;
@@ -59,9 +61,9 @@ fn find_deletions(
     system: &System,
     rows: &dyn Rows,
     call: &Call,
+    mut prefixes: Vec<Vec<u8>>,
     from: &[u8],
 ) -> Result<(AccountStep, BTreeMap<String, Deletions>), Error> {
-    let mut prefixes = read::prefixes(system, &call.account);
     let mut holdings = BTreeMap::new();
     for service in system.services.iter() {
         for table in AccountData::shared(&service.definition) {

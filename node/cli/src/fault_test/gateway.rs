@@ -140,6 +140,11 @@ impl Gateway for World {
         self.program.catalogue.writes(service, endpoint)
     }
 
+    fn is_declared_read(&self, call: &GuestCall) -> BoxFuture<'static, bool> {
+        let (all, name) = (self.installations(), call.service.trim_start_matches("host."));
+        Box::pin(std::future::ready(all.named(name).is_some_and(|installed| installed.only_reads(&call.endpoint))))
+    }
+
     fn endpoint(&self, service: &str, endpoint: &str) -> Option<wire::Endpoint> {
         self.program.catalogue.endpoint(service, endpoint)
     }

@@ -103,6 +103,16 @@ impl Gateway for IngressGateway {
         self.ingress().is_ok_and(|ingress| ingress.catalogue.writes(service, endpoint))
     }
 
+    fn is_declared_read(&self, call: &GuestCall) -> BoxFuture<'static, bool> {
+        let (ingress, host) = (self.ingress(), wire::installation::host(&call.account).to_string());
+        let (name, endpoint) = (call.service.trim_start_matches("host.").to_string(), call.endpoint.clone());
+        Box::pin(async move {
+            let Ok(ingress) = ingress else { return false };
+            let found = ingress.access.installation(&host, &name, |installed| installed.is_active).await;
+            found.ok().flatten().is_some_and(|installed| installed.only_reads(&endpoint))
+        })
+    }
+
     fn endpoint(&self, service: &str, endpoint: &str) -> Option<wire::Endpoint> {
         self.ingress().ok()?.catalogue.endpoint(service, endpoint)
     }

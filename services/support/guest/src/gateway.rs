@@ -13,6 +13,11 @@ use wire::error::reasons::BAD_BODY;
 /// The services that run guests, each with the first path segment of its public URLs.
 pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 
+/// The scope with which the node asks `db` about a migration before it sends a guest's write. It is not a valid scope, so
+/// no code can be deployed with it.
+#[doc(hidden)]
+pub const MIGRATION_CHECK: &str = "(migration check)";
+
 /// An installation has tried something that its grants do not allow.
 pub const NOT_GRANTED: wire::Reason = wire::Reason::forbidden("not_granted");
 
@@ -93,6 +98,13 @@ impl Invoker {
     }
 }
 
+impl GuestCall {
+    /// Returns whether the call addresses `db`, `host.db` or `NAME.db`.
+    pub(crate) fn is_to_db(&self) -> bool {
+        self.service.rsplit('.').next().is_some_and(|service| service.eq_ignore_ascii_case("db"))
+    }
+}
+
 /// The node's [`Gateway`], in the form in which it is registered in the node's `Resources`.
 #[derive(Clone)]
 pub struct SharedGateway(pub Arc<dyn Gateway>);
@@ -132,6 +144,11 @@ pub trait Gateway: Send + Sync {
     /// Returns whether the endpoint exists and can change data. The default, `true`, is always safe.
     fn writes(&self, _service: &str, _endpoint: &str) -> bool {
         true
+    }
+    /// Returns whether a call addresses an endpoint that an installation declares with `reads`. That takes a lookup, so
+    /// [`Gateway::writes`] cannot tell. The default, `false`, is always safe.
+    fn is_declared_read(&self, _call: &GuestCall) -> BoxFuture<'static, bool> {
+        Box::pin(async { false })
     }
     /// Returns the description of an endpoint, if the gateway has one.
     fn endpoint(&self, _service: &str, _endpoint: &str) -> Option<wire::Endpoint> {

@@ -189,7 +189,7 @@ impl GuestHost<'_, '_> {
         };
         if !writes || only_checks(&call) && effects.is_in_no_older_attempt(&write) {
             self.counts().replayed += u32::from(recorded.is_some());
-            if recorded.is_some() && call.service.eq_ignore_ascii_case("db") {
+            if recorded.is_some() && call.is_to_db() {
                 self.counts().replayed_read.get_or_insert(sent);
             }
             // A read keeps its id, because a handler that reads may count its calls to a provider.
@@ -211,6 +211,7 @@ impl GuestHost<'_, '_> {
             Some(found) => found.kind == Kind::Command || found.service == "db",
             None => !wire::installation::is_name(&call.service),
         };
+        let may_only_read = found.as_ref().is_some_and(|found| found.service == "package");
         self.counts().replayed += u32::from(begun.is_repeated);
         let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
         let replayed_read = self.counts().replayed_read.filter(|_| is_new);
@@ -224,20 +225,26 @@ impl GuestHost<'_, '_> {
             {
                 let _ = previous.await;
             }
+            let is_read = may_only_read && {
+                let lookup = gateway(self.cx)?.is_declared_read(&call);
+                lookup.await
+            };
             let reply = match recorded {
                 Some(reply) => reply,
                 None => {
                     let frees = found.is_some_and(|found| found.frees);
                     let reply = self.write(call, &begun.write, frees, replayed_read).await;
                     if reply.is_err() || !repeats_reply || effects.lock().pass.has_reply(request) {
-                        observe(Source::Write, &reply);
+                        observe(if is_read { Source::Read } else { Source::Write }, &reply);
                     }
                     reply
                 }
             };
             let reply =
                 reply.map_err(|error| if error.is(&ID_REUSED) { effects.conflict(&begun.write) } else { error });
-            if let Err(error) = &reply {
+            if is_read {
+                effects.lock().pass.end_read(begun, request);
+            } else if let Err(error) = &reply {
                 let short_id = begun.write.short_id(&id, self.label);
                 effects.lock().pass.fail_write(begun, request, short_id, error);
             }
@@ -452,7 +459,7 @@ fn only_checks(call: &GuestCall) -> bool {
     struct Transaction {
         writes: Vec<IgnoredAny>,
     }
-    call.service.eq_ignore_ascii_case("db")
+    call.is_to_db()
         && call.endpoint.eq_ignore_ascii_case("Transact")
         && serde_json::from_str::<Transaction>(&call.json).is_ok_and(|transaction| transaction.writes.is_empty())
 }

@@ -4,7 +4,7 @@
 //! Until then `db` holds or converts every write. So only an invocation that is older than that needs to ask,
 //! and a retry that has got records from its journal.
 
-use crate::gateway::GuestCall;
+use crate::gateway::{GuestCall, MIGRATION_CHECK, NOT_GRANTED};
 use crate::resources::gateway;
 use sdk::prelude::*;
 use serde_json::{Value, json};
@@ -37,14 +37,17 @@ pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>) -> Resu
 
 async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) -> Result<()> {
     let age = || began.until(cx.node_context().now());
-    let writes =
-        call.service.eq_ignore_ascii_case("db") && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint));
+    let writes = call.is_to_db() && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint));
     if !writes || age() < grace || !cx.is_active(sdk::Format::V6) {
         return Ok(());
     }
+    let scopes = match call.service.contains('.') {
+        true => [call.scopes.clone(), vec![MIGRATION_CHECK.to_string()]].concat(),
+        false => vec!["db:ReadConversion".to_string()],
+    };
     for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {
         let question = GuestCall {
-            scopes: vec!["db:ReadConversion".into()],
+            scopes: scopes.clone(),
             endpoint: "ReadConversion".into(),
             json: json!({ "table": table }).to_string(),
             request_id: String::new(),
@@ -52,8 +55,8 @@ async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) ->
         };
         let reply: Value = match gateway(cx)?.call(question).await {
             Ok(reply) => serde_json::from_str(&reply).unwrap_or_default(),
-            // The write itself reports that its table is invalid or missing.
-            Err(error) if matches!(error.code, 400 | 404) => continue,
+            // The write itself reports that its table is invalid or missing, or that it lacks a grant.
+            Err(error) if matches!(error.code, 400 | 404) || error.is(&NOT_GRANTED) => continue,
             Err(error) => return Err(error),
         };
         let ago = reply["switched_ms_ago"].as_str().and_then(|ms| ms.parse().ok()).unwrap_or(0);

@@ -4,6 +4,7 @@ mod adding;
 mod calls;
 mod handlers;
 mod isolation;
+mod journals;
 mod probe;
 mod pushing;
 mod shipped;

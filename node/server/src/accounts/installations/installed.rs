@@ -56,6 +56,11 @@ impl Installed {
         self.need(&format!("fetch:{host}"))
     }
 
+    /// Returns whether this endpoint is declared with `reads`.
+    pub fn only_reads(&self, endpoint: &str) -> bool {
+        self.interface.endpoints.iter().any(|(name, declared)| declared.reads && name.eq_ignore_ascii_case(endpoint))
+    }
+
     /// Returns whether this function may be called at a public URL.
     pub fn is_public(&self, function: &str) -> bool {
         !self.is_removed && self.need(&format!("public:{function}")).is_ok()

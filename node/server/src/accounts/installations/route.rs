@@ -6,7 +6,7 @@ use crate::accounts::api::{FORBIDDEN, SUSPENDED};
 use crate::accounts::scope::{self, ANY, OPERATORS, PACKAGE};
 use actors::call::Call;
 use service_package::{Grant, deploys};
-use service_support_guest::gateway::NOT_GRANTED;
+use service_support_guest::gateway::{MIGRATION_CHECK, NOT_GRANTED};
 use std::sync::Arc;
 use wire::{Endpoint, Error};
 
@@ -165,6 +165,11 @@ pub(crate) fn runs_main(endpoint: &Endpoint) -> bool {
 }
 
 fn allow_granted(code: &Installed, scopes: &[String], service: &str, name: &str, reads: bool) -> Result<(), Error> {
+    let is_migration_check =
+        (service, name) == ("db", "ReadConversion") && scopes.iter().any(|it| it == MIGRATION_CHECK);
+    if is_migration_check && code.grants.iter().any(|grant| scope::parts(grant).0 == service) {
+        return Ok(());
+    }
     let grant = format!("{service}:{name}");
     // Imported rows have not passed the checks of `package.Prepare`.
     if !matches!(Grant::parse(&grant), Ok(Grant::Call { .. })) {

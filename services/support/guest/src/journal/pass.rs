@@ -60,7 +60,8 @@ struct Refused {
     write: Write,
     request: RequestKey,
     short_id: String,
-    /// Whether its request id now has a stored refusal. Otherwise the request was not valid, or met a migration.
+    /// Whether its request id now has a stored refusal. Otherwise the request was not valid, met a migration or
+    /// only read.
     is_stored: bool,
 }
 
@@ -374,9 +375,17 @@ impl Pass {
         let is_stored = error.is_refusal() && (error.code < 500 || error.reason == "actor_failed");
         let is_invalid = error.outcome == Outcome::NotRun && [400, 404, 413].contains(&error.code);
         let was_never_made = is_held(error) && !begun.is_repeated;
-        if !is_stored && !is_invalid && !was_never_made {
-            return;
+        if is_stored || is_invalid || was_never_made {
+            self.note_no_effect(begun, request, short_id, is_stored);
         }
+    }
+
+    /// Notes that a call which began as a write has reached an endpoint of a package that only reads.
+    pub fn end_read(&mut self, begun: Begun, request: RequestKey) {
+        self.note_no_effect(begun, request, String::new(), false);
+    }
+
+    fn note_no_effect(&mut self, begun: Begun, request: RequestKey, short_id: String, is_stored: bool) {
         if let Some(at) = self.refusals_seen.iter().position(|seen| *seen == begun.refusals_seen) {
             self.refusals_seen.swap_remove(at);
         }
