@@ -93,7 +93,8 @@ impl Gateway for World {
             format!("  {prefix}{} calls {name} {}{}", call.guest, quote(&call.json), ignored.unwrap_or_default());
         let writes = self.writes(&call.service, &call.endpoint);
         if let Some((service @ ("function" | "app"), guest)) = call.guest.split_once(':').filter(|_| writes) {
-            self.may_redeploy(&format!("{prefix}{service}"), guest);
+            // The name of a package's `main` is followed by that of the endpoint.
+            self.may_redeploy(&format!("{prefix}{service}"), guest.split('/').next().unwrap_or(guest));
         }
         let request = self.request_of(call);
         Box::pin(async move {

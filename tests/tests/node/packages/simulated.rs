@@ -16,6 +16,12 @@ export async function eachInstallationPaysOnce(t) {
   if (calls.some((call) => call.error?.code >= 500)) return t.ok(Number(balance) <= 2);
   t.equal([calls.map((call) => call.value.place), balance], [["desk-a", "desk-b", "desk-a"], "2"]);
 }
+export async function mainKeepsItsVersion(t) {
+  await t.together([t.owner.service("the-ledger").add()]);
+  await t.settle();
+  const main = await t.owner.service("the-ledger.function").describe({ name: "commons-main" });
+  t.equal(Number(main.function.version), 1, "version");
+}
 export async function aRunFails(t) {
   t.ok(await t.owner.service("desk-b.workflow").start({ name: "ship", id: "late" }));
   await t.advance("4d");
@@ -52,5 +58,14 @@ fn the_tests_of_an_application_include_its_installations() -> Result<()> {
     for line in ["eachInstallationPaysOnce (8 seeds", "aRunFails, seed 1", "in desk-b, the run late of ship failed"] {
         ensure!(output.code == Some(1) && output.out.contains(line), "{line}: {output:?}");
     }
+    let output = cli::commons([
+        "test",
+        "--project",
+        &project.path().to_string_lossy(),
+        "--strict",
+        "--name",
+        "mainKeepsItsVersion",
+    ])?;
+    ensure!(output.out.contains("version: expected 1, but got 2"), "no seed deploys main again: {output:?}");
     Ok(())
 }
