@@ -25,13 +25,15 @@ const DEPLOYING: [&str; 12] = [
     "Commit",
 ];
 /// The endpoints that decide who may read the host's data or sign in to it, or that publish to a topic of any name.
-const CONFIGURING: [&str; 8] = [
+const CONFIGURING: [&str; 10] = [
     "db:SetRules",
     "db:SetSchema",
     "image:SetRules",
     "location:Fence",
     "search:SetRules",
     "space:SetRules",
+    "user:DeleteOidcProvider",
+    "user:SetMailTemplate",
     "user:SetOidcProvider",
     "user:SetSignInOptions",
 ];

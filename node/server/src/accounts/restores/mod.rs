@@ -8,7 +8,7 @@ mod rows;
 
 use super::api::{NOT_FOUND, ReadRequest};
 use super::installations::Installations;
-use super::{SERVICE, SYSTEM, ask, ask_for, callable, interceptor};
+use super::{SERVICE, SYSTEM, ask, ask_for, callable, interceptor, scope};
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::{CallId, Origin};
 use actors::system::account_data::{ACCOUNT_BUSY, ResumeTimersRequest, ResumeTimersResponse};
@@ -71,7 +71,10 @@ pub(super) fn declare(service: Service) -> Service {
 
 /// Returns the endpoints of `services` that [`step`] may call.
 pub(crate) fn steps(services: &[Service]) -> Vec<Endpoint> {
-    let is_step = |endpoint: &&Endpoint| STEPS.iter().any(|(name, _)| is_named(endpoint, name));
+    // A user's own service may be called `package`, and have a `List` that does something else.
+    let is_built_in = |endpoint: &Endpoint| endpoint.service != scope::PACKAGE || scope::is_of_packages(endpoint);
+    let is_step =
+        |endpoint: &&Endpoint| is_built_in(endpoint) && STEPS.iter().any(|(name, _)| is_named(endpoint, name));
     let of_registry = accounts::endpoints();
     services.iter().flat_map(Service::endpoints).chain(&of_registry).filter(is_step).cloned().map(callable).collect()
 }
