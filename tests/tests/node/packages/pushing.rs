@@ -232,3 +232,18 @@ async fn a_killed_push_keeps_the_old_interface_and_the_next_one_finishes_it() ->
     assert_eq!(state().await?, (json!("v1 2 office undefined"), 404));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_new_name_gets_warnings_about_the_data_and_the_callers_of_the_old_one() -> Result<()> {
+    let node = node().await?;
+    let host = host(&node, "renamed").await?;
+    add(&host, "a-one", &[("commons.toml", FIRST), ("api.js", &api("v1"))], &[])?;
+    install(&host, "a-two", &[("commons.toml", FIRST), ("api.js", &api("v1"))], &["a-one:About"])?;
+    let file = std::fs::read_to_string(host.folder.join("commons.toml"))?;
+    host.write("commons.toml", file.replace("services.a-one", "services.a-new"))?;
+    std::fs::rename(host.folder.join("services/a-one"), host.folder.join("services/a-new"))?;
+    for command in ["push --dry-run", "push --prune"] {
+        assert_has(&host.run(command)?.err, &["its data does not move to a-new", "a-two has a grant to call it"]);
+    }
+    node.check_no_panic()
+}

@@ -3,7 +3,7 @@
 use super::{Inside, PROJECT, nest, project};
 use crate::function::text;
 use crate::project::api::{Api, detail, strings};
-use crate::project::file::File;
+use crate::project::file::{File, SERVICES};
 use crate::project::kinds::services::{self, COPY_PREFIX};
 use crate::project::kinds::{Entry, mistake};
 use crate::project::migrations::{self, Migration, Pending};
@@ -45,7 +45,28 @@ impl Installer<'_> {
         for step in plan.steps.iter_mut().filter(|step| step.entry.is_installation() && step.action == Action::Remove) {
             step.inputs = super::contents(self.host.context.api, &step.entry.name[0])?;
         }
+        self.warn_of_unlisted(plan);
         Ok(all)
+    }
+
+    /// Warns if the file no longer lists an installation that another one calls, or that seems to have been renamed.
+    fn warn_of_unlisted(&self, plan: &mut Plan) {
+        let listed = self.file.root.get(SERVICES).unwrap_or(&Value::Null);
+        let installations = plan.steps.iter_mut().filter(|step| step.entry.is_installation());
+        let (unlisted, others): (Vec<_>, Vec<_>) =
+            installations.partition(|step| listed[&step.entry.name[0]].is_null());
+        for Step { entry: old, .. } in unlisted.into_iter().filter(|step| step.entry.live.is_some()) {
+            for other in &others {
+                let (name, source) = (&other.entry.name[0], other.declared.get("source"));
+                if services::calls(&other.entry, old) {
+                    old.warnings.push(format!("{name} has a grant to call it, and gets 404 once it is removed"));
+                }
+                if other.action == Action::Create && source.is_some() && source == old.note.declared.get("source") {
+                    old.warnings
+                        .push(format!("its data does not move to {name}, because an installation cannot be renamed"));
+                }
+            }
+        }
     }
 
     fn decide(&self, step: &mut Step) -> Result<Pending> {

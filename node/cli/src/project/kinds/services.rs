@@ -37,6 +37,11 @@ pub fn sorted(grants: Vec<String>) -> Value {
     std::collections::BTreeSet::from_iter(grants).into_iter().collect()
 }
 
+/// Returns whether an installation has a grant to call another one.
+pub fn calls(entry: &Entry, other: &Entry) -> bool {
+    strings(entry.get("grants")).iter().any(|grant| grant.starts_with(&format!("{}:", other.name[0])))
+}
+
 /// Reads an installation, even a removed one. Its version is its id.
 pub fn find(api: &Api, name: &str) -> Result<Option<Live>> {
     let Some(mut found) = api.find("package.Read", json!({ "name": name }))? else { return Ok(None) };

@@ -4,7 +4,7 @@
 use super::{Rollout, at, is_set};
 use crate::failure::Failure;
 use crate::project::Result;
-use crate::project::api::{Api, detail, strings};
+use crate::project::api::{Api, detail};
 use crate::project::file::dotted;
 use crate::project::installation::{self, PROJECT};
 use crate::project::kinds::services;
@@ -21,7 +21,8 @@ impl Rollout<'_> {
     ) -> Result<()> {
         while !steps.is_empty() {
             // An installation follows those that it calls.
-            let next = steps.iter().position(|step| !steps.iter().any(|other| calls(step, other)));
+            let next =
+                steps.iter().position(|step| !steps.iter().any(|other| services::calls(&step.entry, &other.entry)));
             let mut step = steps.remove(next.unwrap_or_default());
             if is_set(&step, &["service"]) {
                 self.enter("install");
@@ -82,10 +83,6 @@ impl Rollout<'_> {
             deferred: vec![],
         }
     }
-}
-
-fn calls(step: &Step, other: &Step) -> bool {
-    strings(step.entry.get("grants")).iter().any(|grant| grant.starts_with(&format!("{}:", other.entry.name[0])))
 }
 
 fn delete_unused_copies(inside: &Api, step: &Step) -> Result<()> {
