@@ -99,6 +99,8 @@ async fn an_installation_is_upgraded_rolled_back_removed_and_erased() -> Result<
     host.done("push --prune")?;
     host.call("package.Erase", json!({ "name": "a-one" })).await?;
     assert_has(&host.refused("rollback")?, &["erased"]);
+    host.call("package.Remove", json!({ "name": "a-two" })).await?;
+    host.done("push")?;
     assert_eq!(about(&host, "a-two").await?, "v1 1 office undefined");
     node.check_no_panic()
 }

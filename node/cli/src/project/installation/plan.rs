@@ -93,7 +93,8 @@ impl Installer<'_> {
         if step.entry.live.is_some() {
             step.details.extend(self.changed_secrets(&inside.api, &step.declared)?);
         }
-        let differs = step.entry.note.declared != step.declared || !step.details.is_empty();
+        let differs =
+            step.entry.live.is_none() || step.entry.note.declared != step.declared || !step.details.is_empty();
         if differs || !pending.migrations.is_empty() || step.inner.iter().any(Step::is_change) {
             step.action = if step.entry.live.is_some() { Action::Update } else { Action::Create };
             self.host.check_token(step.entry.kind, step.action)?;
