@@ -27,6 +27,12 @@ pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> R
 pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
     let (service, verb) = parts(scope);
     if wire::installation::is_name(service) && !catalogue.has_service(service) {
+        if let Some((meant, verb @ ("read" | "write"))) = scope.split_once('-')
+            && catalogue.has_service(meant)
+        {
+            let advice = format!("write {meant}:{verb}, or {scope}:* for an installation of this name");
+            return Err(BAD_SCOPE.refuse(format!("scopes: there is no service {scope:?}; {advice}")));
+        }
         return check_for_installation(service, verb);
     }
     if ![ADMIN, METRICS].contains(&scope) && service != ANY {

@@ -26,6 +26,8 @@ async fn a_retry_asks_an_endpoint_that_only_reads_again() -> Result<()> {
     let node = node().await?;
     let host = host(&node, "asking").await?;
     install(&host, "a-one", &[("commons.toml", FILE), ("api.js", MAIN)], &[])?;
+    let mistyped = json!({"name": "export", "runtime": "js", "source": CALLER, "scopes": ["cache-read"]});
+    assert!(host.http.call("/v1/function/Deploy", &mistyped).await?.text().contains("write cache:read"));
     let caller = json!({"name": "export", "runtime": "js", "source": CALLER, "scopes": ["cache", "a-one"]});
     host.call("function.Deploy", caller).await?;
     let export = async || host.http.call_with_id("/v1/function/Call", &json!({"name": "export"}), "one").await;

@@ -15,10 +15,13 @@ use wire::rpc::RequestId;
 pub(crate) async fn change(inside: &dyn Dispatch, call: Call) -> Result<Answer, Error> {
     let (host, name, deadline) = (call.account.clone(), call.endpoint.name, call.deadline);
     let before = Installations::read(inside, &host, deadline).await?;
+    let is_dry_run = name == "Prepare" && wire::endpoint::decode::<PrepareRequest>(&call.body)?.dry_run;
     let answer = inside.call(call).await?;
     // A failed read counts as a change.
     let after = Installations::read(inside, &host, deadline).await.unwrap_or_default();
-    if before.iter().any(|old| after.with_id(&old.id).is_none_or(|new| misleads(old, new))) {
+    // A retry changes nothing, but its first attempt may have done so a moment ago.
+    let is_retry = !is_dry_run && before.revision == after.revision;
+    if is_retry || before.iter().any(|old| after.with_id(&old.id).is_none_or(|new| misleads(old, new))) {
         // tidy: sleep because no event signals that every node's copy has expired
         tokio::time::sleep(TRUSTED).await;
     }

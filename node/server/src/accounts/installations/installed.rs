@@ -70,7 +70,7 @@ impl Installed {
 /// The installations of one account, except those that are being erased.
 #[derive(Default)]
 pub struct Installations {
-    revision: String,
+    pub(super) revision: String,
     by_name: BTreeMap<String, Arc<Installed>>,
     by_id: BTreeMap<String, Arc<Installed>>,
 }
