@@ -17,6 +17,7 @@ export async function Raise() {
 }";
 const CALLER: &str = "export default async () => {
   const { allowed } = await commons.service('a-one').check();
+  await commons.service('a-one').check(); // If this counted as a write, the journal would keep the first reply.
   if (!(await commons.cache.listKeys()).keys.length) throw new Error('not yet');
   return { allowed };
 }";
