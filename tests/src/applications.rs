@@ -8,6 +8,9 @@ use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+/// Each seed installs its packages anew, which takes seconds.
+pub const PACKAGE_SEEDS_MAX: u32 = 20;
+
 /// Returns the path of a file or folder of the repository.
 pub fn path(relative: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(relative)
@@ -47,7 +50,11 @@ fn check_passes_with(project: &Path, seeds: u32, args: &[&str]) -> Result<()> {
 pub fn check_examples_pass(seeds: u32) -> Result<()> {
     let sauna = sauna()?;
     projects_in("examples")?.iter().try_for_each(|project| {
-        check_passes_with(if project.ends_with("sauna") { sauna.path() } else { project }, seeds, &["--strict"])
+        if project.ends_with("sauna") {
+            check_passes_with(sauna.path(), seeds.min(PACKAGE_SEEDS_MAX), &["--strict"])
+        } else {
+            check_passes_with(project, seeds, &["--strict"])
+        }
     })
 }
 

@@ -1,7 +1,7 @@
 import type { CommonsError, Test } from "commons-client";
 import type { SetResourceRequest } from "../commons.js";
 
-export const env = { KEEP_DAYS: "30" };
+export const env = { KEEP_DAYS: "5" };
 
 const DAY = 86_400_000;
 const resource = "room";
@@ -194,8 +194,8 @@ export async function forgottenUsersAndOldBookingsLeaveNoRecords(t: Test) {
 
   const inside = t.owner.service("under-test.db");
   const counts = () => Promise.all((["main/bookings", "main/counters", "main/vacancies"] as const).map(async (table) => (await inside.count({ table })).count));
-  await t.advance("30d");
+  await t.advance("7d");
   t.equal(await counts(), [1, 0, 0]);
-  await t.advance("8d");
+  await t.advance("4d");
   t.equal(await counts(), [0, 0, 0]);
 }

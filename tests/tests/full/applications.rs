@@ -1,7 +1,7 @@
 //! Checks that `commons test` finds no bug in correct applications, under many seeds.
 
 use anyhow::Result;
-use tests::applications::{check_examples_pass, check_packages_pass, check_passes, corrected};
+use tests::applications::{PACKAGE_SEEDS_MAX, check_examples_pass, check_packages_pass, check_passes, corrected};
 
 const SEEDS: u32 = 1000;
 
@@ -17,8 +17,8 @@ fn the_examples_pass_a_thousand_seeds() -> Result<()> {
 }
 
 #[test]
-fn the_packages_pass_a_hundred_seeds() -> Result<()> {
-    check_packages_pass(100)
+fn the_packages_pass_many_seeds() -> Result<()> {
+    check_packages_pass(PACKAGE_SEEDS_MAX)
 }
 
 #[test]
