@@ -71,6 +71,7 @@ pub const TOO_MANY: Reason = Reason::conflict("too_many_installations");
 /// No installation has this name.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
+const NAME: Bound = Bound::bytes(1, 128).missing(BAD_NAME, "missing name");
 const WORD: Bound = Bound::bytes(0, 128);
 const KEY: Bound = Bound::chars(0, 128);
 const TEXT: Bound = Bound::bytes(0, 4096);
@@ -132,7 +133,7 @@ api_types! {
     /// The interface is only checked, and `Activate` switches to it.
     pub struct PrepareRequest {
         /// The name: 3 to 40 lower-case letters, digits and hyphens, with at least one hyphen.
-        #[schemars(transform = WORD.on())]
+        #[schemars(transform = NAME.on())]
         pub name: String,
         /// The grants, each of the form `SERVICE:Endpoint`, `fetch:HOSTNAME` or `public:FUNCTION`.
         #[schemars(transform = GRANTS.on())]
@@ -164,7 +165,7 @@ api_types! {
     /// `commons push` calls this last.
     pub struct ActivateRequest {
         /// The installation's name.
-        #[schemars(transform = WORD.on())]
+        #[schemars(transform = NAME.on())]
         pub name: String,
         /// The new interface.
         pub interface: Interface,
@@ -178,7 +179,7 @@ api_types! {
     /// Shows an installation with its interface.
     pub struct ReadRequest {
         /// The installation's name.
-        #[schemars(transform = WORD.on())]
+        #[schemars(transform = NAME.on())]
         pub name: String,
     }
 
@@ -220,7 +221,7 @@ api_types! {
     /// Calls get 404, and background work waits until it is pushed again.
     pub struct RemoveRequest {
         /// The installation's name.
-        #[schemars(transform = WORD.on())]
+        #[schemars(transform = NAME.on())]
         pub name: String,
     }
 
@@ -230,7 +231,7 @@ api_types! {
     /// Deletes an installation with all its data. This cannot be undone.
     pub struct EraseRequest {
         /// The installation's name.
-        #[schemars(transform = WORD.on())]
+        #[schemars(transform = NAME.on())]
         pub name: String,
     }
 
