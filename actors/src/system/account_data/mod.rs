@@ -90,9 +90,24 @@ pub(super) async fn erase(system: &System, call: Call) -> Result<Vec<u8>, Error>
     encode(&EraseResponse { rows })
 }
 
+/// The name under which a client asks for the rows of `package`, to show that it also exports the installations.
+#[doc(hidden)]
+pub const PACKAGE_WITH_INSTALLATIONS: &str = "package-with-installations";
+
 pub(super) async fn export(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     let request: ExportRequest = checked_request(&call)?;
-    encode(&AccountTasks::new(system, call, &request.account)?.export(&request).await?)
+    let tasks = AccountTasks::new(system, call, &request.account)?;
+    if request.service == PACKAGE_WITH_INSTALLATIONS {
+        return encode(&tasks.export(&ExportRequest { service: "package".into(), ..request }).await?);
+    }
+    let page = tasks.export(&request).await?;
+    // A user's own service of that name is older than format 6.
+    let is_new = portable_service(system, &request.service)?.definition.endpoints().any(|it| it.since >= Format::V6);
+    if request.service == "package" && is_new && !page.rows.is_empty() {
+        let why = "this export would omit the data of the account's packages: use `commons export` of 0.1.3 or later";
+        return Err(reasons::BAD_BODY.refuse(why));
+    }
+    encode(&page)
 }
 
 pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error> {

@@ -9,7 +9,9 @@ use super::installations;
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use actors::system::account_data::{ACCOUNT_SERVICE, ExportRepliesRequest, ExportRequest, Portable, StoredRequest};
+use actors::system::account_data::{
+    ACCOUNT_SERVICE, ExportRepliesRequest, ExportRequest, PACKAGE_WITH_INSTALLATIONS, Portable, StoredRequest,
+};
 use actors::system::parked::ParkedRequest;
 use actors::system::tables::JobsRequest;
 use client::Client;
@@ -192,7 +194,9 @@ async fn service(
 ) -> Result<Option<Exported>, Failure> {
     let dir = folder::of_service(&asked.dir, installation, &service)?;
     let account = installations::account(&asked.account, installation);
-    let request = ExportRequest { account: account.clone(), service: service.clone(), cursor: String::new() };
+    let has_packages = service == "package" && super::active_format(client).await? >= wire::Format::V6;
+    let name = if has_packages { PACKAGE_WITH_INSTALLATIONS } else { &service };
+    let request = ExportRequest { account: account.clone(), service: name.into(), cursor: String::new() };
     let give_up = Instant::now() + Duration::from_secs(asked.wait.into());
     let mut before = read(client, request.clone(), None).await?;
     if before.rows == 0 && !before.under_way && !with_replies.is_some_and(|names| names.contains(&service)) {

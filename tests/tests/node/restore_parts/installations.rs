@@ -157,6 +157,9 @@ async fn exports_and_cluster_backups_hold_installations() -> Result<()> {
     alarm(&site.shop, "set").await?;
     site.back_up()?;
     assert!(site.run(&["export", export, "--account", "shop", "--suspend"])?.contains("desk-a.secret"));
+    // The command line of release 0.1.2 asks in this way, and knows nothing of installations.
+    let old = site.node.caller().call("/v1/_/Export", &json!({"account": "shop", "service": "package"})).await?;
+    assert_eq!(old.code, 400);
     site.node.caller().new_account("copy").await?;
     site.run(&["import", export, "--account", "copy", "--skip-taken"])?;
     other.node.caller().new_account("moved").await?;
