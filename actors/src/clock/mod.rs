@@ -54,12 +54,6 @@ impl SlewedClock {
         self.raise(time.0);
     }
 
-    /// Lowers the clock to the most that it may run beyond `recorded_ns`, whatever a wall clock once confirmed.
-    fn stay_near(&mut self, recorded_ns: i64) {
-        self.anchor_ns = recorded_ns;
-        self.time_ns = self.time_ns.min(recorded_ns.saturating_add(UNRECORDED_MAX_NS));
-    }
-
     fn raise(&mut self, time_ns: i64) {
         self.time_ns = self.time_ns.max(time_ns);
         self.ceiling_ns = self.ceiling_ns.max(self.time_ns);
@@ -136,11 +130,6 @@ impl Clock {
         state.slewed.not_before(wire::Rfc3339(recorded.latest_ns));
         if recorded.heartbeat_ns > heartbeat_ns {
             state.heartbeat_at = Some(monotonic_now());
-            // Nodes that have restarted continue from the recorded time. If this node was cut off while its wall clock
-            // was still ahead, it has a later time, which would make their new rows expire early.
-            if ClockLead::between(wire::Rfc3339(self.env.wall_ns()), wire::Rfc3339(recorded.heartbeat_ns)).is_some() {
-                state.slewed.stay_near(recorded.latest_ns);
-            }
         }
         result
     }

@@ -100,10 +100,3 @@ fn p13_services_keep_their_guarantees_when_all_clocks_are_corrected_under_faults
         correct_clocks(Plan::of(seed), 24 * HOUR_NS, workloads).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     }
 }
-
-#[test]
-fn p13_a_node_that_kept_running_does_not_pull_restarted_nodes_forward() {
-    for seed in 1..=if cfg!(feature = "long-tests") { 50 } else { 1 } {
-        correct_clocks(Plan::of(seed), 24 * HOUR_NS, vec![]).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
-    }
-}
