@@ -110,7 +110,7 @@ pub const CASES: &[Case] = &[
     },
     Case {
         ours: (Package, Work::CallPackage),
-        ..case("package", "a package's trivial endpoint", Package, Package, Work::Invoke).by(&[16]).aim(0.84, 1.0)
+        ..case("package", "a package's trivial endpoint", Package, Scripts, Work::Invoke).by(&[16]).aim(0.84, 1.0)
     },
     Case {
         ours: (Functions, Work::Visit(Function::FiveReads)),
