@@ -126,6 +126,7 @@ impl Route {
             _ if !SERVICES.contains(&service) => Err(not_its_own(service)),
             (Some(_), _) if deploys(service, name) => Err(blocked("A package cannot deploy or remove code")),
             (Some(_), _) if endpoint.shared => Err(blocked("A package cannot read what all accounts share")),
+            (Some(_), _) if !endpoint.reads && scopes == [READ_ONLY] => Err(may_only_read(service, name)),
             (_, Target::Own(_)) => scope::allow(scopes, endpoint),
             (_, Target::Inside(installed)) => {
                 scope::need(scopes, PACKAGE)?;
@@ -177,9 +178,13 @@ fn allow_granted(code: &Installed, scopes: &[String], service: &str, name: &str,
     }
     code.need(&grant).map_err(|error| error.at("v1.blocked"))?;
     if !reads && scopes == [READ_ONLY] {
-        return Err(blocked(&format!("This code may only read, and {service}.{name} writes")));
+        return Err(may_only_read(service, name));
     }
     Ok(())
+}
+
+fn may_only_read(service: &str, name: &str) -> Error {
+    blocked(&format!("This code may only read, and {service}.{name} writes"))
 }
 
 fn not_its_own(service: &str) -> Error {
