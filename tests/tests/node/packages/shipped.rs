@@ -10,7 +10,7 @@ use tests::place::{self, TempDir};
 
 #[test]
 fn the_packages_pass_their_tests() -> Result<()> {
-    check_packages_pass(2)
+    check_packages_pass(1)
 }
 
 #[test]
