@@ -48,8 +48,12 @@ struct State {
 
 impl State {
     async fn read(tenants: &Arc<Tenants>, name: &str) -> Result<State, Error> {
-        let Some((host, _)) = installation::split(name) else { return State::of_account(tenants, name).await };
-        let installed = tenants.installation(name).await?;
+        let Some((host, id)) = installation::split(name) else { return State::of_account(tenants, name).await };
+        // The state is cached itself, so reading a cached copy would double its age.
+        let installed = match tenants.find(host).await? {
+            Some(tenant) => tenant.installations(Duration::ZERO).await?.with_id(id).cloned(),
+            None => None,
+        };
         Ok(State { is_installation: true, installed, ..State::of_account(tenants, host).await? })
     }
 
@@ -135,10 +139,12 @@ struct Cached {
 impl Cached {
     fn hold(&mut self, service: &str, now: Instant) -> Hold {
         let wait = if self.read_at.is_some() { READ_WAIT } else { LOOKUP_TIMEOUT };
-        if is_older(self.read_at, TRUSTED, now) && now < *self.waiting_since.get_or_insert(now) + wait {
+        let is_stale = is_older(self.read_at, TRUSTED, now);
+        if is_stale && now < *self.waiting_since.get_or_insert(now) + wait {
             return Hold::Undecided;
         }
-        self.state.hold(service)
+        // An installation may have been removed, and its code can make no call until that is known.
+        if is_stale && self.state.is_installation { Hold::All } else { self.state.hold(service) }
     }
 }
 
@@ -201,12 +207,13 @@ impl Pauses {
 
     async fn refresh(self: Arc<Pauses>, tenants: Arc<Tenants>, account: String) {
         let _permit = self.reads.acquire().await;
+        let asked = Instant::now();
         let read = State::read(&tenants, &account).await;
         let mut cache = lock(&self.cache);
         let cached = cache.accounts.entry(account).or_default();
         cached.is_reading = false;
         match read {
-            Ok(state) => (cached.state, cached.read_at, cached.waiting_since) = (state, Some(Instant::now()), None),
+            Ok(state) => (cached.state, cached.read_at, cached.waiting_since) = (state, Some(asked), None),
             Err(error) => tracing::debug!(%error, "cannot read whether an account's timers must wait"),
         }
     }
