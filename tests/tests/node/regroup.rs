@@ -79,6 +79,9 @@ async fn observe(node: &Node, token: &str, read_calls: &[ReadCall]) -> Result<BT
     let stored = node.caller().call("/v1/_/Stored", &json!({"account": "owner"})).await?.done()?;
     for usage in stored["services"].as_array().context("the reply has no list of services")? {
         let (mut request, mut rows) = (json!({"account": "owner", "service": usage["service"]}), BTreeSet::new());
+        if request["service"] == "package" {
+            request["service"] = "package-with-installations".into();
+        }
         while request["cursor"] != "" {
             let page = node.caller().call("/v1/_/Export", &request).await?.done()?;
             rows.extend(page["rows"].as_array().context("the page has no rows")?.iter().map(Value::to_string));
