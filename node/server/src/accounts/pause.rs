@@ -54,7 +54,7 @@ impl State {
             Some(tenant) => tenant.installations(Duration::ZERO).await?.with_id(id).cloned(),
             None => None,
         };
-        Ok(State { is_installation: true, installed, ..State::of_account(tenants, host).await? })
+        Ok(State { installed, ..State::of_account(tenants, host).await? })
     }
 
     async fn of_account(tenants: &Tenants, name: &str) -> Result<State, Error> {
@@ -194,6 +194,8 @@ impl Pauses {
             cache.pruned_at = Some(now);
         }
         let cached = cache.accounts.entry(account.into()).or_default();
+        // This must be known before the first read has succeeded.
+        cached.state.is_installation = installation::split(account).is_some();
         if !cached.is_reading && is_older(cached.asked_at, READ_EVERY, now) {
             (cached.is_reading, cached.asked_at) = (true, Some(now));
             self.runtime.spawn(self.clone().refresh(tenants.clone(), account.into()));
