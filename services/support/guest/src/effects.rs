@@ -43,8 +43,8 @@ pub(crate) struct Policy {
     pub can_wait: bool,
     /// Whether the code must not be started again without being asked.
     pub runs_once: bool,
-    /// Whether retries may come with other request ids, so that the first one must be stored before any write.
-    pub stores_id: bool,
+    /// Whether the invocation's key cannot be guessed, so that a retry with other headers is from the same caller.
+    pub has_one_caller: bool,
     pub success: Success,
 }
 
@@ -106,6 +106,8 @@ pub(crate) enum Stop {
 pub(crate) struct Ending {
     /// Whether neither the request nor the response was streamed.
     pub is_whole: bool,
+    /// The streamed response, if it can be stored like a whole one.
+    pub streamed: Option<HttpResponse>,
     pub has_called: bool,
 }
 
@@ -176,11 +178,10 @@ impl Effects {
         }
         let mut pass = Pass::new(entries, stored);
         pass.is_strict |= has_other_caller;
-        pass.stores_first_write = self.policy.stores_id;
         if is_finished {
             // The response is made again from new data, so the code's access checks must see new data too.
             pass = pass.again(Mode::Reread, true);
-        } else if has_other_caller && !self.policy.stores_id {
+        } else if has_other_caller && !self.policy.has_one_caller {
             // The request id may be somebody else's, so neither caller may see what the other has observed.
             pass.entries[0] = Entry::Caller(self.caller.clone());
             pass = pass.again(Mode::Fresh, false);
@@ -350,7 +351,9 @@ impl Effects {
         if has_diverged && (result.is_ok() || !self.may_respond()) {
             return Err(Stop::Diverged);
         }
-        if let Some(response) = result.as_ref().ok().filter(|_| !has_failed && ending.is_whole) {
+        // A stream without effects may be a feed, whose reader expects new items when it reconnects.
+        let streamed = ending.streamed.as_ref().filter(|_| self.lock().changed != Changed::default());
+        if let Some(response) = result.as_ref().ok().filter(|_| ending.is_whole).or(streamed).filter(|_| !has_failed) {
             match self.store_response(response).await? {
                 Ok(true) => return Ok(result),
                 Ok(false) => {}

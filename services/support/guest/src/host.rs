@@ -233,7 +233,10 @@ impl GuestHost<'_, '_> {
                 Some(reply) => reply,
                 None => {
                     let frees = found.is_some_and(|found| found.frees);
-                    let reply = self.write(call, &begun.write, frees, replayed_read).await;
+                    let reply = match is_read {
+                        true => self.send(call).await,
+                        false => self.write(call, &begun.write, frees, replayed_read).await,
+                    };
                     if reply.is_err() || !repeats_reply || effects.lock().pass.has_reply(request) {
                         observe(if is_read { Source::Read } else { Source::Write }, &reply);
                     }

@@ -114,7 +114,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         let mut visit = Retriable::new(cx, &separated, context).for_end_user();
         if visit.entity.is_some() {
             visit.stable_entity = visitors::stable_id(request).map(|id| entity_of(label, &format!("visit {id}")));
-            visit.policy.stores_id = visit.stable_entity.is_some();
+            visit.policy.has_one_caller = visit.stable_entity.is_some();
             visit.caller.fingerprint = visitors::fingerprint(request);
             let user = visitors::user_id(request);
             visit.is_signed_in = user.is_some();

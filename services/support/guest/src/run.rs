@@ -142,7 +142,9 @@ impl<'code> Guest<'code> {
                 }
                 Ok(result) => {
                     let has_called = host.counts().total > 0;
-                    effects.end(result, Ending { is_whole: visitor.is_none_or(Visitor::is_whole), has_called }).await
+                    let (is_whole, streamed) =
+                        (visitor.is_none_or(Visitor::is_whole), visitor.and_then(Visitor::take_streamed));
+                    effects.end(result, Ending { is_whole, streamed, has_called }).await
                 }
                 Err(stop) => Err(stop),
             };

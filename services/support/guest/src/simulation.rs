@@ -123,7 +123,7 @@ impl World {
             }
         };
         let seen = match name {
-            "plain" | "fallback" => String::new(),
+            "plain" | "fallback" | "redeploy" => String::new(),
             "read marker" => String::from_utf8(call("Get", KEY).await?.body.0).unwrap(),
             _ => String::from_utf8(call("Read", "").await?.body.0).unwrap(),
         };

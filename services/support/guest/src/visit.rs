@@ -7,7 +7,7 @@
 
 use crate::effects::Effects;
 use crate::engine::{Delivery, StreamCall, StreamReply};
-use crate::http::{HttpResponse, Serve};
+use crate::http::{BODY_BYTES_MAX, HttpResponse, Serve};
 use crate::replies::{GuestService, Retriable};
 use crate::streams::closed;
 use futures::channel::{mpsc, oneshot};
@@ -120,8 +120,16 @@ pub fn declare<S: PublicService>(service: Service) -> Service {
 async fn visit<S: PublicService>(cx: Cx, request: VisitRequest<S>, mut sink: Sink<Part>) -> Result<()> {
     let Visit { serve, id, has_more } = request.body;
     let ((parts, mut unsent), (present, departure)) = (mpsc::channel(0), oneshot::channel());
-    let visitor =
-        Visitor { cx, id, has_more, parts: parts.into(), departure: departure.shared(), state: Mutex::default() };
+    let has_id = !serve.context.invoker().1.is_empty();
+    let visitor = Visitor {
+        cx,
+        id,
+        has_id,
+        has_more,
+        parts: parts.into(),
+        departure: departure.shared(),
+        state: Mutex::default(),
+    };
     let forward = async move {
         while let Ok(Some(part)) = sink.unless_closed(unsent.next()).await {
             if sink.send(part).await.is_err() {
@@ -155,6 +163,8 @@ async fn signal<S>(cx: Cx, SignalRequest { body, .. }: SignalRequest<S>) -> Resu
 pub struct Visitor {
     cx: Cx,
     id: String,
+    /// Whether the request has a request id, and so may be retried.
+    has_id: bool,
     has_more: bool,
     parts: futures::lock::Mutex<mpsc::Sender<Part>>,
     /// Completes when the visitor has left.
@@ -168,6 +178,8 @@ struct State {
     progress: Progress,
     /// The channel for an early response, which is one that is complete before the guest has finished running.
     ready: Option<oneshot::Sender<HttpResponse>>,
+    /// A copy of the streamed response so far, while it may still be stored.
+    streamed: Option<HttpResponse>,
     /// The listener for the request's body, and the number of its next piece.
     pieces: Option<(Listener<Signal>, u64)>,
 }
@@ -184,8 +196,7 @@ enum Progress {
 }
 
 impl Visitor {
-    /// Runs [`Retriable::run`] until the guest has ended. An early response is stored before it is sent. If the request
-    /// or the response is streamed, no response is stored.
+    /// Runs [`Retriable::run`] until the guest has ended. An early response is stored before it is sent.
     pub async fn run<S: GuestService, F: Future<Output = Result<HttpResponse>>>(
         visitor: Option<&Visitor>,
         invocation: &Retriable<'_, S>,
@@ -220,6 +231,12 @@ impl Visitor {
         !self.has_more && self.state().progress == Progress::Waiting
     }
 
+    /// Returns the streamed response if it has been sent to its end, and is no longer than a whole one may be.
+    pub(crate) fn take_streamed(&self) -> Option<HttpResponse> {
+        let mut state = self.state();
+        state.streamed.take().filter(|_| state.progress != Progress::Streaming)
+    }
+
     /// Returns whether the guest can run again for this visitor.
     pub(crate) fn can_repeat(&self) -> bool {
         self.is_whole() && self.state().ready.is_some()
@@ -250,15 +267,26 @@ impl Visitor {
             }
             (StreamCall::Respond { response, has_more: true }, Progress::Waiting) => {
                 self.state().progress = Progress::Streaming;
-                self.send(Part::default().response(Some(response))).await?;
+                self.send(Part::default().response(Some(response.clone()))).await?;
+                // A streamed request is identified by its start alone, so its response may not fit a retry.
+                self.state().streamed = (self.has_id && !self.has_more).then_some(response);
             }
             (StreamCall::Watch, _) => self.departure.clone().await.unwrap_or(()),
-            (StreamCall::Write(piece), Progress::Streaming) => self.send(Part::default().piece(piece)).await?,
+            (StreamCall::Write(piece), Progress::Streaming) => self.write(piece).await?,
             (StreamCall::End, Progress::Streaming) if is_early => self.complete(None).await?,
             (StreamCall::End, Progress::Streaming) => self.state().progress = Progress::Written,
             _ => return Err(closed()),
         }
         Ok(StreamReply::default())
+    }
+
+    async fn write(&self, piece: Bytes) -> Result<()> {
+        if let Some(copy) = &mut self.state().streamed {
+            copy.body.0.extend(&piece.0);
+        }
+        let sent = self.send(Part::default().piece(piece)).await;
+        self.state().streamed.take_if(|copy| sent.is_err() || copy.body.0.len() > BODY_BYTES_MAX);
+        sent
     }
 
     async fn read(&self) -> Result<StreamReply> {

@@ -48,11 +48,12 @@ const routes = {
   async charge() {
     await count("charge");
   },
-  async download() {
+  async download(partner, request) {
     if (!(await isOpen())) return new Response(null, { status: 401 });
     const voucher = crypto.randomUUID();
+    const body = voucher.padEnd(Number(await request.text()));
     await note(voucher, 1);
-    const start = (controller) => sleep(20).then(() => controller.enqueue(voucher)).then(() => sleep(20)).then(() => controller.close());
+    const start = (controller) => sleep(20).then(() => controller.enqueue(body)).then(() => sleep(20)).then(() => controller.close());
     return new Response(new ReadableStream({ start }));
   },
   async branches(partner) {

@@ -90,18 +90,20 @@ async fn changed_headers_never_repeat_a_visit_or_reveal_its_response() -> Result
 }
 
 #[tokio::test]
-async fn a_streamed_response_is_made_again_only_for_the_same_caller_while_they_have_access() -> Result<()> {
+async fn a_streamed_response_is_stored_or_if_too_long_is_made_again_while_its_caller_has_access() -> Result<()> {
     let (node, http) = start().await?;
-    let visit = async |key: &str, who: &str| {
-        http.visitor().send("POST", "/fn/code/download", &[("Idempotency-Key", key), ("X-Signature", who)], b"").await
-    };
-    for key in [UUID, "guessable"] {
+    let (stored, too_long) = (1_usize << 20, (1 << 20) + 1);
+    for (key, bytes) in [(UUID, stored), (UUID, too_long), ("guessable", too_long)] {
+        let visit = async |who: &str| {
+            let headers = [("Idempotency-Key", key), ("X-Signature", who)];
+            http.visitor().send("POST", "/fn/code/download", &headers, bytes.to_string().as_bytes()).await
+        };
         set(&http, "gate", "open").await?;
-        let voucher = visit(key, "ann").await?.text();
-        assert!(voucher.len() == UUID.len() && visit(key, "ann").await?.text() == voucher, "{voucher}");
-        assert_eq!(visit(key, "bob").await?.json()?["outcome"], "ran");
+        let voucher = visit("ann").await?.text();
+        assert!(voucher.len() == bytes && visit("ann").await?.text() == voucher, "{}", voucher.trim());
+        assert_eq!(visit("bob").await?.json()?["outcome"], "ran");
         http.call("/v1/cache/Delete", &json!({"key": "gate"})).await?.done()?;
-        assert_eq!(visit(key, "ann").await?.code, 401);
+        assert_eq!(visit("ann").await?.code, if bytes == stored { 200 } else { 401 });
     }
     node.check_no_panic()
 }

@@ -76,8 +76,6 @@ pub struct Pass {
     pub due: usize,
     /// Whether the pass may make a new write, or succeed, only after it has repeated every journalled write.
     pub is_strict: bool,
-    /// Whether the first write needs an entry even if nothing has been observed.
-    pub stores_first_write: bool,
     /// The writes of the journal, each with whether this pass has repeated it.
     journalled: Vec<(Write, bool)>,
     /// Journalled writes that need no repeating, because they were refused or are markers.
@@ -170,7 +168,7 @@ impl Pass {
             });
             next.observed_bytes = next.entries.iter().map(Entry::observed_bytes).sum();
             next.allows_markers &= mode == Mode::Reread;
-            (next.is_strict, next.stores_first_write, next.stored) = (true, true, 0);
+            (next.is_strict, next.stored) = (true, 0);
         }
         next
     }
@@ -333,12 +331,9 @@ impl Pass {
             let is_skipped = |old: &&Write| self.is_marker(old) && !self.optional.contains(old);
             let markers: Vec<Write> = self.unrepeated().filter(is_skipped).cloned().collect();
             self.optional.extend(markers);
-            let has_news = self.entries[self.stored..].iter().any(Entry::is_observation)
-                || self.entries.contains(&Entry::Incomplete)
-                || self.stores_first_write && self.stored == 0;
             self.entries.push(Entry::Write(write.clone()));
-            // A write that follows from the stored entries and from stored replies is the same in every attempt.
-            if has_news && !Mutant::WriteBeforeAppend.is_on() {
+            // Even a write that follows from the request alone can differ in a retry, after a deploy.
+            if !Mutant::WriteBeforeAppend.is_on() {
                 self.due = self.entries.len();
             }
         }
