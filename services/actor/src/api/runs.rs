@@ -128,7 +128,7 @@ api_types! {
         pub steps: Vec<Step>,
         /// The names of the signals that have arrived but that no `waitFor` has consumed yet, oldest first.
         pub signals: Vec<String>,
-        /// The failures that nothing has awaited, in the workflow or its steps, and shortened back-offs.
+        /// Problems that have not failed the run, such as failures that nothing has awaited.
         pub warnings: Vec<String>,
         /// The version of the workflow with which it last ran, or 0 if that was not recorded.
         pub version: i32,

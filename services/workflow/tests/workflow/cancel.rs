@@ -54,6 +54,7 @@ fn a_step_that_has_not_begun_runs_only_if_it_is_not_cancellable() {
             Test::started(json!([[with(step("a", &["Debit"]), "is_protected", is_protected)], [wait("go", None)]]));
         test.undo();
         assert_eq!((test.run().status.as_str(), test.effects().as_str()), ("cancelled", effects));
+        assert_eq!(test.run().warnings.concat().contains("the cancellation stopped \"a\""), !is_protected);
     }
 }
 

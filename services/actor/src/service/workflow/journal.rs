@@ -99,7 +99,7 @@ pub struct State {
     /// The engine's checkpoint at the end of the last replay, if it took one. No two turns store the same one.
     #[serde(skip_serializing_if = "is_default")]
     pub checkpoint: String,
-    /// The failures in the function that nothing has awaited.
+    /// The warnings of the last replay, such as the failures that nothing has awaited.
     #[serde(skip_serializing_if = "is_default")]
     pub warnings: Vec<String>,
     /// The version of the workflow in the last replay. This and the following fields are written from format 6 on.

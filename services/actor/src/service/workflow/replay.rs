@@ -32,6 +32,8 @@ pub struct Replayed {
     pub is_paused: bool,
     /// The failures that nothing has awaited.
     pub unawaited: Vec<String>,
+    /// What else the run's owner should know.
+    pub warnings: Vec<String>,
     /// The new values of [`StoredStep::draws`], by the keys of their rows.
     draws: Vec<(String, u64)>,
     readings: Vec<(String, u64)>,

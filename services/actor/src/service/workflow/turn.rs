@@ -156,9 +156,12 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         }
         let (finished, is_paused, unawaited) =
             (journal.state.finished, replayed.is_paused, std::mem::take(&mut replayed.unawaited));
+        let warnings = std::mem::take(&mut replayed.warnings);
         let needs_turn = journal.advance(replayed, entity, &mut progress.attempts);
         if is_format_6 && !is_paused && journal.state.status != Status::Failed {
-            progress.logs.extend(journal.record_unawaited(unawaited).into_iter().map(|text| ("error".into(), text)));
+            progress
+                .logs
+                .extend(journal.record_warnings(unawaited, warnings).into_iter().map(|text| ("error".into(), text)));
         }
         if journal.state.status == Status::Failed {
             progress.logs.push(("error".into(), format!("the run failed: {}", journal.state.error)));

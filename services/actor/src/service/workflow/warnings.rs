@@ -1,4 +1,4 @@
-//! Failures that do not fail a run, because nothing awaits them. They are logged, and shown in the run's status.
+//! Problems that do not fail a run, such as failures that nothing awaits. They are logged, and shown in its status.
 
 use super::journal::{Details, Journal, Kind, StepStatus};
 use sdk::prelude::*;
@@ -43,8 +43,8 @@ impl Journal {
         }
     }
 
-    /// Records the failures that a replay has left unawaited, and returns the warnings that are new.
-    pub fn record_unawaited(&mut self, mut failures: Vec<String>) -> Vec<String> {
+    /// Records the failures that a replay has left unawaited and its other warnings, and returns those that are new.
+    pub fn record_warnings(&mut self, mut failures: Vec<String>, others: Vec<String>) -> Vec<String> {
         // The function may await a failure as soon as a parallel step has finished.
         if self.in_flight() > 0 && !failures.is_empty() {
             return vec![];
@@ -54,10 +54,20 @@ impl Journal {
             let errors = abandoned.filter_map(|step| Some((&step.name, &step.error.as_ref()?.message)));
             failures.extend(errors.map(|(name, message)| format!("the step {name:?} failed: {message}")));
         }
-        let warning = |failure| shortened(format!("nothing has awaited this failure: {failure}"));
-        let warnings = failures.into_iter().take(WARNINGS_MAX).map(warning).collect();
+        let failures = failures.iter().map(|failure| format!("nothing has awaited this failure: {failure}"));
+        let warnings = self.stopped_work().into_iter().chain(failures).chain(others);
+        let warnings = warnings.take(WARNINGS_MAX).map(shortened).collect();
         let before = std::mem::replace(&mut self.state.warnings, warnings);
         self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
+    }
+
+    /// Names the work that a cancellation has stopped, because only its author knows whether it was cleanup.
+    fn stopped_work(&self) -> Option<String> {
+        let work = self.steps.values().filter(|row| matches!(row.kind, Kind::Step | Kind::Child));
+        let names: Vec<_> =
+            work.filter(|row| row.is_cancelled(&self.state)).map(|row| format!("{:?}", row.name)).collect();
+        let advice = "If that was cleanup, such as a refund, do it by hand and give it the option cancellable: false";
+        (!names.is_empty()).then(|| format!("the cancellation stopped {}. {advice}", names.join(", ")))
     }
 
     pub fn warnings(&self) -> Vec<String> {
