@@ -43,19 +43,11 @@ fn services_page(described: &[Described]) -> String {
     let (before, rest) = page.split_once(BEGIN).expect("docs/services.md has the line <!-- services:begin -->");
     let (_, after) = rest.split_once(END).expect("docs/services.md has the line <!-- services:end -->");
     let rows: String = described.iter().map(row).collect();
-    format!("{before}{BEGIN}| Service | Purpose | What it needs | Endpoints |\n|---|---|---|---|\n{rows}{END}{after}")
+    format!("{before}{BEGIN}| Service | Purpose | What it needs |\n|---|---|---|\n{rows}{END}{after}")
 }
 
-fn row(Described { name, summary, endpoints, .. }: &Described) -> String {
-    let names = endpoints.iter().map(|endpoint| {
-        let note = if endpoint.not_yet.is_empty() { "" } else { " (not implemented)" };
-        format!("{}{note}", endpoint.name)
-    });
-    format!(
-        "| [`{name}`](services/{name}.md) | {summary} | {} | {} |\n",
-        needs(name),
-        names.collect::<Vec<_>>().join(", ")
-    )
+fn row(Described { name, summary, .. }: &Described) -> String {
+    format!("| [`{name}`](services/{name}.md) | {summary} | {} |\n", needs(name))
 }
 
 /// Returns the service's external requirements, which its manifest declares as `needs = "…"` in

@@ -38,6 +38,11 @@ async fn guide_examples_print_the_documented_output() -> Result<()> {
 }
 
 #[tokio::test]
+async fn reference_examples_print_the_documented_output() -> Result<()> {
+    check(pages_in("docs/reference")?).await
+}
+
+#[tokio::test]
 async fn operations_examples_print_the_documented_output() -> Result<()> {
     check(pages_in("docs/operations")?).await
 }
