@@ -27,6 +27,15 @@ const STREAMS = [
   ...["notes.Events", "stream.Subscribe", "user.Events"],
 ];
 const [FIRST_POLL_MS, LONGEST_POLL_MS] = [25, 2000];
+/** @type {string[]} */
+let membersOfScript = [];
+
+/**
+ * Leaves the members that a script assigns undefined until it does so, as `commons.cache ??= new Map()` expects. The host
+ * finds them in the source, because a getter cannot tell such a read from that in `commons.cache.get()`.
+ * @param {string[]} names
+ */
+export const leaveToScript = (names) => void (membersOfScript = names);
 
 /** @param {Fields} commons Its `call` is looked up for every call, because a migration replaces it. */
 export function addServices(commons) {
@@ -37,6 +46,7 @@ export function addServices(commons) {
   /** Takes the name of an installation, `NAME.SERVICE` or `host.SERVICE`. @type {(name: string) => Fields} */
   const service = (name) => withMethods(Object.create(null), name);
   inherit(commons, (name) => {
+    if (membersOfScript.includes(name)) return undefined;
     if (name === "service") return service;
     return SERVICES.includes(name) ? withMethods(name === "workflow" ? workflow : {}, name) : undefined;
   });

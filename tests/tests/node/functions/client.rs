@@ -89,3 +89,29 @@ async fn ignored_fields_are_logged_once_for_each_invocation() -> Result<()> {
     wait::until("the warning in the actor's log", TIMEOUT, logged).await?;
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_script_keeps_its_own_members_and_the_write_that_it_begins_before_it_throws() -> Result<()> {
+    const SCRIPT: &str = "(commons).cache ??= new Map([['a', 1]]);
+        export default async ({ body }) => {
+            if (body.fails) {
+                const credit = () => commons.wallet.credit({ amount: 1, reference: `${Math.random()}` });
+                credit().then(credit);
+                throw new Error('after the write');
+            }
+            commons['user']||=2;
+            if (!commons.time) commons.time = 3;
+            return { own: [commons.cache.get('a'), commons.user, commons.time, commons.wallet === undefined] };
+        }";
+    let node = node().await?;
+    let http = node.caller();
+    http.deploy("own", SCRIPT, json!({})).await?;
+    assert_eq!(http.invoke("own", json!({})).await?, json!({"own": [1, 2, 3, false]}));
+    for (id, balance) in [("a", "1"), ("b", "2"), ("a", "2")] {
+        let call = json!({"name": "own", "request": {"fails": true}});
+        let failed = http.call_with_id("/v1/function/Call", &call, id).await?.text();
+        assert!(failed.contains("after the write"), "{failed}");
+        assert_eq!(http.call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"], balance);
+    }
+    node.check_no_panic()
+}

@@ -66,7 +66,8 @@ pub struct Script {
     id: u64,
     bytecode: Vec<u8>,
     source_map: Option<Arc<SourceMap>>,
-    reads_last_match: bool,
+    /// The source of the module that runs before the script, unless it is empty.
+    preparation: String,
     /// How long the top level has run since its last snapshot.
     top_level_nanos: AtomicU64,
 }
@@ -162,8 +163,8 @@ impl Script {
         let id = quickjs.top_levels.new_id();
         // The first call can use this instance, and so avoids most of its page faults.
         quickjs.idle.put(id, &quickjs.prelude, store);
-        let reads_last_match = modules::reads_last_match(&source);
-        Ok(Script { id, quickjs, bytecode, source_map, reads_last_match, top_level_nanos: AtomicU64::new(0) })
+        let preparation = modules::preparation(&source);
+        Ok(Script { id, quickjs, bytecode, source_map, preparation, top_level_nanos: AtomicU64::new(0) })
     }
 
     pub async fn run(
@@ -202,9 +203,12 @@ impl Script {
             drop(body);
             self.run_event_loop(vm, run.as_ref(), snapshot).await
         };
-        let result = running.await;
+        let result: Result<HttpResponse> = running.await;
         if result.is_ok() {
             self.quickjs.idle.put(self.id, snapshot, store);
+        } else if result.as_ref().is_err_and(|error| matches!(error.downcast_ref(), Some(Failure::Threw(_)))) {
+            let state = store.data_mut();
+            state.extra.requests.finish_calls(&state.call).await;
         }
         result.or_else(|error: wasmtime::Error| match (error.downcast_ref(), &self.source_map) {
             _ if error.is::<host::Unchecked>() => Ok(HttpResponse::default()),
@@ -257,8 +261,8 @@ impl Script {
     /// its result would be the same each time. The instance has not seen the request yet.
     fn run_top_level(&self, vm: &mut Vm) -> Result<()> {
         let started = cpu_time();
-        if self.reads_last_match {
-            vm.eval(modules::RECORD_MATCHES, "commons:matches", MODULE)?;
+        if !self.preparation.is_empty() {
+            vm.eval(&self.preparation, "commons:preparation", MODULE)?;
         }
         let entrypoint = vm.store.data().extra.invocation.as_ref().map(|one| one.entrypoint.clone());
         let (evaluated, entrypoint) = (vm.run_bytecode(&self.bytecode)?, vm.new_text(&entrypoint.unwrap_or_default())?);

@@ -6,12 +6,13 @@
 use super::prelude;
 use service_support_guest::code::NODE_MODULES;
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 const OWN: &str = "commons:";
 /// The folder of the prelude that has Node's modules.
 const NODE_FOLDER: &str = "./node/";
-/// The module that a script needs before it can read `RegExp.$1` and the like.
-pub const RECORD_MATCHES: &str = r#"import { recordMatches } from "./builtins.js"; recordMatches();"#;
+/// The code that a script needs before it can read `RegExp.$1` and the like.
+const RECORD_MATCHES: &str = r#"import { recordMatches } from "./builtins.js"; recordMatches();"#;
 
 /// Returns the name of the module that `importer` means by `specifier`, or why there is none.
 pub fn resolve(importer: &str, specifier: &str) -> Result<String, String> {
@@ -45,8 +46,28 @@ pub fn source(module: &str) -> Option<Cow<'static, str>> {
     )))
 }
 
+/// Returns the module that must run before a script. It is empty for most scripts.
+pub fn preparation(script: &str) -> String {
+    let mut module = if reads_last_match(script) { RECORD_MATCHES.to_string() } else { String::new() };
+    let names: BTreeSet<&str> = script.split("commons").skip(1).filter_map(assigned_member).collect();
+    if !names.is_empty() {
+        let names = serde_json::json!(names);
+        module += &format!(r#"import {{ leaveToScript }} from "./client.js"; leaveToScript({names});"#);
+    }
+    module
+}
+
+/// Returns `cache` for code that starts like `.cache = `, `["cache"] ||= ` or, after a type cast, `).cache ??= `.
+fn assigned_member(code: &str) -> Option<&str> {
+    let member = code.trim_start_matches([' ', ')']).strip_prefix(['.', '['])?.trim_start_matches(['"', '\'']);
+    let (name, rest) = member.split_at(member.find(|letter: char| !letter.is_ascii_lowercase())?);
+    let value =
+        rest.trim_start_matches(['"', '\'', ']']).trim_start().trim_start_matches(['?', '|']).strip_prefix('=')?;
+    (!value.starts_with('=')).then_some(name)
+}
+
 /// Returns whether a script may read the properties of `RegExp` that describe the last match.
-pub fn reads_last_match(script: &str) -> bool {
+fn reads_last_match(script: &str) -> bool {
     let starts = [".$", ".input", ".lastMatch", ".lastParen", ".leftContext", ".rightContext", "["];
     script.split("RegExp").skip(1).any(|rest| starts.iter().any(|start| rest.starts_with(start)))
 }

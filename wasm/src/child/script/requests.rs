@@ -15,6 +15,9 @@ use tokio::sync::mpsc;
 use wasmtime::{Result, bail, ensure};
 use wire::Bytes;
 
+/// How long a script's exception waits for its calls. It is short, because the exception may be a call's timeout.
+const FINISH_WITHIN: Duration = Duration::from_secs(2);
+
 type Pairs = Vec<(String, String)>;
 
 /// A request as the prelude encodes it. Its payload (an HTTP body, JSON or a chunk of a stream) is passed separately.
@@ -187,6 +190,18 @@ impl Requests {
             self.order.fire_timer(&mut tape);
         }
         Ok(None)
+    }
+
+    /// Waits for the calls of a script that has thrown, and discards their replies. The node drops the calls that remain
+    /// when the script ends, and may not have sent them yet, because it first stores the journal.
+    pub async fn finish_calls(&mut self, call: &Call) {
+        let until = call.running_time() + FINISH_WITHIN;
+        self.calls.retain(|open| self.order.arrived.iter().all(|(ticket, _)| ticket != open));
+        while !self.calls.is_empty() {
+            let left = until.saturating_sub(call.running_time());
+            let Ok(Some((ticket, _))) = self.next_arrival(call, Some(left)).await else { return };
+            self.calls.retain(|open| *open != ticket);
+        }
     }
 
     /// Waits for a reply, for at most `ms` if that is given. Returns the reply's metadata as JSON for the prelude, and
