@@ -230,7 +230,11 @@ async fn an_insufficient_scope_is_rejected_at_every_endpoint() -> Result<()> {
         // Every token may call `package.Describe`, which shows only what its scopes allow.
         for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal && endpoint.id() != "package.describe")
         {
-            let (may, may_not) = if endpoint.reads { (&reader, &writer) } else { (&writer, &reader) };
+            let (may, may_not) = match endpoint.reads {
+                _ if endpoint.name == "ExportPasswords" => (&root, &writer),
+                true => (&reader, &writer),
+                false => (&writer, &reader),
+            };
             // The body is not an object, so an authorised call fails with 400 when it is parsed.
             assert_eq!(may.call(&path(endpoint), &json!(1)).await?.code, 400, "{}", endpoint.id());
             assert_eq!(may_not.call(&path(endpoint), &json!(1)).await?.code, 403, "{}", endpoint.id());

@@ -56,6 +56,8 @@ pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         (OPERATORS, "Metrics") => need(held, METRICS),
         (OPERATORS, _) => need(held, ADMIN),
         (SERVICE, name) if !SELF_SERVICE.contains(&name) => need(held, ADMIN),
+        // Only `admin` could read password hashes before this endpoint existed, so no older token gains that right.
+        ("user", "ExportPasswords") if endpoint.since >= Format::V6 => need(held, ADMIN),
         // It shows only the endpoints that the scopes allow.
         (PACKAGE, "Describe") if is_of_packages(endpoint) => Ok(()),
         (PACKAGE, name) if !is_of_packages(endpoint) && allow_named(held, ANY, name, endpoint.reads).is_ok() => Ok(()),

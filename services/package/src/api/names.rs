@@ -25,7 +25,7 @@ const DEPLOYING: [&str; 12] = [
     "Commit",
 ];
 /// The endpoints that decide who may read the host's data or sign in to it, or that publish to a topic of any name.
-const CONFIGURING: [&str; 10] = [
+const CONFIGURING: [&str; 11] = [
     "db:SetRules",
     "db:SetSchema",
     "image:SetRules",
@@ -33,6 +33,7 @@ const CONFIGURING: [&str; 10] = [
     "search:SetRules",
     "space:SetRules",
     "user:DeleteOidcProvider",
+    "user:ExportPasswords",
     "user:SetMailTemplate",
     "user:SetOidcProvider",
     "user:SetSignInOptions",

@@ -71,7 +71,7 @@ wire::api_types! {
 
     /// Read users' password hashes, to move the users to another system.
     ///
-    /// A token that can only read is refused, and each call is written to the audit log.
+    /// It needs the scope `admin`, and each call is written to the audit log.
     pub struct ExportPasswordsRequest {
         /// The users' ids.
         #[schemars(transform = IDS.on())]

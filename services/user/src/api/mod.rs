@@ -92,7 +92,7 @@ endpoints! { user:
     }
 
     since(Format::V6) {
-        // This is not marked `reads`, because a read-only token must not get password hashes.
+        // The node allows this only with the scope `admin`.
         sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
         internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;
         sensitive Handler SetPassword(SetPasswordRequest) -> Done;

@@ -37,12 +37,13 @@ async fn users_are_imported_with_what_fits_and_an_export_imports_as_the_same_use
     }
     site.call("user/Login", json!({"email": "kim@example.com", "password": "a long password"})).await?;
 
-    let reader = site.call("account/CreateToken", json!({"scopes": ["user:read"]})).await?;
+    let reader =
+        site.call("account/CreateToken", json!({"scopes": ["*", "user:write", "user:ExportPasswords"]})).await?;
     let (node, token) = (site.node.listen().to_string(), reader["secret"].as_str().unwrap_or_default());
     let refused =
         Command::new(binary::commons()?).args(["--node", &node, "--token", token, "user", "export"]).output()?;
     assert!(
-        refused.stdout.is_empty() && String::from_utf8_lossy(&refused.stderr).contains("user:write"),
+        refused.stdout.is_empty() && String::from_utf8_lossy(&refused.stderr).contains("the scope admin"),
         "{refused:?}"
     );
     site.node.check_no_panic()
