@@ -19,6 +19,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use service_support_guest::gateway::{Context, Gateway, Pieces, SERVICES};
 use service_support_guest::http::{Header, HttpRequest, HttpResponse, Serve, user_header};
+use service_support_guest::replies::is_unguessable;
 use service_support_guest::visit::{self, Part, VISIT};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
@@ -267,8 +268,9 @@ impl Client {
         let headers = headers.into_iter().map(|(name, value)| Header::new(name.to_lowercase(), value));
         let mut headers: Vec<_> = headers.filter(|header| !header.name.starts_with("commons-")).collect();
         if let Some(id) = user {
+            let needs_user = headers.iter().any(|one| one.name == "idempotency-key" && !is_unguessable(&one.value));
             match self.user(&id).await {
-                Err(error) if error.code == 401 => {}
+                Err(error) if error.code == 401 && !needs_user => {}
                 found => headers.push(user_header(&found?)),
             }
         }

@@ -63,21 +63,28 @@ async fn a_module_learns_only_a_verified_user_of_its_own_account() -> Result<()>
     let sign_up = async |at: &Project, email: &str| {
         at.call("user.SignUp", json!({"email": email, "password": "a long password"})).await
     };
-    let visit = async |user: &Value| {
+    let visit = async |user: &Value, key: &str| {
         let http = Http::new(node.http(), user["access_token"].as_str().map(String::from));
-        let headers = [("Commons-User", r#"{"email":"forged"}"#), ("Idempotency-Key", "1")];
-        http.send("POST", "/apps/who/", &headers, b"").await?.done()
+        let headers = [("Commons-User", r#"{"email":"forged"}"#), ("Idempotency-Key", key)];
+        http.send("POST", "/apps/who/", &headers, b"").await
     };
     let (ann, bob) = (sign_up(&project, "ann@example.com").await?, sign_up(&project, "bob@example.com").await?);
     for (user, visits) in [(&ann, "1"), (&bob, "2"), (&ann, "1")] {
-        assert_eq!(visit(user).await?, json!([user["user"]["email"], visits, null]));
+        assert_eq!(visit(user, "1").await?.done()?, json!([user["user"]["email"], visits, null]));
     }
     let left = sign_up(&project, "left@example.com").await?;
     project.call("user.Logout", json!({"session_id": left["session_id"]})).await?;
     let damaged = json!({"access_token": "cmn_own_user_damaged"});
-    for stranger in [Value::Null, left, damaged, sign_up(&other, "ann@example.com").await?] {
-        assert_eq!(visit(&stranger).await?, json!([null, null, null]), "{stranger}");
+    let (foreign, uuid) = (sign_up(&other, "ann@example.com").await?, "0b9f5c1e-7d42-4a86-9c35-e1f20a6d8b47");
+    for (stranger, key) in [(Value::Null, "1"), (left, uuid), (damaged, uuid), (foreign, "1")] {
+        assert_eq!(visit(&stranger, key).await?.done()?, json!([null, null, null]), "{stranger}");
     }
+
+    // A retry whose token has become invalid must not run as a new, anonymous request.
+    project.call("user.Logout", json!({"session_id": ann["session_id"]})).await?;
+    assert_eq!(visit(&ann, "1").await?.code, 401);
+    let ann = project.call("user.SignIn", json!({"email": "ann@example.com", "password": "a long password"})).await?;
+    assert_eq!(visit(&ann, "1").await?.done()?, json!(["ann@example.com", "1", null]));
     node.check_no_panic()
 }
 

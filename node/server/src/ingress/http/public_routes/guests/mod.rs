@@ -159,7 +159,7 @@ async fn serve(
         let user = match route.serve.endpoint.service {
             // Older nodes do not keep the stored responses of users apart.
             "app" if ingress.status.active_format() >= Format::V6 => {
-                user::signed_in(ingress, &owned.account, &parts.headers).await.map_err(redact_for_visitors)?
+                user::signed_in(ingress, &owned.account, &parts.headers).await?
             }
             _ => None,
         };

@@ -1,11 +1,15 @@
 //! Finds the user whose access token a request to an app carries.
 
+use super::redact_for_visitors;
 use crate::ingress::IngressState;
 use crate::ingress::http::headers;
 use axum::http::HeaderMap;
 use sdk::end_user::{EndUser, parse_access_token};
+use service_support_guest::replies::is_unguessable;
 use std::sync::Arc;
 use wire::Error;
+use wire::error::reasons::UNAUTHORIZED;
+use wire::rpc::RequestId;
 
 /// Returns `None` unless the token is valid and belongs to a user of `account`. It fails if the token cannot be checked,
 /// so that an outage does not make a user look signed out.
@@ -17,7 +21,13 @@ pub async fn signed_in(ingress: &IngressState, account: &str, sent: &HeaderMap) 
         caller.confirm().await.map(|_| caller.end_user())
     };
     match Box::pin(verifying).await {
-        Err(error) if error.code == 401 => Ok(None),
-        verified => verified.map(Some),
+        Err(error) if error.code == 401 => match headers::request_id(sent)? {
+            // Such a key identifies a request only together with its user, so an anonymous retry would run again.
+            RequestId::Caller(key) if !is_unguessable(&key) => Err(UNAUTHORIZED.refuse(
+                "the access token is not valid: refresh it, and repeat the request with the same Idempotency-Key",
+            )),
+            _ => Ok(None),
+        },
+        verified => verified.map(Some).map_err(redact_for_visitors),
     }
 }
