@@ -167,7 +167,7 @@ async fn the_calls_since_the_point_of_a_restored_database_can_be_sent_again() ->
     let site = Site::start().await?;
     let shop = &site.shop;
     for database in ["main", "other"] {
-        call(shop, "db/SetSchema", json!({"database": database, "tables": {"t": {}}})).await?;
+        call(shop, "db/SetSchema", json!({"database": database, "tables": {"t": {"topic": database}}})).await?;
     }
     let create = "await commons.call('db', 'Create', {table: body.table, record: {id: crypto.randomUUID()}})";
     let source = format!("export default async ({{body}}) => {{ if (body.pays) {CREDIT}; return {create} }}");
@@ -192,7 +192,8 @@ async fn the_calls_since_the_point_of_a_restored_database_can_be_sent_again() ->
     let refused = direct("f").await?.json()?;
     ensure!(refused["reason"] == "restoring" && refused["outcome"] == "not_run", "{refused}");
 
-    ensure!(site.restore("--account shop --database main --replace")?.contains("commons-project/migrations/7"));
+    let report = site.restore("--account shop --database main --replace")?;
+    ensure!(report.contains("commons-project/migrations/7") && report.contains("event for each: main\n"), "{report}");
     ensure!((order("a", "main/t", false).await?.done()?, direct("b").await?.done()?) == before);
     ensure!(order("e", "other/t", false).await?.done()? == elsewhere);
     let paid = order("paid", "main/t", true).await?;
@@ -320,5 +321,30 @@ async fn a_restore_that_is_interrupted_after_the_account_serves_does_not_call_it
     signal(child.id(), "INT")?;
     let output = CommandOutput::from(child.wait_with_output()?);
     ensure!(!output.err.contains("stays suspended"), "{output:?}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn users_who_were_deleted_or_suspended_since_the_point_are_restored_as_suspended() -> Result<()> {
+    let site = Site::start().await?;
+    let (shop, password) = (&site.shop, "a long password");
+    for id in ["barred", "deleted", "kept"] {
+        let user = json!({"id": id, "username": id, "email": format!("{id}@example.com"), "password": password});
+        call(shop, "user/Create", user).await?;
+    }
+    site.back_up()?;
+    call(shop, "user/Suspend", json!({"user_id": "barred"})).await?;
+    call(shop, "user/Delete", json!({"id": "deleted"})).await?;
+    let login = async |id: &str| shop.call("/v1/user/Login", &json!({"username": id, "password": password})).await;
+
+    let report = site.restore("--account shop --replace")?;
+    ensure!(report.contains("barred, deleted (2 in all)"), "{report}");
+    for id in ["barred", "deleted"] {
+        let refused = login(id).await?;
+        ensure!(refused.code != 200 && refused.text().contains("suspended"), "{refused:?}");
+    }
+    login("kept").await?.done()?;
+    site.restore("--account shop --replace --revive-users")?;
+    login("deleted").await?.done()?;
     site.node.check_no_panic()
 }

@@ -16,10 +16,11 @@ use std::time::Duration;
 
 /// How long a restore waits for the steps of workflows that may finish in spite of the suspension.
 const STEPS_WAIT: Duration = Duration::from_secs(30);
-/// The most addresses in a report for people.
+/// The most addresses or users in a report for people.
 const PRINTED_MAX: usize = 100;
-const BEFORE_FORMAT_6: &str = "Not every node is upgraded, so ended sessions work again, retried calls and `once` steps \
-                               can repeat, and a copy's functions and apps list the addresses of the original.";
+const BEFORE_FORMAT_6: &str = "Not every node is upgraded, so ended sessions work again, deleted and suspended users \
+                               can sign in, retried calls and `once` steps can repeat, and a copy's functions and apps \
+                               list the addresses of the original.";
 
 pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     let (live, lock, source) = (&restorer.live, restorer.lock, restorer.account);
@@ -116,8 +117,12 @@ async fn write(
     };
     lock.call(EraseRequest { account: name.into() }).await?;
     let imported = Pass { dry_run: false, keeps: &keeps, ..pass }.all().await?;
+    let mut suspended_users = vec![];
     if let Some(present) = &present {
         present.mark_steps(lock, &backup.client, source).await?;
+        if !restorer.asked.revive_users {
+            suspended_users = present.suspend_users(lock, &backup.client, source).await?;
+        }
     }
 
     // A domain was verified for one account of one cluster, so neither a copy nor a namesake elsewhere gets it.
@@ -147,17 +152,27 @@ async fn write(
             .lines
             .push(format!("left out, because another account owns it: {service} {first:?} ({} in all)", taken.len()));
     }
+    if !suspended_users.is_empty() {
+        let count = suspended_users.len();
+        report.lines.push(format!(
+            "The users who were deleted or suspended since then are suspended: {} ({count} in all). To let them sign \
+             in, call user.Suspend with lift, or restore again with --revive-users.",
+            suspended_users[..count.min(PRINTED_MAX)].join(", ")
+        ));
+    }
     if !lock.is_upgraded {
         report.lines.push(BEFORE_FORMAT_6.into());
     } else if present.is_none() && ["user", "actor"].into_iter().any(|service| manifest.has_rows(service)) {
         report.lines.push(
-            "Its later data is gone, so sessions that ended since work again, and `once` steps can repeat.".into(),
+            "Its later data is gone, so sessions that ended since work again, users who were deleted or suspended \
+             since can sign in, and `once` steps can repeat."
+                .into(),
         );
     }
     if name != source && manifest.has_rows("app") {
         report.lines.extend(pages::replace_tokens(restorer, backup).await?);
     }
-    Ok(Report { addresses, ..report })
+    Ok(Report { addresses, suspended_users, ..report })
 }
 
 /// Returns the account of this cluster that has the public addresses of the account in the backup. If that was deleted

@@ -41,6 +41,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let located = located.ok_or_else(|| missing(restorer, &backup, &format!("database {source}")))?;
     check_copy(restorer, &backup).await?;
     let migrations = later_migrations(restorer, &backup).await?;
+    let topics = topics(&backup, source).await?;
 
     let warning = format!("database {name} may refuse all calls");
     let mut writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
@@ -61,12 +62,26 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     live("db.FinishDatabaseRestore", json!({ "database": name })).await?;
     writing.finish(false).await?;
     let mut report = Report { copied, ..backup.report(account, name, &described("database", source, name, &owner)) };
+    if !topics.is_empty() {
+        report.lines.push(format!(
+            "Events that were published since then are not withdrawn. If you send those writes again, the consumers \
+             of these topics get a second event for each: {}",
+            Vec::from_iter(topics).join(", ")
+        ));
+    }
     if !migrations.is_empty() {
         let advice =
             "Migrations have run since then. To make the next push repeat one, delete the secret that names it:";
         report.lines.extend([advice.to_string()].into_iter().chain(migrations));
     }
     Ok(report)
+}
+
+/// Returns the topics to which the tables of a database in the backup publish their changes.
+async fn topics(backup: &Backup, database: &str) -> Result<BTreeSet<String>, Failure> {
+    let schema = step(&backup.client, &backup.source, "db.DescribeDatabase", json!({ "database": database })).await?;
+    let tables = schema["tables"].as_object().into_iter().flatten();
+    Ok(tables.map(|(_, table)| text(&table["topic"]).to_string()).filter(|topic| !topic.is_empty()).collect())
 }
 
 /// Returns the keys of the secrets that record the migrations since the restore point. They are not deleted, because a

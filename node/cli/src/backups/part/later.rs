@@ -1,5 +1,5 @@
-//! What has happened in an account since the restore point, and must not be undone: sessions have ended, and steps with
-//! `once` have run.
+//! What has happened in an account since the restore point, and must not be undone: sessions have ended, users have been
+//! deleted or suspended, and steps with `once` have run.
 //!
 //! The restore erases the rows that show this. It therefore stores a summary in the registry first, where a repeated
 //! command finds it.
@@ -23,6 +23,8 @@ const PAGE_BYTES: usize = 32 << 10;
 pub struct Present {
     /// The digests of the sessions, links and codes that are still valid.
     credentials: BTreeSet<String>,
+    /// The digests of the users who are not suspended.
+    users: BTreeSet<String>,
     /// The runs of workflows, by the id of their installation and by entity. The account's own have the empty id.
     runs: BTreeMap<String, BTreeMap<String, Run>>,
 }
@@ -42,18 +44,33 @@ struct Run {
 
 impl Present {
     pub async fn read(client: &Client, account: &str) -> Result<Present, Failure> {
-        let mut credentials = BTreeSet::new();
-        read_rows(client, account, "user", |row| credentials.extend(credential(&row))).await?;
+        let (mut credentials, mut users) = (BTreeSet::new(), BTreeSet::new());
+        let visit = |row: Portable| {
+            credentials.extend(credential(&row));
+            users.extend(active_user(&row).map(|(_, digest)| digest));
+        };
+        read_rows(client, account, "user", visit).await?;
         let mut runs = BTreeMap::new();
         for id in installations::ids(&installations::list(client, account).await?) {
             runs.insert(id.to_string(), read_runs(client, &installations::account(account, id)).await?);
         }
-        Ok(Present { credentials, runs })
+        Ok(Present { credentials, users, runs })
     }
 
     /// Returns whether a row of the backup is a session, link or code that has been ended or used since.
     pub fn has_ended(&self, service: &str, row: &Portable) -> bool {
         service == "user" && credential(row).is_some_and(|digest| !self.credentials.contains(&digest))
+    }
+
+    /// Suspends the restored users who have been deleted or suspended since the point, and returns their ids. They are
+    /// not deleted, because their deletion may be the mistake that the restore undoes.
+    pub async fn suspend_users(&self, lock: &Lock, backup: &Client, source: &str) -> Result<Vec<String>, Failure> {
+        let mut ids = Vec::<String>::new();
+        let barred = |(id, digest): (String, String)| (!self.users.contains(&digest)).then_some(id);
+        read_rows(backup, source, "user", |row| ids.extend(active_user(&row).and_then(barred))).await?;
+        ids.sort();
+        concurrently(ids.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
+        Ok(ids)
     }
 
     /// Marks the steps with `once` that may have begun since the point at which `backup` has the account `source`.
@@ -120,6 +137,14 @@ fn credential(row: &Portable) -> Option<String> {
     let identity = if row.key.0.is_empty() { &row.content } else { &row.key };
     let digest = || sha256(&[row.entity.as_bytes(), &identity.0].concat())[..24].to_string();
     CREDENTIALS.contains(&row.table.as_str()).then(digest)
+}
+
+/// Returns the id and the digest of a user who is not suspended. The digest includes the time of sign-up, because a
+/// deleted user's id can be given to somebody else.
+fn active_user(row: &Portable) -> Option<(String, String)> {
+    let user = (row.table == "account").then(|| value_of(row)).filter(|user| user["suspended"] != true)?;
+    let digest = sha256(json!([user["id"], user["created"]]).to_string().as_bytes());
+    Some((text(&user["id"]).into(), digest[..24].into()))
 }
 
 async fn read_runs(client: &Client, account: &str) -> Result<BTreeMap<String, Run>, Failure> {

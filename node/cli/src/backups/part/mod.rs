@@ -61,6 +61,9 @@ pub struct Part {
     /// Overwrite what exists under that name
     #[arg(long, requires = "account", conflicts_with = "data")]
     replace: bool,
+    /// Let the account's users who were deleted or suspended since the point sign in again, instead of suspending them
+    #[arg(long, requires = "account", conflicts_with_all = ["data", "part"])]
+    revive_users: bool,
     /// Where to put the temporary restored copy; it needs room for the whole cluster [default: $TMPDIR or /tmp]
     #[arg(long, value_name = "DIR", requires = "account", conflicts_with = "data")]
     scratch: Option<PathBuf>,
@@ -91,6 +94,8 @@ struct Report {
     expired: BTreeMap<String, u64>,
     /// The account's public addresses, except for the short links that are unchanged.
     addresses: Vec<Address>,
+    /// The ids of the users who are restored as suspended, because they were deleted or suspended since the point.
+    suspended_users: Vec<String>,
     /// Human-readable lines that say what was done and what is left to do.
     #[serde(skip)]
     lines: Vec<String>,
@@ -295,8 +300,8 @@ impl Backup {
         };
         let (at, earlier) = (point(self.point.0), point(restore.point.0));
         let why = format!(
-            "account {name} may be incomplete at {at}, because a restore of it had not finished; \
-             to get the point of that restore, use --at {earlier}"
+            "account {name} may be incomplete at {at}, because a restore or an import of it had not finished; \
+             to get the point of that restore, or the data before that import, use --at {earlier}"
         );
         if self.account.suspended {
             return Err(Failure::Run(why));
