@@ -137,11 +137,16 @@ async fn suspend(client: &Client, account: &str, wait: Duration) -> Result<(), F
 
 /// Fails if suspending `account`, which `flag` asks for, would lock the caller out.
 pub async fn refuse_own_account(client: &Client, account: &str, flag: &str) -> Result<(), Failure> {
-    let me = client.call(WhoamiRequest {}).await?;
-    if me.account == account && me.token != "root" {
+    if is_own_account(client, account).await? {
         return Err(Failure::Usage(format!("{flag}: this token belongs to {account} and would lock itself out")));
     }
     Ok(())
+}
+
+/// Returns whether suspending `account` would block the client's own token.
+pub async fn is_own_account(client: &Client, account: &str) -> Result<bool, Failure> {
+    let me = client.call(WhoamiRequest {}).await?;
+    Ok(me.account == account && me.token != "root")
 }
 
 /// Waits until every node refuses the calls of an account that has just been suspended.

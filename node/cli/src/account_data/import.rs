@@ -1,19 +1,24 @@
 //! `commons import` loads an export into an account.
 //!
 //! A dry run comes first, so nothing is written until the cluster has confirmed that it can read every row. Timers are
-//! written last, because they may fire as soon as they exist.
+//! written last, because they may fire as soon as they exist. The account is suspended meanwhile, so that an
+//! interrupted import serves no partial data.
 
 use super::folder::{self, Exported, Manifest, at};
+use super::suspension::{put_into_service, suspend};
 use super::{Lock, addresses, installations};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
+use actors::env::{Env, SystemEnv};
 use actors::system::account_data::{
     EraseRequest, ImportRequest, ImportTimersRequest, Portable, ROWS_MAX, StoredRequest,
 };
 use node_server::accounts::api as accounts;
+use node_server::accounts::restores::api::{IMPORT, RecordRestoreRequest, RestoresRequest};
 use sdk::runtime::TIMERS;
 use std::path::{Path, PathBuf};
+use wire::Rfc3339;
 
 /// A request is sent once its rows have this many bytes. Even with the largest possible row added, it stays within the
 /// body limit.
@@ -23,7 +28,7 @@ const CALL_BYTES: usize = 512 << 10;
 pub struct Import {
     /// The directory that `commons export` wrote
     dir: PathBuf,
-    /// The account to import into, which must make no calls during the import [default: the exported account]
+    /// The account to import into, which is suspended during the import [default: the exported account]
     #[arg(long, value_name = "ACCOUNT")]
     account: Option<String>,
     /// Erase all of the account's data first
@@ -55,20 +60,19 @@ pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Res
 
 async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), Failure> {
     let account = &lock.account;
-    if !asked.replace {
-        let stored = lock.call(StoredRequest { account: account.clone() }).await?;
-        if let Some(by) = stored.services.first() {
-            let advice = "choose another --account, or add --replace to erase its data";
-            return Err(Failure::Run(format!("account {account:?} has rows in {} already: {advice}", by.service)));
-        }
-    }
+    asked.refuse_data(lock).await?;
     let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused: false };
     asked.refuse_taken(&check.all().await?.taken)?;
-    if asked.replace {
-        super::wait_for_erasures(lock).await?;
-        lock.call(EraseRequest { account: account.clone() }).await?;
+    let record = begin(lock).await?;
+    if let Err(failure) = asked.refuse_data(lock).await {
+        // The account has been written to since it was checked.
+        return finish(lock, record).await.and(Err(failure));
     }
     let written = async {
+        if asked.replace {
+            super::wait_for_erasures(lock).await?;
+            lock.call(EraseRequest { account: account.clone() }).await?;
+        }
         let taken = Pass { dry_run: false, ..check }.all().await?.taken;
         asked.refuse_taken(&taken)?;
         addresses::bind(lock, |service| manifest.has_rows(service), false, &[])
@@ -78,6 +82,7 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     let (taken, addresses) = written.await.inspect_err(|_| {
         output::remark(&format!("the import is incomplete; run it again with --account {account} --replace"));
     })?;
+    finish(lock, record).await?;
     for (service, name) in taken {
         output::remark(&format!("skipped, because it belongs to another account: {service} {name:?}"));
     }
@@ -89,7 +94,56 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     Ok(())
 }
 
+/// Records that the import is unfinished, and suspends the account. There is no record if it cannot be suspended.
+async fn begin(lock: &Lock) -> Result<Option<RecordRestoreRequest>, Failure> {
+    let (client, account) = (&lock.client, &lock.account);
+    if !lock.is_upgraded || super::export::is_own_account(client, account).await? {
+        let why = if lock.is_upgraded { "this token belongs to it" } else { "not every node is upgraded" };
+        output::remark(&format!(
+            "warning: the import does not suspend account {account}, because {why}; \
+             its calls can see partial data until the import has finished"
+        ));
+        return Ok(None);
+    }
+    let unfinished = client.call(RestoresRequest::default()).await?.unfinished;
+    let earlier = unfinished.iter().find(|earlier| earlier.account == *account && earlier.part.is_empty());
+    let was_suspended = client.call(accounts::ReadRequest { account: account.clone() }).await?.suspended;
+    let earlier = earlier.filter(|_| was_suspended);
+    let record = RecordRestoreRequest::default()
+        .account(account.clone())
+        .command(IMPORT.into())
+        .point(earlier.map_or_else(|| Rfc3339(SystemEnv.wall_ns()), |earlier| earlier.point))
+        .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends));
+    lock.call(record.clone()).await?;
+    if record.suspends {
+        suspend(lock).await?;
+        super::wait_for_suspension().await;
+    }
+    Ok(Some(record))
+}
+
+/// Deletes the record before the account serves, so that nobody is advised to replace data that has new writes.
+async fn finish(lock: &Lock, record: Option<RecordRestoreRequest>) -> Result<(), Failure> {
+    let Some(record) = record else { return Ok(()) };
+    lock.call(record.clone().finished(true)).await?;
+    let resumed = put_into_service(lock, record.suspends).await;
+    if !record.suspends || resumed.is_err() {
+        output::remark(&format!("the account stays suspended until you run: commons account resume {}", lock.account));
+    }
+    resumed
+}
+
 impl Import {
+    async fn refuse_data(&self, lock: &Lock) -> Result<(), Failure> {
+        if self.replace {
+            return Ok(());
+        }
+        let stored = lock.call(StoredRequest { account: lock.account.clone() }).await?;
+        let Some(first) = stored.services.first() else { return Ok(()) };
+        let advice = "choose another --account, or add --replace to erase its data";
+        Err(Failure::Run(format!("account {:?} has rows in {} already: {advice}", lock.account, first.service)))
+    }
+
     fn refuse_taken(&self, taken: &[(String, String)]) -> Result<(), Failure> {
         let Some((service, name)) = taken.first().filter(|_| !self.skip_taken) else { return Ok(()) };
         let count = taken.len();

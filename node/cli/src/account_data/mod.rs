@@ -8,6 +8,7 @@ mod folder;
 mod import;
 pub mod installations;
 mod lock;
+pub mod suspension;
 
 pub use export::{Export, export, export_quiet, read_replies, refuse_own_account, wait_for_jobs, wait_for_suspension};
 pub use folder::{at, sha256};

@@ -71,8 +71,13 @@ impl Site {
     /// Starts a restore of `shop`, and returns once the account is suspended. At that point the restore is waiting for
     /// running calls to finish.
     async fn begin_restore(&self) -> Result<Child> {
+        self.begin(self.args("restore --account shop --replace")).await
+    }
+
+    /// Starts a command, and returns once it has suspended `shop`.
+    async fn begin(&self, args: Vec<String>) -> Result<Child> {
         let mut command = Command::new(binary::commons()?);
-        command.args(self.args("restore --account shop --replace")).env("COMMONS_CONFIG", "/dev/null");
+        command.args(args).env("COMMONS_CONFIG", "/dev/null");
         command.env("COMMONS_TEST_LOOPBACK_ONLY", "1").stdout(Stdio::piped()).stderr(Stdio::piped());
         let (child, operator) = (command.spawn()?, self.node.caller());
         wait::until("the account to be suspended", TIMEOUT, || async {

@@ -348,3 +348,31 @@ async fn users_who_were_deleted_or_suspended_since_the_point_are_restored_as_sus
     login("deleted").await?.done()?;
     site.node.check_no_panic()
 }
+
+#[tokio::test]
+async fn an_interrupted_import_leaves_its_account_suspended_until_it_is_repeated() -> Result<()> {
+    let site = Site::start().await?;
+    let (export, node) = (site.node.path("export").display().to_string(), site.node.listen().to_string());
+    credit(&site.shop, 70).await?;
+    site.run(&["export", "--account", "shop", &export])?;
+    credit(&site.shop, 5).await?;
+    let import = |token: &str| {
+        ["import", export.as_str(), "--account", "shop", "--replace", "--node", node.as_str(), "--token", token]
+            .map(String::from)
+    };
+    let as_operator = import(&site.node.token().unwrap_or_default());
+    let mut child = site.begin(as_operator.to_vec()).await?;
+    child.kill()?;
+    child.wait()?;
+    wait::until("the account to refuse calls", TIMEOUT, || async { Ok(balance(&site.shop).await.err()) }).await?;
+    let report = site.run(&["doctor"])?;
+    ensure!(report.contains("the import of account shop has not finished"), "{report}");
+    succeeded(cli::commons(as_operator.iter().map(String::as_str))?)?;
+    ensure!(balance(&site.shop).await? == "70" && !site.run(&["doctor"])?.contains("shop"));
+
+    // A token of the account itself must not lock itself out.
+    let own = site.node.caller().new_token("shop", &["admin"]).await?.token.context("no token")?;
+    let report = succeeded(cli::commons(import(&own).iter().map(String::as_str))?)?;
+    ensure!(report.contains("does not suspend") && balance(&site.shop).await? == "70", "{report}");
+    site.node.check_no_panic()
+}

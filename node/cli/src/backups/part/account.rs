@@ -3,12 +3,12 @@
 use super::later::{self, Present};
 use super::{Backup, Report, Restorer, pages};
 use crate::account_data::calls::{concurrently, find_account, items, read_rows, step, text};
+use crate::account_data::suspension::{put_into_service, suspend};
 use crate::account_data::{self, Lock, Pass, addresses};
 use crate::failure::Failure;
 use crate::spinner::Spinner;
 use actors::system::account_data::{EraseRequest, Portable, StoredRequest};
-use node_server::accounts::TRUSTED;
-use node_server::accounts::api::{Account, CreateRequest, EXISTS, UpdateRequest, UpdateV2Request};
+use node_server::accounts::api::{Account, CreateRequest, EXISTS};
 use node_server::accounts::restores::api::{CheckNewAccountRequest, RecordRestoreRequest};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -197,28 +197,6 @@ async fn read_present(restorer: &Restorer<'_>, backup: &Backup, account: &Accoun
         return Ok(None);
     }
     Present::read(live, name).await.map(Some)
-}
-
-/// Suspends the account, and stops its timers if the cluster can.
-async fn suspend(lock: &Lock) -> Result<(), Failure> {
-    let account = lock.account.clone();
-    if lock.is_upgraded {
-        lock.call(UpdateV2Request::default().account(account).suspended(Some(true)).stop_timers(true)).await?;
-    } else {
-        lock.call(UpdateRequest { account, suspended: Some(true), ..Default::default() }).await?;
-    }
-    Ok(())
-}
-
-/// Lifts the restore's own suspension, and returns when every node serves the account.
-async fn put_into_service(lock: &Lock, has_suspended: bool) -> Result<(), Failure> {
-    if has_suspended {
-        lock.call(UpdateRequest { account: lock.account.clone(), suspended: Some(false), ..Default::default() })
-            .await?;
-        // tidy: sleep because nodes cache the account for `TRUSTED`, and read its links and domains as often
-        tokio::time::sleep(TRUSTED + TRUSTED / 4).await;
-    }
-    Ok(())
 }
 
 /// Adds the public addresses, and what the operator still has to do.

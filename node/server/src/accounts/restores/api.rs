@@ -5,6 +5,8 @@ use wire::{Format, JsonObject, Rfc3339, api_types};
 
 /// The start of the request ids of the calls that run under a restore's lock.
 pub const LOCKED_CALL: &str = "restore-lock-";
+/// The `command` in the record of an unfinished `commons import`. The record's `point` is when the import began.
+pub const IMPORT: &str = "import";
 
 const NAME: Bound = Bound::bytes(1, 64);
 const STORED_NAME: Bound = Bound::bytes(1, 128);
@@ -134,9 +136,17 @@ api_types! {
 }
 
 impl RecordRestoreRequest {
+    /// Returns the name of the subcommand that has written this record.
+    pub(crate) fn verb(&self) -> &'static str {
+        if self.command == IMPORT { IMPORT } else { "restore" }
+    }
+
     /// Returns the flags with which `commons restore` repeats this restore. They name the exact time, because a later
     /// restore point could hold the incomplete data that the interrupted restore left behind.
     pub fn flags_to_repeat(&self) -> String {
+        if self.command == IMPORT {
+            return format!("--account {} --replace", self.account);
+        }
         format!("--at {}{}", self.point, if self.part.is_empty() { " --replace" } else { "" })
     }
 }

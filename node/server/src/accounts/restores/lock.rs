@@ -4,7 +4,7 @@
 //! interrupts no restore. The holder's calls name it in their request ids, so a command that was stopped for a while
 //! cannot write after it has lost the lock.
 
-use super::api::{LOCKED_CALL, LockRestoreRequest, LockRestoreResponse};
+use super::api::{IMPORT, LOCKED_CALL, LockRestoreRequest, LockRestoreResponse};
 use super::rows::{PART_KEPT, UNFINISHED, entity};
 use crate::accounts::api::Done;
 use crate::accounts::ask;
@@ -86,6 +86,9 @@ fn give_up(tx: &mut Tx, GiveUpRestoreRequest { account }: GiveUpRestoreRequest) 
     let Some(restore) = tx.get_at(&UNFINISHED, &key)? else { return Ok(Done {}) };
     if evict(tx, &account, str::is_empty)?.is_some() {
         return Err(ACCOUNT_BUSY.because(format!("account {account} is being restored: wait until that has ended")));
+    }
+    if restore.command == IMPORT {
+        return tx.delete_at(&UNFINISHED, &key).map(|()| Done {});
     }
     // The account may get new data now, which a repeated command must not take for its own.
     tx.put_at(&UNFINISHED, &key, &restore.command(String::new()).erased(false).copied(false)).map(|()| Done {})

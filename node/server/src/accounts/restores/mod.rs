@@ -167,8 +167,8 @@ pub(crate) async fn resume(inside: &dyn Dispatch, call: Call) -> Result<Answer, 
     if found.suspended
         && let Some(restore) = whole
     {
-        let flags = restore.flags_to_repeat();
-        let detail = format!("the restore of account {account} has not finished; run it again with {flags}");
+        let (verb, flags) = (restore.verb(), restore.flags_to_repeat());
+        let detail = format!("the {verb} of account {account} has not finished; run it again with {flags}");
         return Err(ACCOUNT_BUSY.refuse(detail));
     }
     let installations = Installations::read(inside, &account, call.deadline).await?;
@@ -188,12 +188,13 @@ pub(crate) async fn problems(inside: &dyn Dispatch, call: &Call) -> Vec<(String,
     let restores = read(inside, call.deadline.min(Instant::now() + PROBLEMS_WITHIN)).await.unwrap_or_default();
     let unfinished = restores.unfinished.iter().map(|restore| {
         let RecordRestoreRequest { account, part, .. } = restore;
+        let verb = restore.verb();
         let what = match part.as_str() {
-            "" => format!("the restore of account {account} has not finished, so its data may be incomplete"),
+            "" => format!("the {verb} of account {account} has not finished, so its data may be incomplete"),
             part => format!("the restore of {part} of account {account} has not finished"),
         };
         let flags = restore.flags_to_repeat();
-        (what, format!("unless it is still running, run the same `commons restore` again with {flags}"))
+        (what, format!("unless it is still running, run the same `commons {verb}` again with {flags}"))
     });
     let paused = restores.paused.iter().map(|account| {
         let what = format!("account {account} was restored, and its timers and queued deliveries are paused");

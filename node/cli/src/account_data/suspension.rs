@@ -1,0 +1,28 @@
+//! Keeps an account out of service while an import or a restore writes it.
+
+use super::lock::Lock;
+use crate::failure::Failure;
+use node_server::accounts::TRUSTED;
+use node_server::accounts::api::{UpdateRequest, UpdateV2Request};
+
+/// Suspends the account, and stops its timers if the cluster can.
+pub async fn suspend(lock: &Lock) -> Result<(), Failure> {
+    let account = lock.account.clone();
+    if lock.is_upgraded {
+        lock.call(UpdateV2Request::default().account(account).suspended(Some(true)).stop_timers(true)).await?;
+    } else {
+        lock.call(UpdateRequest { account, suspended: Some(true), ..Default::default() }).await?;
+    }
+    Ok(())
+}
+
+/// Lifts the command's own suspension, and returns when every node serves the account.
+pub async fn put_into_service(lock: &Lock, has_suspended: bool) -> Result<(), Failure> {
+    if has_suspended {
+        lock.call(UpdateRequest { account: lock.account.clone(), suspended: Some(false), ..Default::default() })
+            .await?;
+        // tidy: sleep because nodes cache the account for `TRUSTED`, and read its links and domains as often
+        tokio::time::sleep(TRUSTED + TRUSTED / 4).await;
+    }
+    Ok(())
+}
