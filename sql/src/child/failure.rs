@@ -48,6 +48,11 @@ impl From<rusqlite::Error> for Failure {
             _ if message.starts_with("no such table") => bad(format!(
                 "sql: {message}. Use a table's short name, with _ for -, and give its database if it has one"
             )),
+            // `cargo install --git` does not read `.cargo/config.toml`, which sets this variable.
+            _ if message.starts_with("no such function") && option_env!("LIBSQLITE3_FLAGS").is_none() => bad(format!(
+                "sql: {message}. This binary was built without LIBSQLITE3_FLAGS, so it lacks functions such as floor, \
+                 sqrt and median; see docs/operations/install.md"
+            )),
             _ => bad(format!("sql: {message}")),
         }
     }
