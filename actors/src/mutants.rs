@@ -56,6 +56,8 @@ pub enum Mutant {
     RangeDeletesLast,
     /// A retry is not recognised if its idempotency record was hashed with another format's algorithm (P5).
     OneKindOfHash,
+    /// A clock that is ahead of the wall clock follows only the groups on its own node (P13).
+    IgnorePeerTimes,
 }
 
 cluster::mutant_set!(Mutant);

@@ -58,6 +58,8 @@ pub(crate) enum PeerRequest {
     Audit(bool, GroupsRequest),
     /// Claims a request id for the version of an endpoint whose name is the body. This variant exists since format 6.
     Claim(CallRequest),
+    /// Asks for the latest recorded time, if it is ahead of the receiver's wall clock. This variant exists since format 6.
+    RecordedTime,
 }
 
 /// A publish-subscribe topic. Topics are separate for each account and bus.

@@ -22,6 +22,8 @@ const UNRECORDED_MAX_NS: i64 = 3_000_000_000;
 /// A group's leader writes heartbeat entries only while its clock is ahead of the wall clock. If one was seen within
 /// this time, the cluster's time is considered to be ahead.
 const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(3);
+/// How long a node that has a lead may serve after it has asked its peers for their time.
+const CONFIRMED_FOR: Duration = Duration::from_secs(3);
 
 /// A clock that follows a wall clock, but never goes back and limits forward jumps.
 ///
@@ -111,18 +113,33 @@ struct State {
     is_set: bool,
     /// When a new heartbeat was last seen.
     heartbeat_at: Option<Instant>,
+    /// When the clock was last known not to be behind the cluster's time.
+    confirmed_at: Option<Instant>,
 }
 
 impl Clock {
     pub(crate) fn new(env: Arc<dyn Env>, peers: Arc<dyn Peers>, recorded: RecordedTimes) -> Clock {
-        let state = State { slewed: SlewedClock::new(0, Duration::ZERO), is_set: false, heartbeat_at: None };
+        let slewed = SlewedClock::new(0, Duration::ZERO);
+        let state = State { slewed, is_set: false, heartbeat_at: None, confirmed_at: None };
         Clock { started: monotonic_now(), state: Mutex::new(state), recorded: Mutex::new(recorded), env, peers }
     }
 
     /// Raises the clock to the latest time that any replica on this node has recorded. This reads from storage.
     pub(crate) fn follow_replicas(&self) -> Result<(), storage::replica::Error> {
+        self.follow(RecordedTimes::update)
+    }
+
+    /// Raises the clock to a peer's [`Clock::recorded_lead_ns`], which counts like a heartbeat.
+    pub(crate) fn follow_peer(&self, time_ns: i64) {
+        self.follow(|recorded| {
+            recorded.latest_ns = recorded.latest_ns.max(time_ns);
+            recorded.heartbeat_ns = recorded.heartbeat_ns.max(time_ns);
+        });
+    }
+
+    fn follow<T>(&self, update: impl FnOnce(&mut RecordedTimes) -> T) -> T {
         let mut recorded = lock(&self.recorded);
-        let (heartbeat_ns, result) = (recorded.heartbeat_ns, recorded.update());
+        let (heartbeat_ns, result) = (recorded.heartbeat_ns, update(&mut recorded));
         let state = &mut *lock(&self.state);
         if state.is_set {
             self.advance(state);
@@ -159,6 +176,34 @@ impl Clock {
     pub(crate) fn lead(&self) -> Option<ClockLead> {
         let time = self.now();
         ClockLead::between(wire::Rfc3339(self.env.wall_ns()), time).filter(|_| self.peers.clock_off().is_none())
+    }
+
+    /// The latest time that this node knows to be recorded, if that is ahead of its wall clock.
+    pub(crate) fn recorded_lead_ns(&self) -> Option<i64> {
+        let latest_ns = self.read_recorded().latest_ns;
+        ClockLead::between(wire::Rfc3339(self.env.wall_ns()), wire::Rfc3339(latest_ns)).map(|_| latest_ns)
+    }
+
+    /// Whether the clock has a lead, or had one when its groups last wrote. In the second case the wall clock may have
+    /// overtaken it only because it had stopped.
+    pub(crate) fn may_have_lead(&self) -> bool {
+        let RecordedTimes { latest_ns, heartbeat_ns, .. } = *self.read_recorded();
+        (heartbeat_ns > 0 && latest_ns - heartbeat_ns <= UNRECORDED_MAX_NS) || self.lead().is_some()
+    }
+
+    fn read_recorded(&self) -> MutexGuard<'_, RecordedTimes> {
+        // The sweeper reports a replica that cannot be read.
+        drop(self.follow_replicas());
+        lock(&self.recorded)
+    }
+
+    /// Records that the clock was not behind the cluster's time at the instant `at`.
+    pub(crate) fn confirm(&self, at: Instant) {
+        lock(&self.state).confirmed_at = Some(at);
+    }
+
+    pub(crate) fn is_confirmed(&self) -> bool {
+        lock(&self.state).confirmed_at.is_some_and(|at| monotonic_now() - at < CONFIRMED_FOR)
     }
 
     fn advance(&self, State { slewed, heartbeat_at, .. }: &mut State) {
@@ -302,5 +347,16 @@ mod tests {
             tokio::time::advance(Duration::from_secs(3600)).await;
             assert_eq!((clock.now().0, clock.lead()), (START + 3600 * SECOND, None));
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn p13_peers_learn_only_a_recorded_time_that_is_ahead_of_the_wall_clock() {
+        let machine = Arc::new(Machine(monotonic_now(), AtomicI64::new(86_400)));
+        let clock = Clock::new(machine.clone(), machine.clone(), RecordedTimes::new(vec![], [].into()));
+        assert!(!clock.may_have_lead());
+        clock.follow_peer(START + 60 * SECOND);
+        assert_eq!((clock.now().0, clock.recorded_lead_ns()), (START + 86_400 * SECOND, None));
+        machine.1.store(0, Ordering::Relaxed);
+        assert_eq!(clock.recorded_lead_ns(), Some(START + 60 * SECOND));
     }
 }

@@ -1,7 +1,7 @@
 //! This node's view of the cluster: which nodes exist, where each group has replicas, and who leads it.
 
 use super::budget::RetryBudget;
-use crate::clock::monotonic_now;
+use crate::clock::{Clock, monotonic_now};
 use crate::env::Env;
 use crate::peers::Peers;
 use crate::protocol::PeerResponse;
@@ -29,6 +29,7 @@ pub(crate) struct ClusterView {
     pub me: NodeId,
     pub peers: Arc<dyn Peers>,
     pub env: Arc<dyn Env>,
+    pub clock: Arc<Clock>,
     pub(super) retry_budget: RetryBudget,
     groups: BTreeMap<GroupId, GroupEntry>,
     /// The metadata at start-up. It is used only for what never changes: the number of groups and their hash slots.
@@ -46,11 +47,12 @@ impl ClusterView {
         meta: watch::Receiver<Arc<Meta>>,
         peers: Arc<dyn Peers>,
         env: Arc<dyn Env>,
+        clock: Arc<Clock>,
     ) -> ClusterView {
         let initial = meta.borrow().clone();
         let leader_hints = groups.keys().map(|group| (*group, AtomicU64::new(0))).collect();
         let retry_budget = RetryBudget::new(monotonic_now(), env.random());
-        ClusterView { me, peers, env, retry_budget, groups, initial, meta, leader_hints }
+        ClusterView { me, peers, env, clock, retry_budget, groups, initial, meta, leader_hints }
     }
 
     /// The current topology and node registry.
@@ -117,9 +119,19 @@ impl ClusterView {
         PeerResponse { result, leader }
     }
 
-    /// Fails if this node's clock differs too much from the cluster's (P13).
+    /// Fails if this node's clock differs too much from the cluster's, or may have fallen behind it (P13).
     pub(crate) fn check_clock(&self) -> Result<(), Error> {
-        self.peers.clock_off().map_or(Ok(()), Err)
+        self.peers.clock_off().map_or(Ok(()), Err)?;
+        if !self.clock.is_confirmed() && self.needs_peer_times() {
+            let detail = "this node has not learned the cluster's time from the other nodes yet";
+            return Err(reasons::NO_LEADER.refuse(detail).retry_after_ms(200));
+        }
+        Ok(())
+    }
+
+    /// Whether the cluster's time must be learned from the other nodes, because the wall clock does not show it (P13).
+    pub(crate) fn needs_peer_times(&self) -> bool {
+        !self.is_alone() && self.meta().active >= wire::Format::V6 && self.clock.may_have_lead()
     }
 
     /// Records that `node` rejected a call for `group` and named `leader` as the node to try.

@@ -23,6 +23,7 @@ mod gather;
 mod handlers;
 mod invocations;
 mod live_query;
+mod peer_times;
 mod relay;
 #[doc(hidden)]
 pub mod rules;

@@ -71,9 +71,9 @@ impl OutboxRelay for RouterRelay {
 
     fn timer_blockers(&self, group: GroupId) -> TimerBlockers {
         let Some(router) = self.router() else { return TimerBlockers::default() };
-        let peers = &router.parts.cluster.peers;
+        let cluster = &router.parts.cluster;
         let paused = router.meta().backups.paused;
-        TimerBlockers { clock_off: peers.clock_off().is_some(), paused, disk_full: peers.disk_full(group) }
+        TimerBlockers { clock_off: cluster.check_clock().is_err(), paused, disk_full: cluster.peers.disk_full(group) }
     }
 }
 

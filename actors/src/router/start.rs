@@ -128,7 +128,7 @@ impl Router {
         let tracer = Arc::new(Tracer::new(node.node, node.incarnation));
         let hot = Arc::new(HotEntities::new(monotonic_now()));
         let node_services = Arc::new(LocalNodeServices::new(node.clone(), clock.clone(), format.clone()));
-        let cluster = Arc::new(ClusterView::new(node.node, groups, meta, peers, env.clone()));
+        let cluster = Arc::new(ClusterView::new(node.node, groups, meta, peers, env.clone(), clock.clone()));
         let url = site.url().clone();
         let local = Arc::new(LocalGroups::new(cluster.clone(), clock.clone(), tracer.clone(), key, url, format, holds));
         let scatter = Arc::new(Scatter { cluster: cluster.clone(), tracer });
@@ -159,6 +159,7 @@ impl Router {
         }
         super::auditor::start(&router);
         sweeper::start(&router, idle_config.sweep_interval);
+        super::peer_times::start(&router);
         Ok(router)
     }
 }

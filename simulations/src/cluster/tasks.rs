@@ -196,11 +196,8 @@ impl Tasks {
             if let Some(agent) = agent {
                 return send(ClientEvent::Reply(agent.answer(&endpoint, &body, deadline).await));
             }
-            // Calls of users' code get a trace, so that their messages, jobs and rows store one.
-            let trace = match endpoint.service {
-                "actor" | "function" | "workflow" => router.tracer().child(sdk::trace::NONE, Default::default()),
-                _ => sdk::trace::NONE,
-            };
+            // Every call gets a trace, so that its messages, jobs and rows store one.
+            let trace = router.tracer().child(sdk::trace::NONE, Default::default());
             let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false };
             let mut items = match router.call(call).await {
                 Ok(Answer::Items(items)) => items,

@@ -1,5 +1,7 @@
 //! Tests of clusters whose clocks were all ahead, and are corrected one after another while nodes fail (P13).
 
+use super::directed::until;
+use crate::cluster::faults::resize;
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
 use crate::consensus::Trace;
@@ -8,6 +10,7 @@ use crate::run::Run;
 use crate::workload::Workload;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
+use wire::ids::GroupId;
 
 const SECOND_NS: i64 = 1_000_000_000;
 const HOUR_NS: i64 = 3600 * SECOND_NS;
@@ -98,5 +101,55 @@ fn p13_services_keep_their_guarantees_when_all_clocks_are_corrected_under_faults
         let is_wanted = |workload: &Workload| ["bank", "counters", "jobs", "timers"].contains(&workload.name);
         let workloads = crate::workloads::all().into_iter().filter(is_wanted).collect();
         correct_clocks(Plan::of(seed), 24 * HOUR_NS, workloads).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    }
+}
+
+#[test]
+fn p13_time_does_not_jump_when_all_clocks_are_corrected_under_faults() {
+    let run = |seed| Some((seed, correct_clocks(Plan::of(seed), 24 * HOUR_NS, vec![]).err()?));
+    let failures: Vec<_> = (1..=if cfg!(feature = "long-tests") { 50 } else { 1 }).filter_map(run).collect();
+    assert!(failures.is_empty(), "{failures:#?}");
+}
+
+/// Returns a world whose two groups have one replica each, and the machine of the first, which holds no other.
+fn separate_groups(plan: Plan) -> (World, usize) {
+    let plan = Plan { groups: 2, clients: 1, think_us: (100_000, 400_000), chunk_bytes: 64 << 10, ..plan };
+    let mut world = World::new(plan, Trace::default());
+    world.populate(crate::workloads::services(), &[Workload::new("jumps", time_never_jumps)]);
+    world.start();
+    until(&mut world, |world| world.counts.joins == 2 && world.unrest().is_none());
+    assert!(world.script(|meta| resize(meta, 1)));
+    let sole = |world: &World, group| Some(world.leader(GroupId(group)).filter(|(_, view)| view.peers.is_empty())?.0);
+    until(&mut world, |world| {
+        world.unrest().is_none() && sole(world, 1).zip(sole(world, 2)).is_some_and(|(a, b)| a != b)
+    });
+    let machine = sole(&world, 1).expect("the group has a leader");
+    (world, machine)
+}
+
+/// Corrects all clocks, and then stops a node that shares no group with the others for twelve seconds.
+fn restart_separate_node(plan: Plan, ahead_ns: i64) -> Result<(), String> {
+    let (mut world, machine) = separate_groups(plan);
+    world.machines.iter_mut().for_each(|host| host.wall.corrected_ns = ahead_ns);
+    world.run_until(world.now + 4_000 * MS, |_| false)?;
+    world.crash(machine, 12_000 * MS);
+    world.run_until(world.now + 30_000 * MS, |_| false)
+}
+
+#[test]
+fn p13_a_restarted_node_learns_the_time_from_peers_with_which_it_shares_no_group() {
+    // The wall clock overtakes the shorter lead of the node while it is down.
+    for ahead_ns in [24 * HOUR_NS, 10 * SECOND_NS] {
+        restart_separate_node(Plan::calm(0, 3), ahead_ns).unwrap_or_else(|why| panic!("{ahead_ns} ns: {why}"));
+    }
+}
+
+#[cfg(feature = "mutants")]
+#[test]
+fn detects_a_node_that_ignores_the_time_of_its_peers() {
+    let mutant = crate::cluster::Mutant::Shard(actors::mutants::Mutant::IgnorePeerTimes);
+    for ahead_ns in [24 * HOUR_NS, 10 * SECOND_NS] {
+        let why = restart_separate_node(Plan::calm(0, 3).with_mutant(mutant), ahead_ns).unwrap_err();
+        assert!(why.contains("the time jumped"), "{why}");
     }
 }
