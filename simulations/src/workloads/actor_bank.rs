@@ -2,9 +2,10 @@
 //! P41, P42).
 //!
 //! The total balance is preserved, every retry gets the same reply, each sender's messages arrive once and in order,
-//! and a message is never handled by code that is older than the last deploy before it.
+//! and a message is never handled by code that is older than the last deploy before it. Workers get each reserved
+//! turn once, and see each call under one message id.
 
-use super::{must_succeed, violation};
+use super::{lock, must_succeed, violation};
 use crate::bank_class::{Account, CLASS, SPENDING, run_turn};
 use crate::run::{Client, Run};
 use futures::future::{try_join, try_join_all, try_join4};
@@ -13,6 +14,8 @@ use serde_json::json;
 use service_actor::*;
 use service_support_guest::gateway::Context;
 use services::wallet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
@@ -29,6 +32,10 @@ struct Bank {
     /// The newest version of the script whose deploy has returned.
     deployed: AtomicU64,
     is_over: AtomicBool,
+    /// The revisions of the turns that workers have taken.
+    taken: Mutex<BTreeSet<String>>,
+    /// The message id under which workers have seen each call.
+    message_ids: Mutex<BTreeMap<String, String>>,
 }
 
 pub async fn run(run: Run, has_workers: bool) -> Result<(), String> {
@@ -40,6 +47,8 @@ pub async fn run(run: Run, has_workers: bool) -> Result<(), String> {
         has_workers,
         deployed: AtomicU64::new(0),
         is_over: AtomicBool::new(false),
+        taken: Mutex::default(),
+        message_ids: Mutex::default(),
     };
     bank.deploy().await?;
     let customers = async {
@@ -147,6 +156,7 @@ impl Bank {
         while !self.is_over.load(Relaxed) {
             let take = TakeRequest::default().class(CLASS.into()).wait(1);
             for turn in must_succeed("Take", self.client.call(take).await)?.turns {
+                self.check_taken(&turn)?;
                 match if self.run.goes_on() { self.run.between(0, 30) } else { 2 } {
                     0 => continue,
                     1 => self.run.pause(6000).await,
@@ -155,6 +165,21 @@ impl Bank {
                 let (state, outcomes) = run_turn(&turn, 0, self.run.between(0, 1 << 40));
                 let commit = CommitRequest::default().class(turn.class).key(turn.key).revision(turn.revision);
                 must_succeed("a commit", self.client.call(commit.state(state).outcomes(outcomes)).await)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks what a worker with outside effects relies on, even in a turn that is never committed (P42).
+    fn check_taken(&self, turn: &Turn) -> Result<(), String> {
+        if !lock(&self.taken).insert(turn.revision.clone()) {
+            return violation(format!("two workers got the turn {} of {}", turn.revision, turn.key));
+        }
+        for message in turn.messages.iter().filter(|message| SPENDING.contains(&message.method.as_str())) {
+            let call = message.args.0["id"].to_string();
+            let earlier = lock(&self.message_ids).insert(call.clone(), message.id.clone());
+            if earlier.is_some_and(|id| id != message.id) && !self.run.leapt() {
+                return violation(format!("workers got the call {call} under two message ids"));
             }
         }
         Ok(())

@@ -93,6 +93,32 @@ fn detects_a_leader_that_accepts_an_attached_turn_before_format_6() {
     crate::cluster::formats::mixed(|| assert_detected_in(scripts(), Mutant::IgnoreLaggingLeader));
 }
 
+/// Checks the workers' bank at format 6, and while the nodes disagree about the format.
+fn assert_detected_by_workers(mutant: Mutant) {
+    let check = || {
+        let (services, mut workloads) = super::actors();
+        workloads.retain(|workload| workload.name == "workers");
+        assert_detected_in((services, workloads), mutant);
+    };
+    check();
+    crate::cluster::formats::mixed(check);
+}
+
+#[test]
+fn detects_a_worker_that_gets_a_message_that_was_not_stored() {
+    assert_detected_by_workers(Mutant::OfferUnstored);
+}
+
+#[test]
+fn detects_a_worker_whose_turn_overtakes_a_stored_message() {
+    assert_detected_by_workers(Mutant::ReserveAheadOfInbox);
+}
+
+#[test]
+fn detects_a_worker_that_gets_the_turn_of_another() {
+    assert_detected_by_workers(Mutant::OfferOnEveryNode);
+}
+
 fn checkouts() -> (Services, Vec<Workload>) {
     let (services, mut workloads) = super::workflows();
     workloads.truncate(1);

@@ -18,6 +18,7 @@ mod notices;
 mod post;
 pub mod presence;
 mod ready;
+mod remote;
 pub mod rows;
 mod runner;
 mod script;

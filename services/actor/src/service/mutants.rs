@@ -37,6 +37,12 @@ pub enum Mutant {
     TrustOwnRun,
     /// A leader that has not learned of format 6 accepts an attached turn (P41).
     IgnoreLaggingLeader,
+    /// A worker gets a call's message under an id that was not stored (P42).
+    OfferUnstored,
+    /// A call reserves a turn for its message although earlier messages are waiting (P42).
+    ReserveAheadOfInbox,
+    /// Every node with workers offers a turn that was passed to one of them (P42).
+    OfferOnEveryNode,
 }
 
 #[cfg(feature = "mutants")]

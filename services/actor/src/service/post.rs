@@ -83,7 +83,7 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
 /// Returns whether `begun` can be the actor's next turn.
 fn is_current(record: &Record, begun: &BegunTurn) -> bool {
     if begun.reserve_seconds > 0 {
-        return record.inbox.is_empty();
+        return record.inbox.is_empty() || (Mutant::ReserveAheadOfInbox.is_on() && record.inbox.first > 0);
     }
     // The first revision of an actor is its incarnation.
     let expected = if begun.revision.is_empty() { &record.incarnation } else { &begun.revision };

@@ -1,10 +1,10 @@
 //! Passes reserved turns in memory to the workers that are asking this node for work (P42).
 
-use super::callers::Place;
 use super::inbox::PICKUP;
-use super::post;
-use super::rows::{split, within};
+use super::mutants::Mutant;
+use super::rows::{OUTLIVES_CALLER, fresh, split, within};
 use crate::api::*;
+use futures::FutureExt;
 use futures::channel::oneshot;
 use sdk::Format;
 use sdk::prelude::*;
@@ -13,8 +13,6 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-/// How long a caller expects the worker to commit through this node, before it watches the actor's rows.
-const COMMIT_WAIT: Duration = Duration::from_millis(20);
 /// How long workers are served from memory after the class's stored queue was found empty.
 const EMPTY_FOR: Duration = Duration::from_millis(10);
 
@@ -49,25 +47,14 @@ fn with_queue<T>(cx: &Cx, class: &str, change: impl FnOnce(&mut Queue, Time) -> 
     change(all.entry(key).or_default(), now)
 }
 
-/// Returns the class's timeout if a worker is likely to take a turn from this node, and otherwise 0.
-pub fn reserve_seconds(cx: &Cx, class: &Class) -> u32 {
-    let is_likely = cx.is_active(Format::V6) && with_queue(cx, &class.name, |queue, now| queue.has_workers(now));
-    if is_likely { class.timeout.unsigned_abs() } else { 0 }
+/// Returns whether a worker is likely to take a turn from this node.
+pub fn has_workers(cx: &Cx, class: &str) -> bool {
+    cx.is_active(Format::V6) && with_queue(cx, class, |queue, now| queue.has_workers(now))
 }
 
-/// Stores a call's message through `caller`, and passes its turn to a worker if one is at hand.
-pub async fn call(caller: &Cx, cx: &Cx, loaded: &Loaded, request: PostRequest, place: &mut Place) -> Result<Posted> {
-    let (entity, id, seconds) = (request.entity.clone(), post::new_id(cx), reserve_seconds(cx, &loaded.class));
-    let begun = (seconds > 0).then(|| BegunTurn::default().id(id.clone()).reserve_seconds(seconds));
-    let mut posted = post::store(caller, request.begun(begun)).await?;
-    if posted.id == id {
-        place.set(&posted);
-        // After an error, the actor is queued when the reservation expires.
-        if offer(cx, &entity, Reserved { revision: id, messages: 1 }).await.unwrap_or(false) {
-            posted.outcome = within(cx, COMMIT_WAIT, place.outcome()).await;
-        }
-    }
-    Ok(posted)
+/// Works like [`offer`], without waiting for the result.
+pub fn offer_in_task(cx: &Cx, entity: String, reserved: Reserved) {
+    cx.spawn(OUTLIVES_CALLER, move |cx: Cx| async move { offer(&fresh(&cx), &entity, reserved).await }).now_or_never();
 }
 
 /// Returns whether a worker has taken the turn from this node. Otherwise the actor goes to its class's stored queue.
@@ -95,6 +82,9 @@ pub async fn read_turn(cx: &Cx, entity: &str, reserved: &Reserved) -> Result<Opt
     }
     let mut turn = cx.call(ReadTurnRequest::default().entity(entity.into())).await?.turn;
     turn.messages.truncate(reserved.messages as usize);
+    if Mutant::OfferUnstored.is_on() && turn.revision != reserved.revision && turn.messages.len() == 1 {
+        (turn.messages[0].id, turn.revision) = (reserved.revision.clone(), reserved.revision.clone());
+    }
     Ok((turn.revision == reserved.revision).then_some(turn))
 }
 

@@ -8,7 +8,7 @@ use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::{OUTLIVES_CALLER, fresh, problem, split, within};
 use super::script::Ran;
-use super::{ahead, finish, post, ready, spans, workflow};
+use super::{ahead, finish, post, spans, workers, workflow};
 use crate::api::*;
 use futures::FutureExt;
 use sdk::Format;
@@ -79,7 +79,9 @@ async fn post_and_wait(caller: &Cx, cx: &Cx, loaded: Option<Loaded>, request: Po
     let mut place = Place::new(cx, &entity);
     let may_begin = |loaded: &&Loaded| cx.is_active(Format::V6) && !classes::is_workflow(&loaded.class.name);
     let mut posted = match loaded.as_ref().filter(may_begin) {
-        Some(loaded) if loaded.class.runtime == WORKER => ready::call(caller, cx, loaded, request, &mut place).await?,
+        Some(loaded) if loaded.class.runtime == WORKER => {
+            workers::call(caller, cx, loaded, request, &mut place).boxed().await?
+        }
         Some(loaded) if place.is_alone => ahead::call(caller, cx, loaded, request, &place).boxed().await?,
         _ => post::store(caller, request).await?,
     };

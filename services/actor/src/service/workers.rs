@@ -2,15 +2,17 @@
 //!
 //! An actor with waiting messages adds its key to a queue in its class. A worker takes a key and reserves that actor's
 //! turn. Neither step matters for safety: a key that is lost is queued again (P36), and the reservation only keeps
-//! other workers from doing the same work. A node at which workers are asking for turns skips the queue ([`ready`]).
+//! other workers from doing the same work. A call skips the queue if a worker is asking for turns, at the same node
+//! ([`ready`]) or at another ([`remote`]).
 
+use super::callers::Place;
 use super::classes::{self, CLASS, WORKER};
 use super::deploy::SEND_SCOPE;
+use super::mutants::Mutant;
 use super::rows::*;
 use super::script::{Output, Ran};
-use super::{commit, finish, inbox, load, ready};
+use super::{commit, finish, inbox, load, post, ready, remote};
 use crate::api::*;
-use futures::FutureExt;
 use futures::future::{Either, join_all, select};
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
@@ -26,6 +28,31 @@ pub static POSITIONS: Table<String, u64> = Table::new("positions");
 
 /// The time that `Take` sets aside before the call's deadline for reserving turns.
 const RESERVE_TIME: Duration = Duration::from_secs(1);
+/// How long a caller expects the worker to commit through this node, before it watches the actor's rows.
+const COMMIT_WAIT: Duration = Duration::from_millis(20);
+
+/// Stores a call's message through `caller`, and passes its turn to a worker if one is free (P42).
+pub async fn call(caller: &Cx, cx: &Cx, loaded: &Loaded, request: PostRequest, place: &mut Place) -> Result<Posted> {
+    let (entity, id, class) = (request.entity.clone(), post::new_id(cx), &loaded.class);
+    let is_local = ready::has_workers(cx, &class.name);
+    let is_free = is_local || remote::find(caller, &class.name).await.is_some();
+    let begun = is_free.then(|| BegunTurn::default().id(id.clone()).reserve_seconds(class.timeout.unsigned_abs()));
+    let mut posted = post::store(caller, request.begun(begun)).await?;
+    if posted.id != id && !Mutant::OfferUnstored.is_on() {
+        return Ok(posted);
+    }
+    // The commit may have taken long, so the node that was found before it may be gone.
+    if !is_local && let Some(listener) = remote::find(cx, &class.name).await {
+        remote::offer(cx, listener, entity, id);
+        return Ok(posted);
+    }
+    place.set(&posted);
+    // After an error, the actor is queued when the reservation expires.
+    if ready::offer(cx, &entity, Reserved { revision: id, messages: 1 }).await.unwrap_or(false) {
+        posted.outcome = within(cx, COMMIT_WAIT, place.outcome()).await;
+    }
+    Ok(posted)
+}
 
 pub fn hand_over(tx: &mut Tx, req: HandOverRequest) -> Result<Done> {
     keep_reply_briefly(tx);
@@ -100,6 +127,9 @@ pub async fn take(cx: Cx, req: TakeRequest) -> Result<TakeResponse> {
     let (until, nothing) = (cx.node_context().now().plus(wait), Offered::default());
     let reserve = ReserveRequest::default().seconds(class.timeout.unsigned_abs()).state_version(req.state_version);
     let taker = (!wait.is_zero()).then(|| ready::Taker::new(cx, &req));
+    if taker.is_some() {
+        remote::start_listener(cx, &req.class);
+    }
     loop {
         let (left, offered) = (cx.node_context().now().until(until), OfferedRequest { entity: entity.clone() });
         if let Some(taker) = taker.as_ref().filter(|_| !left.is_zero())
@@ -137,7 +167,8 @@ pub async fn commit(cx: Cx, req: CommitRequest) -> Result<CommitResponse> {
         return Ok(CommitResponse::default());
     };
     let CommitRequest { class, key, revision, state, state_version, outcomes, crash, context } = req;
-    let (entity, seconds) = (actor_id(&class, &key), ready::reserve_seconds(cx, &loaded.class));
+    let entity = actor_id(&class, &key);
+    let seconds = if ready::has_workers(cx, &class) { loaded.class.timeout.unsigned_abs() } else { 0 };
     let request = ApplyRequest::default().entity(entity.clone()).revision(revision).code(loaded.revision);
     let output =
         if crash.is_empty() { Ok(Output { state, state_version, outcomes }) } else { Err(problem(CRASHED, crash)) };
@@ -145,8 +176,7 @@ pub async fn commit(cx: Cx, req: CommitRequest) -> Result<CommitResponse> {
     let applied = finish::commit(cx, request, Ran { output, logs: vec![] }).await?;
     if let Some(next) = applied.next {
         // The reply must not wait for this, because the worker may ask for its next turn only afterwards.
-        let offer = move |cx: Cx| async move { ready::offer(&fresh(&cx), &entity, next).await };
-        cx.spawn(OUTLIVES_CALLER, offer).now_or_never();
+        ready::offer_in_task(cx, entity, next);
     }
     Ok(CommitResponse { committed: applied.is_current })
 }

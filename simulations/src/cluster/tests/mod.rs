@@ -24,4 +24,5 @@ mod partial_partitions;
 mod planned_moves;
 mod replacement;
 mod seeds;
+mod worker_cost;
 mod yields;
