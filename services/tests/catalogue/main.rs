@@ -78,3 +78,12 @@ fn every_implemented_public_endpoint_has_an_example() {
         }
     }
 }
+
+#[test]
+fn a_new_built_in_service_says_what_packages_can_be_granted() {
+    // Unlike a user's own service, a new built-in one marks its whole table with its format.
+    for (service, _) in catalogue().iter().filter(|(_, table)| table.iter().all(|it| it.since >= sdk::Format::V6)) {
+        let is_closed = services::package::Grant::parse(&format!("{}:AddedLater", service.name())).is_err();
+        assert!(is_closed, "add {} to services/package/src/api/grantable.rs", service.name());
+    }
+}

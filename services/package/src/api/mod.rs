@@ -1,12 +1,14 @@
 //! The endpoints, errors, requests and responses of the `package` service.
 
+mod grantable;
 mod internal;
 mod names;
 
+pub use grantable::deploys;
 pub use internal::*;
 #[cfg(feature = "implementation")]
 pub(crate) use names::is_endpoint;
-pub use names::{Grant, check_name, deploys};
+pub use names::{Grant, check_name};
 
 use service_support_guest::gateway::Context;
 use std::collections::BTreeMap;

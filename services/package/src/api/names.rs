@@ -1,56 +1,10 @@
 //! The syntax of installations' names and of grants.
 
-use super::{BAD_GRANT, BAD_NAME};
+use super::{BAD_GRANT, BAD_NAME, grantable};
 use service_support_guest::directory;
 use wire::Error;
 
 const NAME_BYTES_MAX: usize = 40;
-/// The services with which a package could widen its own rights.
-const NEVER_GRANTED: [&str; 4] = ["_", "account", "package", "secret"];
-/// The services that run the host's code.
-const RUN_CODE: [&str; 4] = ["actor", "app", "function", "workflow"];
-/// The endpoints of those services that change which code runs, or with which a worker acts as that code.
-const DEPLOYING: [&str; 12] = [
-    "Deploy",
-    "Run",
-    "Update",
-    "Upload",
-    "Rollback",
-    "Reserve",
-    "DeleteClass",
-    "DeleteWorkflow",
-    "AddDomain",
-    "RemoveDomain",
-    "Take",
-    "Commit",
-];
-/// The endpoints that decide who may read the host's data or sign in to it, or that publish to a topic of any name.
-const CONFIGURING: [&str; 11] = [
-    "db:SetRules",
-    "db:SetSchema",
-    "image:SetRules",
-    "location:Fence",
-    "search:SetRules",
-    "space:SetRules",
-    "user:DeleteOidcProvider",
-    "user:ExportPasswords",
-    "user:SetMailTemplate",
-    "user:SetOidcProvider",
-    "user:SetSignInOptions",
-];
-/// The endpoints that make the host contact a server of the caller's choice, which would bypass the `fetch:` grants.
-const CONNECTING: [&str; 10] = [
-    "cron:Create",
-    "cron:Schedule",
-    "event:SetWebhook",
-    "minecraft:Ping",
-    "ping:Ip",
-    "ping:Tcp",
-    "ping:Url",
-    "rss:Add",
-    "thumbnail:Screenshot",
-    "tunnel:Send",
-];
 
 /// Refuses a name that an installation cannot have.
 pub fn check_name(name: &str) -> Result<(), Error> {
@@ -97,27 +51,18 @@ impl<'a> Grant<'a> {
                 Ok(Grant::Public(name))
             }
             Some(("public", _)) => bad("must name one of the package's functions"),
-            Some((service, _)) if NEVER_GRANTED.contains(&service) => {
-                bad(&format!("cannot be granted: no package may call its host's {service} service"))
-            }
-            Some((service, endpoint)) if deploys(service, endpoint) => {
-                bad("cannot be granted: no package may deploy code")
-            }
-            _ if CONFIGURING.contains(&text) => bad("cannot be granted: no package may configure its host"),
-            _ if CONNECTING.contains(&text) => bad("cannot be granted: it reaches any server, so use fetch:HOSTNAME"),
             Some((service, endpoint)) if is_word(service) && is_endpoint(endpoint) => {
-                Ok(Grant::Call { service, endpoint })
+                if grantable::contains(service, endpoint) {
+                    return Ok(Grant::Call { service, endpoint });
+                }
+                bad(&match grantable::endpoints(service).unwrap_or_default() {
+                    "" => format!("cannot be granted: no package may call its host's {service} service"),
+                    all => format!("cannot be granted: of {service}, a package may call {}", all.replace(' ', ", ")),
+                })
             }
             _ => bad("must be SERVICE:Endpoint, fetch:HOSTNAME or public:FUNCTION"),
         }
     }
-}
-
-/// Returns whether an endpoint deploys or removes code, which no package may do.
-#[doc(hidden)]
-pub fn deploys(service: &str, endpoint: &str) -> bool {
-    RUN_CODE.contains(&service) && DEPLOYING.contains(&endpoint)
-        || matches!((service, endpoint), ("app" | "function", "Delete"))
 }
 
 fn is_word(text: &str) -> bool {

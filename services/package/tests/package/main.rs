@@ -65,6 +65,9 @@ fn a_bad_installation_is_refused_with_its_cause_and_stores_nothing() {
     let malformed = ["db", "db:read", "*:Read", "a-b.db:Read", "fetch:", "fetch:*", "fetch:a:1", "public:commons-main"];
     let forbidden = ["secret:Get", "package:Erase", "account:CreateToken", "_:Export", "function:Update", "app:Run"];
     cases.extend(malformed.into_iter().chain(forbidden).map(|grant| (granting(grant), "bad_grant", grant)));
+    let unlisted = ["db:AddedLater", "user:ExportPasswords"];
+    cases.extend(unlisted.map(|grant| (granting(grant), "bad_grant", "a package may call")));
+    assert!(deploys("function", "AddedLater"));
     let sandbox = sandbox();
     for (request, reason, cause) in cases {
         let error = sandbox.call(request).unwrap_err();
