@@ -68,10 +68,16 @@ impl Client {
         body: BoxStream<'static, Result<Vec<u8>>>,
         length: Option<u64>,
     ) -> BoxFuture<'static, Result<Streamed>> {
-        let body = StreamBody::new(body.map_ok(|piece| Frame::data(Bytes::from(piece)))).boxed_unsync();
-        let call = fetch
-            .check_with(&options)
-            .map(|url| Call { upload: Some((body, length)), ..Call::new(self, fetch, url, options) });
+        let call = fetch.check_with(&options).map(|url| {
+            let (grants, account, host) = (self.grants.clone(), options.account.clone(), url.host.clone());
+            // A package may lose its grant while it is sending.
+            let frames = body.and_then(move |piece| {
+                let (grants, account, host) = (grants.clone(), account.clone(), host.clone());
+                async move { grants.check(account.as_ref(), &host).await.map(|()| Frame::data(Bytes::from(piece))) }
+            });
+            let body = StreamBody::new(frames).boxed_unsync();
+            Call { upload: Some((body, length)), ..Call::new(self, fetch, url, options) }
+        });
         Box::pin(async move { Ok(call?.open().await?.0) })
     }
 }

@@ -1,12 +1,14 @@
 //! Lets deployed code call the cluster's endpoints. Its calls take the same path as calls made with a token, and are
 //! checked against the code's scopes.
 
-use super::{IngressResponse, IngressState, Items, ResolvedEndpoint, json, scopes};
+use super::{IngressResponse, IngressState, Items, Operation, ResolvedEndpoint, json, scopes};
+use crate::accounts::Caller;
 use crate::deadline::time_for;
 use crate::request::IngressRequest;
 use actors::call::{Answer, Call};
 use actors::call_id::{CallId, Origin};
 use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
+use futures::TryStreamExt;
 use futures::future::BoxFuture;
 use sdk::fetch::{Fetch, FetchOptions, OUTBOUND_OFF, Streamed};
 use service_support_guest::gateway::{Gateway, GuestCall, Invoker, Pieces, SharedGateway};
@@ -69,10 +71,14 @@ impl Gateway for IngressGateway {
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         let ingress = self.ingress();
         Box::pin(async move {
-            match enter(&*ingress?, call, true, &mut vec![]).await? {
-                (resolved, IngressResponse::Items(items)) => Ok(as_json(resolved, items)),
-                _ => Err(reasons::PANICKED.refuse("expected a stream, but got a single reply")),
-            }
+            let (ingress, of_package) = (ingress?, wire::installation::split(&call.account).map(|_| call.clone()));
+            let (resolved, IngressResponse::Items(items)) = enter(&ingress, call, true, &mut vec![]).await? else {
+                return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
+            };
+            Ok(match of_package {
+                Some(call) => while_authorized(ingress, call, as_json(resolved, items)),
+                None => as_json(resolved, items),
+            })
         })
     }
 
@@ -173,6 +179,26 @@ async fn ran_on_another_entity(ingress: &IngressState, call: GuestCall) -> Resul
     Ok(!done.is_empty() && done.iter().all(|done| done.entity != entity))
 }
 
+async fn authorize(ingress: &IngressState, call: &GuestCall) -> Result<(Caller, Arc<Operation>), Error> {
+    let caller = ingress.access.guest(call).await?;
+    let (caller, operation) = match ingress.catalogue.address(&call.service, &call.endpoint) {
+        Some(address) => Box::pin(ingress.resolve(&caller, address)).await?,
+        None => (caller, ingress.catalogue.operation(ingress.catalogue.find(&call.service, &call.endpoint)?).clone()),
+    };
+    let found = operation.released();
+    caller.may(&found.endpoint).inspect_err(|error| ingress.calls.refused(&caller, &found.endpoint, error))?;
+    Ok((caller, operation))
+}
+
+/// Checks a package's call again before it gets each item, because it may have lost its grant or been removed.
+fn while_authorized(ingress: Arc<IngressState>, call: GuestCall, items: Pieces) -> Pieces {
+    let call = Arc::new(call);
+    Box::pin(items.and_then(move |item| {
+        let (ingress, call) = (ingress.clone(), call.clone());
+        async move { authorize(&ingress, &call).await.map(|_| item) }
+    }))
+}
+
 async fn enter(
     ingress: &IngressState,
     call: GuestCall,
@@ -180,13 +206,8 @@ async fn enter(
     ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let deadline = Instant::now() + time_for(Some(call.time));
-    let caller = ingress.access.guest(&call).await?;
-    let (caller, operation) = match ingress.catalogue.address(&call.service, &call.endpoint) {
-        Some(address) => Box::pin(ingress.resolve(&caller, address)).await?,
-        None => (caller, ingress.catalogue.operation(ingress.catalogue.find(&call.service, &call.endpoint)?).clone()),
-    };
+    let (caller, operation) = authorize(ingress, &call).await?;
     let found = operation.released();
-    caller.may(&found.endpoint).inspect_err(|error| ingress.calls.refused(&caller, &found.endpoint, error))?;
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = match is_stream {
             true => "this endpoint is not a stream: use commons.call",

@@ -1,9 +1,10 @@
 //! A package reaches its host, other installations and the network only through its grants.
 
 use super::probe::{STEPS, Server, add_probe, attempt, codes, wait_for};
-use super::{assert_has, host, node};
+use super::{assert_has, host, install, node};
 use anyhow::Result;
 use serde_json::{Value, json};
+use tokio::io::AsyncReadExt;
 
 const OWN: [&str; 10] =
     ["db", "cache", "space", "search", "wallet", "secret", "event", "function", "actor", "workflow"];
@@ -198,5 +199,40 @@ async fn a_grant_allows_only_what_it_names_and_only_while_it_is_given() -> Resul
     host.call("package.Prepare", json!({"name": "a-one", "grants": [], "breaking": true})).await?;
     assert_eq!(attempt(&host, "a-one", json!([credit, ["fetch", server.url("/late")]])).await?[0]["code"], 403);
     assert_eq!(server.paths(), ["/to/127.0.0.1", "/redirected", "/upload", "/to/localhost"]);
+    node.check_no_panic()
+}
+
+const HOLDS_STREAMS: &str = "export async function Hold({ url }) {
+  const events = (await commons.stream('host.event', 'Consume', { topic: 't' })).getReader();
+  let out;
+  const body = new ReadableStream({ start(controller) { out = controller; } });
+  const upload = fetch(url, { method: 'POST', body, duplex: 'half' }).catch(() => 'failed');
+  out.enqueue(new TextEncoder().encode('early'));
+  await events.read();
+  await commons.cache.set({ key: 'k', value: 'open' });
+  const read = await events.read().catch((error) => error.reason);
+  out.enqueue(new TextEncoder().encode('too late'));
+  return { read, upload: await upload };
+}";
+
+#[tokio::test]
+async fn open_streams_end_with_their_grants() -> Result<()> {
+    let (node, listener) = (node().await?, tokio::net::TcpListener::bind("127.0.0.1:0").await?);
+    let host = host(&node, "acme").await?;
+    let files = [("commons.toml", "[service]\nmain = 'api.js'\n[endpoints.Hold]\n"), ("api.js", HOLDS_STREAMS)];
+    install(&host, "a-one", &files, &["event:Consume", "fetch:127.0.0.1"])?;
+    let holding = host.call("a-one.Hold", json!({"url": format!("http://{}/", listener.local_addr()?)}));
+    let withdrawing = async {
+        let ((mut upload, _), mut received) = (listener.accept().await?, String::new());
+        host.call("event.Publish", json!({"topic": "t", "message": {}})).await?;
+        wait_for(&host, "a-one.cache.Get", json!({"key": "k"}), "open").await?;
+        host.call("package.Prepare", json!({"name": "a-one", "grants": [], "breaking": true})).await?;
+        host.call("event.Publish", json!({"topic": "t", "message": {}})).await?;
+        upload.read_to_string(&mut received).await?;
+        anyhow::Ok(received)
+    };
+    let (held, received) = tokio::try_join!(holding, withdrawing)?;
+    assert_eq!(held, json!({"read": "not_granted", "upload": "failed"}));
+    assert!(received.contains("early") && !received.contains("too late"), "{received}");
     node.check_no_panic()
 }
