@@ -33,10 +33,10 @@ pub(super) fn check_not_public(call: &Call) -> Result<(), Error> {
 
 /// Checks and rewrites a call that leaves the installation.
 pub(super) fn for_host(code: &Installed, mut call: Call) -> Result<Call, Error> {
-    // Two installations that are called under one request id derive equal ids from it. The host's name is left out, so
-    // that a retry is still recognised in a copy of the account.
+    // Two installations that are called under one request id derive equal ids from it. Only the name tells them apart,
+    // so that a retry is still recognised in a copy of the account, and after an erasure and a new installation.
     if let RequestId::Caller(id) = &mut call.request_id {
-        *id = format!("{id}.{}", code.id);
+        *id = format!("{id}.{}", code.name);
     }
     let read = || (call.endpoint.request_to_json)(&call.body);
     match (call.endpoint.service, call.endpoint.public_name()) {
