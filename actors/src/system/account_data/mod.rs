@@ -100,14 +100,14 @@ pub(super) async fn export(system: &System, call: Call) -> Result<Vec<u8>, Error
     if request.service == PACKAGE_WITH_INSTALLATIONS {
         return encode(&tasks.export(&ExportRequest { service: "package".into(), ..request }).await?);
     }
-    let page = tasks.export(&request).await?;
-    // A user's own service of that name is older than format 6.
-    let is_new = portable_service(system, &request.service)?.definition.endpoints().any(|it| it.since >= Format::V6);
-    if request.service == "package" && is_new && !page.rows.is_empty() {
+    if request.service == "package"
+        && system.cluster.meta().active >= Format::V6
+        && !tasks.run_everywhere(Task::ListInstallations).await?.counted.is_empty()
+    {
         let why = "this export would omit the data of the account's packages: use `commons export` of 0.1.3 or later";
         return Err(reasons::BAD_BODY.refuse(why));
     }
-    encode(&page)
+    encode(&tasks.export(&request).await?)
 }
 
 pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error> {
