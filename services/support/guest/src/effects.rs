@@ -397,7 +397,7 @@ impl Effects {
         let (revision, has_acted, changed) = {
             let State { revision, pass, changed, .. } = &*self.lock();
             let has_other_effects = changed.has_other_effects || pass.skipped().next().is_some();
-            let changed = Changed { parts: changed.parts.clone(), has_other_effects };
+            let changed = Changed { has_other_effects, ..changed.clone() };
             (*revision, pass.writes().next().is_some() || !pass.fetched.is_empty(), changed)
         };
         if store.is_visitor && !visitors::has_room(&store.cx, &response, has_acted) {
@@ -405,7 +405,7 @@ impl Effects {
         }
         let mut entries = vec![Entry::Caller(self.caller.clone()), Entry::Response(response)];
         // Nobody sends a trigger's event again after a restore.
-        if !changed.parts.is_empty() && matches!(self.policy.success, Success::Response) {
+        if (!changed.parts.is_empty() || changed.has_called_code) && matches!(self.policy.success, Success::Response) {
             entries.insert(1, Entry::Wrote(changed));
         }
         // If the announcement fails, the attempt has had no effect, and its caller gets that error.

@@ -212,6 +212,8 @@ impl GuestHost<'_, '_> {
             None => !wire::installation::is_name(&call.service),
         };
         let may_only_read = found.as_ref().is_some_and(|found| found.service == "package");
+        let runs_code =
+            found.as_ref().is_some_and(|it| matches!((it.service, it.public_name()), ("function" | "package", "Call")));
         self.counts().replayed += u32::from(begun.is_repeated);
         let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
         let replayed_read = self.counts().replayed_read.filter(|_| is_new);
@@ -229,6 +231,9 @@ impl GuestHost<'_, '_> {
                 let lookup = gateway(self.cx)?.is_declared_read(&call);
                 lookup.await
             };
+            if runs_code && !is_read {
+                effects.lock().changed.has_called_code = true;
+            }
             let reply = match recorded {
                 Some(reply) => reply,
                 None => {

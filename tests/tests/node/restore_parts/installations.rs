@@ -129,17 +129,27 @@ async fn parts_of_an_installation_are_restored_even_after_it_was_erased() -> Res
     }
 
     book(shop, "after").await?;
+    let source = "export default () => commons.call('desk-a', 'Book', { slot: 'indirect' })";
+    call(shop, "function/Deploy", json!({"name": "f", "runtime": "js", "source": source, "scopes": ["desk-a"]}))
+        .await?;
+    let book_indirectly = async || shop.call_with_id("/v1/function/Call", &json!({"name": "f"}), "indirect").await;
+    book_indirectly().await?.done()?;
+    site.restore(&format!("{flags} --database main --as copy"))?;
+    book_indirectly().await?.done()?;
     site.refuses(&format!("{flags} --database main"), "installation desk-a of account shop has a database main")?;
     assert_eq!(site.command(&format!("restore {flags} --replace"))?.code, Some(2));
     site.restore(&format!("{flags} --database main --replace"))?;
     book(shop, "before").await?;
     // The call has also paid in the host, so it can neither keep its reply nor run again.
     assert_eq!(shop.call_with_id("/v1/desk-a/Book", &json!({"slot": "after"}), "after").await?.code, 422);
-    assert_eq!([count(shop, "main/slots").await?, balance(shop).await?], [json!(1), json!("2")]);
+    assert_eq!(book_indirectly().await?.code, 422);
+    assert_eq!([count(shop, "main/slots").await?, balance(shop).await?], [json!(1), json!("3")]);
 
     call(shop, "package/Erase", json!({"name": "desk-a"})).await?;
     site.refuses(&format!("{flags} --files docs/"), "has no installation")?;
     site.install("desk-a")?;
+    book(shop, "before").await?;
+    assert_eq!(balance(shop).await?, "3", "a retry that reaches the new installation does not pay again");
     for part in ["--database main --replace", "--table marks --as old", "--files docs/"] {
         site.restore(&format!("{flags} {part}"))?;
     }
@@ -179,5 +189,7 @@ async fn exports_and_cluster_backups_hold_installations() -> Result<()> {
     let served = || async { Ok(site.public_count("desk-a-hook").await.ok()) };
     assert_eq!(wait::until("the original", TIMEOUT, served).await?, 1);
     assert_eq!(balance(&site.shop).await?, "1");
+    call(&other.owner("moved").await?, "package/Erase", json!({"name": "desk-a"})).await?;
+    call(&other.node.caller(), "_/Export", json!({"account": "moved", "service": "package"})).await?;
     site.node.check_no_panic()
 }

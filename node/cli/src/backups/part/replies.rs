@@ -87,6 +87,8 @@ async fn withdraw(
     part: &str,
     keeps_writes: impl Fn(&str) -> bool,
 ) -> Result<(), Failure> {
+    // No code has written to a copy that gets a new name.
+    let is_in_use = restorer.asked.rename.is_none() || restorer.asked.replace;
     for (id, prefix, service) in writers(restorer, &restorer.live).await? {
         let (lock, part) = (&restorer.lock.inside(&id), format!("{prefix}{part}"));
         let mut later = BTreeSet::new();
@@ -100,6 +102,7 @@ async fn withdraw(
         let undo = |(invocation, is_visitor): (String, bool)| {
             let mut request = json!({ "invocation": invocation, "is_visitor": is_visitor, "part": part });
             request["keeps_writes"] = keeps_writes(&invocation).into();
+            request["is_in_use"] = is_in_use.into();
             lock.step(endpoint, request)
         };
         concurrently(later.into_iter().map(undo)).await?;
@@ -120,7 +123,8 @@ async fn writers(restorer: &Restorer<'_>, client: &Client) -> Result<Vec<(String
         match target {
             None => all.push((id, "host.".into(), "function")),
             Some(target) if *target == name => all.push((id, String::new(), "function")),
-            Some(_) => {}
+            // It reaches the part only by calling other code.
+            Some(_) => all.push((id, from_host.clone(), "function")),
         }
     }
     Ok(all)

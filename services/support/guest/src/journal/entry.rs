@@ -39,7 +39,7 @@ pub enum Entry {
     Response(HttpResponse),
     /// A visitor's attempt has succeeded, but its response was streamed or found no room.
     Finished,
-    /// What a successful attempt has changed. It precedes the response if the attempt wrote to `db`.
+    /// What a successful attempt has changed. It precedes the response if the attempt may have written to `db`.
     Wrote(Changed),
     /// A restore has undone some of a successful attempt's writes. It takes the place of the response.
     PartlyUndone,
@@ -51,6 +51,8 @@ pub struct Changed {
     /// The names of standalone tables, and those of databases with a slash at the end.
     pub parts: BTreeSet<String>,
     pub has_other_effects: bool,
+    /// Whether it has called a function or a package's endpoint, which may have written to any part.
+    pub has_called_code: bool,
 }
 
 impl Changed {

@@ -64,7 +64,8 @@ requests! { Format::V6;
     Command AppendBeforeFreeing { change: Change } -> Option<Revision>, frees true;
     /// Withdraws the stored response if the invocation wrote to `part`, a table or database that is being restored.
     /// With `keeps_writes`, some of its writes to that part may outlast the restore.
-    Command UndoWrites { is_visitor: bool, part: String, keeps_writes: bool } -> (), frees true;
+    /// With `is_in_use`, any code that the invocation called is assumed to have written to it.
+    Command UndoWrites { is_visitor: bool, part: String, keeps_writes: bool, is_in_use: bool } -> (), frees true;
 }
 
 pub fn declare<S: GuestService>(service: Service) -> Service {
@@ -76,7 +77,9 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
         })
         .command(|tx: &mut Tx, req: AppendJournal<S>| append(tx, req.change))
         .command(|tx: &mut Tx, req: AppendBeforeFreeing<S>| append(tx, req.change))
-        .command(|tx: &mut Tx, req: UndoWrites<S>| undo_writes(tx, req.is_visitor, &req.part, req.keeps_writes))
+        .command(|tx: &mut Tx, req: UndoWrites<S>| {
+            undo_writes(tx, req.is_visitor, &req.part, req.keeps_writes, req.is_in_use)
+        })
 }
 
 pub fn exists(view: &View) -> Result<bool> {
@@ -122,12 +125,12 @@ fn append(tx: &mut Tx, change: Change) -> Result<Option<Revision>> {
 
 /// An invocation without other effects is forgotten, so that a retry runs it again. Any other would repeat those
 /// effects, because its observations are gone, so its retries are refused.
-fn undo_writes(tx: &mut Tx, is_visitor: bool, part: &str, keeps_writes: bool) -> Result<()> {
+fn undo_writes(tx: &mut Tx, is_visitor: bool, part: &str, keeps_writes: bool, is_in_use: bool) -> Result<()> {
     tx.keep_reply_until(tx.now().plus(RECORD_RETRY_TIME));
     let Stored { revision, batches, .. } = read(tx, is_visitor)?;
     let entries = entries_of(&batches)?;
     let batch = match &entries[..] {
-        [caller, Entry::Wrote(changed), _] if changed.parts.contains(part) => {
+        [caller, Entry::Wrote(changed), _] if changed.parts.contains(part) || is_in_use && changed.has_called_code => {
             let is_partial = keeps_writes || changed.has_other_effects || changed.parts.len() > 1;
             if is_partial { batch_of(&[caller.clone(), Entry::PartlyUndone])? } else { Bytes::default() }
         }
