@@ -70,6 +70,17 @@ pub fn is_installation(name: &str) -> bool {
     wire::installation::is_name(name) && !name.contains('.') && !is_linked()
 }
 
+/// Returns the installation that a scope names, if any.
+pub fn installation_in(scope: &str) -> Option<&str> {
+    scope.split(':').next().filter(|name| is_installation(name))
+}
+
+/// Returns the warning for a scope of an unknown installation. Nodes accept such a scope, because the token that
+/// installs two packages must already have the scopes with which one calls the other.
+pub fn not_installed(name: &str) -> String {
+    format!("no package is installed as {name}, so its scope allows nothing yet. Check the spelling")
+}
+
 /// Fetches the installations, with the endpoints that the token may call.
 pub async fn installations(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
     let reply = match target.connect().await?.call_json("package", "Describe", &json!({})).await {

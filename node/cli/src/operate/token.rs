@@ -3,6 +3,7 @@
 use super::account::moment;
 use super::{ask, show, table};
 use crate::connect::ConnectArgs;
+use crate::describe;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use node_server::accounts::api::{
@@ -52,12 +53,25 @@ enum Verb {
     Whoami,
 }
 
+async fn warn_of_unknown_installations(target: &ConnectArgs, scopes: &[String]) -> Result<(), Failure> {
+    for name in scopes.iter().filter_map(|scope| describe::installation_in(scope)) {
+        if describe::installations(target).await?.iter().all(|installed| installed.name != name) {
+            output::remark(&format!("warning: {}", describe::not_installed(name)));
+        }
+    }
+    Ok(())
+}
+
 /// `commons token …`.
 pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Result<(), Failure> {
     let (client, account) = (target.connect().await?, asked.account.unwrap_or_default());
     match asked.verb {
         Verb::Create { scope, description, days, strict, publishable } => {
             let (description, ttl) = (description.unwrap_or_default(), i64::from(days) * 86_400);
+            // `package.Describe` shows only the caller's own account.
+            if account.is_empty() {
+                warn_of_unknown_installations(target, &scope).await?;
+            }
             // Use the oldest version of the request where possible, because it also works during a rolling upgrade.
             let made = if publishable {
                 let request = CreatePublishableTokenRequest::default().account(account).description(description);

@@ -249,3 +249,23 @@ async fn a_new_name_gets_warnings_about_the_data_and_the_callers_of_the_old_one(
     }
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_mistyped_installation_gets_a_warning_and_the_topic_of_a_packages_table_gets_none() -> Result<()> {
+    let node = node().await?;
+    let (host, table) = (host(&node, "warned").await?, "[databases.main.tables.t]\ntopic = 't'\n");
+    let function = "[functions.f]\nfile = 'f.js'\nscopes = ['a-one', 'a-onee:read']\n";
+    host.write("commons.toml", format!("name = 'host'\n{table}{function}"))?;
+    host.write("f.js", "export default () => ({})")?;
+    let file = format!("[service]\nmain = 'api.js'\n[endpoints.Go]\n{table}");
+    super::add(&host, "a-one", &[("commons.toml", &file), ("api.js", "export const Go = () => ({})")], &[])?;
+    let pushed = host.run("push")?;
+    assert_eq!(pushed.err.matches("tables.t.topic").count(), 1, "only the host's table: {pushed:?}");
+    let (address, token) = (node.listen(), host.http.token.clone().unwrap_or_default());
+    let create = format!("token create --scope a-one --scope a-onee --node {address} --token {token}");
+    for output in [pushed, tests::cli::commons_in(vec![], create.split(' '))?] {
+        assert_eq!((output.code, output.err.matches("no package is installed").count()), (Some(0), 1), "{output:?}");
+        assert!(output.err.contains("as a-onee"), "{output:?}");
+    }
+    node.check_no_panic()
+}

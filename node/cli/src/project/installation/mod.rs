@@ -66,8 +66,10 @@ fn is_main(entry: &Entry) -> bool {
 pub fn nest(step: &mut Step, mut steps: Vec<Step>) {
     steps.sort_by_key(|inner| is_main(&inner.entry));
     for Step { entry, .. } in &mut steps {
-        // Only the package writes to its tables, so this warning of `db` does not apply.
-        entry.warnings.retain(|warning| !warning.ends_with("even without the scope event"));
+        // A table's topic opens nothing to others here, because only the package writes to its tables.
+        let tables = entry.get("tables").as_object().into_iter().flatten();
+        let topics: Vec<_> = tables.map(|(table, _)| format!("tables.{table}.topic:")).collect();
+        entry.warnings.retain(|warning| !topics.iter().any(|key| warning.starts_with(key)));
         let own = if is_main(entry) { vec!["main".into()] } else { entry.path.clone() };
         entry.path = [step.entry.path.clone(), own].concat();
     }

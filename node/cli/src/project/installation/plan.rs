@@ -1,6 +1,7 @@
 //! Plans the installations of a push. Every mistake and breaking change is found before anything is changed.
 
 use super::{Inside, PROJECT, nest, project};
+use crate::describe::{installation_in, not_installed};
 use crate::function::text;
 use crate::project::api::{Api, detail, strings};
 use crate::project::file::{File, SERVICES};
@@ -12,6 +13,7 @@ use crate::project::plan::{Action, Plan, Planner, Step, is_mistake};
 use crate::project::{Object, Result, diff, secrets};
 use serde_json::{Value, json};
 use service_package::{Interface, MAIN_FUNCTION};
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 /// The pending migrations of each installation.
@@ -46,7 +48,20 @@ impl Installer<'_> {
             step.inputs = super::contents(self.host.context.api, &step.entry.name[0])?;
         }
         self.warn_of_unlisted(plan);
+        self.warn_of_unknown_scopes(plan);
         Ok(all)
+    }
+
+    /// Warns of the scopes and grants for an installation that is neither in the file nor in the account.
+    fn warn_of_unknown_scopes(&self, plan: &mut Plan) {
+        let listed = self.file.root.get(SERVICES).unwrap_or(&Value::Null);
+        let installed = LazyCell::new(|| self.host.context.api.call("package.Describe", json!({})).unwrap_or_default());
+        for Step { entry, .. } in &mut plan.steps {
+            let scopes = ["scopes", "publishable", "grants"].map(|key| strings(entry.get(key))).concat();
+            let names = scopes.iter().filter_map(|scope| installation_in(scope));
+            let unknown = names.filter(|name| listed[*name].is_null() && installed["interfaces"][*name].is_null());
+            entry.warnings.extend(unknown.map(not_installed));
+        }
     }
 
     /// Warns if the file no longer lists an installation that another one calls, or that seems to have been renamed.
