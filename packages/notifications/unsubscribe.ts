@@ -1,7 +1,7 @@
 // The page behind the link in each mail. Scanners open the links in mails, so opening this one changes nothing.
 //
-// A function's page cannot submit a form, so the user confirms with a second link. That link has the time of its page, and
-// only shows the page again if it is followed faster than a person reads, or much later.
+// A function's page cannot submit a form, so the user confirms with a second link. That link only shows the page again unless
+// a browser reports that it was clicked, neither faster than a person reads nor much later.
 
 const CONFIRM_MS_MIN = 1500;
 const CONFIRM_MS_MAX = 10 * 60_000;
@@ -15,6 +15,9 @@ export default {
 
     const sender = escape(process.env.SENDER ?? "");
     if (!user.unsubscribed) {
+      if (query.has("shown") && !request.headers.has("Sec-Fetch-Site")) {
+        return page("You are still subscribed", `Open this page in a current browser, or turn mail off in your settings at ${sender}.`, 400);
+      }
       if (!isConfirmed(request, Number(query.get("shown")))) {
         const link = `<a rel="nofollow" href="?token=${user.token}&amp;shown=${Date.now()}">Yes, unsubscribe me</a>`;
         return page(query.has("shown") ? "Please confirm once more" : `Unsubscribe from ${sender}?`, link);
@@ -27,8 +30,9 @@ export default {
 
 function isConfirmed({ method, headers }: Request, shown: number) {
   const age = Date.now() - shown;
-  const isPrefetch = headers.has("Sec-Purpose");
-  return method === "GET" && !isPrefetch && age >= CONFIRM_MS_MIN && age <= CONFIRM_MS_MAX;
+  // A browser that is merely given the URL sends `none`.
+  const isClick = headers.get("Sec-Fetch-Site") !== "none" && !headers.has("Sec-Purpose");
+  return method === "GET" && isClick && age >= CONFIRM_MS_MIN && age <= CONFIRM_MS_MAX;
 }
 
 const escape = (text: string) => text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);

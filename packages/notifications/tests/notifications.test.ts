@@ -96,21 +96,24 @@ export const aPersonCanUnsubscribeButAScannerCannot = (t: Test) =>
     const { pathname, search } = new URL((await outbox())[0].text_body.split("Unsubscribe: ")[1]);
     const visit = async (query: string, init?: RequestInit) => (await t.fetch(pathname + query, init)).text();
     const linkIn = (html: string) => html.match(/href="(.*?)"/)![1].replace("&amp;", "&");
+    const click = { headers: { "Sec-Fetch-Site": "cross-site" } };
 
     const scanned = linkIn(await visit(search));
-    await visit(scanned);
+    await visit(scanned, click);
     await t.sleep("5s");
-    await visit(scanned, { method: "HEAD" });
-    await visit(scanned, { headers: { "Sec-Purpose": "prefetch" } });
+    t.ok((await visit(scanned)).includes("You are still subscribed"));
+    await visit(scanned, { headers: { "Sec-Fetch-Site": "none" } });
+    await visit(scanned, { ...click, method: "HEAD" });
+    await visit(scanned, { headers: { ...click.headers, "Sec-Purpose": "prefetch" } });
     await t.sleep("1h");
-    await visit(scanned);
+    await visit(scanned, click);
     t.equal((await t.fetch(`${pathname}?token=ann`)).status, 404);
     t.equal((await ann.preferences()).unsubscribed, false);
 
     const page = await visit(search);
     t.ok(page.includes("Tea &#60;&#38;&#62; Co"), page);
     await t.sleep("3s");
-    t.ok((await visit(linkIn(page))).includes("You are unsubscribed"));
+    t.ok((await visit(linkIn(page), click)).includes("You are unsubscribed"));
     await Promise.all([notify("Offer"), notify("Card declined", { essential: true })]);
     await t.advance("3h");
     await ann.setPreferences({ unsubscribed: false });
