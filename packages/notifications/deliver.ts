@@ -36,11 +36,17 @@ export const deliver = workflow(
 
     const step = (round: number, work: () => Promise<Result>) =>
       flow.step(`round ${round}`, work, PATIENTLY).catch((error: Error): Result => ({ status: "unknown", detail: error.message }));
-    let result = await step(0, () => send(mail));
+    // A restore forgets request ids, but fails the steps with `once` that have run since its point. The sending step cannot be
+    // one of them, because it must be repeated when a node is lost.
+    const sendUnlessRestored = async (round: number): Promise<Result> => {
+      const isRestored = await flow.step(`begin ${round}`, () => false, { once: true }).catch((error: StepError) => error.reason === "restored");
+      return isRestored ? { status: "unknown", detail: "The mail may have been sent before a restore." } : step(round, () => send(mail));
+    };
+    let result = await sendUnlessRestored(0);
     for (let round = 1; result.status === "queued" || (result.status === "later" && round < ROUNDS); round++) {
       await flow.sleep(`wait ${round}`, Math.min(30 * 2 ** round, 3600));
       const last: Result = result;
-      result = await step(round, () => (last.status === "queued" ? poll(last.id) : send(mail)));
+      result = await (last.status === "queued" ? step(round, () => poll(last.id)) : sendUnlessRestored(round));
     }
     await flow.step("finish", () => finish(mail, result), PATIENTLY);
   },

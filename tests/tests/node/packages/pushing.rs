@@ -263,7 +263,7 @@ async fn a_mistyped_installation_gets_a_warning_and_the_topic_of_a_packages_tabl
     assert_eq!(pushed.err.matches("tables.t.topic").count(), 1, "only the host's table: {pushed:?}");
     let (address, token) = (node.listen(), host.http.token.clone().unwrap_or_default());
     let create = format!("token create --scope a-one --scope a-onee --node {address} --token {token}");
-    for output in [pushed, tests::cli::commons_in(vec![], create.split(' '))?] {
+    for output in [pushed, tests::cli::commons(create.split(' '))?] {
         assert_eq!((output.code, output.err.matches("no package is installed").count()), (Some(0), 1), "{output:?}");
         assert!(output.err.contains("as a-onee"), "{output:?}");
     }

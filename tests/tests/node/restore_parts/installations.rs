@@ -28,9 +28,13 @@ impl Site {
     }
 
     fn install(&self, name: &str) -> Result<()> {
-        let (project, node) = (TempDir::new()?, self.node.listen().to_string());
+        let project = TempDir::new()?;
         host_of_desks(project.path(), &[name])?;
-        let token = self.shop.token.as_deref().context("no token")?;
+        self.push(&self.shop, &project)
+    }
+
+    fn push(&self, owner: &Http, project: &TempDir) -> Result<()> {
+        let (node, token) = (self.node.listen().to_string(), owner.token.as_deref().context("no token")?);
         succeeded(cli::commons(["push", &project.path().to_string_lossy(), "--node", &node, "--token", token])?)
             .map(drop)
     }
@@ -191,5 +195,39 @@ async fn exports_and_cluster_backups_hold_installations() -> Result<()> {
     assert_eq!(balance(&site.shop).await?, "1");
     call(&other.owner("moved").await?, "package/Erase", json!({"name": "desk-a"})).await?;
     call(&other.node.caller(), "_/Export", json!({"account": "moved", "service": "package"})).await?;
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_notification_that_was_delivered_since_the_point_is_not_delivered_again() -> Result<()> {
+    let (site, project) = (Site::start().await?, TempDir::new()?);
+    let (shop, name) = (&site.owner("shop").await?, json!({"name": "my-inbox"}));
+    let grants = json!(["email:Send", "email:Status", "user:Read", "public:unsubscribe"]);
+    std::fs::write(project.path().join("commons.toml"), format!("name = 'a'\n[services.my-inbox]\ngrants = {grants}"))?;
+    let copy = project.path().join("services/my-inbox");
+    tests::place::copy(&tests::applications::path("packages/notifications"), &copy)?;
+    site.push(shop, &project)?;
+    // The removal keeps the mail waiting until the backup has been taken.
+    call(shop, "package/Remove", name).await?;
+    let mail = json!({"user": "ann", "kind": "essential", "due": "2999-01-01T00:00:00Z", "status": "waiting"});
+    for (table, record) in [("main/users", json!({"id": "ann", "token": "t"})), ("main/mails", mail)] {
+        call(shop, "my-inbox.db/Create", json!({"table": table, "record": record})).await?;
+    }
+    let published = || async {
+        Ok(call(shop, "my-inbox.event/Read", json!({"topic": "mails"})).await?["events"].get(0).map(|_| ()))
+    };
+    wait::until("the event", TIMEOUT, published).await?;
+    site.back_up()?;
+
+    let settled = || async {
+        let mail = call(shop, "my-inbox.db/Read", json!({"table": "main/mails"})).await?["records"][0].clone();
+        Ok((mail["status"] != "waiting").then_some(mail))
+    };
+    site.push(shop, &project)?;
+    assert_eq!(wait::until("the delivery", TIMEOUT, settled).await?, Value::Null);
+    site.restore("--account shop --replace")?;
+    site.run(&["resume", "--account", "shop"])?;
+    site.push(shop, &project)?;
+    assert_eq!(wait::until("the restored delivery", TIMEOUT, settled).await?["status"], "unknown");
     site.node.check_no_panic()
 }

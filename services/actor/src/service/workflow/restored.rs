@@ -50,7 +50,10 @@ pub async fn error_of(cx: &Cx, entity: &str, restarts: u32, step: &StoredStep) -
     }
     let restored =
         cx.call(CheckRestoredRequest { entity: entity.into(), step: step.name.clone(), restarts }).await?.restored;
-    let error = restored.map(|at| StepError::unknown(format!("the step may have run before the restore at {at}")));
+    let error = restored.map(|at| StepError {
+        reason: "restored".into(),
+        ..StepError::unknown(format!("the step may have run before the restore at {at}"))
+    });
     // A step that already has this error gets another attempt only if its retry is forced.
     Ok(error.filter(|error| step.error.as_ref() != Some(error)))
 }
