@@ -8,7 +8,6 @@ use sdk::end_user::{EndUser, parse_access_token};
 use service_support_guest::replies::is_unguessable;
 use std::sync::Arc;
 use wire::Error;
-use wire::error::reasons::UNAUTHORIZED;
 use wire::rpc::RequestId;
 
 /// Returns `None` unless the token is valid and belongs to a user of `account`. It fails if the token cannot be checked,
@@ -23,9 +22,7 @@ pub async fn signed_in(ingress: &IngressState, account: &str, sent: &HeaderMap) 
     match Box::pin(verifying).await {
         Err(error) if error.code == 401 => match headers::request_id(sent)? {
             // Such a key identifies a request only together with its user, so an anonymous retry would run again.
-            RequestId::Caller(key) if !is_unguessable(&key) => Err(UNAUTHORIZED.refuse(
-                "the access token is not valid: refresh it, and repeat the request with the same Idempotency-Key",
-            )),
+            RequestId::Caller(key) if !is_unguessable(&key) => Err(error),
             _ => Ok(None),
         },
         verified => verified.map(Some).map_err(redact_for_visitors),
