@@ -104,7 +104,7 @@ const EXPLAIN_ERRORS: &[Reason] =
 
 /// Returns the definition of the `db` service.
 pub fn service() -> Service {
-    let service = Service::new("db", "Tables of JSON records with queries, no schema needed")
+    let service = Service::new("db", "Databases of JSON records, with queries, transactions and rules")
         .category("storage")
         .display_name("DB")
         .hints(HINTS)
