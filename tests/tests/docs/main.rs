@@ -47,6 +47,20 @@ async fn operations_examples_print_the_documented_output() -> Result<()> {
     check(pages_in("docs/operations")?).await
 }
 
+/// The guide's commands run the example program, so its Rust blocks are tested as long as they quote that program.
+#[test]
+fn the_guide_to_workers_quotes_the_example_that_it_runs() -> Result<()> {
+    let without_layout = |code: &str| code.split_whitespace().collect::<String>().replace(",}", "}");
+    let program = without_layout(&std::fs::read_to_string(root().join("client/examples/counter.rs"))?);
+    let guide = std::fs::read_to_string(root().join("docs/guides/actor-workers.md"))?;
+    let blocks: Vec<&str> = guide.split("```").filter_map(|part| part.strip_prefix("rust\n")).collect();
+    ensure!(!blocks.is_empty(), "the guide has no Rust blocks");
+    for item in blocks.iter().flat_map(|block| block.split("\n\n")) {
+        ensure!(program.contains(&without_layout(item)), "counter.rs does not contain:\n{item}");
+    }
+    Ok(())
+}
+
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }

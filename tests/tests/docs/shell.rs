@@ -96,7 +96,7 @@ impl Shell {
 
     /// Sends a command to bash, with the page's addresses replaced by this shell's addresses.
     fn send(&mut self, command: &str) -> Result<()> {
-        let mut command = command.to_string();
+        let mut command = with_built_example(command)?;
         for (shown, real) in self.addresses() {
             for host in ["localhost", "127.0.0.1"] {
                 command = command.replace(&format!("{host}:{shown}"), &real);
@@ -117,6 +117,13 @@ impl Shell {
         let (ip, shown) = (self.ip, (8080..8090).chain(7070..7080).chain([3000]));
         shown.zip(self.port.number..).map(move |(shown, real)| (shown, format!("{ip}:{real}")))
     }
+}
+
+/// Replaces `cargo run -q --example NAME --` with the program that is already built, so that no page compiles anything.
+fn with_built_example(command: &str) -> Result<String> {
+    let Some((before, rest)) = command.split_once("cargo run -q --example ") else { return Ok(command.to_string()) };
+    let (name, arguments) = rest.split_once(" -- ").context("the example's name must be followed by --")?;
+    Ok(format!("{before}'{}' {arguments}", binary::example(name)?.display()))
 }
 
 impl Drop for Shell {
