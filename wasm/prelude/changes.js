@@ -9,9 +9,14 @@ import { hasEffects, keyOf } from "./history.js";
 
 /** @typedef {import("./history.js").Row} Row */
 /** @typedef {import("./history.js").Entry} Entry */
+/** @typedef {"time" | "draw" | "winner"} Reading */
 
 /** @type {(row: Row, place: number) => boolean} */
 const wasOpenAt = (row, place) => row.has_begun && !row.is_added && row.after <= place && (!row.order || row.order > place);
+
+/** @type {(removed: Row, what: string) => Error} */
+const without = ({ name }, what) =>
+  new Error(`without "${name}", ${what}. Roll back, or keep "${name}" and only empty its work, and then retry the run`);
 
 export class Changes {
   /** How many readings the function has made at this place. */
@@ -30,6 +35,12 @@ export class Changes {
   #next;
   /** The unasked rows that may have stood before a reading, with its place and that of the history. @type {Map<Row, number[]>} */
   #suspects = new Map();
+  /** The unasked rows whose removal would change a reading in a way that cannot be repaired. @type {Set<Row>} */
+  #needed = new Set();
+  /** The unasked rows whose removal may have let this branch get ahead of another's result. @type {Set<Row>} */
+  #shortcuts = new Set();
+  /** The places at which the function has made a reading. @type {Set<number>} */
+  #readAt = new Set();
   /** Paths sort entries and draws in the order that they would have if added entries took no time. */
   #path = "";
   #ticks = 0;
@@ -61,11 +72,12 @@ export class Changes {
     this.#late = this.#overtaken.delete(entry) && entry.isAdded ? entry : undefined;
     if (entry.isAdded) return;
     this.#overtaken.clear();
+    this.#shortcuts.clear();
     this.#moveTo(this.#history.place);
   }
 
-  /** Counts a reading, and returns the removed row that it used to follow, if any. @param {boolean} isDraw */
-  noteReading(isDraw) {
+  /** Counts a reading, and returns the removed row that it used to follow, if any. @param {Reading} reading */
+  noteReading(reading) {
     let passed;
     while (this.readings === this.#next?.readings) {
       const open = this.#rows.filter((row) => wasOpenAt(row, this.#place));
@@ -75,11 +87,19 @@ export class Changes {
       for (const one of row && open.length === 1 ? [] : unasked) {
         if (!this.#suspects.has(one)) this.#suspects.set(one, [this.#place, this.#history.place]);
       }
+      // If several branches have run at this place, the surplus reading need not be the one that has moved.
+      const isShared = this.readings > 0 && open.filter(({ after }) => after === this.#place).length > 1;
+      for (const one of unasked) {
+        if (isShared) this.#needed.add(one);
+        if (one !== this.#next) this.#shortcuts.add(one);
+      }
       if (!row) break;
       this.#moveTo((passed = row).order);
     }
+    this.#readAt.add(this.#place);
     const isSurplus = ++this.readings > (this.#next?.readings ?? Infinity);
-    if (isDraw && !isSurplus) this.#noteDraw();
+    if (reading === "winner") for (const row of this.#shortcuts) this.#needed.add(row);
+    if (reading === "draw" && !isSurplus) this.#noteDraw();
     return passed;
   }
 
@@ -96,11 +116,27 @@ export class Changes {
       if (!entry) continue;
       const from = Math.max(place + 1, entry.after ?? 0);
       const done = this.#rows.find((row) => row.after >= from && row.has_begun && hasEffects(row) && this.#isUnasked(row));
-      if (!done) continue;
-      const what = `without "${removed.name}", this run would begin "${entry.name}" although it chose "${done.name}"`;
-      return new Error(`${what}. Roll back, or keep "${removed.name}" and only empty its work, and then retry the run`);
+      if (done) return without(removed, `this run would begin "${entry.name}" although it chose "${done.name}"`);
     }
     return undefined;
+  }
+
+  /** Returns the error for a run whose branches would now run in another order, under the same condition. */
+  disorder() {
+    const removed = [...this.#needed].find((row) => this.#isUnasked(row));
+    return removed && without(removed, "parallel branches of this run may see other times, random numbers or winners than before");
+  }
+
+  /**
+   * Warns of the removals whose effect the counts cannot show. Unfinished rows and those of release 0.1.2 have no count, and a
+   * reading that was removed with its row hides the surplus.
+   */
+  doubts() {
+    const gone = this.#rows.filter((row) => this.#isUnasked(row) && !this.#removed.has(row.order));
+    /** @param {Row} row */
+    const mayPrecedeReading = (row) => typeof row.readings !== "number" || this.#countedAfter(row.order)?.readings !== 0;
+    const doubtful = gone.find((row) => mayPrecedeReading(row) && [...this.#readAt].some((place) => wasOpenAt(row, place)));
+    return doubtful ? [`without "${doubtful.name}", this run may have seen an earlier time, other random numbers or another winner`] : [];
   }
 
   /** Returns the error for a run whose branches have swapped their random numbers. */
@@ -112,7 +148,7 @@ export class Changes {
 
   /** Returns whether a verdict depends on what the function does after its added entries. @param {Entry[]} fresh */
   isUndecided(fresh) {
-    return !this.#swapper && (this.#overtaken.size > 0 || this.newlyRemoved().length > 0 || Boolean(this.divergence(fresh)));
+    return !this.#swapper && (this.#overtaken.size > 0 || this.newlyRemoved().length > 0 || Boolean(this.divergence(fresh) ?? this.disorder()));
   }
 
   #noteDraw() {
@@ -133,12 +169,17 @@ export class Changes {
 
   /** @param {number} place */
   #moveTo(place) {
+    [this.#place, this.#next, this.readings] = [place, this.#countedAfter(place), 0];
+  }
+
+  /** @param {number} place @returns {Row | undefined} */
+  #countedAfter(place) {
     let [low, high] = [0, this.#counted.length];
     while (low < high) {
       const middle = (low + high) >> 1;
       if (this.#counted[middle].order > place) high = middle;
       else low = middle + 1;
     }
-    [this.#place, this.#next, this.readings] = [place, this.#counted[low], 0];
+    return this.#counted[low];
   }
 }

@@ -28,7 +28,7 @@
  * @typedef {object} Entry A step, sleep or wait that the function has asked for.
  * @property {Kind} kind
  * @property {string} name
- * @property {object} fields What the service needs to begin it.
+ * @property {{ signal?: string }} fields What the service needs to begin it.
  * @property {import("./races.js").Uses} uses
  * @property {(row: Row) => void} settle
  * @property {number} [after]

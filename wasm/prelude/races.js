@@ -6,6 +6,8 @@ const then = Promise.prototype.then;
 const USES = Symbol("uses");
 /** Whether this module is using a promise, and not the function. */
 let isOwnUse = false;
+/** The promises of the function's own that have settled after losing a race, since the last result. @type {Uses[]} */
+let lateLosers = [];
 
 /** What the function has done with one promise. */
 export class Uses {
@@ -24,6 +26,38 @@ export class Uses {
   isWanted() {
     if (this.isAwaited || this.races.length + this.derived.length === 0) return true;
     return this.races.some((race) => !race.isOver) || this.derived.some((uses) => uses.isWanted());
+  }
+}
+
+/**
+ * Finds the signals that have only ended an async function after it lost a race, and that the workflow then waits for again.
+ * Such a function must get its signal, because it may assign the value to a variable that other code reads.
+ */
+export class LostSignals {
+  /** The signal that was the last result, until the function asks for something. @type {string | undefined} */
+  #latest;
+  /** @type {Map<string, Uses[]>} */
+  #takers = new Map();
+  /** @type {Map<string, Uses[]>} */
+  #missed = new Map();
+
+  /** @param {string | undefined} signal The name of the next result, if it is a signal. */
+  noteResult(signal) {
+    if (this.#latest && lateLosers.length) this.#takers.set(this.#latest, lateLosers);
+    [this.#latest, lateLosers] = [signal, []];
+  }
+
+  /** @param {string} signal What the function asks for, if it is a signal. */
+  noteAsked(signal = "") {
+    const takers = this.#takers.get(signal);
+    if (takers) this.#missed.set(signal, takers);
+    this.#latest = undefined;
+  }
+
+  warnings() {
+    const lost = [...this.#missed].filter(([, takers]) => !takers.some((uses) => uses.isWanted()));
+    const advice = "Send it again, and race the promise of flow.waitFor itself";
+    return lost.map(([signal]) => `the signal "${signal}" went to an async function that had lost a race. ${advice}`);
   }
 }
 
@@ -70,6 +104,14 @@ export function follow(promise) {
   return uses;
 }
 
+/** Follows a member of a race that `flow` has not made. @param {any} member */
+function followOwn(member) {
+  if (!Object.isExtensible(member) || Object.getPrototypeOf(member) !== Promise.prototype) return;
+  const note = () => void (uses.isWanted() || lateLosers.push(uses));
+  then.call(member, note, note);
+  const uses = follow(member);
+}
+
 /** Makes `Promise.race` and `Promise.any` record their races. Returns a function that undoes this. @param {() => void} onEnd */
 export function followRaces(onEnd) {
   const real = { race: Promise.race, any: Promise.any };
@@ -78,6 +120,7 @@ export function followRaces(onEnd) {
     function (promises) {
       if (!promises?.[Symbol.iterator]) return method.call(this, promises);
       const [all, race] = [[...promises], { isOver: false }];
+      all.forEach(followOwn);
       for (const promise of all) promise?.[USES]?.races.push(race);
       const result = unnoticed(() => method.call(this, all));
       const end = () => {

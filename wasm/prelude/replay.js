@@ -43,12 +43,12 @@ class Random {
 /**
  * Confines the script until `release` is called. The caller sets the time, and whether log lines are dropped.
  * @param {string} seed @param {(error: Error) => void} onMistake
- * @param {(isDraw: boolean) => void} onReading It is called before the script gets a time, a number or a race's winner.
+ * @param {(reading: import("./changes.js").Reading) => void} onReading It is called before the script gets the value.
  */
 export function confine(seed, onMistake, onReading) {
   const real = { Date, setTimeout, setInterval };
   const [realHost, realNow, realRandom] = [host, Date.now, Math.random];
-  const releaseRaces = followRaces(() => onReading(false));
+  const releaseRaces = followRaces(() => onReading("winner"));
   const environment = {
     now: 0,
     random: new Random(seed),
@@ -73,11 +73,11 @@ export function confine(seed, onMistake, onReading) {
   });
   const timer = () => refuse("a workflow can use timers only inside a step: use flow.sleep");
   const now = () => {
-    onReading(false);
+    onReading("time");
     return environment.now;
   };
   const random = () => {
-    onReading(true);
+    onReading("draw");
     return environment.random.next();
   };
   [Date.now, Math.random] = [now, random];

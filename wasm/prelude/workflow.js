@@ -15,7 +15,7 @@ import { StepError, StepMistake, chainOf, failureOf, textOf } from "./failures.j
 import { Response } from "./fetch.js";
 import { History, hasEffects, keyOf } from "./history.js";
 import { hasCalls, hasRequests, host, unhandled } from "./host.js";
-import { follow } from "./races.js";
+import { LostSignals, follow } from "./races.js";
 import { confine } from "./replay.js";
 import { store, toJson } from "./stored.js";
 
@@ -160,12 +160,13 @@ class Replay {
   #draws = [];
   /** Their `readings`. @type {[string, number][]} */
   #readings = [];
+  #lostSignals = new LostSignals();
 
   /** @param {RunRequest} request */
   constructor(request) {
     this.history = new History(request.time);
     this.changes = new Changes(this.history, [...request.history, ...request.unfinished], request.removed);
-    this.environment = confine(request.seed, (error) => (this.mistake ??= error), (isDraw) => this.#read(isDraw));
+    this.environment = confine(request.seed, (error) => (this.mistake ??= error), (reading) => this.#read(reading));
     this.environment.now = request.time;
     this.environment.isSilent = request.step !== null || request.replayed !== null;
   }
@@ -229,12 +230,13 @@ class Replay {
     if (row.is_pretended) Reflect.set(Error, "prepareStackTrace", () => AFTER_PRETENCE);
     this.environment.now = this.history.now;
     this.changes.noteResult(entry);
+    this.#lostSignals.noteResult(row.result === null ? undefined : entry.fields.signal);
     entry.settle(row);
   }
 
-  /** @param {boolean} isDraw @returns {void} */
-  #read(isDraw) {
-    const removed = this.changes.noteReading(isDraw);
+  /** @param {import("./changes.js").Reading} reading @returns {void} */
+  #read(reading) {
+    const removed = this.changes.noteReading(reading);
     if (!removed) return;
     this.environment.now = this.history.now = Math.max(this.history.now, removed.time);
     if (removed.draws !== null) this.environment.random.seek(removed.draws);
@@ -264,7 +266,7 @@ class Replay {
     const hasStumbled = this.mistake || (wasPaused && this.end && "error" in this.end && this.end.error instanceof TypeError);
     const removed = hasStumbled ? [] : changes.newlyRemoved();
     if (removed.length) return JSON.stringify({ removed });
-    const error = changes.swap() ?? (hasStumbled ? undefined : changes.divergence(fresh));
+    const error = changes.swap() ?? (hasStumbled ? undefined : changes.divergence(fresh) ?? changes.disorder());
     return error && JSON.stringify({ end: { error: error.message } });
   }
 
@@ -295,7 +297,9 @@ class Replay {
     const unawaited = errors.filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
     const needed = new Set([this.#checkpoint, ...[...this.#steps.values()].map((step) => step.checkpoint)]);
     host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
-    return { open, unawaited, draws: this.#draws, readings: this.#readings, is_paused: this.history.isPaused, checkpoint: this.#checkpoint };
+    const { isPaused } = this.history;
+    const warnings = isPaused ? [] : [...this.#lostSignals.warnings(), ...this.changes.doubts()].slice(0, WARNINGS_MAX);
+    return { open, unawaited, warnings, draws: this.#draws, readings: this.#readings, is_paused: isPaused, checkpoint: this.#checkpoint };
   }
 
   /** @param {unknown} given @param {unknown} work @param {object} options */
@@ -369,8 +373,10 @@ class Replay {
     const promise = new Promise((resolve, reject) => {
       settle = (row) => (row.error ? reject(new StepError(row.name, row.error, row.thrown)) : resolve(row.result));
     });
+    /** @type {import("./history.js").Entry} */
     const entry = { kind, name, fields, uses: follow(promise), settle };
     this.changes.noteAsked(entry);
+    this.#lostSignals.noteAsked(entry.fields.signal);
     this.history[match](entry);
     return promise;
   }

@@ -1,4 +1,4 @@
-// A property test of the real `workflow.js`: steps are inserted at random places into runs that are stopped at random
+// A property test of the real `workflow.js`: steps are inserted and removed at random in runs that are stopped at random
 // places, and nothing that a run has acted on may change. A model stands in for the service, so that many runs
 // take only seconds. The arguments are the number of seeds and the first one.
 
@@ -60,7 +60,9 @@ class Run {
     const [fresh, checkpoint] = [begin(), this.kept ? "kept" : ""];
     const reply = await fresh.answer(request);
     this.kept ??= begin();
-    assert.deepEqual([await this.kept.answer({ ...request, checkpoint }), this.kept.seen], [reply, fresh.seen]);
+    const continued = await this.kept.answer({ ...request, checkpoint });
+    // A kept instance may go on warning of a removed row that later rows have shown to be harmless.
+    assert.deepEqual([{ ...continued, warnings: reply.warnings }, this.kept.seen], [reply, fresh.seen]);
     // A real checkpoint is taken before a replay goes on with pretended results.
     if (reply.removed || fresh.answer.hasPretended()) this.kept = undefined;
     if (reply.removed) {
@@ -68,7 +70,7 @@ class Run {
       return this.replay();
     }
     if (reply.end?.error) throw new Error(reply.end.error);
-    [this.seen, this.end, this.open] = [fresh.seen, reply.end, reply.open];
+    [this.seen, this.end, this.warnings] = [fresh.seen, reply.end, reply.warnings];
     if (!reply.is_paused) this.replayed = this.finished;
     for (const field of ["draws", "readings"]) {
       for (const [key, count] of reply[field]) this.rows.find((row) => `${row.kind}/${row.name}` === key)[field] = count;
@@ -95,7 +97,8 @@ class Run {
   }
 }
 
-async function checkInsertions(seed) {
+/** Returns a random program, and the function that executes it. */
+function generate(seed) {
   let [state, count] = [Math.imul(seed, 0x9e3779b1), 0];
   const below = (bound) => ((state = (Math.imul(state, 1664525) + 1013904223) | 0) >>> 8) % bound;
   const pick = (list) => list[below(list.length)];
@@ -112,14 +115,15 @@ async function checkInsertions(seed) {
   const body = (flow, seen) => {
     const execute = async (statements, hasWaited) => {
       let last;
-      for (const { kind, id, branches } of statements) {
+      for (const { kind, id, branches, isRemoved, isBlind } of statements) {
         if (kind === "added") {
           await flow.step(`added ${id}`, () => {});
           continue;
         }
         // Branches that start together draw from one sequence in the order in which they run, which a step changes.
-        seen[id] = [Date.now(), hasWaited ? Math.random() : 0, last];
-        if (kind === "step") last = await flow.step(`step ${id} ${seen[id].slice(0, 2)}`, () => {});
+        seen[id] = isBlind ? [0, 0, last] : [Date.now(), hasWaited ? Math.random() : 0, last];
+        const name = `step ${id} ${seen[id].slice(0, 2)}`;
+        if (kind === "step") last = isRemoved ? name : await flow.step(name, () => {});
         else if (kind === "sleep") last = await flow.sleep(id);
         else if (kind === "waitFor") last = await flow.waitFor(`signal ${id}`);
         else if (kind === "if") last = await execute(branches[Math.round(Date.now() / 1000 + seen[id][1]) % 2], hasWaited);
@@ -134,26 +138,52 @@ async function checkInsertions(seed) {
   const proceed = async (events) => {
     for (; events > 0 && !run.end; events--) await run.finish(pick(run.unfinished()));
   };
-  await run.deploy(body);
-  for (let deploys = 0; deploys < 3; deploys++) {
-    await proceed(below(8));
-    if (run.end) break;
-    // A decision counts once its statement has a row.
+  // A decision counts once its statement has a row.
+  const noteDecisions = () => {
     for (const { name } of run.rows) {
       const id = name.match(/\d+/)[0];
       if (run.seen[id]) decided[id] ??= run.seen[id];
     }
+  };
+  return { below, pick, blocks, program, body, run, decided, proceed, noteDecisions, newId: () => ++count };
+}
+
+/** Returns whether the run has survived the removal. It must otherwise fail, and say why. */
+async function checkRemovals(seed) {
+  const { below, pick, blocks, body, run, decided, proceed, noteDecisions } = generate(seed);
+  for (const statement of blocks.flat()) statement.isBlind = below(2) < seed % 3;
+  await run.deploy(body);
+  await proceed(below(12));
+  noteDecisions();
+  const steps = blocks.flat().filter(({ kind, id }) => kind === "step" && decided[id]);
+  if (run.end || !steps.length) return true;
+  for (let n = below(2); n >= 0; n--) pick(steps).isRemoved = true;
+  const error = await run.deploy(body).then(() => proceed(Infinity)).catch((thrown) => thrown);
+  if (error) assert.match(error.message, /Roll back, or/);
+  // The function may now end before it reaches a statement of a branch that loses.
+  else for (const id in decided) assert.deepEqual(run.seen[id] ?? decided[id], decided[id], `statement ${id}`);
+  return !error;
+}
+
+async function checkInsertions(seed) {
+  const { below, pick, blocks, program, body, run, decided, proceed, noteDecisions, newId } = generate(seed);
+  await run.deploy(body);
+  for (let deploys = 0; deploys < 3; deploys++) {
+    await proceed(below(8));
+    if (run.end) break;
+    noteDecisions();
     // The rows of release 0.1.2 have no `draws`.
     if (deploys === 0 && seed % 2) for (const row of run.rows) row.draws = row.readings = null;
     for (let n = below(6); n >= 0; n--) {
       const statements = pick([program, pick(blocks), pick(blocks)]);
-      statements.splice(below(statements.length + 1), 0, { kind: "added", id: ++count });
+      statements.splice(below(statements.length + 1), 0, { kind: "added", id: newId() });
     }
     if (below(2)) run.record(pick(run.unfinished()));
     await run.deploy(body);
   }
   await proceed(Infinity);
   for (const id in decided) assert.deepEqual(run.seen[id], decided[id], `seed ${seed}, statement ${id}`);
+  assert.deepEqual(run.warnings, []);
   return run.rows.filter((row) => row.is_added).length;
 }
 
@@ -215,6 +245,40 @@ const deadline = async (step, isNew) => {
 };
 assert.deepEqual(await change(["check", "refund"], deadline), ["end"]);
 
+// A removal that the counts cannot check gets a warning: here the rows have none, or a reading goes with the step.
+for (const [before, isCounted, warnings] of [["?x a ?end", true, 0], ["?x a ?end", false, 1], ["x a ?end", true, 1]]) {
+  const run = new Run();
+  await run.deploy(script(before));
+  await run.finish(...before.split(" ", 2));
+  if (!isCounted) for (const row of run.rows) row.draws = row.readings = null;
+  await run.deploy(script("a ?end"));
+  assert.equal(run.warnings.length, warnings, before);
+}
+
+// An async function that has lost a race takes its signal. That needs no warning if the workflow awaits the function again.
+for (const isAwaited of [false, true]) {
+  const run = new Run();
+  await run.deploy(async (flow) => {
+    const approval = (async () => await flow.waitFor("go"))();
+    await Promise.race([approval, flow.sleep("1h")]);
+    await flow.step("remind", () => {});
+    await Promise.all([isAwaited && approval, flow.waitFor("go")]);
+  });
+  await run.finish("1h", "go", "remind");
+  assert.equal(run.warnings.length, isAwaited ? 0 : 1);
+}
+
+// The time after a join survives the removal of any of its steps.
+for (const kept of ["ab", "bc", "a", "b"]) {
+  const joined = async (step, isNew) => {
+    const began = Date.now();
+    await Promise.all([...(isNew ? kept : "abc")].map(step));
+    await step(`took ${Date.now() - began}`);
+    await step("end");
+  };
+  assert.deepEqual(await change([..."abc", "took 3000"], joined), ["end"]);
+}
+
 const race = async (step, isNew) => {
   const paid = step("pay").then(() => isNew || step("check"));
   await step((await Promise.race([paid, step("late")])) === "late" ? "refund" : "ship");
@@ -244,8 +308,11 @@ assert.deepEqual((await change([], branches("b"))).slice(2), ["added b"]);
 assert.deepEqual((await change([], branches("ab"))).slice(2), ["added a", "added b"]);
 
 const [seeds = 60, first = 1] = process.argv.slice(2).map(Number);
-let added = 0;
+let [added, survived] = [0, 0];
 for (let seed = first; seed < first + seeds; seed++) {
-  added += await checkInsertions(seed).catch((cause) => Promise.reject(new Error(`seed ${seed} failed`, { cause })));
+  const fail = (cause) => Promise.reject(new Error(`seed ${seed} failed`, { cause }));
+  added += await checkInsertions(seed).catch(fail);
+  survived += await checkRemovals(seed).catch(fail);
 }
+assert.ok(survived >= seeds / 2 - 1, `only ${survived} runs survived a removal`);
 assert.ok(added >= seeds - 10, `only ${added} steps were added to finished history`);

@@ -45,8 +45,10 @@ export const variables = workflow(async (flow) => {
 export const losers = workflow(async (flow) => {
   await lengthen(flow);
   const again = flow.waitFor("again");
-  await Promise.race([flow.waitFor("plain"), flow.waitFor("mapped").then(String).finally(ignore), again, flow.sleep(0)]);
+  const inner = (async () => await flow.waitFor("inner"))();
+  await Promise.race([inner, flow.waitFor("plain"), flow.waitFor("mapped").then(String).finally(ignore), again, flow.sleep(0)]);
   await flow.waitFor("end");
+  await flow.waitFor("inner", { timeout: 0 });
   return [await flow.waitFor("plain", { timeout: 0 }), await flow.waitFor("mapped", { timeout: 0 }), await again];
 });
 

@@ -51,7 +51,7 @@ impl<'a> Run<'a> {
 }
 
 #[test]
-fn steps_that_are_inserted_at_random_places_change_no_decision() -> Result<()> {
+fn steps_that_are_inserted_or_removed_at_random_change_no_decision() -> Result<()> {
     let script =
         std::path::Path::new(&std::env::var("CARGO_MANIFEST_DIR")?).join("tests/node/functions/insertions.mjs");
     let output = std::process::Command::new("node").arg(script).output().context("cannot run Node.js")?;
@@ -95,8 +95,10 @@ async fn lost_waits_take_no_signals_and_failures_are_reported_in_full() -> Resul
     deploy(&node, SOURCE).await?;
     let run = Run::start(&node, "losers", "a").await?;
     run.reach("end").await?;
-    run.signal(&["plain", "mapped", "again", "end"]).await?;
-    assert_eq!(run.completed().await?["result"], json!(["plain", "mapped", "again"]));
+    run.signal(&["plain", "mapped", "again", "inner", "end"]).await?;
+    let ended = run.completed().await?;
+    assert_eq!(ended["result"], json!(["plain", "mapped", "again"]));
+    assert!(ended["warnings"].to_string().contains("went to an async function that had lost a race"), "{ended}");
 
     assert_eq!(Run::start(&node, "oversized", "a").await?.completed().await?["result"], json!([500, "step_failed"]));
     let ended = Run::start(&node, "errors", "a").await?.completed().await?;

@@ -20,7 +20,8 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
     project.write("late.js", "export default () => ({})")?;
     project.write("migrations/README.md", "Not a migration.")?;
     project.write("migrations/9-steps.js", credit(1, "return { resume: resume < 2 && resume + 1 }"))?;
-    let waits = r#"if (!(await commons.call("db", "ListTables", {})).tables.length) throw new Error("no table")"#;
+    let waits = r#"if (!(await commons.call("db", "ListTables", {})).tables.length) throw new Error("no table");
+        await commons.call("wallet", "Debit", { id: "fees", amount: 1, reference: "migration" })"#;
     project.write("migrations/10-fails.ts", credit(10, waits))?;
     assert_has(&project.done("push --dry-run")?, &["9-steps.js run", "10-fails.ts create functions.late"]);
     assert_eq!(credits(&project).await?, "0");
@@ -30,6 +31,10 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
         assert_eq!(project.call("function.List", json!({})).await?["functions"], json!([]));
     }
     project.call("db.Create", json!({ "record": { "a": 1 } })).await?;
+    // A refused write is tried again by the next push.
+    project.call("wallet.Create", json!({ "id": "fees" })).await?;
+    assert_has(&project.refused("push")?, &["insufficient credit"]);
+    project.call("wallet.Credit", json!({ "id": "fees", "amount": 1, "reference": "top-up" })).await?;
     project.done("push")?;
     assert_eq!(credits(&project).await?, "13");
 
