@@ -1,4 +1,4 @@
-//! Finds the services whose API differs from the latest release's.
+//! Finds the endpoints whose API differs from the latest release's.
 
 use crate::drill::RELEASED;
 use crate::paths;
@@ -8,9 +8,11 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 const DOCUMENT: &str = "services/openapi.json";
+/// Every endpoint refers to this type, so a change to it does not count as a change of each one.
+const ERROR: &str = "/components/schemas/Error";
 
-/// In a checkout without the release's commit, every service counts as changed.
-pub fn services() -> Result<BTreeSet<String>> {
+/// Returns names such as `db/Read`. In a checkout without the release's commit, every endpoint counts as changed.
+pub fn endpoints() -> Result<BTreeSet<String>> {
     let shown =
         Command::new("git").args(["show", &format!("{RELEASED}:{DOCUMENT}")]).current_dir(paths::root()).output()?;
     let old = serde_json::from_slice(&shown.stdout).unwrap_or_default();
@@ -21,10 +23,11 @@ fn between(old: &Value, new: &Value) -> BTreeSet<String> {
     let is_changed = |(path, operations): &(&String, &Value)| {
         let mut used = BTreeSet::new();
         collect_references(new, operations, &mut used);
+        used.remove(ERROR);
         old["paths"][path] != **operations || used.iter().any(|pointer| old.pointer(pointer) != new.pointer(pointer))
     };
     let changed = new["paths"].as_object().into_iter().flatten().filter(is_changed);
-    changed.filter_map(|(path, _)| Some(path.strip_prefix("/v1/")?.split_once('/')?.0.into())).collect()
+    changed.filter_map(|(path, _)| Some(path.strip_prefix("/v1/")?.into())).collect()
 }
 
 /// Adds the JSON pointer of each part of the document that `value` refers to, directly or not.
@@ -43,9 +46,9 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_service_has_changed_if_an_endpoint_or_a_nested_type_has() {
+    fn an_endpoint_has_changed_if_a_nested_type_other_than_the_error_has() {
         let old = json!({
-            "paths": {"/v1/a/Get": [{"$ref": "#/outer"}], "/v1/b/Get": {}, "/v1/c/Get": {}},
+            "paths": {"/v1/a/Get": [{"$ref": "#/outer"}], "/v1/b/Get": {"$ref": format!("#{ERROR}")}, "/v1/c/Get": {}},
             "outer": {"self": {"$ref": "#/outer"}, "field": {"$ref": "#/inner"}},
             "inner": 1,
         });
@@ -53,6 +56,7 @@ mod tests {
         assert_eq!(between(&Value::Null, &old).len(), 3);
         let mut new = old.clone();
         (new["inner"], new["paths"]["/v1/c/Put"]) = (json!(2), json!({}));
-        assert_eq!(Vec::from_iter(between(&old, &new)), ["a", "c"]);
+        new["components"] = json!({"schemas": {"Error": 1}});
+        assert_eq!(Vec::from_iter(between(&old, &new)), ["a/Get", "c/Put"]);
     }
 }

@@ -106,11 +106,11 @@ pub fn released() -> Result<()> {
     run_within(20, check.arg("tests/released/check.py").arg(node).current_dir(paths::root()))
 }
 
-/// Runs Schemathesis on the services whose API has changed since the latest release, and always on `wallet` and `file`,
-/// which cover the HTTP layer.
+/// Runs Schemathesis on the endpoints whose API has changed since the latest release, and always on `wallet` and `file`,
+/// which cover the HTTP layer and the type of errors.
 pub fn changed_apis() -> Result<()> {
-    let services: Vec<String> = changed::services()?.into_iter().chain(["wallet".into(), "file".into()]).collect();
-    schemathesis(&[format!("--include-path-regex=^/v1/({})/", services.join("|"))])
+    let paths: Vec<String> = changed::endpoints()?.into_iter().chain(["wallet/.*".into(), "file/.*".into()]).collect();
+    schemathesis(&[format!("--include-path-regex=^/v1/({})$", paths.join("|"))])
 }
 
 pub fn schemathesis(args: &[String]) -> Result<()> {
