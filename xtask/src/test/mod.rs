@@ -68,6 +68,7 @@ const STEPS: &[Step] = &[
     ("doc-tests", Tier::Ci, &[], steps::doc_tests),
     ("released", Tier::Ci, &[apt::CC], steps::released),
     ("chaos", Tier::Ci, NETWORK_CUTS, steps::chaos),
+    ("simulator", Tier::Ci, &[], steps::simulator),
     ("scenarios", Tier::Ci, &[], steps::scenarios),
     ("advisories", Tier::Full, &[], deny::advisories),
     ("schemathesis", Tier::Full, &[], || steps::schemathesis(&[])),
@@ -87,7 +88,7 @@ const STEPS: &[Step] = &[
 
 /// The steps that run one after another in parallel with the step `ci-tests`, if the step `build` has built their
 /// programs. Alone, each would leave a processor idle.
-const BESIDE_TESTS: [&str; 4] = ["changed-apis", "doc-tests", "released", "chaos"];
+const BESIDE_TESTS: [&str; 5] = ["changed-apis", "doc-tests", "released", "chaos", "simulator"];
 
 /// How a step ended, as a line of the summary.
 struct Outcome {
@@ -194,19 +195,25 @@ fn run_within(minutes: u32, command: &mut Command) -> Result<()> {
         return run_command(command);
     }
     // `timeout` signals the whole process group, so a test program ends together with its cargo.
-    let mut limited = Command::new("timeout");
-    limited.args(["--kill-after=10", &format!("{minutes}m")]).arg(command.get_program()).args(command.get_args());
-    for (name, value) in command.get_envs() {
-        match value {
-            Some(value) => limited.env(name, value),
-            None => limited.env_remove(name),
-        };
-    }
-    limited.current_dir(command.get_current_dir().unwrap_or(crate::paths::root()));
+    let mut limited = under("timeout", &["--kill-after=10", &format!("{minutes}m")], command);
     let status = limited.status().context("cannot start `timeout`")?;
     ensure!(!matches!(status.code(), Some(124 | 137)), "`{}` did not end within {minutes} minutes", display(command));
     ensure!(status.success(), "`{}` failed with {status}", display(command));
     Ok(())
+}
+
+/// Returns a command that runs `command` through a program such as `timeout` or `nice`.
+fn under(program: &str, args: &[&str], command: &Command) -> Command {
+    let mut outer = Command::new(program);
+    outer.args(args).arg(command.get_program()).args(command.get_args());
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => outer.env(name, value),
+            None => outer.env_remove(name),
+        };
+    }
+    outer.current_dir(command.get_current_dir().unwrap_or(crate::paths::root()));
+    outer
 }
 
 #[cfg(test)]

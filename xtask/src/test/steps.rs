@@ -1,6 +1,6 @@
 //! The steps of the first tier and of `--ci`. They all use the development build and fixed seeds.
 
-use super::{changed, nextest, run_within, tiers};
+use super::{changed, nextest, run_within, tiers, under};
 use crate::cargo::{self, Profile};
 use crate::{paths, process, programs};
 use anyhow::{Result, ensure};
@@ -75,6 +75,12 @@ pub fn build() -> Result<()> {
 
 pub fn ci_tests() -> Result<()> {
     nextest::run(&cargo::build(Profile::Dev, "commons")?, &[], &format!("{} - package(=simulations)", tiers::ci()))
+}
+
+/// Compiles the tests that [`scenarios`] runs. At the lowest priority, it gets the time that the other tests leave idle.
+pub fn simulator() -> Result<()> {
+    let args = [vec!["test", "--no-run"], simulation_tests()].concat();
+    run_within(60, &mut under("nice", &["-n", "19"], &cargo::with_rocksdb(Profile::Dev, &args)?))
 }
 
 /// Runs the tests of `simulations` that the first tier leaves, with the simulator optimised.

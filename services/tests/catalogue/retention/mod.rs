@@ -11,6 +11,7 @@ use sdk::Sandbox;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::time::Duration;
 
 /// Each retention check runs this long before the documented time limit, and this long after it.
@@ -58,7 +59,8 @@ fn limit(cell: &str) -> Duration {
 }
 
 fn sandbox(name: &str) -> Sandbox {
-    Sandbox::new(services::all().into_iter().find(|service| service.name() == name).expect("the service exists"))
+    static SERVICES: LazyLock<Vec<sdk::Service>> = LazyLock::new(services::all);
+    Sandbox::new(SERVICES.iter().find(|service| service.name() == name).expect("the service exists").clone())
 }
 
 #[track_caller]
