@@ -39,7 +39,8 @@ pub fn check_passes(project: &Path, seeds: u32) -> Result<()> {
     check_passes_with(project, seeds, &[])
 }
 
-fn check_passes_with(project: &Path, seeds: u32, args: &[&str]) -> Result<()> {
+/// Like [`check_passes`], with more arguments for `commons test`.
+pub fn check_passes_with(project: &Path, seeds: u32, args: &[&str]) -> Result<()> {
     for result in results(project, &[args, &["--seeds", &seeds.to_string()]].concat())? {
         ensure!(result["failure"].is_null() && result["seeds"] == seeds, "{}: {result:#}", project.display());
     }

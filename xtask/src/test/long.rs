@@ -34,10 +34,21 @@ pub fn mutants() -> Result<()> {
     run_within(60, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
 }
 
-/// Runs the services' randomised tests with more rounds than the standard run uses.
+/// Runs the randomised tests of the services and the shards with more rounds and seeds than the standard run uses.
 pub fn fuzz() -> Result<()> {
-    let args = ["test", "--quiet", "--lib", "--test", "services_*", "::fuzz::"];
-    run_within(15, cargo::with_rocksdb(Profile::Dev, &args)?.env("FUZZ_ROUNDS", "3000"))
+    let args = [
+        "test",
+        "--quiet",
+        "--lib",
+        "--test",
+        "services_*",
+        "--",
+        "::fuzz::",
+        "every_transfer_arrives",
+        "every_timer_fires",
+    ];
+    let counts = [("FUZZ_ROUNDS", "3000"), ("SEEDS", "300"), ("TIMER_SEEDS", "200")];
+    run_within(15, cargo::with_rocksdb(Profile::Dev, &args)?.envs(counts))
 }
 
 /// Runs the consensus simulation with 200 seeds. The other simulations are run by the tests of `simulations`.

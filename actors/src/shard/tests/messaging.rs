@@ -227,7 +227,7 @@ pub fn fill(world: &mut World) {
 /// duplicated or reordered and when leaders change.
 #[test]
 fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
-    let seeds = std::env::var("SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(300);
+    let seeds = std::env::var("SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(75);
     for seed in 0..seeds {
         let mut world = World::new(seed);
         fill(&mut world);

@@ -233,7 +233,7 @@ fn storm(seed: u64, holds: &[Hold]) {
 
 #[test]
 fn every_timer_fires_once_or_is_replaced_even_if_entries_are_lost() {
-    let seeds = std::env::var("TIMER_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(200);
+    let seeds = std::env::var("TIMER_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(50);
     for seed in 0..seeds {
         storm(seed, &[]);
         storm(seed, &[Hold::Nothing, Hold::Nothing, Hold::AllButFreeing, Hold::All, Hold::Undecided]);

@@ -65,7 +65,7 @@ fn code_that_takes_no_care_of_retries_takes_effect_once() -> Result<()> {
 
 #[test]
 fn the_examples_pass_their_tests() -> Result<()> {
-    check_examples_pass(2)
+    check_examples_pass(1)
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use std::path::Path;
 use std::time::Duration;
-use tests::applications::{check_packages_pass, path, projects_in, sauna};
+use tests::applications::{check_packages_pass, check_passes_with, path, projects_in, sauna};
 use tests::binary;
 use tests::npm::Program;
 use tests::place::{self, TempDir};
@@ -11,6 +11,14 @@ use tests::place::{self, TempDir};
 #[test]
 fn the_packages_pass_their_tests() -> Result<()> {
     check_packages_pass(1)
+}
+
+/// CI runs this test instead of the one above. The module `stripe` runs the tests of `subscriptions`.
+#[test]
+fn bookings_and_notifications_each_pass_one_test() -> Result<()> {
+    let check = |package, test| check_passes_with(&path(package), 1, &["--strict", "--name", test]);
+    check("packages/bookings", "aHoldThatIsConfirmedAsItExpiresGoesToOneUser")?;
+    check("packages/notifications", "eachNotificationIsStoredAndMailedOnce")
 }
 
 #[test]
