@@ -74,7 +74,8 @@ types! {
 }
 
 pub static COUNT: Row<i64> = Row::new("count");
-pub static BULK: Table<u64, Vec<u8>> = Table::new("bulk");
+/// The rows are text, because serde encodes a `Vec<u8>` byte by byte, which takes seconds in an unoptimised build.
+pub static BULK: Table<u64, String> = Table::new("bulk");
 pub static ALARMS: Row<AlarmsResponse> = Row::new("alarms");
 pub static FADING: Row<()> = Row::new("fading").expiring();
 
@@ -96,7 +97,7 @@ pub fn service() -> Service {
         })
         .command(|tx, req: BigRequest| {
             for row in 0..u64::from(req.rows) {
-                tx.put_at(&BULK, &row, &vec![7; req.bytes as usize])?;
+                tx.put_at(&BULK, &row, &"7".repeat(req.bytes as usize))?;
             }
             bump(tx, 1)
         })

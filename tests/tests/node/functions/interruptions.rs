@@ -23,7 +23,18 @@ for (const [name, task] of Object.entries(tasks)) tasks[name] = (input) => {
 };";
 
 async fn call(http: &Http, path: &str, body: Value) -> Result<Value> {
-    http.call_compiled(&format!("/v1/{path}"), body).await?.done()
+    call_with(http, &format!("/v1/{path}"), &body, &[]).await
+}
+
+/// Calls with the longest deadline. On a busy machine, the default one would end the first held task before the last
+/// one is held.
+async fn call_with(http: &Http, path: &str, body: &Value, headers: &[(&str, &str)]) -> Result<Value> {
+    let (headers, body) = ([headers, &[("Commons-Timeout-Ms", "60000")]].concat(), body.to_string());
+    let attempt = || async {
+        let reply = http.send("POST", path, &headers, body.as_bytes()).await?;
+        Ok((reply.json()?["reason"] != "compiling").then_some(reply))
+    };
+    wait::until("the node to finish compiling", 2 * TIMEOUT, attempt).await?.done()
 }
 
 async fn add_records(http: &Http, task: &str, who: &str) -> Result<Vec<String>> {
@@ -43,7 +54,8 @@ async fn check(way: &str) -> Result<()> {
     // A development node accepts mail without a mail server.
     let setup = tests::Setup::new(tests::Verb::Dev)?;
     let (mut node, partner) = tokio::try_join!(setup.start(), node())?;
-    partner.caller().deploy("receipt", "exports.receipt = () => ({ receipt: Math.random() })", json!({})).await?;
+    let receipt = "exports.receipt = () => ({ receipt: Math.random() })";
+    call(&partner.caller(), "function/Deploy", json!({"name": "receipt", "runtime": "js", "source": receipt})).await?;
     let (http, url) = (node.caller(), format!("http://{}/fn/receipt", partner.http()));
     let (source, env) =
         ([include_str!("../../../applications/shop/shop.js"), HOLD].concat(), json!({"HOLD": "secret:hold"}));
@@ -54,7 +66,10 @@ async fn check(way: &str) -> Result<()> {
     let mut cases = vec![];
     for (task, stop) in TASKS.into_iter().flat_map(|(task, calls)| (1..=calls).map(move |stop| (task, stop))) {
         let (who, gate) = (format!("{task}{stop}"), TcpListener::bind("127.0.0.1:0").await?);
-        http.deploy(&who, &source, json!({"env_vars": env, "topic": who, "entrypoint": "handle"})).await?;
+        if way != "step" {
+            let function = json!({"name": who, "runtime": "js", "source": source, "env_vars": env, "topic": who, "entrypoint": "handle"});
+            call(&http, "function/Deploy", function).await?;
+        }
         let input = json!({"task": task, "who": who, "url": url, "stop": stop, "gate": format!("http://{}", gate.local_addr()?)});
         let (path, body) = match way {
             "function" => ("/v1/function/Call", json!({"name": who, "request": input})),
@@ -66,7 +81,7 @@ async fn check(way: &str) -> Result<()> {
     let mut held = vec![];
     for (_, who, path, body, gate) in &cases {
         let (http, who, path, body) = (http.clone(), who.clone(), *path, body.clone());
-        tokio::spawn(async move { http.call_with_id(path, &body, &who).await.map(drop) });
+        tokio::spawn(async move { call_with(&http, path, &body, &[("Idempotency-Key", &who)]).await });
         held.push(tokio::time::timeout(TIMEOUT, gate.accept()).await??);
     }
     call(&http, "secret/Set", json!({"key": "hold", "value": "no"})).await?;
@@ -78,7 +93,7 @@ async fn check(way: &str) -> Result<()> {
     node.restart().await?;
 
     for (_, who, path, body, _) in &cases {
-        http.call_with_id(path, body, who).await?.done()?;
+        call_with(&http, path, body, &[("Idempotency-Key", who)]).await?;
         let has_ended = || async {
             Ok((way != "step"
                 || call(&http, "workflow/Status", json!({"name": "run", "id": who})).await?["status"] == "completed")
@@ -104,5 +119,8 @@ async fn check(way: &str) -> Result<()> {
 
 #[tokio::test]
 async fn a_function_a_trigger_and_a_step_finish_once_after_a_kill_between_any_two_calls() -> Result<()> {
-    tokio::try_join!(check("function"), check("trigger"), check("step")).map(drop)
+    // Together, the three checks would slow each other down while their held tasks use up their time limits.
+    check("function").await?;
+    check("trigger").await?;
+    check("step").await
 }

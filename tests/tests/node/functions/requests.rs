@@ -85,8 +85,12 @@ async fn no_spelling_of_a_forbidden_address_is_dialled() -> Result<()> {
 async fn a_hundred_visitors_relay_slow_answers_from_one_host_at_once() -> Result<()> {
     let (node, server) = tokio::try_join!(node(), Server::start())?;
     let (http, request) = (node.caller(), server.part("relay"));
-    http.deploy("observe", SCRIPT, json!({})).await?;
-    for reply in futures::future::join_all((0..100).map(|_| http.call("/fn/observe", &request))).await {
+    http.deploy("observe", SCRIPT, json!({"timeout": 60})).await?;
+    // A busy machine cannot start all scripts within the two seconds that a call waits for a slot, so a refused visitor
+    // tries again. The server still answers nobody until a hundred requests are open.
+    let visit = || async { Ok(Some(http.call("/fn/observe", &request).await?).filter(|reply| reply.code != 429)) };
+    for reply in futures::future::join_all((0..100).map(|_| tests::wait::until("a slot", super::TIMEOUT, visit))).await
+    {
         assert_eq!(reply?.done()?, 100);
     }
     node.check_no_panic()
