@@ -257,7 +257,7 @@ api_types! {
 
     /// Calls a function with a JSON object.
     ///
-    /// The function gets `POST /` with the object as its body. If you retry under the same request id, the function runs
+    /// The function gets `POST /` with the object as its body. Under the same request id, only a failed function runs
     /// again, but each of its `commons.call`s takes effect once.
     pub struct CallRequest {
         /// The function's name.

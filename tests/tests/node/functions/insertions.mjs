@@ -62,7 +62,7 @@ class Run {
     this.kept ??= begin();
     const continued = await this.kept.answer({ ...request, checkpoint });
     // A kept instance may go on warning of a removed row that later rows have shown to be harmless.
-    assert.deepEqual([{ ...continued, warnings: reply.warnings }, this.kept.seen], [reply, fresh.seen]);
+    assert.deepEqual([{ ...continued, warnings: [] }, this.kept.seen], [{ ...reply, warnings: [] }, fresh.seen]);
     // A real checkpoint is taken before a replay goes on with pretended results.
     if (reply.removed || fresh.answer.hasPretended()) this.kept = undefined;
     if (reply.removed) {
@@ -254,6 +254,13 @@ for (const [before, isCounted, warnings] of [["?x a ?end", true, 0], ["?x a ?end
   await run.deploy(script("a ?end"));
   assert.equal(run.warnings.length, warnings, before);
 }
+
+// What follows a removed step that had not finished looks added, so the run's clock lags.
+const lagging = new Run();
+await lagging.deploy(script("old 1h b"));
+await lagging.deploy(script("1h b"));
+await lagging.finish("1h", "b");
+assert.match(lagging.warnings[0], /without "old", this run may have seen an earlier time/);
 
 // An async function that has lost a race takes its signal. That needs no warning if the workflow awaits the function again.
 for (const isAwaited of [false, true]) {
