@@ -325,7 +325,7 @@ async fn a_restore_that_is_interrupted_after_the_account_serves_does_not_call_it
 }
 
 #[tokio::test]
-async fn users_who_were_deleted_or_suspended_since_the_point_are_restored_as_suspended() -> Result<()> {
+async fn users_who_were_deleted_or_suspended_since_the_point_are_named_and_can_be_kept_out() -> Result<()> {
     let site = Site::start().await?;
     let (shop, password) = (&site.shop, "a long password");
     for id in ["barred", "deleted", "kept"] {
@@ -337,14 +337,15 @@ async fn users_who_were_deleted_or_suspended_since_the_point_are_restored_as_sus
     call(shop, "user/Delete", json!({"id": "deleted"})).await?;
     let login = async |id: &str| shop.call("/v1/user/Login", &json!({"username": id, "password": password})).await;
 
-    let report = site.restore("--account shop --replace")?;
+    let report = site.restore("--account shop --replace --suspend-revived")?;
     ensure!(report.contains("barred, deleted (2 in all)"), "{report}");
     for id in ["barred", "deleted"] {
         let refused = login(id).await?;
         ensure!(refused.code != 200 && refused.text().contains("suspended"), "{refused:?}");
     }
     login("kept").await?.done()?;
-    site.restore("--account shop --replace --revive-users")?;
+    let report = site.restore("--account shop --replace")?;
+    ensure!(report.contains("barred, deleted (2 in all). They can sign in"), "{report}");
     login("deleted").await?.done()?;
     site.node.check_no_panic()
 }

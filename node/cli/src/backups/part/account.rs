@@ -6,6 +6,7 @@ use crate::account_data::calls::{concurrently, find_account, items, read_rows, s
 use crate::account_data::suspension::{put_into_service, suspend};
 use crate::account_data::{self, Lock, Pass, addresses};
 use crate::failure::Failure;
+use crate::output;
 use crate::spinner::Spinner;
 use actors::system::account_data::{EraseRequest, Portable, StoredRequest};
 use node_server::accounts::api::{Account, CreateRequest, EXISTS};
@@ -26,6 +27,9 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
     let (live, lock, source) = (&restorer.live, restorer.lock, restorer.account);
     let (name, earlier) = (restorer.name(source), restorer.earlier.as_ref());
     account_data::refuse_own_account(live, name, "--account").await?;
+    if restorer.asked.suspend_revived && !lock.is_upgraded {
+        return Err(Failure::Run("--suspend-revived works only once every node is upgraded".into()));
+    }
     if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied) {
         return finish_copied(restorer, earlier).await;
     }
@@ -117,11 +121,12 @@ async fn write(
     };
     lock.call(EraseRequest { account: name.into() }).await?;
     let imported = Pass { dry_run: false, keeps: &keeps, ..pass }.all().await?;
-    let mut suspended_users = vec![];
+    let mut revived_users = vec![];
     if let Some(present) = &present {
         present.mark_steps(lock, &backup.client, source).await?;
-        if !restorer.asked.revive_users {
-            suspended_users = present.suspend_users(lock, &backup.client, source).await?;
+        revived_users = present.revived_users(&backup.client, source).await?;
+        if restorer.asked.suspend_revived {
+            concurrently(revived_users.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
         }
     }
 
@@ -152,13 +157,17 @@ async fn write(
             .lines
             .push(format!("left out, because another account owns it: {service} {first:?} ({} in all)", taken.len()));
     }
-    if !suspended_users.is_empty() {
-        let count = suspended_users.len();
-        report.lines.push(format!(
-            "The users who were deleted or suspended since then are suspended: {} ({count} in all). To let them sign \
-             in, call user.Suspend with lift, or restore again with --revive-users.",
-            suspended_users[..count.min(PRINTED_MAX)].join(", ")
-        ));
+    if !revived_users.is_empty() {
+        let (count, ids) = (revived_users.len(), revived_users[..revived_users.len().min(PRINTED_MAX)].join(", "));
+        let users = format!("users who were deleted or suspended since then: {ids} ({count} in all)");
+        if restorer.asked.suspend_revived {
+            report.lines.push(format!("suspended the {users}"));
+        } else {
+            output::remark(&format!(
+                "warning: the restore revives {users}. They can sign in with their old passwords until you call \
+                 user.Suspend or user.Delete"
+            ));
+        }
     }
     if !lock.is_upgraded {
         report.lines.push(BEFORE_FORMAT_6.into());
@@ -172,7 +181,7 @@ async fn write(
     if name != source && manifest.has_rows("app") {
         report.lines.extend(pages::replace_tokens(restorer, backup).await?);
     }
-    Ok(Report { addresses, suspended_users, ..report })
+    Ok(Report { addresses, revived_users, ..report })
 }
 
 /// Returns the account of this cluster that has the public addresses of the account in the backup. If that was deleted

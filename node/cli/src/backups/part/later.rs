@@ -62,14 +62,12 @@ impl Present {
         service == "user" && credential(row).is_some_and(|digest| !self.credentials.contains(&digest))
     }
 
-    /// Suspends the restored users who have been deleted or suspended since the point, and returns their ids. They are
-    /// not deleted, because their deletion may be the mistake that the restore undoes.
-    pub async fn suspend_users(&self, lock: &Lock, backup: &Client, source: &str) -> Result<Vec<String>, Failure> {
+    /// Returns the ids of the users in `backup` who have been deleted or suspended since its point.
+    pub async fn revived_users(&self, backup: &Client, source: &str) -> Result<Vec<String>, Failure> {
         let mut ids = Vec::<String>::new();
         let barred = |(id, digest): (String, String)| (!self.users.contains(&digest)).then_some(id);
         read_rows(backup, source, "user", |row| ids.extend(active_user(&row).and_then(barred))).await?;
         ids.sort();
-        concurrently(ids.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
         Ok(ids)
     }
 

@@ -61,9 +61,9 @@ pub struct Part {
     /// Overwrite what exists under that name
     #[arg(long, requires = "account", conflicts_with = "data")]
     replace: bool,
-    /// Let the account's users who were deleted or suspended since the point sign in again, instead of suspending them
+    /// Suspend the users who were deleted or suspended since the point, so that they cannot sign in again
     #[arg(long, requires = "account", conflicts_with_all = ["data", "part"])]
-    revive_users: bool,
+    suspend_revived: bool,
     /// Where to put the temporary restored copy; it needs room for the whole cluster [default: $TMPDIR or /tmp]
     #[arg(long, value_name = "DIR", requires = "account", conflicts_with = "data")]
     scratch: Option<PathBuf>,
@@ -94,8 +94,8 @@ struct Report {
     expired: BTreeMap<String, u64>,
     /// The account's public addresses, except for the short links that are unchanged.
     addresses: Vec<Address>,
-    /// The ids of the users who are restored as suspended, because they were deleted or suspended since the point.
-    suspended_users: Vec<String>,
+    /// The ids of the restored users who were deleted or suspended since the point.
+    revived_users: Vec<String>,
     /// Human-readable lines that say what was done and what is left to do.
     #[serde(skip)]
     lines: Vec<String>,
