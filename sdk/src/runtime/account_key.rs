@@ -14,6 +14,7 @@ use super::{Op, Rows, Scope, broken_row};
 use crate::{Read, Result, Tx};
 use bytes::Bytes;
 use serde::{Deserialize, Deserializer, Serialize};
+use std::cell::RefCell;
 use wire::endpoint::{decode, encode};
 
 /// The table that stores an imported key. No service can declare it.
@@ -73,13 +74,26 @@ impl AccountKey {
     }
 
     fn from_row(stored: Option<Bytes>, cluster_key: &[u8; 32], account: &str, service: &str) -> Result<AccountKey> {
-        let Some(stored) = stored else {
-            let info = frame(&[b"sealed in rows", account.as_bytes(), service.as_bytes()]);
-            let id = *derive(cluster_key, b"its name").first_chunk().expect("32 bytes");
-            return Ok(AccountKey::single((derive(cluster_key, &info), id, account.into())));
-        };
+        let Some(stored) = stored else { return Ok(AccountKey::derived(cluster_key, account, service)) };
         let opened = wrap(cluster_key).open(row(account, service).as_bytes(), &Value::decode(KEY, stored)?.payload);
         decode(&opened.ok_or_else(|| broken_row(KEY, "this cluster's key does not decrypt it"))?)
+    }
+
+    /// Every call of a function or an actor needs this key, so each thread remembers the last one with all its inputs.
+    fn derived(cluster_key: &[u8; 32], account: &str, service: &str) -> AccountKey {
+        thread_local! {
+            static LAST: RefCell<Option<([u8; 32], String, AccountKey)>> = const { RefCell::new(None) };
+        }
+        LAST.with_borrow_mut(|last| match last {
+            Some((from, of, key)) if from == cluster_key && of == service && key.account == account => key.clone(),
+            _ => {
+                let info = frame(&[b"sealed in rows", account.as_bytes(), service.as_bytes()]);
+                let id = *derive(cluster_key, b"its name").first_chunk().expect("32 bytes");
+                let key = AccountKey::single((derive(cluster_key, &info), id, account.into()));
+                *last = Some((*cluster_key, service.into(), key.clone()));
+                key
+            }
+        })
     }
 
     /// Stores this as the key of the command's account and service, in the command's group.
@@ -109,4 +123,18 @@ fn row(account: &str, service: &str) -> RowKey {
 
 fn wrap(cluster_key: &[u8; 32]) -> Seal {
     Seal::new(&derive(cluster_key, b"imported keys"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_remembered_key_is_reused_only_for_the_same_cluster_account_and_service() {
+        let inputs = [(1, "ann", "db"), (1, "ann", "db"), (2, "ann", "db"), (2, "bob", "db"), (2, "bob", "user")];
+        for (cluster, account, service) in inputs {
+            let key = move || AccountKey::derived(&[cluster; 32], account, service);
+            assert!(key() == std::thread::spawn(key).join().unwrap(), "{cluster} {account} {service}");
+        }
+    }
 }
