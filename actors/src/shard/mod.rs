@@ -38,7 +38,7 @@ use crate::mutants::{Mutant, Mutants};
 pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
 pub(crate) use gaps::Gap;
 pub(crate) use idempotency::{CLAIMED, IdempotencyRecord, find_records, has_sessions, store as store_record};
-pub(crate) use outbox::{has_pending_messages, pending_channels};
+pub(crate) use outbox::{all_pending_channels, has_pending_messages, pending_channels};
 use outgoing::ShardId;
 pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};
 pub use reconcile::{Channels, Reconciled};

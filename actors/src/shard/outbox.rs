@@ -240,6 +240,21 @@ pub(crate) fn pending_channels(rows: &dyn Rows, service: &str) -> Result<Vec<(Sh
     Ok(waiting)
 }
 
+/// Works like [`pending_channels`] for all services of a group. It skips those that have never sent a message.
+pub(crate) fn all_pending_channels(rows: &dyn Rows) -> Result<Vec<(ShardAddress, u64, Time)>, Error> {
+    let (mut waiting, mut from) = (vec![], vec![CHANNEL]);
+    while let Some((key, _)) = rows.scan(&from, &[CHANNEL + 1], Order::Ascending, 1)?.pop() {
+        let service = keys::service_of(&key).ok_or_else(malformed_key)?;
+        waiting.extend(pending_channels(rows, &service)?);
+        from = keys::successor(&prefix(CHANNEL, &service));
+    }
+    Ok(waiting)
+}
+
+fn malformed_key() -> Error {
+    reasons::STORAGE.refuse("a channel's row has a malformed key")
+}
+
 /// Counts the messages between two sequence numbers of a channel, excluding any from before a rebuild.
 pub(super) fn messages_between(from: u64, to: u64) -> u64 {
     (to - from).min(to % NUMBERS_PER_REBUILD)
@@ -281,10 +296,9 @@ pub(super) fn channel_prefix(tag: u8, service: &str, other: &ShardAddress) -> Ve
 }
 
 pub(super) fn end_of(rest: &[u8]) -> Result<ShardAddress, Error> {
-    let broken = || reasons::STORAGE.refuse("a channel's row has a malformed key");
-    let at = rest.iter().position(|byte| *byte == 0).ok_or_else(broken)?;
-    let service = String::from_utf8(rest[..at].to_vec()).map_err(|_| broken())?;
-    let group = rest[at + 1..].try_into().map_err(|_| broken())?;
+    let at = rest.iter().position(|byte| *byte == 0).ok_or_else(malformed_key)?;
+    let service = String::from_utf8(rest[..at].to_vec()).map_err(|_| malformed_key())?;
+    let group = rest[at + 1..].try_into().map_err(|_| malformed_key())?;
     Ok(ShardAddress { service, group: GroupId(u64::from_be_bytes(group)) })
 }
 
@@ -318,6 +332,19 @@ mod tests {
                 Op::DeleteRange { .. } => panic!("an outbox deletes single rows"),
             }
         }
+    }
+
+    #[test]
+    fn the_pending_channels_of_every_service_are_found() {
+        let (mut rows, to) = (Committed::default(), ShardAddress { service: "wallet".into(), group: GroupId(2) });
+        assert!(all_pending_channels(&rows).unwrap().is_empty());
+        for (sent_ns, service) in [(1, "app"), (2, "apple"), (3, "wallet")] {
+            let what = MessageKind::Report { saga: 1, done: 1, more: vec![], refused: None };
+            let message = encode(&Message { account: "a".into(), what, link: None, sent_ns }).unwrap();
+            write(&mut rows, Outbox::default().put(service, to.clone(), message));
+        }
+        let times = all_pending_channels(&rows).unwrap().into_iter().map(|(_, _, sent)| sent.0);
+        assert_eq!(times.collect::<Vec<_>>(), [1, 2, 3]);
     }
 
     #[test]

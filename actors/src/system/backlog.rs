@@ -4,7 +4,7 @@ use super::{PAGE, System};
 use crate::holds::{Hold, Holds};
 use crate::messaging::ShardAddress;
 use crate::rows::{Committed, engine_error};
-use crate::shard::{ParkedFilter, ScanLimit, find_parked, pending_channels};
+use crate::shard::{ParkedFilter, ScanLimit, all_pending_channels, find_parked, pending_channels};
 use sdk::runtime::{Order, Rows, Timer, keys};
 use sdk::{Error, Service, Time};
 use std::collections::BTreeMap;
@@ -74,11 +74,8 @@ impl System {
         let mut channels = Vec::new();
         for group in self.cluster.data_groups().filter(|group| self.cluster.leads(*group)) {
             let Some(store) = self.cluster.group(group)?.rows.get() else { continue };
-            let read = store.view(|rows| {
-                let pending = self.services.iter().map(|entry| pending_channels(&Committed(rows), entry.name()));
-                Ok(pending.collect::<Result<Vec<_>, Error>>())
-            });
-            channels.extend(read.map_err(engine_error)??.into_iter().flatten());
+            let read = store.view(|rows| Ok(all_pending_channels(&Committed(rows))));
+            channels.extend(read.map_err(engine_error)??);
         }
         let oldest = channels.into_iter().min_by_key(|(_, _, sent)| sent.0);
         Ok(oldest.map(|(to, _, sent)| WaitingMessage { to, sent, age: sent.until(self.local.clock.now()) }))
