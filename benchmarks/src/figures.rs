@@ -80,12 +80,13 @@ async fn idle_watchers(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let watchers = Watchers::start(bench, binary).await?;
     let ours = &watchers.records.commons;
     until(async || ours.ensure_compacted().await).await?;
+    let alone = percent_of_a_core(bench, ours, LENGTH / 2).await;
     let _streams = watchers.writers(8).await?;
     let what = format!("% of a core for a node with {USERS} idle watchers");
-    Ok(vec![Figure {
-        target: Some((2.0, 2.0)),
-        ..figure("watchidle", what, percent_of_a_core(bench, ours, LENGTH).await)
-    }])
+    Ok(vec![
+        Figure { target: Some((2.0, 2.0)), ..figure("watchidle", what, percent_of_a_core(bench, ours, LENGTH).await) },
+        figure("watchidle", "% of a core for that node without watchers", alone),
+    ])
 }
 
 /// Lets the nodes settle for a round, and then measures their CPU use for `length`.

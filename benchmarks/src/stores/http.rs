@@ -64,19 +64,30 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Http<S> {
     }
 
     async fn reply(&mut self) -> Result<&[u8]> {
-        let reply = self.exchange.run(whole).await?;
-        let is_done = reply.starts_with(b"HTTP/1.1 200 ") || reply.starts_with(b"HTTP/1.1 201 ");
-        ensure!(is_done, "the server answered {}", String::from_utf8_lossy(reply));
-        let body = find(reply, b"\r\n\r\n").context("the reply's headers are incomplete")? + 4;
-        Ok(&reply[body..])
+        body_of(self.exchange.run(whole).await?)
     }
+}
+
+/// Returns the body of a response whose status is 200 or 201.
+fn body_of(reply: &[u8]) -> Result<&[u8]> {
+    let is_done = reply.starts_with(b"HTTP/1.1 200 ") || reply.starts_with(b"HTTP/1.1 201 ");
+    ensure!(is_done, "the server answered {}", String::from_utf8_lossy(reply));
+    let body = find(reply, b"\r\n\r\n").context("the reply's headers are incomplete")? + 4;
+    Ok(&reply[body..])
 }
 
 impl Writer for Http {
     async fn visit(&mut self, function: Function) -> Result<()> {
-        let reply = self.fetch(&format!("/fn/{}", function.name())).await?;
-        ensure!(reply == br#"{"done":true}"#, "the function answered {}", String::from_utf8_lossy(reply));
-        Ok(())
+        loop {
+            write!(self.exchange.out, "GET /fn/{}{}0\r\n\r\n", function.name(), self.head)?;
+            let reply = self.exchange.run(whole).await?;
+            // A node refuses a call that has waited too long for a slot. Only the attempt that succeeds is counted.
+            if !reply.starts_with(b"HTTP/1.1 429 ") {
+                let body = body_of(reply)?;
+                ensure!(body == br#"{"done":true}"#, "the function answered {}", String::from_utf8_lossy(body));
+                return Ok(());
+            }
+        }
     }
 
     async fn set(&mut self, key: &str, value: &str) -> Result<()> {
