@@ -9,6 +9,7 @@
 //! row. Work therefore runs in place until it takes long once. The next few runs then leave the async thread.
 
 pub(crate) mod compute;
+mod preemption;
 pub(crate) mod reads;
 
 use crate::clock::monotonic_now;

@@ -4,7 +4,7 @@
 //! discarded and it runs again, on a new snapshot, as a *scan* in the pool. Reads have no effects, so that is safe.
 //! A reader that [announces](Rows::expect_rows) its rows gets a larger budget, or moves before it has read them.
 
-use super::SlowRuns;
+use super::{SLOW, SlowRuns, preemption};
 use crate::clock::monotonic_now;
 use bytes::Bytes;
 use sdk::Error;
@@ -111,7 +111,10 @@ impl Budgeted<'_> {
         let (budgeted, start) =
             (Budgeted { rows, budget: Cell::new(BUDGET_ROWS), spent: Cell::new(0) }, monotonic_now());
         let result = reader(&budgeted);
-        runs.record((monotonic_now() - start) / budgeted.spent.get().div_ceil(BUDGET_ROWS).max(1) as u32);
+        let time = (monotonic_now() - start) / budgeted.spent.get().div_ceil(BUDGET_ROWS).max(1) as u32;
+        if preemption::is_lastingly_slow(time >= SLOW) {
+            runs.record(time);
+        }
         budgeted.remaining().ok().map(|_| result)
     }
 
