@@ -4,7 +4,7 @@ use super::later::{self, Present};
 use super::{Backup, Report, Restorer, pages};
 use crate::account_data::calls::{concurrently, find_account, items, read_rows, step, text};
 use crate::account_data::suspension::{put_into_service, suspend};
-use crate::account_data::{self, Lock, Pass, addresses};
+use crate::account_data::{self, Pass, addresses};
 use crate::failure::Failure;
 use crate::output;
 use crate::spinner::Spinner;
