@@ -82,7 +82,12 @@ async fn a_module_learns_only_a_verified_user_of_its_own_account() -> Result<()>
 
     // A retry whose token has become invalid must not run as a new, anonymous request.
     project.call("user.Logout", json!({"session_id": ann["session_id"]})).await?;
-    assert_eq!(visit(&ann, "1").await?.code, 401);
+    tests::wait::until("the node to learn of the logout", std::time::Duration::from_secs(10), || async {
+        let retry = visit(&ann, "1").await?;
+        assert!(retry.code == 401 || retry.json()? == json!(["ann@example.com", "1", null]), "{retry:?}");
+        Ok((retry.code == 401).then_some(()))
+    })
+    .await?;
     let ann = project.call("user.SignIn", json!({"email": "ann@example.com", "password": "a long password"})).await?;
     assert_eq!(visit(&ann, "1").await?.done()?, json!(["ann@example.com", "1", null]));
     node.check_no_panic()

@@ -13,7 +13,8 @@ mod user;
 
 use super::{Origin, redact_for_visitors, sandboxing};
 use crate::accounts::secret;
-use crate::ingress::http::{call, files, headers, origin::client, public, reply};
+use crate::ingress::http::origin::{client, credential};
+use crate::ingress::http::{call, files, headers, public, reply};
 use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
 use crate::request::IngressRequest;
 use crate::telemetry::Observed;
@@ -124,7 +125,11 @@ pub(super) async fn answer(
         (None, _) => {}
     }
     let service = target.route.serve.endpoint.service;
-    let mut response = served.unwrap_or_else(|error| reply::error(&Error { id: service.into(), ..error }));
+    let mut response = served.unwrap_or_else(|error| {
+        let mut response = reply::error(&Error { id: service.into(), ..error });
+        reply::explain_unauthorized(&mut response, || credential(&parts));
+        response
+    });
     match target.origin {
         Origin::Node => sandboxing::add_security_headers(response.headers_mut()),
         Origin::Route => {
