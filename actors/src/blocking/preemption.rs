@@ -4,6 +4,10 @@
 //! of records would move to other threads, which makes the machine busier still.
 
 use std::cell::Cell;
+use std::time::Duration;
+
+/// A read that takes longer always counts as slow, since few threads wait that long for a core.
+pub(super) const LONGEST: Duration = Duration::from_millis(10);
 
 thread_local! {
     static WAS_SLOW: Cell<bool> = const { Cell::new(false) };

@@ -112,7 +112,7 @@ impl Budgeted<'_> {
             (Budgeted { rows, budget: Cell::new(BUDGET_ROWS), spent: Cell::new(0) }, monotonic_now());
         let result = reader(&budgeted);
         let time = (monotonic_now() - start) / budgeted.spent.get().div_ceil(BUDGET_ROWS).max(1) as u32;
-        if preemption::is_lastingly_slow(time >= SLOW) {
+        if preemption::is_lastingly_slow(time >= SLOW) || time >= preemption::LONGEST {
             runs.record(time);
         }
         budgeted.remaining().ok().map(|_| result)
