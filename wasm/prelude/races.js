@@ -56,7 +56,7 @@ export class LostSignals {
 
   warnings() {
     const lost = [...this.#missed].filter(([, takers]) => !takers.some((uses) => uses.isWanted()));
-    const advice = "Send it again, and race the promise of flow.waitFor itself";
+    const advice = "Send it again only if that function has not used it, and race the promise of flow.waitFor itself";
     return lost.map(([signal]) => `the signal "${signal}" went to an async function that had lost a race. ${advice}`);
   }
 }

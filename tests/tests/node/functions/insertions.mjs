@@ -273,6 +273,8 @@ for (const isAwaited of [false, true]) {
   });
   await run.finish("1h", "go", "remind");
   assert.equal(run.warnings.length, isAwaited ? 0 : 1);
+  // The function may have counted the signal, which would then count twice.
+  if (!isAwaited) assert.match(run.warnings[0], /again only if that function has not used it/);
 }
 
 // The time after a join survives the removal of any of its steps.
