@@ -18,7 +18,10 @@ UNCONFIGURED = {"not_configured", "no_data_set", "outbound_off"}
 @schemathesis.check
 def unavailable_only_for_lack_of_a_provider(ctx, response, case):
     if response.status_code == 503:
-        assert response.json().get("reason") in UNCONFIGURED, response.text
+        # Schemathesis also sends very short deadlines, and `compiling` is a deploy's documented answer to those.
+        is_deploy = case.path.endswith(("/Deploy", "/function/Update"))
+        reason = response.json().get("reason")
+        assert reason in UNCONFIGURED or (is_deploy and reason == "compiling"), response.text
 
 
 @schemathesis.check

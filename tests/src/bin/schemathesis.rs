@@ -44,8 +44,6 @@ async fn run() -> Result<()> {
     // Use the current checkout. Checkouts share the target directory, so another one may have built this binary.
     let folder = std::env::current_dir()?.join("tests/clients/schemathesis");
     let node = Setup::new(Verb::Dev)?.arg("--outbound=off").start().await?;
-    // This waits for the script engine to be compiled. Until then, a deploy can answer 503, which the hooks reject.
-    node.caller().deploy("first", "exports.first = () => 1", serde_json::json!({})).await?;
     let paths = std::env::join_paths([installed, &folder])?;
     let mut command = Command::new("python3");
     // Run Schemathesis in its installation directory, so that the files it creates go there.
