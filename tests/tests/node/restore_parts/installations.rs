@@ -134,9 +134,9 @@ async fn parts_of_an_installation_are_restored_even_after_it_was_erased() -> Res
 
     book(shop, "after").await?;
     let source = "export default () => commons.call('desk-a', 'Book', { slot: 'indirect' })";
-    call(shop, "function/Deploy", json!({"name": "f", "runtime": "js", "source": source, "scopes": ["desk-a"]}))
+    call(shop, "function/Deploy", json!({"name": "via", "runtime": "js", "source": source, "scopes": ["desk-a"]}))
         .await?;
-    let book_indirectly = async || shop.call_with_id("/v1/function/Call", &json!({"name": "f"}), "indirect").await;
+    let book_indirectly = async || shop.call_with_id("/v1/function/Call", &json!({"name": "via"}), "indirect").await;
     book_indirectly().await?.done()?;
     site.restore(&format!("{flags} --database main --as copy"))?;
     book_indirectly().await?.done()?;
