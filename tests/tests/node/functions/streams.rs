@@ -100,7 +100,7 @@ async fn limits_apply_to_streams_and_a_failed_stream_is_aborted() -> Result<()> 
 }
 
 #[tokio::test]
-async fn only_respond_early_sends_a_response_early_and_streamed_responses_are_not_stored() -> Result<()> {
+async fn only_respond_early_sends_a_response_early_and_a_stream_without_effects_is_not_stored() -> Result<()> {
     let node = node().await?;
     let (http, none) = (node.caller(), json!({}));
     assert_eq!(deploy(&node, &node, json!({"respond_early": true})).await?["respond_early"], true);
