@@ -111,7 +111,7 @@ fn p13_time_does_not_jump_when_all_clocks_are_corrected_under_faults() {
     assert!(failures.is_empty(), "{failures:#?}");
 }
 
-/// Returns a world whose two groups have one replica each, and the machine of the first, which holds no other.
+/// Returns a world whose groups have one replica each, and a machine that holds one data group and nothing else.
 fn separate_groups(plan: Plan) -> (World, usize) {
     let plan = Plan { groups: 2, clients: 1, think_us: (100_000, 400_000), chunk_bytes: 64 << 10, ..plan };
     let mut world = World::new(plan, Trace::default());
@@ -120,10 +120,9 @@ fn separate_groups(plan: Plan) -> (World, usize) {
     until(&mut world, |world| world.counts.joins == 2 && world.unrest().is_none());
     assert!(world.script(|meta| resize(meta, 1)));
     let sole = |world: &World, group| Some(world.leader(GroupId(group)).filter(|(_, view)| view.peers.is_empty())?.0);
-    until(&mut world, |world| {
-        world.unrest().is_none() && sole(world, 1).zip(sole(world, 2)).is_some_and(|(a, b)| a != b)
-    });
-    let machine = sole(&world, 1).expect("the group has a leader");
+    until(&mut world, |world| (0..=2).all(|group| sole(world, group).is_some()) && sole(world, 1) != sole(world, 2));
+    let group = if sole(&world, 1) == sole(&world, 0) { 2 } else { 1 };
+    let machine = sole(&world, group).expect("the group has a leader");
     (world, machine)
 }
 

@@ -56,5 +56,6 @@ fn p42_a_call_takes_two_commits_whichever_nodes_the_caller_and_the_worker_use() 
         (1..=2).map(|group| world.leader(GroupId(group)).expect("the group has a leader").1.commit.0).sum::<u64>()
     });
     assert!(world.runner.as_ref().is_some_and(|runner| runner.is_finished()), "every call must have been answered");
-    assert_eq!(after - before, 2 * CALLS);
+    // The groups may write an entry of their own, but one call through the stored queue would add at least three.
+    assert!((2 * CALLS..2 * CALLS + 3).contains(&(after - before)), "{} commits", after - before);
 }
