@@ -193,7 +193,12 @@ async fn exports_and_cluster_backups_hold_installations() -> Result<()> {
     let served = || async { Ok(site.public_count("desk-a-hook").await.ok()) };
     assert_eq!(wait::until("the original", TIMEOUT, served).await?, 1);
     assert_eq!(balance(&site.shop).await?, "1");
-    call(&other.owner("moved").await?, "package/Erase", json!({"name": "desk-a"})).await?;
+    for name in ["desk-a", "the-ledger"] {
+        let erased = call(&other.owner("moved").await?, "package/Erase", json!({ "name": name })).await?;
+        // A busy node leaves some rows to a job, which would make this call a minute later.
+        let rest = json!({"account": format!("moved.{}", erased["id"].as_str().context("no id")?)});
+        call(&other.node.caller(), "_/Erase", rest).await?;
+    }
     call(&other.node.caller(), "_/Export", json!({"account": "moved", "service": "package"})).await?;
     site.node.check_no_panic()
 }
