@@ -47,7 +47,8 @@ pub fn check() {
         ("a call", least(&|_| call("returns", "")), [2, 0]),
         ("a call that logs", least(&|_| call("logs", "")), [3, 1]),
         ("a call with a request id", least(&|n| with_id("returns", n)), [4, 1]),
-        ("a call with a request id that writes", least(&|n| with_id("writes", n)), [5, 2]),
+        // The commits are the start, the journal entry of the write and the response.
+        ("a call with a request id that writes", least(&|n| with_id("writes", n)), [6, 3]),
     ];
     stopper.stop();
     serving.join().unwrap();
