@@ -170,9 +170,9 @@ fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
     let mut both = Both { functions: functions.beside(&events), events, delivered: (0, 0) };
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"calls": ["Debit"]}));
-    // The node dies after the job's first six calls. These start the job and read the events, their traces, the stored
-    // response, the function and its code.
-    both.functions.lose_node_after(6);
+    // The node dies after the job's first seven calls. These start the job, read the events, their traces, the stored
+    // response, the function and its code, and journal the debit.
+    both.functions.lose_node_after(7);
     both.run(0);
     both.run(60);
     let ids: Vec<_> = gateway.calls().iter().map(|call| call.request_id.clone()).collect();
