@@ -5,6 +5,7 @@ use super::schema::{sample, zero};
 use super::{catalogue, endpoints};
 use sdk::{Endpoint, Result};
 use serde_json::{Value, json};
+use service_support_guest::gateway::Context;
 use wire::coerce::{Coercer, Origin};
 
 type Encode = fn(Value) -> Result<Vec<u8>>;
@@ -86,6 +87,18 @@ fn registered_endpoints_have_the_schemas_bytes_and_replies_of_the_declared_ones(
                 assert_eq!((own.request_from_json)(request.clone()).unwrap(), bytes, "{name}");
                 assert_eq!((own.key_of)(&bytes), (declared.key_of)(&bytes), "{name}");
                 assert_eq!(own.check(&bytes), declared.check(&bytes), "{name}");
+                // `package.CallReadOnly` is left out, because its context is inside its field `call`.
+                if let Some(set_context) = own.set_context.filter(|_| asked["properties"]["call"].is_null()) {
+                    let encode_with = |context: &Context| {
+                        let mut json = (declared.request_to_json)(&bytes).unwrap();
+                        json["context"] = json!(context);
+                        (declared.request_from_json)(json).unwrap()
+                    };
+                    let forged = encode_with(&Context { scopes: vec!["admin".into()], ..Context::default() });
+                    let real = Context { request_id: "id".into(), time_ms: 5, ..Context::default() };
+                    let direct = set_context(&forged, &wire::endpoint::encode(&real).unwrap()).unwrap();
+                    assert_eq!(direct, encode_with(&real), "{name}");
+                }
                 if let Some(direct) = (own.text.request)(&request.to_string()) {
                     let strict = Coercer::of(&asked).coerce(request, Origin::Json).unwrap();
                     assert_eq!(direct, (declared.request_from_json)(strict).unwrap(), "{name}");

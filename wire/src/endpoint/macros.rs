@@ -110,6 +110,18 @@ macro_rules! endpoints {
         $crate::endpoints!(@modifiers $s [$($done,)*]
             {$($consts)* const BODY_BYTES_MAX: usize = $bytes;} $($rest)*);
     };
+    // `fills(field)` is for the services that run users' code. It names the field in which the server passes the
+    // caller's context, so that the server can set it without converting the request to JSON.
+    (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} fills($($field:ident).+) $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {
+            $($consts)*
+            const SET_CONTEXT: Option<$crate::endpoint::SetContext> = Some(|body, context| {
+                let mut request: Self = $crate::endpoint::decode(body)?;
+                request.$($field).+ = $crate::endpoint::decode(context)?;
+                $crate::endpoint::encode(&request)
+            });
+        } $($rest)*);
+    };
     (@modifiers ($service:ident $outer:tt $line:tt) $done:tt $consts:tt since($format:expr) $($rest:tt)*) => {
         $crate::endpoints!(@modifiers ($service $outer [$format]) $done $consts $($rest)*);
     };

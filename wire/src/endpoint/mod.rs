@@ -125,12 +125,18 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const SINCE: Format = if Self::EXTENDS.is_some() { Format::V4 } else { Format(0) };
     #[doc(hidden)]
     const TEXT: TextCodec = TextCodec::NONE;
+    #[doc(hidden)]
+    const SET_CONTEXT: Option<SetContext> = None;
 
     /// Returns the entity that this request is about.
     fn key(&self) -> Key {
         Key::None
     }
 }
+
+/// Takes an encoded request and an encoded context, and returns the request with that context in place of its own.
+#[doc(hidden)]
+pub type SetContext = fn(&[u8], &[u8]) -> Result<Vec<u8>, Error>;
 
 /// Converts between callers' JSON text and the binary encoding without building a tree of the whole value. Each
 /// function returns exactly what the general conversion would, or `None` to leave the work to that.
@@ -240,6 +246,8 @@ pub struct Erased {
     pub response_to_json: fn(&[u8]) -> Result<Value, Error>,
     #[doc(hidden)]
     pub text: TextCodec,
+    #[doc(hidden)]
+    pub set_context: Option<SetContext>,
     check: fn(&[u8], &Limits) -> Result<Key, Error>,
     /// The limits are compiled on first use and shared between clones.
     limits: Arc<OnceLock<Limits>>,
@@ -278,6 +286,7 @@ impl Erased {
             response_from_json: from_json::<R::Response>,
             response_to_json: to_json::<R::Response>,
             text: R::TEXT,
+            set_context: R::SET_CONTEXT,
             check: check::<R>,
             limits: Arc::default(),
         }

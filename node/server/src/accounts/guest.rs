@@ -1,14 +1,12 @@
 //! Passes the caller's scopes, request id and deadline to the services that run users' code.
 
-use super::installations::runs_main;
 use super::{Caller, scope, secret};
 use actors::call::Call;
 use actors::call_id::{self, CallId, Origin};
 use serde_json::json;
-use service_package::{CallReadOnlyRequest, CallRequest};
 use service_support_guest::gateway::{Context, Invoker, SERVICES};
 use std::time::{Duration, Instant};
-use wire::endpoint::{decode, encode};
+use wire::endpoint::encode;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Kind};
 
@@ -63,16 +61,12 @@ pub(crate) fn add_context(
     let request_id = digest.map(|digest| invoker.request_id(&digest)).unwrap_or_default();
     let time_ms = (time.as_millis() as u64).max(1);
     let context = Context { scopes, request_id, depth, time_ms };
-    let body = if !runs_main(&call.endpoint) {
+    let body = if let Some(set_context) = call.endpoint.set_context {
+        set_context(&call.body, &encode(&context)?)?
+    } else {
         let mut request = (call.endpoint.request_to_json)(&call.body)?;
         request["context"] = json!(context);
         (call.endpoint.request_from_json)(request)?
-    } else if call.endpoint.reads {
-        let mut request: CallReadOnlyRequest = decode(&call.body)?;
-        request.call.context = context;
-        encode(&request)?
-    } else {
-        encode(&decode::<CallRequest>(&call.body)?.context(context))?
     };
     Ok(Call { body: body.into(), ..call })
 }

@@ -27,7 +27,7 @@ use wire::{Format, Reason, endpoints};
 
 endpoints! { actor since(Format::V5):
     sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
-    Handler Call(CallRequest) -> CallResponse;
+    fills(context) Handler Call(CallRequest) -> CallResponse;
     Handler Send(SendRequest) -> SendResponse;
     reads Stream Watch(WatchRequest) -> Update;
     Handler Signal(SignalRequest) -> SignalResponse;
@@ -47,8 +47,8 @@ endpoints! { actor since(Format::V5):
     frees Command DeleteClass(DeleteClassRequest) -> DeleteResponse, key(|r: &DeleteClassRequest| class_id(&r.class), "class");
     Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| class_id(&r.class), "class");
     reads Stream Tail(TailRequest) -> LogLine;
-    Handler Take(TakeRequest) -> TakeResponse;
-    body(2 << 20) Handler Commit(CommitRequest) -> CommitResponse;
+    fills(context) Handler Take(TakeRequest) -> TakeResponse;
+    body(2 << 20) fills(context) Handler Commit(CommitRequest) -> CommitResponse;
 
     internal sensitive Query Load(LoadRequest) -> Loaded, key entity;
     internal Query ReadCode(ReadCodeRequest) -> Piece, key entity;

@@ -23,7 +23,7 @@ endpoints! { function:
     since(Format::V4) {
         sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
         sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
-        body(2 << 20) Handler Call(CallRequest) -> CallResponse;
+        body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
         sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| normal(&r.name), "name");
         Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
         frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");

@@ -30,8 +30,8 @@ endpoints! { package since(Format::V6):
     internal frees Command BeginSweep(BeginSweepRequest) -> Forgotten, key(|_: &BeginSweepRequest| entity(), "the account");
     internal Handler Sweep(SweepRequest) -> Forgotten;
     internal frees Command Forget(ForgetRequest) -> Forgotten, key(|_: &ForgetRequest| entity(), "the account");
-    internal body(2 << 20) Handler Call(CallRequest) -> CallResponse;
-    internal reads body(2 << 20) Handler CallReadOnly(CallReadOnlyRequest) -> CallResponse;
+    internal body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
+    internal reads body(2 << 20) fills(call.context) Handler CallReadOnly(CallReadOnlyRequest) -> CallResponse;
 }
 
 /// All installations of an account are in one entity, so that each can be found by its name and by its id.
