@@ -177,14 +177,6 @@ function readRows(request) {
   return read.finally(() => reads.delete(read));
 }
 
-/** Waits for the work that a method has begun but not awaited, so that a message is never committed in part. */
-async function settle() {
-  do {
-    if (reads.size) await Promise.allSettled(reads);
-    await afterJobs();
-  } while (reads.size);
-}
-
 /**
  * Compares by code point, which is the order of the stored UTF-8 keys.
  * @param {string} a @param {string} b
@@ -275,7 +267,7 @@ function describeClass([name, Class]) {
  */
 function noticeLosses({ state }, fields, defaults) {
   const remedy = 'or declare "static mergeState = false"';
-  fields.forEach(noticeField);
+  if (fields.length) fields.forEach(noticeField);
   if (!defaults) return;
   if (state === null || state === undefined) notice(`the state was cleared, but the initial state comes back. Keep a value in it, ${remedy}`);
   if (!isRecord(state)) return;
@@ -321,7 +313,11 @@ async function handle(Class, scope, stored, from) {
     try {
       result = await Class.prototype[method].call(actor, args ?? undefined);
     } finally {
-      await settle();
+      // Wait for the work that the method has begun but not awaited, so that a message is never committed in part.
+      do {
+        if (reads.size) await Promise.allSettled(reads);
+        await afterJobs();
+      } while (reads.size);
       reportTimers(`the method ${method}`, "await them, or use this.after");
     }
     if (unhandled.size) throw [...unhandled.values()][0];

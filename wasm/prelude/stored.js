@@ -70,6 +70,8 @@ export const store = (value, what, place = what) => serialise(value, what, place
  * @returns {string}
  */
 function serialise(value, what, place, depth) {
+  if (typeof value === "number" ? value - value === 0 : typeof value === "boolean") return "" + value;
+  if (value === undefined || value === null) return "null";
   if (isPlain(value, PLAIN_DEPTH_MAX)) {
     const json = JSON.stringify(value) ?? "null";
     if (!json.includes("\\ud")) return json;
