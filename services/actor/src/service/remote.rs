@@ -22,6 +22,8 @@ static ANSWERS: Bus<u64> = Bus::new("actor-workers");
 
 /// How long a node does not ask again after no listener has answered.
 const NONE_FOR: Duration = Duration::from_secs(1);
+/// How much longer it remembers that no listener has answered.
+const FAILURE_KEPT: Duration = Duration::from_secs(60);
 /// A listener also serves the calls of `Take` that end this much later than the one that started it.
 const SHARED_FOR: Duration = Duration::from_secs(10);
 /// How much longer a listener runs, for the reservations that are on their way to it.
@@ -53,22 +55,48 @@ struct Listeners {
     found_until: Time,
 }
 
+impl Listeners {
+    /// Returns whether the last search was recent and found nobody.
+    fn has_failed(&self, now: Time) -> bool {
+        self.found.is_none() && now < self.found_until.plus(FAILURE_KEPT)
+    }
+}
+
 fn with_listeners<T>(cx: &Cx, class: &str, change: impl FnOnce(&mut Listeners, Time) -> T) -> T {
     let classes = cx.node_context().resources().get_or_default::<Classes>();
     let (key, now) = ((cx.account(), class.to_string()), cx.node_context().now());
     let mut all = classes.0.lock().unwrap_or_else(PoisonError::into_inner);
     if !all.contains_key(&key) {
-        all.retain(|_, known| now < known.own_until || now < known.found_until);
+        all.retain(|_, known| now < known.own_until || now < known.found_until || known.has_failed(now));
     }
     change(all.entry(key).or_default(), now)
 }
 
 /// Returns a listener that has just reported a free worker, unless the call has too little time to look for one.
+///
+/// A search that finds nobody takes all of [`PICKUP`], so calls do not wait for the searches that follow it.
 pub async fn find(cx: &Cx, class: &str) -> Option<u64> {
-    if let Some(found) = with_listeners(cx, class, |known, now| (now < known.found_until).then_some(known.found)) {
-        return found;
+    let has_time = cx.time_left().is_some_and(|left| left > 4 * PICKUP);
+    let (found, is_current, has_failed) = with_listeners(cx, class, |known, now| {
+        let (is_current, has_failed) = (now < known.found_until, known.has_failed(now));
+        if has_time && has_failed && !is_current {
+            known.found_until = now.plus(NONE_FOR);
+        }
+        (known.found, is_current, has_failed)
+    });
+    if is_current || !has_time {
+        return found.filter(|_| is_current);
     }
-    cx.time_left().filter(|left| *left > 4 * PICKUP)?;
+    if !has_failed {
+        return search(cx, class).await;
+    }
+    let class = class.to_string();
+    cx.spawn(GRACE, move |cx: Cx| async move { Ok(search(&cx, &class).await) }).now_or_never();
+    None
+}
+
+/// Asks the other nodes for a free worker, and remembers the result.
+async fn search(cx: &Cx, class: &str) -> Option<u64> {
     let search = async {
         let topic = format!("{class}/{}", cx.node_context().node());
         let mut answers = cx.listen(&ANSWERS, &topic).await.ok()?;
