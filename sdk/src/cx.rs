@@ -50,6 +50,11 @@ pub trait Caller: Send + Sync {
     fn reuse_last_id(&self) -> bool {
         false
     }
+    /// See [`Cx::skip_id`].
+    #[doc(hidden)]
+    fn skip_id(&self) -> bool {
+        false
+    }
     /// Returns the context and the start of a new span, or `None` if the runtime does not record it.
     #[doc(hidden)]
     fn begin_span(&self, _parent: Trace) -> Option<(Trace, Instant)> {
@@ -212,6 +217,13 @@ impl Cx {
     #[doc(hidden)]
     pub fn reuse_last_id(&self) -> bool {
         self.caller.reuse_last_id()
+    }
+
+    /// Uses up the request id of the next call without making one, so that later calls keep their ids (P12). Returns
+    /// false if the runtime cannot do that.
+    #[doc(hidden)]
+    pub fn skip_id(&self) -> bool {
+        self.caller.skip_id()
     }
 
     /// Makes all calls concurrently, and returns their results in the order of the requests.

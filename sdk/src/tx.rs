@@ -174,6 +174,22 @@ impl<'a> Tx<'a> {
         self.write(&table.layout, &key_bytes(key), value, due_ns(due.into()))
     }
 
+    /// Works like [`Tx::put_at_until`] for a key that is new, and so does not read the old row. If there is one, its
+    /// entry in the expiry index stays until it is due. The table must have no indexes.
+    #[doc(hidden)]
+    pub fn insert_at_until<K: TableKey, V: Stored>(
+        &mut self,
+        table: &Table<K, V>,
+        key: &K,
+        value: &V,
+        due: Time,
+    ) -> Result<()> {
+        let (layout, due_ns) = (&table.layout, due_ns(Some(due)));
+        assert!(layout.expiring && !layout.is_indexed(), "table {} must expire and have no indexes", table.name());
+        let key = section::row_key(self, layout.name).row(&key_bytes(key));
+        self.place(key, layout.encode(value, due_ns)?, due_ns, false)
+    }
+
     /// Deletes a row of a table, if it exists.
     pub fn delete_at<K: TableKey, V: Stored>(&mut self, table: &Table<K, V>, key: &K) -> Result<()> {
         self.erase(&table.layout, &key_bytes(key))

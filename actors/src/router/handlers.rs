@@ -251,6 +251,11 @@ impl Caller for HandlerCaller {
         true
     }
 
+    fn skip_id(&self) -> bool {
+        self.calls.fetch_add(1, Ordering::Relaxed);
+        true
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
         Arc::new(self.with_id(RequestId::Caller(id.into())))
     }

@@ -55,7 +55,8 @@ pub async fn call(caller: &Cx, cx: &Cx, loaded: &Loaded, request: PostRequest, p
         };
         // After an error the message is still the first, so the caller runs it again.
         if let Ok(ran) = ran
-            && let Ok(applied) = finish::commit_or_fail(cx, commit.entity(entity).revision(id).attempted(1), ran).await
+            && let Ok(applied) =
+                finish::commit_or_fail(cx, commit.entity(entity).revision(id).attempted(1), ran).boxed().await
         {
             return Ok(posted.is_first(!applied.has_outcomes));
         }

@@ -45,7 +45,10 @@ impl Callers {
     /// Changes an actor's callers, and then wakes the one with the earliest message.
     fn change<T>(&self, key: &Key, change: impl FnOnce(&mut Vec<Waiting>) -> T) -> T {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let callers = all.entry(key.clone()).or_default();
+        let callers = match all.get_mut(key) {
+            Some(callers) => callers,
+            None => all.entry(key.clone()).or_default(),
+        };
         let result = change(callers);
         match callers.iter_mut().min_by_key(|caller| caller.position.unwrap_or(u64::MAX)) {
             Some(first) => first.wake(),

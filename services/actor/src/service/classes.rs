@@ -179,7 +179,12 @@ pub async fn load(cx: &Cx, class: &str) -> Result<Loaded> {
 
 /// Works like [`load`], but returns `None` for a class that does not exist.
 pub async fn find(cx: &Cx, class: &str) -> Result<Option<Loaded>> {
-    match load(cx, class).await {
+    if_deployed(load(cx, class).await)
+}
+
+/// Replaces the error for a class that does not exist with `None`.
+pub fn if_deployed<T>(loaded: Result<T>) -> Result<Option<T>> {
+    match loaded {
         Err(error) if error.is(&CLASS_NOT_FOUND) => Ok(None),
         loaded => loaded.map(Some),
     }

@@ -161,7 +161,7 @@ fn finish(tx: &mut Tx, record: &mut Record, queued: Queued, result: Json, error:
     let Queued { message, keep_seconds, .. } = queued;
     if keep_seconds > 0 && !Mutant::ForgetResult.is_on() {
         let due = tx.now().plus(Duration::from_secs(keep_seconds.into()));
-        tx.put_at_until(&RESULTS, &message.id, &for_caller(result, error.clone()), due)?;
+        tx.insert_at_until(&RESULTS, &message.id, &for_caller(result, error.clone()), due)?;
     }
     match error {
         Some(error) if keep_seconds == 0 || error.reason == CRASHED.word => {

@@ -3,10 +3,11 @@
 use super::classes::{self, WORKER};
 use super::commit::WATCH;
 use super::rows::fresh;
-use super::runner;
+use super::{runner, shared_read};
 use crate::api::*;
 use sdk::end_user::{EndUser, NOT_ALLOWED};
 use sdk::prelude::*;
+use std::sync::Arc;
 use wire::Outcome as CallOutcome;
 
 pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallResponse> {
@@ -32,8 +33,9 @@ pub async fn check_watch(cx: &Cx, user: &EndUser, class: &str, key: &str) -> Res
 
 /// Reads a class for an end user. The error is the same whether the class is missing or `method` is not open to end
 /// users.
-async fn open(cx: &Cx, class: &str, method: &str) -> Result<Loaded> {
-    let loaded = classes::find(cx, class).await?.filter(|loaded| loaded.class.open.iter().any(|open| open == method));
+async fn open(cx: &Cx, class: &str, method: &str) -> Result<Arc<Loaded>> {
+    let loaded = classes::if_deployed(shared_read::load(cx, class).await)?;
+    let loaded = loaded.filter(|loaded| loaded.class.open.iter().any(|open| open == method));
     loaded.ok_or_else(|| NOT_ALLOWED.because(format!("{class}.{method} is not open to end users")))
 }
 

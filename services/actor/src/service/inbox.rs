@@ -201,14 +201,20 @@ pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
 }
 
 pub fn progress(view: &View, req: AwaitRequest) -> Result<Progress> {
-    if let Some(outcome) = view.get_at(&RESULTS, &req.id)? {
-        let handled_before = if view.is_active(Format::V6) { view.get_or_default(&ACTOR)?.inbox.first } else { 0 };
-        return Ok(Progress::default().outcome(Some(outcome)).handled_before(handled_before));
-    }
-    if view.get_at(&INBOX, &req.position)?.is_none_or(|queued| queued.message.id != req.id) {
-        return Err(ACTOR_DELETED.because("the actor was deleted before it handled the message"));
-    }
     let record = view.get_or_default(&ACTOR)?;
-    let is_next = record.inbox.first == req.position && !record.has_workers && !has_job(view.job(RUN)?);
-    Ok(Progress::default().is_next(is_next))
+    // The inbox is read first, because looking up a result that does not exist yet would miss the row cache. A
+    // replayed dead letter has the same id, but no caller.
+    if req.position >= record.inbox.first
+        && view
+            .get_at(&INBOX, &req.position)?
+            .is_some_and(|queued| queued.message.id == req.id && queued.keep_seconds > 0)
+    {
+        let is_next = record.inbox.first == req.position && !record.has_workers && !has_job(view.job(RUN)?);
+        return Ok(Progress::default().is_next(is_next));
+    }
+    let Some(outcome) = view.get_at(&RESULTS, &req.id)? else {
+        return Err(ACTOR_DELETED.because("the actor was deleted before it handled the message"));
+    };
+    let handled_before = if view.is_active(Format::V6) { record.inbox.first } else { 0 };
+    Ok(Progress::default().outcome(Some(outcome)).handled_before(handled_before))
 }

@@ -22,6 +22,7 @@ mod remote;
 pub mod rows;
 mod runner;
 mod script;
+pub mod shared_read;
 mod spans;
 mod survey;
 mod watch;

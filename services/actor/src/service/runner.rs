@@ -8,7 +8,7 @@ use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::{OUTLIVES_CALLER, fresh, problem, split, within};
 use super::script::Ran;
-use super::{ahead, finish, post, spans, workers, workflow};
+use super::{ahead, finish, post, shared_read, spans, workers, workflow};
 use crate::api::*;
 use futures::FutureExt;
 use sdk::Format;
@@ -16,6 +16,7 @@ use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::reasons::TOO_BUSY;
+use std::sync::Arc;
 use std::time::Duration;
 use wire::Outcome as CallOutcome;
 
@@ -35,19 +36,24 @@ const CALLER_TASKS_MAX: u32 = 1024;
 const REFUSAL_CODES: [u16; 5] = [400, 403, 404, 409, 422];
 
 pub async fn send(cx: Cx, req: SendRequest) -> Result<SendResponse> {
-    classes::load(&cx, &req.class).await?;
+    shared_read::load(&cx, &req.class).await?;
     let message = Message::default().method(req.method).args(req.args);
     let post = PostRequest { entity: actor_id(&req.class, &req.key), message, keep_seconds: 0, begun: None };
     Ok(SendResponse { id: inner::call(&cx, post).await?.id })
 }
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
-    let loaded = classes::load(&cx, &req.class).await?;
+    let loaded = shared_read::load(&cx, &req.class).await?;
     call_as(&cx, Some(loaded), req, None).await
 }
 
 /// Posts a message and waits for its outcome. `loaded` must have been read during this call.
-pub async fn call_as(cx: &Cx, loaded: Option<Loaded>, req: CallRequest, user: Option<User>) -> Result<CallResponse> {
+pub async fn call_as(
+    cx: &Cx,
+    loaded: Option<Arc<Loaded>>,
+    req: CallRequest,
+    user: Option<User>,
+) -> Result<CallResponse> {
     let entity = actor_id(&req.class, &req.key);
     let message = Message::default().method(req.method).args(req.args).user(user);
     // This request must be the same in every attempt (P12), so nothing in it depends on the class.
@@ -74,16 +80,18 @@ fn retention(context: &Context) -> Duration {
 }
 
 /// Stores a message under the request id and deadline of `caller`, and does everything else with `cx`.
-async fn post_and_wait(caller: &Cx, cx: &Cx, loaded: Option<Loaded>, request: PostRequest) -> Result<Outcome> {
+///
+/// The futures of the different paths are boxed, so that a call allocates and copies only those that it takes.
+async fn post_and_wait(caller: &Cx, cx: &Cx, loaded: Option<Arc<Loaded>>, request: PostRequest) -> Result<Outcome> {
     let entity = request.entity.clone();
     let mut place = Place::new(cx, &entity);
     let may_begin = |loaded: &&Loaded| cx.is_active(Format::V6) && !classes::is_workflow(&loaded.class.name);
-    let mut posted = match loaded.as_ref().filter(may_begin) {
+    let mut posted = match loaded.as_deref().filter(may_begin) {
         Some(loaded) if loaded.class.runtime == WORKER => {
             workers::call(caller, cx, loaded, request, &mut place).boxed().await?
         }
         Some(loaded) if place.is_alone => ahead::call(caller, cx, loaded, request, &place).boxed().await?,
-        _ => post::store(caller, request).await?,
+        _ => post::store(caller, request).boxed().await?,
     };
     if let Some(outcome) = posted.outcome.take() {
         return Ok(outcome);
@@ -99,7 +107,13 @@ async fn post_and_wait(caller: &Cx, cx: &Cx, loaded: Option<Loaded>, request: Po
 
 /// Waits for the outcome of a message. This handler runs the actor itself if its message is the next one, or if the
 /// message has waited too long for another runner, as happens while a restored cluster is paused.
-async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted, mut place: Place) -> Result<Outcome> {
+async fn wait(
+    cx: &Cx,
+    entity: String,
+    loaded: Option<Arc<Loaded>>,
+    posted: Posted,
+    mut place: Place,
+) -> Result<Outcome> {
     let request = AwaitRequest { entity: entity.clone(), id: posted.id.clone(), position: posted.position };
     let (has_workers, nothing) =
         (loaded.as_ref().is_some_and(|loaded| loaded.class.runtime == WORKER), Progress::default());
@@ -120,7 +134,7 @@ async fn wait(cx: &Cx, entity: String, loaded: Option<Loaded>, posted: Posted, m
         let running = may_run.then(|| load::enter(cx, Work::Turn(entity.clone()), runners_max)).flatten();
         let mut has_run = false;
         if running.is_some() {
-            match run_turn(cx, &entity, known.take(), false).await {
+            match run_turn(cx, &entity, known.take(), false).boxed().await {
                 Ok(has_more) => has_run = has_more,
                 Err(error) if error.is_refusal() || retries >= RETRIES_MAX => return Err(error),
                 Err(_) => {
@@ -157,7 +171,7 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
     let runners_max = if job.attempt() > JOB_YIELDS_MAX { u32::MAX } else { 1 };
     let running = load::enter(cx, Work::Turn(entity.clone()), runners_max);
     let _running = running.ok_or_else(|| TOO_BUSY.refuse("this node is already running the actor"))?;
-    let kept = if Mutant::KeepCode.is_on() { classes::find(cx, class).await? } else { None };
+    let kept = if Mutant::KeepCode.is_on() { classes::find(cx, class).await?.map(Arc::new) } else { None };
     for turn in 1..=JOB_TURNS_MAX {
         load::admit_turn(cx, class).await?;
         match run_turn(cx, &entity, kept.clone().map(|loaded| (loaded, String::new())), turn < JOB_TURNS_MAX).await {
@@ -176,19 +190,19 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
 
 /// Runs and commits the actor's next turn. `known` holds the class that a caller has already loaded, and the id of that
 /// caller's message. Returns whether the inbox may hold more messages for this node to run.
-async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, continues: bool) -> Result<bool> {
+async fn run_turn(cx: &Cx, entity: &str, known: Option<(Arc<Loaded>, String)>, continues: bool) -> Result<bool> {
     let NextTurn { turn, code, traces } = cx.call(ReadTurnRequest::default().entity(entity.into())).await?;
     if turn.messages.is_empty() {
         return Ok(false);
     }
     // The class must be read after the messages (P35). A class that the caller loaded earlier is valid only for the
     // caller's own message, and only if the last turn did not run a different revision.
-    let is_valid = |(loaded, id): &(Loaded, String)| {
+    let is_valid = |(loaded, id): &(Arc<Loaded>, String)| {
         turn.messages.iter().all(|message| message.id == *id) && (code.is_empty() || code == loaded.revision)
     };
     let loaded = match known.filter(|known| is_valid(known) || Mutant::KeepCode.is_on()) {
         Some((loaded, _)) => Some(loaded),
-        None => classes::find(cx, &turn.class).await?,
+        None => classes::find(cx, &turn.class).await?.map(Arc::new),
     };
     let mut request = ApplyRequest::default().entity(entity.into()).revision(turn.revision.clone());
     (request.attempted, request.continues) = (turn.messages.len() as u32, continues);
@@ -196,11 +210,12 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
     let ran = match loaded {
         _ if classes::is_workflow(&turn.class) => {
             let span = spans::begin_workflow(cx, &turn, &causes);
-            let result = workflow::turn::run(cx, loaded.as_ref(), &turn).await;
+            let result = workflow::turn::run(cx, loaded.as_deref(), &turn).boxed().await;
             spans::end_workflow(span, &result);
             let (mut ran, changes) = result?;
             ran.output.iter_mut().for_each(|output| workflow::results::refer(&mut output.outcomes));
-            (request.code, request.run) = (loaded.map(|loaded| loaded.revision).unwrap_or_default(), Some(changes));
+            (request.code, request.run) =
+                (loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default(), Some(changes));
             ran
         }
         None => {
@@ -212,7 +227,7 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Loaded, String)>, contin
         }
         Some(loaded) => {
             let ran = spans::run_script(cx, &loaded, &turn, &causes).await?;
-            (request.code, request.scopes) = (loaded.revision, loaded.settings.scopes);
+            (request.code, request.scopes) = (loaded.revision.clone(), loaded.settings.scopes.clone());
             ran
         }
     };

@@ -11,7 +11,7 @@ use super::deploy::SEND_SCOPE;
 use super::mutants::Mutant;
 use super::rows::*;
 use super::script::{Output, Ran};
-use super::{commit, finish, inbox, load, post, ready, remote};
+use super::{commit, finish, inbox, load, post, ready, remote, shared_read};
 use crate::api::*;
 use futures::future::{Either, join_all, select};
 use sdk::prelude::*;
@@ -116,7 +116,8 @@ pub fn reserve(tx: &mut Tx, req: ReserveRequest) -> Result<Reserved> {
 
 pub async fn take(cx: Cx, req: TakeRequest) -> Result<TakeResponse> {
     let (cx, entity) = (&fresh(&cx), class_id(&req.class));
-    let class = classes::load(cx, &req.class).await?.class;
+    let loaded = shared_read::load(cx, &req.class).await?;
+    let class = &loaded.class;
     if class.runtime != WORKER {
         return Err(BAD_RUNTIME.because(format!("the class {} is a script, so workers cannot run it", class.name)));
     }
@@ -163,13 +164,14 @@ pub async fn commit(cx: Cx, req: CommitRequest) -> Result<CommitResponse> {
     if req.outcomes.iter().any(|outcome| !outcome.sends.is_empty()) {
         load::gateway(cx)?.check_scopes(&req.context.scopes, &[SEND_SCOPE.into()])?;
     }
-    let Some(loaded) = classes::find(cx, &req.class).await?.filter(|loaded| loaded.class.runtime == WORKER) else {
+    let loaded = classes::if_deployed(shared_read::load(cx, &req.class).await)?;
+    let Some(loaded) = loaded.filter(|loaded| loaded.class.runtime == WORKER) else {
         return Ok(CommitResponse::default());
     };
     let CommitRequest { class, key, revision, state, state_version, outcomes, crash, context } = req;
     let entity = actor_id(&class, &key);
     let seconds = if ready::has_workers(cx, &class) { loaded.class.timeout.unsigned_abs() } else { 0 };
-    let request = ApplyRequest::default().entity(entity.clone()).revision(revision).code(loaded.revision);
+    let request = ApplyRequest::default().entity(entity.clone()).revision(revision).code(loaded.revision.clone());
     let output =
         if crash.is_empty() { Ok(Output { state, state_version, outcomes }) } else { Err(problem(CRASHED, crash)) };
     let request = request.scopes(scopes_for(&[], &context)).by_worker(true).reserve_seconds(seconds);

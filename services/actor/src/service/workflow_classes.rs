@@ -6,7 +6,7 @@ use super::rows::{NESTING_MAX, is_too_deep};
 use super::rows::{ROWS, STATE, split};
 use super::workflow::journal::{self, Journal, STEPS_MAX, StepStatus};
 use super::workflow::{messages, step};
-use super::{inbox, runner};
+use super::{inbox, runner, shared_read};
 use crate::api::{runs::*, *};
 use sdk::JobState;
 use sdk::prelude::*;
@@ -37,7 +37,7 @@ pub async fn call(cx: Cx, req: CallRunRequest) -> Result<RunReply> {
     let CallRunRequest { name, id, method, signal, value, force, context } = req;
     let class = format!("{PREFIX}{name}");
     // Only starting a run needs the deployed workflow. An existing run can be cancelled or deleted without it.
-    let loaded = if method == messages::START { Some(classes::load(&cx, &class).await?) } else { None };
+    let loaded = if method == messages::START { Some(shared_read::load(&cx, &class).await?) } else { None };
     let args = Json(json!(messages::Args { signal, value, force, ..Default::default() }));
     if is_too_deep(&args.0) {
         let field = if method == messages::START { "input" } else { "value" };

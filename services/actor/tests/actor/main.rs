@@ -4,6 +4,7 @@ mod ahead;
 mod end_users;
 mod failures;
 mod journal;
+mod shared_read;
 mod turns;
 mod workers;
 
