@@ -61,8 +61,7 @@ class Run {
     const reply = await fresh.answer(request);
     this.kept ??= begin();
     const continued = await this.kept.answer({ ...request, checkpoint });
-    // A kept instance may go on warning of a removed row that later rows have shown to be harmless.
-    assert.deepEqual([{ ...continued, warnings: [] }, this.kept.seen], [{ ...reply, warnings: [] }, fresh.seen]);
+    assert.deepEqual([this.comparable(continued), this.kept.seen], [this.comparable(reply), fresh.seen]);
     // A real checkpoint is taken before a replay goes on with pretended results.
     if (reply.removed || fresh.answer.hasPretended()) this.kept = undefined;
     if (reply.removed) {
@@ -78,6 +77,16 @@ class Run {
     for (const wanted of reply.open.filter(({ name }) => !this.rows.some((row) => row.name === name))) {
       this.rows.push({ ...wanted, status: "running", position: this.rows.length, order: 0, has_begun: true, draws: null });
     }
+  }
+
+  /**
+   * Removes two harmless differences from a reply. A kept instance may go on warning of a removed row that later rows have
+   * explained. It may also list a stored sleep later, if it matched that sleep before the row existed. The service uses the
+   * order of `open` only to number new rows, and to start steps and children.
+   */
+  comparable({ open = [], ...reply }) {
+    const sleeps = open.filter(({ kind, name }) => kind === "sleep" && this.rows.some((row) => row.name === name));
+    return { ...reply, warnings: [], open: open.filter((entry) => !sleeps.includes(entry)), sleeps: new Set(sleeps) };
   }
 
   unfinished() {
@@ -315,6 +324,9 @@ const branches = (changed) => (step, isNew) =>
 await assert.rejects(change([], branches("a")), /the added step "added a" makes parallel branches swap/);
 assert.deepEqual((await change([], branches("b"))).slice(2), ["added b"]);
 assert.deepEqual((await change([], branches("ab"))).slice(2), ["added a", "added b"]);
+
+// With this seed, a kept instance and a replay from the top list a stored sleep at different places.
+await checkRemovals(468);
 
 const [seeds = 60, first = 1] = process.argv.slice(2).map(Number);
 let [added, survived] = [0, 0];
