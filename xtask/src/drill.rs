@@ -19,7 +19,7 @@ pub fn run(args: &[String]) -> Result<()> {
 
 pub fn command(args: &[String]) -> Result<Command> {
     let Some((_, args)) = args.split_first().filter(|(drill, _)| *drill == "upgrade") else {
-        bail!("usage: cargo xtask drill upgrade [--from COMMIT] [--seed S] [--release]");
+        bail!("usage: cargo xtask drill upgrade [--from COMMIT] [--seed S] [--services] [--release]");
     };
     let (mut commit, mut rest) = (RELEASED, vec![]);
     let mut args = args.iter();

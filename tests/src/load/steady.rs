@@ -34,7 +34,8 @@ impl LiveNodes {
         std::mem::forget(self.take_down(number).await);
     }
 
-    fn any(&self, turn: usize) -> Option<(usize, Http, OwnedRwLockReadGuard<()>)> {
+    /// Returns a running node with its number. It is not taken down while the guard is held.
+    pub fn any(&self, turn: usize) -> Option<(usize, Http, OwnedRwLockReadGuard<()>)> {
         let all = self.0.read().unwrap_or_else(PoisonError::into_inner);
         let mut turns = (0..all.len()).map(|n| (turn + n) % all.len());
         turns.find_map(|n| Some((n, all[n].0.clone(), all[n].1.clone().try_read_owned().ok()?)))

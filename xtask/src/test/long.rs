@@ -64,7 +64,8 @@ pub fn fresh_seeds() -> Result<()> {
 }
 
 pub fn upgrade() -> Result<()> {
-    run_within(15, &mut drill::command(&["upgrade".into()])?)
+    run_within(15, &mut drill::command(&["upgrade".into()])?)?;
+    run_within(15, &mut drill::command(&["upgrade".into(), "--services".into()])?)
 }
 
 /// Runs a cluster through 40 simulated days. No other test runs at the same time, because this one compares CPU times.

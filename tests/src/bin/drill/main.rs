@@ -1,12 +1,19 @@
-//! The upgrade drill: `drill --from PROGRAM [--seed S]`. It upgrades three nodes under load, one at a time, from an
-//! earlier binary to this one.
+//! The upgrade drill: `drill --from PROGRAM [--seed S] [--services]`. It upgrades three nodes under load, one at a
+//! time, from an earlier binary to this one.
 //!
 //! Callers must not notice. No call of the Rust client and no HTTP call to a running node may fail, no acknowledged
 //! write may be lost or repeated, and every key must be linearizable. Afterwards the cluster must use the newest
 //! format, both between nodes and in every data directory. The drill also checks the downgrade: the earlier binary must
 //! start on a directory whose format it knows, and must otherwise refuse with an error that names the format.
+//!
+//! The load includes actors, workflows and retried functions, if the earlier binary has them. The callers of actors
+//! repeat a call after a temporary error.
+
+mod code;
+mod orders;
 
 use anyhow::{Context, Result, bail, ensure};
+use code::CodeLoad;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use serde_json::Value;
@@ -19,22 +26,29 @@ use tests::cluster::{Cluster, Size};
 use tests::history::{self, Recorder};
 use tests::load::steady::{self, LiveNodes, SteadyLoad};
 use tests::load::{self, Keys, Listeners, Until, check, read_all};
-use tests::{binary, wait};
+use tests::{Setup, binary, wait};
 
 const SIZE: Size = Size { nodes: 3, groups: 16 };
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The number of clients of each kind.
 const CLIENTS: usize = 3;
-/// How long the load runs before the first upgrade and after the last.
+/// How long the load runs at least, before the first node is upgraded and after each one.
 const STEADY_PERIOD: Duration = Duration::from_secs(3);
+
+struct Options {
+    from: PathBuf,
+    seed: u64,
+    /// Whether the nodes are started with `--services`.
+    limits_services: bool,
+}
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let run = || -> Result<()> {
-        let (from, seed) = parse(&args)?;
-        println!("seed {seed}");
+        let options = parse(&args)?;
+        println!("seed {}", options.seed);
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
-        runtime.block_on(run(&from, seed))
+        runtime.block_on(run(options))
     };
     match run() {
         Ok(()) => ExitCode::SUCCESS,
@@ -45,17 +59,29 @@ fn main() -> ExitCode {
     }
 }
 
-fn parse(args: &[String]) -> Result<(PathBuf, u64)> {
-    let (mut from, mut seed) = (None, rand::random::<u64>() % 1_000_000);
-    for pair in args.chunks(2) {
-        let [name, value] = pair else { bail!("{} needs a value", pair[0]) };
+fn parse(args: &[String]) -> Result<Options> {
+    let (mut from, mut seed, mut limits_services) = (None, rand::random::<u64>() % 1_000_000, false);
+    let mut args = args.iter();
+    while let Some(name) = args.next() {
+        let mut value = || args.next().with_context(|| format!("{name} needs a value"));
         match name.as_str() {
-            "--from" => from = Some(PathBuf::from(value)),
-            "--seed" => seed = value.parse().with_context(|| format!("--seed {value}"))?,
-            _ => bail!("unknown flag {name}; usage: drill --from PROGRAM [--seed S]"),
+            "--from" => from = Some(PathBuf::from(value()?)),
+            "--seed" => seed = value()?.parse().context("--seed needs a number")?,
+            "--services" => limits_services = true,
+            _ => bail!("unknown flag {name}; usage: drill --from PROGRAM [--seed S] [--services]"),
         }
     }
-    Ok((from.context("--from PROGRAM is required: the binary to upgrade from")?, seed))
+    Ok(Options { from: from.context("--from PROGRAM is required: the binary to upgrade from")?, seed, limits_services })
+}
+
+/// Returns a node's value of `--services`. The node that is upgraded second runs none, so it first forwards calls from
+/// the earlier binary to this one, and then the other way round.
+fn services_of(number: usize, format: u64) -> &'static str {
+    match number {
+        1 => "none",
+        _ if format < code::FIRST_FORMAT => "cache,wallet",
+        _ => "cache,wallet,db,function,actor,workflow",
+    }
 }
 
 /// Returns the oldest and the newest format that a binary supports.
@@ -69,16 +95,20 @@ fn formats(program: &Path) -> Result<(u64, u64)> {
     }
 }
 
-async fn run(from: &Path, seed: u64) -> Result<()> {
-    let (earlier, now) = (formats(from)?, formats(&binary::commons()?)?);
+async fn run(Options { from, seed, limits_services }: Options) -> Result<()> {
+    let (earlier, now) = (formats(&from)?, formats(&binary::commons()?)?);
     ensure!(now.0 <= earlier.1, "the two binaries have no format in common: {earlier:?} and {now:?}");
     println!("formats: from {} to {}", earlier.1, now.1);
-    let mut cluster = Cluster::start_with(SIZE, None, |_, setup| Ok(setup.program(Some(from.into())))).await?;
+    let configure = |number, setup: Setup| {
+        let setup = setup.program(Some(from.clone()));
+        Ok(if limits_services { setup.arg("--services").arg(services_of(number, earlier.1)) } else { setup })
+    };
+    let mut cluster = Cluster::start_with(SIZE, None, configure).await?;
     cluster.settled(TIMEOUT).await?;
     wait_for_format(&cluster, earlier.1).await?;
-    let workload = Workload::begin(&cluster, seed).await?;
-    wait::pass(STEADY_PERIOD).await;
+    let mut workload = Workload::begin(&cluster, seed, earlier.1).await?;
     for number in 0..SIZE.nodes {
+        workload.progress().await?;
         let _down = workload.live_nodes.take_down(number).await;
         let began = Instant::now();
         let exit = cluster.nodes[number].stop().await?;
@@ -90,9 +120,9 @@ async fn run(from: &Path, seed: u64) -> Result<()> {
         println!("node {}: stopped within {stopped:?}, cluster settled after {:?}", number + 1, began.elapsed());
     }
     wait_for_format(&cluster, now.1).await?;
-    wait::pass(STEADY_PERIOD).await;
+    workload.progress().await?;
     println!("{}", workload.end(&cluster).await?);
-    check_downgrade(&mut cluster, from, earlier.1 < now.1).await?;
+    check_downgrade(&mut cluster, &from, earlier.1 < now.1).await?;
     cluster.check_no_panic()?;
     println!("no violation");
     Ok(())
@@ -145,10 +175,11 @@ struct Workload {
     keys: tokio::task::JoinSet<Result<Vec<history::Event>>>,
     listeners: Vec<Listeners>,
     recorder: Recorder,
+    code: Option<CodeLoad>,
 }
 
 impl Workload {
-    async fn begin(cluster: &Cluster, seed: u64) -> Result<Workload> {
+    async fn begin(cluster: &Cluster, seed: u64, format: u64) -> Result<Workload> {
         let mut random = StdRng::seed_from_u64(seed);
         let (live_nodes, stop, recorder) = (LiveNodes::default(), Arc::<AtomicBool>::default(), Recorder::default());
         cluster.http_clients(0).into_iter().for_each(|listener| live_nodes.add(listener));
@@ -158,16 +189,28 @@ impl Workload {
             counting.push(cluster.client(number).await?);
         }
         check::create(&listeners[0]).await?;
+        let code =
+            if format < code::FIRST_FORMAT { None } else { Some(CodeLoad::start(cluster, &live_nodes, seed).await?) };
         let until = Until::Stopped(stop.clone());
         let wallet_clients = load::start("drill", &listeners, &mut random, &until);
         let keys = Keys::new("drill", recorder.clone()).start(&listeners, &mut random, &until);
         let steady = SteadyLoad::start(counting, &live_nodes, false);
-        Ok(Workload { live_nodes, stop, steady, wallet_clients, keys, listeners, recorder })
+        Ok(Workload { live_nodes, stop, steady, wallet_clients, keys, listeners, recorder, code })
+    }
+
+    /// Lets the load run on the nodes as they are now.
+    async fn progress(&mut self) -> Result<()> {
+        wait::pass(STEADY_PERIOD).await;
+        let Some(code) = &mut self.code else { return Ok(()) };
+        code.progress().await
     }
 
     async fn end(self, cluster: &Cluster) -> Result<String> {
         self.stop.store(true, Ordering::Relaxed);
         let stats = self.steady.end().await.context("a call failed")?;
+        if let Some(code) = self.code {
+            code.end().await?;
+        }
         steady::check(&stats, &cluster.http(1)).await?;
         let records = load::collect(self.wallet_clients).await?;
         let mut before = Default::default();
