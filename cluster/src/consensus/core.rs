@@ -340,6 +340,7 @@ impl Core {
             }
         }
         archive::limit_holds(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings);
+        windows::limit_slack(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings, out);
         if now >= self.limit_windows_from {
             windows::limit(self.groups.values_mut().filter_map(ReplicaEntry::live_mut), &self.settings, out);
         }

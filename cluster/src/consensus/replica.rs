@@ -210,7 +210,7 @@ impl Replica {
             );
         }
         self.purge(settings.window_bytes_max / 2, settings);
-        if self.node.store().bytes() > settings.window_bytes_max && self.awaits_flush() {
+        if self.node.store().bytes() > settings.window_bytes_max + settings.flush_slack_bytes && self.awaits_flush() {
             self.request_flush(out);
         }
     }

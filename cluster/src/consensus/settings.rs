@@ -31,6 +31,8 @@ pub struct Settings {
     pub promote_lag_max: u64,
     /// When a replica's in-memory log exceeds this many bytes, it is purged down to half of that.
     pub window_bytes_max: usize,
+    /// The bytes by which the logs of all replicas together may exceed `window_bytes_max` before a flush is requested.
+    pub flush_slack_bytes: usize,
     /// The most bytes in the in-memory logs of all replicas of the node together.
     pub all_windows_bytes_max: usize,
     /// The most log bytes that a replica retains for peers that catch up from a snapshot. Beyond that they start over.
@@ -69,6 +71,7 @@ impl Default for Settings {
             leader_may_leave: false,
             promote_lag_max: 256,
             window_bytes_max: 16 << 20,
+            flush_slack_bytes: 0,
             all_windows_bytes_max: 256 << 20,
             held_bytes_max: 128 << 20,
             archive_bytes_max: 256 << 20,

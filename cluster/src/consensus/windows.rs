@@ -11,6 +11,26 @@ use super::settings::Settings;
 /// A log is never purged below `window_bytes_max` divided by this number in order to meet the budget.
 const FLOOR_DIVISOR: usize = 64;
 
+/// Requests a flush if the logs have used up `flush_slack_bytes` together. [`Replica::trim`] does so for a single log.
+pub(super) fn limit_slack<'a>(
+    replicas: impl Iterator<Item = &'a mut Replica>,
+    settings: &Settings,
+    out: &mut Vec<Effect>,
+) {
+    if settings.flush_slack_bytes == 0 {
+        return;
+    }
+    let mut used = 0;
+    for replica in replicas.filter(|replica| replica.awaits_flush() && !replica.installing()) {
+        // A flush may have ended in this turn, and the entries that it covers must not count.
+        replica.trim(settings, out);
+        used += replica.node.store().bytes().saturating_sub(settings.window_bytes_max);
+        if used > settings.flush_slack_bytes {
+            return replica.request_flush(out);
+        }
+    }
+}
+
 /// Purges a quarter of each log if all together exceed the budget, and requests a flush if that is not enough.
 pub(super) fn limit<'a>(replicas: impl Iterator<Item = &'a mut Replica>, settings: &Settings, out: &mut Vec<Effect>) {
     let floor = settings.window_bytes_max / FLOOR_DIVISOR;

@@ -115,6 +115,7 @@ impl NodeProcess {
             seed: plan.seed,
             tick: Duration::from_millis(plan.tick_ms),
             window_bytes_max: plan.window_bytes_max,
+            flush_slack_bytes: if plan.seed % 4 == 3 { plan.window_bytes_max } else { 0 },
             uncommitted_bytes_max: plan.uncommitted_bytes_max,
             apply_bytes_max: plan.apply_bytes_max,
             // The Raft library requires this to be below `uncommitted_bytes_max`. A single node sends no messages

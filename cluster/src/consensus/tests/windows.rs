@@ -3,7 +3,7 @@
 use super::harness::{GROUP, Harness};
 use crate::consensus::*;
 use std::time::Duration;
-use wire::ids::Index;
+use wire::ids::{GroupId, Index, ReplicaId};
 
 const BUDGET: usize = 3_000;
 const FLOOR: usize = 1_000;
@@ -48,6 +48,41 @@ fn exceeding_the_budget_requests_a_flush_and_purges_only_flushed_entries() {
     harness.give(1, Input::Flushed { group: GROUP, index: last });
     harness.ticks(20);
     assert!(harness.view(1).log_bytes <= BUDGET + FLOOR);
+}
+
+/// Lets a node with two groups apply an entry of each size, and returns whether it then requests a flush.
+fn requests_flush(sizes: [usize; 2]) -> bool {
+    let settings = Settings { window_bytes_max: 4_000, flush_slack_bytes: 12_000, ..Settings::default() };
+    let groups = [(GroupId(0), ReplicaId(1)), (GroupId(1), ReplicaId(2))];
+    let seeds = groups.map(|(group, replica)| ReplicaSeed::founder(group, replica, [replica]));
+    let mut core = Core::open(settings, seeds.into(), Duration::ZERO).unwrap();
+    let mut inputs = vec![];
+    for turn in 0..100 {
+        for (at, (group, _)) in groups.into_iter().enumerate().filter(|_| turn == 80) {
+            let (term, entry) = (core.view(group).unwrap().term, vec![1; sizes[at]].into());
+            inputs.push(Input::Propose { group, term, entry, ticket: Ticket(at as u64) });
+        }
+        inputs.push(Input::Tick);
+        let mut out = vec![];
+        core.turn(std::mem::take(&mut inputs), Duration::from_millis(50 * turn), &mut out);
+        for effect in out {
+            match effect {
+                Effect::Append { id, .. } => inputs.push(Input::Synced(id)),
+                Effect::Apply { group, entries, .. } => {
+                    inputs.extend(entries.last().map(|entry| Input::Applied { group, index: entry.index }));
+                }
+                Effect::Flush { .. } => return true,
+                _ => {}
+            }
+        }
+    }
+    false
+}
+
+#[test]
+fn a_flush_waits_until_the_logs_have_used_up_their_shared_slack() {
+    let sizes = [[15_000, 3_000], [9_000, 9_000], [17_000, 1], [11_000, 11_000]];
+    assert_eq!(sizes.map(requests_flush), [false, false, true, true]);
 }
 
 #[test]

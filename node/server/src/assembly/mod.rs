@@ -43,7 +43,7 @@ use storage::log::{Log, Options, Recovered};
 use storage::state::Engine;
 use wire::ids::{ClusterId, GroupId, Incarnation, NodeId, ReplicaId};
 
-/// Log bytes kept in memory for one replica before its state is flushed and the log purged.
+/// Log bytes kept in memory for one replica before the entries that have been flushed are purged.
 const WINDOW_BYTES_MAX: usize = 4 << 20;
 /// How long a single-node cluster waits at startup to lead all of its groups, so that it can answer at once. After that
 /// it logs what it is waiting for.

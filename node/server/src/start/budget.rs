@@ -81,6 +81,7 @@ impl Budget {
         let usual = consensus::Settings::default();
         consensus::Settings {
             all_windows_bytes_max: self.share(16, 32 * MIB, usual.all_windows_bytes_max),
+            flush_slack_bytes: self.buffer(512, usual.flush_slack_bytes, 12 << 20),
             held_bytes_max: self.buffer(32, usual.held_bytes_max, 1 << 30),
             archive_bytes_max: self.share(8, 64 * MIB, usual.archive_bytes_max),
             ..usual
@@ -136,6 +137,13 @@ mod tests {
         let expected =
             [[16, 8, 32, 128], [32, 8, 128, 128], [32, 32, 256, 256], [256, 32, 256, 1024], [1024, 32, 256, 1024]];
         assert_eq!([512, 2 << 10, 8 << 10, 64 << 10, 1 << 20].map(mib), expected);
+        let slack = |(budget, has_large_buffers): (u64, bool)| {
+            Budget { memory_bytes: budget * MIB, files: Shares::of(1024), has_large_buffers }
+                .consensus()
+                .flush_slack_bytes
+                >> 20
+        };
+        assert_eq!([(512, true), (64 << 10, true), (64 << 10, false)].map(slack), [1, 12, 0]);
         let small = Budget { memory_bytes: 64 << 30, files: Shares::of(1024), has_large_buffers: false }.engine();
         assert_eq!([small.block_cache_bytes >> 20, small.write_buffer_bytes >> 20], [32, 8]);
     }
