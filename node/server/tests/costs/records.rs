@@ -48,7 +48,7 @@ pub fn check(http: SocketAddr, token: &str) {
         ("db/Read", json!({"table": table, "limit": 100}), [2250, 111, 1, 0, 0]),
         ("db/Read", json!({"table": table, "limit": 250}), [6000, 271, 2, 0, 0]),
         ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [300, 11, 1, 1, 0]),
-        ("db/Create", json!({"table": table, "record": task(&user)}), [510, 12, 1, 4, 1]),
+        ("db/Create", json!({"table": table, "record": task(&user)}), [510, 11, 1, 4, 1]),
     ];
     for (path, body, limits) in cases {
         let mut least = [usize::MAX; 5];

@@ -72,7 +72,11 @@ pub fn is_named(write: &TableWrite, name: &str) -> bool {
 pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) -> Result<Data> {
     let mut data = old.map(|old| completed(table, old)).unwrap_or_default();
     data.retain(|name, _| !write.unset.contains(name));
-    data.extend(write.record.0.clone());
+    if data.is_empty() {
+        data.clone_from(&write.record.0);
+    } else {
+        data.extend(write.record.0.clone());
+    }
     if old.is_none() {
         table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::All));
         table.declared.fill(&mut data);

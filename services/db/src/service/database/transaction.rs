@@ -172,7 +172,7 @@ pub struct Transaction<'a> {
     may_take_steps: bool,
     cascade: Option<String>,
     is_of_migration: bool,
-    /// Whether the id of the current write has just been generated, so that no deleted record can have had it.
+    /// Whether the id of the current write has just been generated, so that no record has it or has had it.
     has_random_id: bool,
 }
 
@@ -218,7 +218,7 @@ impl<'a> Transaction<'a> {
     fn write(&mut self, tx: &mut Tx, write: &TableWrite) -> Result<i64> {
         let table = catalog::defined(tx, self.schema, &write.table)?;
         let is_converting = guard::check_write(tx, &table.name, self.is_of_migration)?;
-        let held = part::record(&tx.read_section(&table.name), &write.id)?;
+        let held = if self.has_random_id { None } else { part::record(&tx.read_section(&table.name), &write.id)? };
         match (write.op, held) {
             (Op::Update | Op::Delete, None) if self.user.is_some() => Err(not_allowed()),
             (Op::Update, None) => Err(not_found()),

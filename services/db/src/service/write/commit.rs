@@ -67,12 +67,15 @@ pub fn apply(
     let (mut reply, positions) = (BatchResponse::default(), Positions::in_command(tx, writes.len()));
     for (at, write) in writes.into_iter().enumerate() {
         let mut write = write.parsed()?;
+        // No record has an id that has just been generated.
+        let held = if write.id.is_empty() { Ok(None) } else { commit.locate(tx, &write.id) };
         if write.id.is_empty() {
             write.id = tx.new_id();
             write.record.0.insert("id".into(), write.id.as_str().into());
         }
         reply.ids.push(write.id.clone());
-        reply.versions.push(commit.write(tx, write).map_err(|error| positions.write(error, at))?);
+        let version = held.and_then(|held| commit.write(tx, write, held));
+        reply.versions.push(version.map_err(|error| positions.write(error, at))?);
     }
     commit.recorder.map_or(Ok(()), |recorder| recorder.finish(tx))?;
     // Messages to a part arrive in order, so the part copies the old records to its history before it applies the
@@ -100,13 +103,16 @@ pub fn not_found() -> Error {
 }
 
 impl Commit<'_> {
-    /// Returns the write's version.
-    fn write(&mut self, tx: &mut Tx, write: Write) -> Result<i64> {
-        let held = match part::record(tx, &write.id)? {
+    fn locate(&self, tx: &Tx, id: &str) -> Result<Option<Location>> {
+        Ok(match part::record(tx, id)? {
             Some(record) => Some(Location::Local(record)),
-            None if self.state.is_spread() => tx.get_at(&STUBS, &SortKey::text(&write.id))?.map(Location::Remote),
+            None if self.state.is_spread() => tx.get_at(&STUBS, &SortKey::text(id))?.map(Location::Remote),
             None => None,
-        };
+        })
+    }
+
+    /// Returns the write's version. `held` is the record that has its id.
+    fn write(&mut self, tx: &mut Tx, write: Write, held: Option<Location>) -> Result<i64> {
         let version = held
             .as_ref()
             .map(|(Location::Local(Record { version, .. }) | Location::Remote(Stub { version, .. }))| *version);
