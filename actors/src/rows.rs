@@ -4,6 +4,7 @@ use bytes::Bytes;
 use sdk::runtime::{Order, Rows};
 use sdk::{Error, Time};
 use std::cell::RefCell;
+use std::ops::Range;
 use storage::replica;
 use storage::state::{self, View};
 use wire::error::reasons;
@@ -25,30 +26,50 @@ impl Rows for Committed<'_> {
     }
 }
 
+/// The cache of [`CachedRows`] is emptied when it has this many rows, or this many bytes of values.
+const CACHED_ROWS_MAX: usize = 24;
+const CACHED_BYTES_MAX: usize = 1 << 20;
+
 /// Committed rows with a cache of the last few lookups. A command has usually just read the row that it writes, and the
-/// SDK reads that row again to update its indexes and its expiry.
+/// SDK reads that row again to update its indexes and its expiry. Commands on one entity also read the same
+/// settings, such as the schema of a database.
 pub(crate) struct CachedRows<'a> {
     rows: Committed<'a>,
-    last: RefCell<[(Vec<u8>, Option<Bytes>); 4]>,
+    last: RefCell<Lookups>,
+}
+
+struct Lookups {
+    /// All keys, one after another.
+    keys: Vec<u8>,
+    /// Each row, with the position of its key in `keys`.
+    rows: Vec<(Range<usize>, Option<Bytes>)>,
+    value_bytes: usize,
 }
 
 impl CachedRows<'_> {
     pub(crate) fn of(rows: Committed<'_>) -> CachedRows<'_> {
-        // The cache starts with empty keys, which match nothing because no row has an empty key.
-        CachedRows { rows, last: RefCell::default() }
+        let last =
+            Lookups { keys: Vec::with_capacity(1024), rows: Vec::with_capacity(CACHED_ROWS_MAX), value_bytes: 0 };
+        CachedRows { rows, last: RefCell::new(last) }
     }
 }
 
 impl Rows for CachedRows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
         let mut last = self.last.borrow_mut();
-        if let Some((_, row)) = last.iter().find(|(known, _)| known == key) {
+        let Lookups { keys, rows, value_bytes } = &mut *last;
+        if let Some((_, row)) = rows.iter().rfind(|(at, _)| keys[at.clone()] == *key) {
             return Ok(row.clone());
         }
         let row = self.rows.get(key)?;
-        last.rotate_right(1);
-        key.clone_into(&mut last[0].0);
-        last[0].1 = row.clone();
+        if rows.len() == CACHED_ROWS_MAX || *value_bytes >= CACHED_BYTES_MAX {
+            keys.clear();
+            rows.clear();
+            *value_bytes = 0;
+        }
+        rows.push((keys.len()..keys.len() + key.len(), row.clone()));
+        keys.extend_from_slice(key);
+        *value_bytes += row.as_ref().map_or(0, Bytes::len);
         Ok(row)
     }
 

@@ -46,13 +46,15 @@ impl<V: Stored> Layout<V> {
     }
 
     pub(crate) fn encode(&self, value: &V, due_ns: i64) -> Result<bytes::Bytes> {
-        let payload = codec::encode(value).map_err(|e| broken_row(self.name, e))?;
-        if payload.len() > if self.large { value::LARGE_ROW_BYTES_MAX } else { value::ROW_BYTES_MAX } {
-            let bytes = payload.len();
+        // A type's size in memory is a rough guide to the size of its strings and lists.
+        let mut stored = Value::header(self.version, due_ns, (4 * size_of::<V>()).clamp(16, 512));
+        codec::encode_into(value, &mut stored).map_err(|e| broken_row(self.name, e))?;
+        let bytes = stored.len() - value::HEADER_BYTES;
+        if bytes > if self.large { value::LARGE_ROW_BYTES_MAX } else { value::ROW_BYTES_MAX } {
             return Err(wire::error::reasons::TOO_LARGE
                 .refuse(format!("a row of table {} would take {bytes} bytes", self.name)));
         }
-        Ok(Value::encode(self.version, due_ns, &payload))
+        Ok(stored.into())
     }
 
     pub(crate) fn decode(&self, stored: &Value) -> Result<V> {

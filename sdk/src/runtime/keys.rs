@@ -21,6 +21,9 @@ const ONCE: u8 = 4;
 const TIMER: u8 = 10;
 pub(super) const ORDERED: u8 = 11;
 
+/// Most keys fit into this many bytes, even those that hold two ids or digests.
+const USUAL_BYTES: usize = 144;
+
 /// The terminator of an escaped part of a key.
 const END: [u8; 2] = [0, 1];
 
@@ -36,7 +39,7 @@ impl RowKey {
 
     /// Returns the prefix of an account's rows in a service.
     pub fn service(account: &str, service: &str) -> RowKey {
-        let mut key = Vec::with_capacity(96 + account.len());
+        let mut key = Vec::with_capacity(USUAL_BYTES + account.len());
         key.push(ROW);
         escape(account.as_bytes(), &mut key);
         name(service, &mut key);
@@ -114,7 +117,9 @@ pub fn timer(service: &str, due_ns: i64, timer: &[u8]) -> Bytes {
 }
 
 fn at(tag: u8, service: &str, due_ns: i64, row: &[u8]) -> Bytes {
-    let mut key = tagged(tag, service);
+    let mut key = Vec::with_capacity(1 + service.len() + 1 + 8 + row.len());
+    key.push(tag);
+    name(service, &mut key);
     key.extend_from_slice(&(due_ns.max(0) as u64).to_be_bytes());
     key.extend_from_slice(row);
     key.into()
@@ -189,7 +194,7 @@ pub fn parse_timer<'a>(service: &str, key: &'a [u8]) -> Option<(i64, &'a [u8])> 
 }
 
 fn parse_at<'a>(tag: u8, service: &str, key: &'a [u8]) -> Option<(i64, &'a [u8])> {
-    let rest = key.strip_prefix(tagged(tag, service).as_slice())?;
+    let rest = key.strip_prefix(&[tag])?.strip_prefix(service.as_bytes())?.strip_prefix(&[0])?;
     let (due, row) = rest.split_first_chunk::<8>()?;
     Some((i64::try_from(u64::from_be_bytes(*due)).ok()?, row))
 }
@@ -364,7 +369,7 @@ pub fn successor(prefix: &[u8]) -> Vec<u8> {
 
 /// Starts a key with its tag, and reserves enough capacity for most keys.
 fn begin(tag: u8) -> Vec<u8> {
-    let mut key = Vec::with_capacity(96);
+    let mut key = Vec::with_capacity(USUAL_BYTES);
     key.push(tag);
     key
 }

@@ -4,7 +4,7 @@ use crate::Result;
 use bytes::{Buf, BufMut, Bytes};
 
 const FORMAT: u8 = 1;
-const HEADER_BYTES: usize = 10;
+pub(crate) const HEADER_BYTES: usize = 10;
 
 /// The largest payload of one row. Store anything larger as a [blob](crate::blob).
 pub const ROW_BYTES_MAX: usize = (64 << 10) + 1024;
@@ -28,12 +28,18 @@ pub struct Value {
 impl Value {
     /// Returns the bytes to store for a row.
     pub fn encode(version: u8, due_ns: i64, payload: &[u8]) -> Bytes {
-        let mut out = Vec::with_capacity(HEADER_BYTES + payload.len());
+        let mut out = Value::header(version, due_ns, payload.len());
+        out.put_slice(payload);
+        out.into()
+    }
+
+    /// Returns a row's header, with room for a payload of `payload_bytes`.
+    pub(crate) fn header(version: u8, due_ns: i64, payload_bytes: usize) -> Vec<u8> {
+        let mut out = Vec::with_capacity(HEADER_BYTES + payload_bytes);
         out.put_u8(FORMAT);
         out.put_u8(version);
         out.put_i64(due_ns);
-        out.put_slice(payload);
-        out.into()
+        out
     }
 
     /// Parses a row of `table`. A header that is incomplete or has another format is a 500 error.

@@ -2,10 +2,13 @@
 
 use super::{ReplicaState, ReplicaStore, keys, layout};
 use crate::state::{self, Batch, Op};
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use wire::ids::{Index, ReplicaId, Term};
+
+/// The keys of a round share allocations of this size.
+const KEYS_BYTES: usize = 1024;
 
 /// A replica's applied position after a set of operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,6 +25,8 @@ pub struct Applied {
 #[derive(Default)]
 pub struct Round {
     ops: Vec<Op>,
+    /// The room for the next keys.
+    spare: BytesMut,
     /// The state of each replica after the round. It is sorted by replica, so that equal rounds give equal batches.
     final_states: BTreeMap<ReplicaId, (ReplicaStore, ReplicaState)>,
 }
@@ -65,12 +70,20 @@ impl Round {
             state.conf_state = conf_state;
         }
         let prefix = keys::rows_prefix(store.replica(), state.generation);
-        self.ops.extend(ops.into_iter().map(|op| match op {
-            Op::Put { key, value } => Op::Put { key: keys::row(&prefix, &key), value },
-            Op::Delete { key } => Op::Delete { key: keys::row(&prefix, &key) },
-            Op::DeleteRange { from, to } => {
-                Op::DeleteRange { from: keys::row(&prefix, &from), to: keys::row(&prefix, &to) }
+        let spare = &mut self.spare;
+        let mut full_key = |key: &[u8]| {
+            let bytes = prefix.len() + key.len();
+            if spare.capacity() < bytes {
+                *spare = BytesMut::with_capacity(bytes.max(KEYS_BYTES));
             }
+            spare.extend_from_slice(&prefix);
+            spare.extend_from_slice(key);
+            spare.split().freeze()
+        };
+        self.ops.extend(ops.into_iter().map(|op| match op {
+            Op::Put { key, value } => Op::Put { key: full_key(&key), value },
+            Op::Delete { key } => Op::Delete { key: full_key(&key) },
+            Op::DeleteRange { from, to } => Op::DeleteRange { from: full_key(&from), to: full_key(&to) },
         }));
     }
 
