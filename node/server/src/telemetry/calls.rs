@@ -94,6 +94,7 @@ pub struct Observed {
     ended: Option<(u16, Cow<'static, str>)>,
     /// Whether the error only represents a 4xx response from a user's function, which does not deserve a warning.
     is_refused_by_guest: bool,
+    is_discarded: bool,
 }
 
 impl Default for Calls {
@@ -166,6 +167,7 @@ impl Calls {
             deadline,
             ended: None,
             is_refused_by_guest: false,
+            is_discarded: false,
         }
     }
 
@@ -294,6 +296,11 @@ impl Tally {
 }
 
 impl Observed {
+    /// Ends the call without counting or logging it.
+    pub(crate) fn discard(mut self) {
+        self.is_discarded = true;
+    }
+
     /// Returns the context for the work of this call. An older node would treat every trace as sampled.
     pub(crate) fn context(&self, active: Format) -> Trace {
         let context = self.record.context;
@@ -351,6 +358,9 @@ impl Observed {
 
 impl Drop for Observed {
     fn drop(&mut self) {
+        if self.is_discarded {
+            return;
+        }
         let (calls, now) = (&self.calls, Instant::now());
         let took = now - self.record.began;
         let (code, reason) = self.ended.take().unwrap_or_else(|| match now < self.deadline {

@@ -43,7 +43,7 @@ pub fn check() {
     let with_id = |name: &str, n: u64| call(name, &format!("Idempotency-Key: {name}-{n}\r\n"));
     // Unlike the real engine, the fake reads the code in each call, which is one query.
     let cases = [
-        ("a visit", least(&|_| b"GET /fn/returns HTTP/1.1\r\nHost: localhost\r\n\r\n".to_vec()), [3, 0]),
+        ("a visit", least(&|_| b"GET /fn/returns HTTP/1.1\r\nHost: localhost\r\n\r\n".to_vec()), [2, 0]),
         ("a call", least(&|_| call("returns", "")), [2, 0]),
         ("a call that logs", least(&|_| call("logs", "")), [3, 1]),
         ("a call with a request id", least(&|n| with_id("returns", n)), [4, 1]),

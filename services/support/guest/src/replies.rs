@@ -110,6 +110,9 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Identifies the invocation for a request to a public URL. Its response is returned only to a request with the
     /// same host, headers and user. `entity` does not depend on the user, because format 5 knows of none.
     pub fn of_visit(cx: &'a Cx, label: &str, Serve { request, context, .. }: &Serve) -> Retriable<'a, S> {
+        if context.invoker().1.is_empty() {
+            return Retriable::new(cx, label, context).for_end_user();
+        }
         let separated = visitors::separate(label, request);
         let mut visit = Retriable::new(cx, &separated, context).for_end_user();
         if visit.entity.is_some() {
@@ -218,9 +221,17 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             }
             return Box::pin(self.run_in_format_5(entity, attempt, is_storable)).await;
         }
-        let open =
-            |entity: &String| Store::new::<S>(self.cx, entity.clone(), self.is_visitor, self.invoker.retention());
-        let store = open(self.stable_entity.as_ref().unwrap_or(entity));
+        Box::pin(self.run_with_journal(entity, attempt, is_storable)).await
+    }
+
+    async fn run_with_journal<F: Future<Output = Result<HttpResponse>>>(
+        &self,
+        entity: &str,
+        attempt: impl FnOnce(Arc<Effects>) -> F,
+        is_storable: impl FnOnce() -> bool,
+    ) -> Result<HttpResponse> {
+        let open = |entity: &str| Store::new::<S>(self.cx, entity.into(), self.is_visitor, self.invoker.retention());
+        let store = open(self.stable_entity.as_deref().unwrap_or(entity));
         let mut loaded = store.load().await?;
         if self.id_of_user.is_some() || self.stable_entity.is_some() && loaded.entries.is_empty() {
             loaded.attempts = open(entity).load().await?.attempts;

@@ -153,6 +153,27 @@ async fn the_public_url_is_sandboxed_and_fetch_reaches_another_server() -> Resul
 }
 
 #[tokio::test]
+async fn a_public_url_follows_its_id_to_another_account_at_once() -> Result<()> {
+    let node = node().await?;
+    let accounts = [node.caller().new_account("one").await?, node.caller().new_account("two").await?];
+    let visitor = node.caller().visitor();
+    for round in 0..6 {
+        let owner = &accounts[round % 2];
+        let source = format!("export default ({{ body }}) => [{round}, body]");
+        assert_eq!(owner.deploy("shared", &source, json!({})).await?["id"], "shared");
+        for n in 0..2 {
+            assert_eq!(visitor.call("/fn/shared", &json!({"n": n})).await?.done()?, json!([round, {"n": n}]));
+        }
+        owner.function("Delete", json!({"name": "shared"})).await?.done()?;
+        let is_free =
+            || async { Ok((owner.function("Proxy", json!({"id": "shared"})).await?.code == 404).then_some(())) };
+        wait::until("the release of the id", TIMEOUT, is_free).await?;
+    }
+    assert_eq!(visitor.call("/fn/shared", &json!({})).await?.code, 404);
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn events_and_schedules_call_a_function() -> Result<()> {
     let node = node().await?;
     let http = node.caller();

@@ -6,6 +6,7 @@
 //!
 //! An app also has a host of its own. There it serves every path, receives its cookies and is not sandboxed.
 
+mod owners;
 mod relay;
 mod response;
 mod upload;
@@ -22,6 +23,7 @@ use axum::body::Body;
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderValue, header, request::Parts};
 use axum::response::Response;
+use owners::RecentOwners;
 use sdk::Service;
 use sdk::public::{ANYBODY, NO_SUCH_LINK};
 use serde::{Serialize, de::DeserializeOwned};
@@ -30,7 +32,7 @@ use service_support_guest::gateway::{Context, SERVICES};
 use service_support_guest::http::{
     ADDRESS_HEADER, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve, Span, user_header,
 };
-use service_support_guest::visit::{SIGNAL, VISIT};
+use service_support_guest::visit::{SIGNAL, VISIT, Visit};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -61,6 +63,7 @@ const HOP_BY_HOP: &[&str] = &[
 pub(super) struct GuestRoute {
     prefix: &'static str,
     resolve: Arc<ResolvedEndpoint>,
+    owners: RecentOwners,
     /// The handler that answers before format 5 is active.
     serve: Arc<ResolvedEndpoint>,
     visit: Arc<ResolvedEndpoint>,
@@ -81,6 +84,12 @@ pub(super) struct Target {
     owned: Option<Owned>,
 }
 
+/// The body of a request that no guest has taken.
+enum Unserved {
+    Arriving(Body),
+    Whole(Vec<u8>),
+}
+
 pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
     let route = |&(name, prefix): &(&str, &'static str)| {
         let service = services.iter().find(|service| service.name() == name)?;
@@ -90,7 +99,8 @@ pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
         };
         let resolve = endpoint("Resolve").or_else(|| endpoint("Locate"))?;
         let (serve, visit, signal) = (endpoint("Serve")?, endpoint(VISIT)?, endpoint(SIGNAL)?);
-        Some(Arc::new(GuestRoute { prefix, resolve, serve, visit, signal, content: endpoint("ReadContent") }))
+        let (owners, content) = (RecentOwners::default(), endpoint("ReadContent"));
+        Some(Arc::new(GuestRoute { prefix, resolve, owners, serve, visit, signal, content }))
     };
     SERVICES.iter().filter_map(route).collect()
 }
@@ -117,8 +127,11 @@ pub(super) async fn answer(
     request: Request,
 ) -> Response {
     let (parts, body) = request.into_parts();
-    let mut observed = None;
-    let served = serve(&ingress, &target, &parts, body, &mut observed).await;
+    let (mut body, mut observed) = (Some(Unserved::Arriving(body)), None);
+    let served = resolve_and_serve(&ingress, &target, &parts, &mut body, &mut observed).await;
+    if let Some(Unserved::Arriving(body)) = body {
+        files::put::drain(body);
+    }
     match (observed, &served) {
         (Some(observed), Ok(response)) => observed.responded(response.status().as_u16()),
         (Some(observed), Err(error)) => observed.end(Some(error), &FailedAt::default()),
@@ -141,53 +154,74 @@ pub(super) async fn answer(
     response
 }
 
-/// Sets `observed` as soon as the account is known.
-async fn serve(
+/// Tries the id's recent owner first, if the request is short enough to be passed on to another one.
+async fn resolve_and_serve(
     ingress: &Arc<IngressState>,
     target: &Target,
     parts: &Parts,
-    raw_body: Body,
+    body: &mut Option<Unserved>,
     observed: &mut Option<Observed>,
 ) -> Result<Response, Error> {
-    let Target { route, id, rest, origin, owned } = target;
-    let resolving = async {
-        if let Some(owned) = owned {
-            return Ok(owned.clone());
-        }
-        if id.is_empty() || id.len() > ID_BYTES_MAX {
-            return Err(NO_SUCH_LINK.refuse("not found"));
-        }
-        call_as_visitor::<Owned>(ingress, ANYBODY, &route.resolve, &Resolve::default().id(id.clone())).await
+    if let Some(owned) = &target.owned {
+        return serve(ingress, target, owned, parts, body, observed).await;
+    }
+    let is_short = matches!(body, Some(Unserved::Arriving(body)) if upload::is_short(&parts.headers, body));
+    let Some(recent) = target.route.owners.get(&target.id).filter(|_| is_short) else {
+        let owned = resolve(ingress, target).await?;
+        return serve(ingress, target, &owned, parts, body, observed).await;
     };
-    let identifying = async {
-        let owned = resolving.await?;
-        let user = match route.serve.endpoint.service {
-            // Older nodes do not keep the stored responses of users apart.
-            "app" if ingress.status.active_format() >= Format::V6 => {
-                user::signed_in(ingress, &owned.account, &parts.headers).await?
-            }
-            _ => None,
-        };
-        let caller = ingress.access.visitor(&owned.account).await.map_err(redact_for_visitors)?;
-        if caller.route().target().is_some_and(|installed| !installed.is_public(&owned.name)) {
-            return Err(NO_SUCH_LINK.refuse("not found"));
-        }
-        Ok::<_, Error>((owned, user, caller))
+    let refusal = match serve(ingress, target, &recent, parts, body, observed).await {
+        Err(error) if body.is_some() => error,
+        served => return served,
     };
-    let (owned, user, caller) = match identifying.await {
-        Ok(found) => found,
-        Err(error) => {
-            files::put::drain(raw_body);
-            return Err(error);
-        }
+    let owned = resolve(ingress, target).await?;
+    if owned == recent {
+        return Err(refusal);
+    }
+    // The request was not meant for the former owner, whose log must not show it.
+    observed.take().into_iter().for_each(Observed::discard);
+    serve(ingress, target, &owned, parts, body, observed).await
+}
+
+async fn resolve(ingress: &IngressState, Target { route, id, .. }: &Target) -> Result<Owned, Error> {
+    if id.is_empty() || id.len() > ID_BYTES_MAX {
+        return Err(NO_SUCH_LINK.refuse("not found"));
+    }
+    let (asked, request) = (Instant::now(), Resolve::default().id(id.clone()));
+    let owned = Box::pin(call_as_visitor::<Owned>(ingress, ANYBODY, &route.resolve, &request)).await;
+    route.owners.set(id, owned.as_ref().ok(), asked);
+    owned
+}
+
+/// Sets `observed` as soon as the account is known. If the request is turned away, `unserved` keeps its body.
+async fn serve(
+    ingress: &Arc<IngressState>,
+    Target { route, id, rest, origin, .. }: &Target,
+    owned: &Owned,
+    parts: &Parts,
+    unserved: &mut Option<Unserved>,
+    observed: &mut Option<Observed>,
+) -> Result<Response, Error> {
+    let format = ingress.status.active_format();
+    let user = match route.serve.endpoint.service {
+        // Older nodes do not keep the stored responses of users apart.
+        "app" if format >= Format::V6 => user::signed_in(ingress, &owned.account, &parts.headers).await?,
+        _ => None,
     };
+    let caller = ingress.access.visitor(&owned.account).await.map_err(redact_for_visitors)?;
+    if caller.route().target().is_some_and(|installed| !installed.is_public(&owned.name)) {
+        return Err(NO_SUCH_LINK.refuse("not found"));
+    }
     let (asked, deadline) = (headers::trace(&parts.headers), Instant::now() + TIME);
     let observed = observed.insert(ingress.calls.observe(&route.visit.endpoint, &caller, asked, deadline));
     observed.describe_visit(&owned.name, parts.method.as_str(), rest);
     observed.set_user(user.as_ref().map_or("", |user| user.id.as_str()));
-    let trace = observed.context(ingress.status.active_format());
-    let can_stream = ingress.status.active_format() >= Format::V5;
-    let (body, unread) = upload::start(ingress, &parts.headers, raw_body, can_stream).await?;
+    let (trace, can_stream) = (observed.context(format), format >= Format::V5);
+    let (body, unread) = match unserved.take() {
+        Some(Unserved::Arriving(body)) => upload::start(ingress, &parts.headers, body, can_stream).await?,
+        Some(Unserved::Whole(body)) => (body, None),
+        None => return Err(reasons::PANICKED.refuse("the body of the request has been used")),
+    };
     let mut headers = passed_headers(parts, *origin);
     headers.extend(client(ingress, parts).map(|address| Header::new(ADDRESS_HEADER, address.to_string())));
     headers.extend(user.as_deref().map(user_header));
@@ -201,16 +235,24 @@ async fn serve(
     let depth = parts.headers.get(DEPTH_HEADER).and_then(|depth| depth.to_str().ok()?.parse().ok()).unwrap_or(0);
     let (request_id, time_ms) = (request_id(parts, &request)?, TIME.as_millis() as u64);
     let context = Context { scopes: vec![], request_id, depth, time_ms };
-    let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
-    let (mut served, streamed): (HttpResponse, _) = match can_stream {
-        true => relay::visit(ingress, route, caller, trace, serve, unread, parts).await?,
-        false => (call_as_visitor(ingress, &owned.account, &route.serve, &serve).await?, None),
+    let serve = Serve::default().id(id.clone()).name(owned.name.clone()).request(request).context(context);
+    let visit = Visit::default().serve(serve).id(sdk::hex(&rand::random::<[u8; 16]>())).has_more(unread.is_some());
+    let visited = match can_stream {
+        true => relay::visit(ingress, route, caller, trace, &visit, unread, parts).await,
+        false => {
+            let serving = call_as_visitor::<HttpResponse>(ingress, &owned.account, &route.serve, &visit.serve);
+            Box::pin(serving).await.map(|served| (served, None)).map_err(relay::Failed::from)
+        }
     };
+    if visited.as_ref().is_err_and(|failed| failed.is_unserved) && !visit.has_more {
+        *unserved = Some(Unserved::Whole(visit.serve.request.body.0));
+    }
+    let (mut served, streamed) = visited.map_err(|failed| failed.error)?;
     let stored = served.stored.take().zip(route.content.clone());
     let mut response = response::of(served, *origin)?;
     if let Some((span, read)) = stored {
         response.headers_mut().insert(header::CONTENT_LENGTH, span.bytes.into());
-        *response.body_mut() = stored_body(ingress.clone(), owned.account, read, span);
+        *response.body_mut() = stored_body(ingress.clone(), owned.account.clone(), read, span);
     } else if let Some(body) = streamed {
         // By default nginx buffers a response.
         response.headers_mut().entry("x-accel-buffering").or_insert(HeaderValue::from_static("no"));

@@ -14,7 +14,8 @@ use crate::request::IngressRequest;
 use actors::call::{Call, Dispatch};
 use axum::body::Body;
 use axum::http::request::Parts;
-use service_support_guest::http::{HttpResponse, Serve};
+use service_support_guest::http::HttpResponse;
+use service_support_guest::reasons::NOT_FOUND;
 use service_support_guest::settings::TIME_MAX;
 use service_support_guest::visit::{Part, Signal, Visit};
 use std::io;
@@ -30,27 +31,43 @@ use wire::{Endpoint, Error, Outcome, error::reasons};
 /// Takes the place of [`TIME`] for a guest with a longer time limit, which its own node enforces.
 const LONG_TIME: Duration = TIME_MAX.saturating_add(Duration::from_secs(1));
 
+/// Why a visit has no response.
+pub(super) struct Failed {
+    pub error: Error,
+    /// Whether the account did not admit the visit or has no such guest, so that no code has seen the request.
+    pub is_unserved: bool,
+}
+
+impl From<Error> for Failed {
+    fn from(error: Error) -> Failed {
+        Failed { is_unserved: error.is(&NOT_FOUND), error }
+    }
+}
+
 /// Returns the guest's response, and its body if that is streamed.
 pub(super) async fn visit(
     ingress: &IngressState,
     route: &GuestRoute,
     caller: Caller,
     trace: Trace,
-    serve: Serve,
+    visit: &Visit,
     unread: Option<Unread>,
     parts: &Parts,
-) -> Result<(HttpResponse, Option<Body>), Error> {
-    let (id, deadline) = (sdk::hex(&rand::random::<[u8; 16]>()), Instant::now() + TIME);
-    let visit = Visit::default().serve(serve).id(id.clone()).has_more(unread.is_some());
-    let (account, encoded) = (caller.account().clone(), wire::endpoint::encode(&visit)?.into());
+) -> Result<(HttpResponse, Option<Body>), Failed> {
+    let (id, deadline) = (visit.id.clone(), Instant::now() + TIME);
+    let (account, encoded) = (caller.account().clone(), wire::endpoint::encode(visit)?.into());
     let request =
         IngressRequest { caller, request_id: RequestId::None, deadline, trace, body: encoded, stale_ok: false };
     // The visit is observed as a whole, so its stream is not counted as another call.
     let entering = ingress.admit_and_dispatch(&route.visit, request, ingress.status.active_format());
     let entered = timeout_at((deadline + DEADLINE_GRACE).into(), entering).await;
     let entered = entered.unwrap_or_else(|_| Err(too_late(&route.visit))).map_err(wire::failed_at::FailedAt::strip);
-    let IngressResponse::Items(items) = entered.map_err(redact_for_visitors)? else {
-        return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
+    let refused = |error: Error| Failed {
+        is_unserved: error.outcome == Outcome::NotRun || error.is(&NOT_FOUND),
+        error: redact_for_visitors(error),
+    };
+    let IngressResponse::Items(items) = entered.map_err(refused)? else {
+        return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply").into());
     };
     let (dispatcher, endpoint) = (ingress.dispatch.clone(), route.signal.endpoint.clone());
     let signals = Signals { dispatcher, endpoint, account, id };
@@ -75,7 +92,7 @@ pub(super) async fn visit(
     }
     let first = first.unwrap_or_else(|_| Err(too_late(&route.visit)));
     let Some(Part { response: Some(response), is_last, goes_on, .. }) = first.map_err(redact_for_visitors)? else {
-        return Err(reasons::PANICKED.refuse("the response is missing").with_outcome(Outcome::Unknown));
+        return Err(reasons::PANICKED.refuse("the response is missing").with_outcome(Outcome::Unknown).into());
     };
     if is_last {
         if goes_on {

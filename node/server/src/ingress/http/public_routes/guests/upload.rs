@@ -33,6 +33,15 @@ pub(super) struct Unread {
     has_ended: bool,
 }
 
+fn declared_length(headers: &HeaderMap) -> Option<usize> {
+    headers.get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+}
+
+/// Returns whether [`start`] is certain to read the whole body.
+pub(super) fn is_short(headers: &HeaderMap, body: &Body) -> bool {
+    body.is_end_stream() || declared_length(headers).is_some_and(|length| length <= BODY_BYTES_MAX)
+}
+
 /// Reads the start of a body. Returns those bytes, and the unread rest if there is any.
 pub(super) async fn start(
     ingress: &IngressState,
@@ -40,12 +49,11 @@ pub(super) async fn start(
     body: Body,
     can_stream: bool,
 ) -> Result<(Vec<u8>, Option<Unread>), Error> {
-    let length = headers.get(header::CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
-    let is_short = body.is_end_stream() || length.is_some_and(|length| length <= BODY_BYTES_MAX);
     let mut arriving = ingress.gate.arriving();
-    if is_short || !can_stream || headers.contains_key(header::CONTENT_ENCODING) {
+    if is_short(headers, &body) || !can_stream || headers.contains_key(header::CONTENT_ENCODING) {
         return Ok((body::bytes(headers, body, BODY_BYTES_MAX, &mut arriving).await?, None));
     }
+    let length = declared_length(headers);
     let mut unread = Unread { length, body, surplus: Bytes::new(), received: 0, has_ended: false };
     let (mut start, has_key) = (vec![], headers.contains_key(IDEMPOTENCY_KEY));
     match length {
