@@ -374,7 +374,7 @@ impl Effects {
         };
         let is_current = match is_due {
             true => self.store_due(false).await,
-            false if ending.has_called => store.load().await.map(|loaded| loaded.revision == revision),
+            false if ending.has_called => store.load().await.map(|loaded| loaded.revision.has_entries_of(revision)),
             false => Ok(true),
         };
         match is_current {

@@ -285,6 +285,38 @@ async fn a_function_with_writes_on_both_sides_of_the_point_does_not_run_again() 
 }
 
 #[tokio::test]
+async fn a_function_that_outlasts_the_restore_of_its_table_does_not_succeed() -> Result<()> {
+    const SCRIPT: &str = "export default async ({ body }) => {
+        await commons.db.create({ table: body.table, record: {} });
+        const isOpen = () => commons.secret.get({ key: 'open' }).catch((error) => { if (!body.waits) throw error });
+        while (!(await isOpen())) await new Promise((resolve) => setTimeout(resolve, 300));
+        return {} }";
+    let site = Site::start().await?;
+    let shop = &site.shop;
+    shop.deploy("order", SCRIPT, json!({"scopes": ["db", "secret"], "timeout": 300})).await?;
+    call(shop, "db/Create", json!({"table": "orders", "record": {"n": 1}})).await?;
+    site.back_up()?;
+    let order = async |table: &str, waits: bool| {
+        shop.call_with_id("/fn/order", &json!({"table": table, "waits": waits}), "a").await
+    };
+    let count = async |table: &str| anyhow::Ok(call(shop, "db/Count", json!({"table": table})).await?["count"].take());
+    ensure!(order("orders", false).await?.code == 500);
+    let restoring = async {
+        let have_written = || async { Ok((count("orders").await? == 3 && count("other").await? == 1).then_some(())) };
+        wait::until("the writes", TIMEOUT, have_written).await?;
+        site.restore("--account shop --table orders --replace")?;
+        call(shop, "secret/Set", json!({"key": "open", "value": "yes"})).await
+    };
+    let (undone, elsewhere, _) = tokio::try_join!(order("orders", true), order("other", true), restoring)?;
+    elsewhere.done()?;
+    ensure!(undone.code == 422 && order("orders", true).await?.code == 422, "{}", undone.text());
+    // An attempt that had failed before the restore makes its write again.
+    order("orders", false).await?.done()?;
+    ensure!(count("orders").await? == 2 && count("other").await? == 1);
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
 async fn the_restore_of_a_table_is_finished_only_if_its_copy_has_taken_the_name() -> Result<()> {
     let site = Site::start().await?;
     let operator = site.node.caller();

@@ -3,7 +3,7 @@
 //! Each append adds rows, so it costs the same however long the journal is. The rows' plaintexts form a sequence of
 //! batches, each of which is a little-endian `u32` length and a list of entries.
 
-use super::entry::Entry;
+use super::entry::{Changed, Entry};
 use super::mutants::Mutant;
 use crate::attempts::{self, Attempts, GuestService, RECORD_RETRY_TIME, requests, without_id};
 use futures::FutureExt;
@@ -21,6 +21,8 @@ static JOURNAL: Table<u64, Piece> = Table::new("journal").expiring();
 static VISITOR_JOURNAL: Table<u64, Piece> = Table::new("visitor_journal").expiring();
 const PIECE_BYTES: usize = 32 << 10;
 const SEAL_LABEL: &str = "journal";
+/// The key of the row that lists each [`Restore`] which found the journal without a response.
+const RESTORES_ROW: u64 = u32::MAX as u64;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 struct Piece {
@@ -35,6 +37,27 @@ pub struct Revision {
     /// How often the journal has been written from its start.
     generation: u32,
     rows: u32,
+    /// How many restores were listed when the journal was read. They cannot have undone the reader's writes.
+    restores: u32,
+}
+
+impl Revision {
+    pub fn has_entries_of(self, other: Revision) -> bool {
+        (self.generation, self.rows) == (other.generation, other.rows)
+    }
+}
+
+/// The restore of a table or database. [`UndoWrites`] describes the fields.
+#[derive(Serialize, Deserialize)]
+struct Restore {
+    part: String,
+    is_in_use: bool,
+}
+
+impl Restore {
+    fn undoes(&self, changed: &Changed) -> bool {
+        changed.parts.contains(&self.part) || self.is_in_use && changed.has_called_code
+    }
 }
 
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
@@ -78,7 +101,7 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
         .command(|tx: &mut Tx, req: AppendJournal<S>| append(tx, req.change))
         .command(|tx: &mut Tx, req: AppendBeforeFreeing<S>| append(tx, req.change))
         .command(|tx: &mut Tx, req: UndoWrites<S>| {
-            undo_writes(tx, req.is_visitor, &req.part, req.keeps_writes, req.is_in_use)
+            undo_writes(tx, req.is_visitor, Restore { part: req.part, is_in_use: req.is_in_use }, req.keeps_writes)
         })
 }
 
@@ -94,20 +117,45 @@ fn read(view: &impl Read, is_visitor: bool) -> Result<Stored> {
     let mut stored = Stored::default();
     while let Some(piece) = view.get_at(table(is_visitor), &stored.revision.rows.into())? {
         stored.batches.0.extend(view.open(SEAL_LABEL, &piece.sealed)?);
-        stored.revision = Revision { generation: piece.generation, rows: stored.revision.rows + 1 };
+        stored.revision = Revision { generation: piece.generation, rows: stored.revision.rows + 1, restores: 0 };
+    }
+    if stored.revision.rows > 0 {
+        stored.revision.restores = read_restores(view, is_visitor)?.len() as u32;
     }
     Ok(stored)
 }
 
-fn append(tx: &mut Tx, change: Change) -> Result<Option<Revision>> {
+fn read_restores(view: &impl Read, is_visitor: bool) -> Result<Vec<Restore>> {
+    let Some(piece) = view.get_at(table(is_visitor), &RESTORES_ROW)? else { return Ok(vec![]) };
+    decode(&view.open(SEAL_LABEL, &piece.sealed)?)
+}
+
+/// Replaces the response in `change` if a restore may have undone writes of its attempt, and returns whether it did.
+fn withdraw_if_undone(tx: &mut Tx, change: &mut Change) -> Result<bool> {
+    let restores = read_restores(tx, change.is_visitor)?;
+    if restores.is_empty() {
+        return Ok(false);
+    }
+    tx.delete_at(table(change.is_visitor), &RESTORES_ROW)?;
+    let entries = entries_of(&change.batch)?;
+    let [caller, Entry::Wrote(changed), _] = &entries[..] else { return Ok(false) };
+    let is_undone = restores.iter().skip(change.expected.restores as usize).any(|restore| restore.undoes(changed));
+    if is_undone {
+        change.batch = batch_of(&[caller.clone(), Entry::PartlyUndone])?;
+    }
+    Ok(is_undone)
+}
+
+fn append(tx: &mut Tx, mut change: Change) -> Result<Option<Revision>> {
     tx.keep_reply_until(tx.now().plus(RECORD_RETRY_TIME));
-    let (table, Revision { mut generation, mut rows }) = (table(change.is_visitor), change.expected);
+    let (table, Revision { mut generation, mut rows, restores }) = (table(change.is_visitor), change.expected);
     let last = tx.get_at(table, &rows.saturating_sub(1).into())?;
     let is_current =
         last.as_ref().map_or(0, |last| last.generation) == generation && tx.get_at(table, &rows.into())?.is_none();
     if !is_current && !Mutant::IgnoreRevision.is_on() {
         return Ok(None);
     }
+    let is_withdrawn = change.is_response && rows > 0 && withdraw_if_undone(tx, &mut change)?;
     // The journal must not outlive the stored reply of its first write.
     let kept = last.filter(|_| !change.is_response).map(|last| last.due);
     let due = kept.unwrap_or(tx.now().plus(Duration::from_secs(change.seconds)));
@@ -120,23 +168,34 @@ fn append(tx: &mut Tx, change: Change) -> Result<Option<Revision>> {
         tx.put_at_until(table, &rows.into(), &piece, due)?;
         rows += 1;
     }
-    Ok(Some(Revision { generation, rows }))
+    // An attempt that gets no revision reads the journal again, and so learns of the restore.
+    Ok((!is_withdrawn).then_some(Revision { generation, rows, restores }))
 }
 
 /// An invocation without other effects is forgotten, so that a retry runs it again. Any other would repeat those
-/// effects, because its observations are gone, so its retries are refused.
-fn undo_writes(tx: &mut Tx, is_visitor: bool, part: &str, keeps_writes: bool, is_in_use: bool) -> Result<()> {
+/// effects, because its observations are gone, so its retries are refused. One without a response may still be running,
+/// so the restore is noted for [`withdraw_if_undone`].
+fn undo_writes(tx: &mut Tx, is_visitor: bool, restore: Restore, keeps_writes: bool) -> Result<()> {
     tx.keep_reply_until(tx.now().plus(RECORD_RETRY_TIME));
     let Stored { revision, batches, .. } = read(tx, is_visitor)?;
     let entries = entries_of(&batches)?;
     let batch = match &entries[..] {
-        [caller, Entry::Wrote(changed), _] if changed.parts.contains(part) || is_in_use && changed.has_called_code => {
+        [caller, Entry::Wrote(changed), _] if restore.undoes(changed) => {
             let is_partial = keeps_writes || changed.has_other_effects || changed.parts.len() > 1;
             if is_partial { batch_of(&[caller.clone(), Entry::PartlyUndone])? } else { Bytes::default() }
         }
-        _ => return Ok(()),
+        [.., Entry::Response(_) | Entry::PartlyUndone] => return Ok(()),
+        _ => return note_restore(tx, is_visitor, restore),
     };
     append(tx, Change { is_visitor, expected: revision, replaces: true, batch, ..Change::default() }).map(drop)
+}
+
+fn note_restore(tx: &mut Tx, is_visitor: bool, restore: Restore) -> Result<()> {
+    let Some(Piece { generation, due, .. }) = tx.get_at(table(is_visitor), &0)? else { return Ok(()) };
+    let mut restores = read_restores(tx, is_visitor)?;
+    restores.push(restore);
+    let piece = Piece { generation, due, sealed: tx.seal(SEAL_LABEL, &encode(&restores)?) };
+    tx.put_at_until(table(is_visitor), &RESTORES_ROW, &piece, due)
 }
 
 fn batch_of(entries: &[Entry]) -> Result<Bytes> {
