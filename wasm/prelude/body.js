@@ -81,6 +81,17 @@ export class Body {
     this.#stream = stream;
   }
 
+  /** The first text of a call gets a body that is part of the snapshot. @type {Body | undefined} */
+  static #spare = new Body("");
+
+  /** @param {string} text */
+  static ofText(text) {
+    const body = Body.#spare ?? new Body(text);
+    Body.#spare = undefined;
+    body.#whole = text;
+    return body;
+  }
+
   /**
    * Returns the body for a constructor's argument, and the content type that it implies.
    * @param {any} init
@@ -98,7 +109,7 @@ export class Body {
       }
       if (init[Symbol.asyncIterator]) return [new Body(undefined, streams.ReadableStream.from(init))];
     }
-    return [new Body(usv(init)), "text/plain;charset=UTF-8"];
+    return [Body.ofText(usv(init)), "text/plain;charset=UTF-8"];
   }
 
   /** @param {ReadableStream} stream */

@@ -6,7 +6,7 @@
 
 import { Body, Message } from "./body.js";
 import { AbortController, AbortSignal } from "./events.js";
-import { Headers, TOKEN, freeze, pairsOfHeaders, receivedHeaders, setDefaultType } from "./headers.js";
+import { Headers, TOKEN, fillHeaders, freeze, pairsOfHeaders, receivedHeaders, setDefaultType } from "./headers.js";
 import { URL } from "./url.js";
 import { INTERNAL, assignable, attributes, dictionary, expose, need, ownAttributes, usv } from "./webidl.js";
 
@@ -25,6 +25,8 @@ let requestFields;
 let responseFields;
 /** The first response of a call, which is part of the snapshot because making one is slow. @type {Response | undefined} */
 let spare;
+/** The fields of `spare`, until they are used. @type {Fields | undefined} */
+let spareFields;
 
 /** The options of a request that have fixed values, with the default first. Only `redirect` has an effect. */
 const CHOICES = {
@@ -150,9 +152,13 @@ const hasNoBody = (status) => status === 204 || status === 205 || status === 304
 export function newResponse(body, init, ownHeaders) {
   const status = init.status === undefined || init.status === null ? 200 : Math.trunc(init.status);
   if (!(status >= 200 && status <= 599)) throw new RangeError("a status must be from 200 to 599");
-  const statusText = `${init.statusText ?? ""}`;
-  const headers = ownHeaders ?? new Headers(init.headers);
-  const fields = { status, statusText, headers, body: null, type: "default", url: "", redirected: false };
+  const fields = spareFields ?? { status, statusText: "", headers: ownHeaders ?? new Headers(), body: null, type: "default", url: "", redirected: false };
+  spareFields = undefined;
+  const { statusText, headers } = init;
+  fields.status = status;
+  if (statusText !== undefined) fields.statusText = `${statusText ?? ""}`;
+  if (ownHeaders) fields.headers = ownHeaders;
+  else if (headers) fillHeaders(fields.headers, headers);
   if (body !== undefined && body !== null && !hasNoBody(status)) setBody(fields, body);
   return fields;
 }
@@ -170,7 +176,7 @@ export class Response extends Message {
   /** @param {unknown} body @param {any} init */
   constructor(body = null, init = undefined) {
     const fields = body === INTERNAL ? init : newResponse(body, dictionary(init));
-    if (spare && new.target === Response) return takeSpare(spare, fields);
+    if (spare && spare.#fields === fields && new.target === Response) return spare;
     super(fields);
     this.#fields = fields;
     ownAttributes(this, ["bodyUsed", "headers", "url", "status", "statusText"]);
@@ -181,7 +187,7 @@ export class Response extends Message {
     const fields = newResponse(null, dictionary(init));
     const json = JSON.stringify(value) ?? "";
     setDefaultType(fields.headers, "application/json");
-    if (!hasNoBody(fields.status)) fields.body = new Body(json);
+    if (!hasNoBody(fields.status)) fields.body = Body.ofText(json);
     return new Response(INTERNAL, fields);
   }
 
@@ -213,13 +219,7 @@ export class Response extends Message {
 
 expose(Message, Request, Response);
 spare = new Response();
-
-/** @type {(response: Response, fields: Fields) => Response} */
-function takeSpare(response, fields) {
-  spare = undefined;
-  Object.assign(responseFields(response), fields);
-  return response;
-}
+spareFields = fieldsOf(spare);
 
 /**
  * Returns the content of a request or response if it is whole, and otherwise its stream.
@@ -259,7 +259,7 @@ export function prepareRequest(headers) {
 export function receivedResponse({ status, headers, url, redirected = false }, content) {
   const body = hasNoBody(status) ? null : receivedBody(content);
   const coding = body && headers.find(([name, value]) => name === "content-encoding" && /\b(br|zstd|gzip|deflate|compress)\b/i.test(value))?.[1];
-  const fields = { status, statusText: "", headers: receivedHeaders(() => headers), body, type: "basic", url, redirected, coding };
+  const fields = Object.assign(newResponse(null, {}, receivedHeaders(() => headers)), { status, body, type: "basic", url, redirected, coding });
   return new Response(INTERNAL, fields);
 }
 

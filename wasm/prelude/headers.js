@@ -33,6 +33,8 @@ const separator = (name) => (name === "cookie" ? "; " : ", ");
 export let pairsOfHeaders;
 /** @type {(headers: Headers) => void} */
 export let freeze;
+/** @type {(headers: Headers, init: unknown) => void} */
+export let fillHeaders;
 /**
  * Returns headers that get their pairs from `read` when they are first used. The host has checked those pairs.
  * @type {(read: () => [string, string][]) => Headers}
@@ -57,6 +59,7 @@ export class Headers {
 
   static {
     pairsOfHeaders = (headers) => (headers.#sorted ??= headers.#sort());
+    fillHeaders = (headers, init) => pairsOf(init).forEach((pair) => headers.#append(pair[0], pair[1]));
     freeze = (headers) => void (headers.#isFrozen = true);
     receivedHeaders = (read) => {
       const headers = new Headers();
@@ -79,7 +82,7 @@ export class Headers {
 
   /** @param {unknown} init */
   constructor(init = undefined) {
-    if (init) pairsOf(init).forEach((pair) => this.#append(pair[0], pair[1]));
+    if (init) fillHeaders(this, init);
   }
 
   get #isBlank() {

@@ -15,7 +15,7 @@ import { console, describe } from "./console.js";
 import { decode, wellFormed } from "./encoding.js";
 import { ENDPOINTS_ENTRYPOINT, answerEndpoint, checkEndpoints } from "./endpoints.js";
 import { ServerResponse, makeRequest } from "./express.js";
-import { Response, abortRequest, newResponse, prepareRequest } from "./fetch.js";
+import { Response, abortRequest, prepareRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTimers, host } from "./host.js";
 import { endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
@@ -30,10 +30,17 @@ export { describe };
 
 /** @typedef {import("./express.js").Head} Head */
 /** @typedef {import("./visitor.js").Visitor} Visitor */
-/**
- * @typedef {Head & { entrypoint: string, visitor: Visitor | null, isTested: boolean }} Invocation Its `method` is null
- *   if a deploy only checks the script.
- */
+
+/** The bits of the character with which the head of an invocation begins. `head_of` in the host sets them. */
+const [HAS_REQUEST, HAS_VISITOR, HAS_MORE, IS_EARLY, HAS_ENV, IS_TESTED] = [1, 2, 4, 8, 16, 32];
+
+// Making an object is slow in the engine, so those that every call needs are part of the snapshot.
+/** @type {Head} */
+const head = { method: "", url: "" };
+const NO_BODY = new ArrayBuffer(0);
+const context = { waitUntil };
+const blankVisitor = { has_more: false, is_early: false };
+const blankDelivery = new Delivery();
 
 /** @type {Record<string, string> | undefined} */
 let env;
@@ -45,6 +52,8 @@ const receivedRequest = prepareRequest(requestHeaders);
 
 /** @type {Promise<{ exports: any }>} */
 let exported;
+/** The value of `exported`, once it has one. @type {{ exports: any } | undefined} */
+let loaded;
 /** @type {Visitor | null} */
 let visitor = null;
 /** @type {import("./fetch.js").Request | undefined} */
@@ -117,7 +126,7 @@ export function load(evaluated, entrypoint) {
     if (typeof evaluated === "function") evaluated.call(module.exports, module.exports, module, require);
     else module.exports = await evaluated;
     if (entrypoint === ACTOR_ENTRYPOINT) prepareActors(module.exports);
-    return module;
+    return (loaded = module);
   })();
 }
 
@@ -125,30 +134,39 @@ export function load(evaluated, entrypoint) {
 const abortUnlessDone = (reason) => received && !delivery?.isDone && abortRequest(received, reason);
 
 /** @type {(text: string | null) => void} */
-const answer = (text) => void (response = newResponse(text, {}));
+const answer = (text) => void (delivery = blankDelivery.ofText(wellFormed(text ?? "")));
 
-/** @param {Invocation} head @param {ArrayBuffer} body */
-async function invoke(head, body) {
-  const { entrypoint, isTested } = head;
-  const module = await exported;
-  if (entrypoint === WORKFLOW_ENTRYPOINT) return answer(await answerWorkflowRequest(module.exports, decode(body)));
-  if (entrypoint === ACTOR_ENTRYPOINT) return answer(await answerActorRequest(module.exports, decode(body), environment()));
-  if (isTested && entrypoint === TEST_ENTRYPOINT) return answer(await runTest(module.exports, decode(body)));
-  if (entrypoint === ENDPOINTS_ENTRYPOINT) {
-    if (head.method === null) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
-    return void (response = await answerEndpoint(module.exports, decode(body)));
-  }
-  const handler = findHandler(module.exports, entrypoint);
-  if (head.method === null) return answer(null);
-  if (typeof handler.fetch === "function") {
-    const context = { waitUntil };
+/** @param {string} entrypoint @param {number} flags @param {ArrayBuffer} body */
+async function invoke(entrypoint, flags, body) {
+  try {
+    const module = loaded ?? (await exported);
+    if (entrypoint === WORKFLOW_ENTRYPOINT) return answer(await answerWorkflowRequest(module.exports, decode(body)));
+    if (entrypoint === ACTOR_ENTRYPOINT) return answer(await answerActorRequest(module.exports, decode(body), environment()));
+    if (flags & IS_TESTED && entrypoint === TEST_ENTRYPOINT) return answer(await runTest(module.exports, decode(body)));
+    if (entrypoint === ENDPOINTS_ENTRYPOINT) {
+      if (!(flags & HAS_REQUEST)) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
+      return void (response = await answerEndpoint(module.exports, decode(body)));
+    }
+    const handler = findHandler(module.exports, entrypoint);
+    if (!(flags & HAS_REQUEST)) return answer(null);
+    if (typeof handler.fetch !== "function") return await invokePlain(handler, body);
     const content = visitor?.has_more ? requestBody(body, requestHeaders()) : body.byteLength ? body : null;
     received = receivedRequest(head, content);
     needsWatch = visitor !== null;
     const returned = await handler.fetch(received, environment(), context);
     if (!(returned instanceof Response)) throw new TypeError("the fetch handler must return a Response");
-    return void (response = returned);
+    response = returned;
+  } catch (error) {
+    // The callbacks that are already due may begin writes, so they run first.
+    await undefined;
+    fail(error);
+  } finally {
+    isHandling = false;
   }
+}
+
+/** Calls a handler that takes `req` and `res`. @param {Function} handler @param {ArrayBuffer} body */
+async function invokePlain(handler, body) {
   if (visitor?.has_more) body = host("read_rest", "", body);
   const res = new ServerResponse((sent) => (response = sent));
   let req;
@@ -164,13 +182,22 @@ async function invoke(head, body) {
   else if (handler.length < 2 || (returned !== undefined && !hasTimers() && !hasCalls())) res.send(returned);
 }
 
-/** @param {string} head @param {ArrayBuffer} body */
-export function start(head, body) {
-  /** @type {Invocation} */
-  const invocation = JSON.parse(head);
-  visitor = invocation.visitor;
-  reportsTimers = invocation.entrypoint !== TEST_ENTRYPOINT;
-  invoke(invocation, body).then(() => (isHandling = false), fail);
+/** @param {string} lines The flags, the method, the URL and the entrypoint. @param {ArrayBuffer} body */
+export function start(lines, body = NO_BODY) {
+  const flags = lines.charCodeAt(0);
+  const methodEnd = lines.indexOf("\n", 1);
+  const urlEnd = lines.indexOf("\n", methodEnd + 1);
+  const entrypoint = lines.slice(urlEnd + 1);
+  head.method = lines.slice(1, methodEnd);
+  head.url = lines.slice(methodEnd + 1, urlEnd);
+  if (flags & HAS_VISITOR) {
+    visitor = blankVisitor;
+    visitor.has_more = (flags & HAS_MORE) !== 0;
+    visitor.is_early = (flags & IS_EARLY) !== 0;
+  }
+  if (!(flags & HAS_ENV)) env ??= {};
+  reportsTimers = entrypoint !== TEST_ENTRYPOINT;
+  invoke(entrypoint, flags, body);
 }
 
 /**
@@ -185,7 +212,7 @@ export function rejected(promise, ...reason) {
 export function step() {
   if (resumeReplay() || endIdleWait()) return;
   if (response && !delivery) {
-    delivery = new Delivery(response, visitor, fail, abortUnlessDone);
+    delivery = blankDelivery.begin(response, visitor, fail, abortUnlessDone);
     // The promise callbacks of a stream must run before the next wait.
     if (delivery.isStreamed) return;
   }
@@ -204,11 +231,14 @@ export function step() {
   fail(unhandled.size ? [...unhandled.values()][0] : why);
 }
 
+/** @param {unknown} reason @param {unknown} promise */
+function reportRejection(reason, promise) {
+  if (!rejectionIsHandled(promise, reason)) console.error("Unhandled rejection:", reason);
+}
+
 /** @param {Delivery} finished */
 function finish(finished) {
-  unhandled.forEach((reason, promise) => {
-    if (!rejectionIsHandled(promise, reason)) console.error("Unhandled rejection:", reason);
-  });
+  if (unhandled.size) unhandled.forEach(reportRejection);
   if (reportsTimers) reportTimers("the call", "await them, or clear them");
   finished.respond();
 }

@@ -38,12 +38,14 @@ export const departure = () => (watching ??= new Promise((resolve) => watch(VISI
 
 /** A response on its way to the caller. */
 export class Delivery {
-  isStreamed;
+  isStreamed = false;
   /** Whether the whole body has been produced. */
   isDone = false;
   /** Whether the visitor has stopped reading it. */
   hasLeft = false;
-  #head;
+  #status = 200;
+  /** @type {[string, string][]} */
+  #headers = [];
   /** @type {string | ArrayBuffer} */
   #whole = "";
   #isEarly = false;
@@ -52,29 +54,42 @@ export class Delivery {
    * @param {import("./fetch.js").Sent} response @param {Visitor | null} visitor
    * @param {(error: unknown) => void} fail @param {(reason: unknown) => void} onLeft
    */
-  constructor(response, visitor, fail, onLeft) {
+  begin(response, visitor, fail, onLeft) {
     const content = contentOf(response);
-    this.#head = [response.status, headersOf(response)];
-    this.isStreamed = !isWhole(content);
+    this.#status = response.status;
+    this.#headers = headersOf(response);
     if (isWhole(content)) {
       this.#whole = content;
       this.isDone = true;
       this.#isEarly = visitor?.is_early ?? false;
     } else {
+      this.isStreamed = true;
       (visitor ? this.#stream(content, onLeft) : this.#collect(content)).then(() => (this.isDone = true), fail);
     }
+    return this;
+  }
+
+  /** Takes the place of `begin` for an answer to one of the node's services. @param {string} text */
+  ofText(text) {
+    this.#whole = text;
+    this.isDone = true;
+    return this;
   }
 
   /** Sends a whole response now, if it need not wait for the end of the invocation. */
   sendEarly() {
     if (!this.#isEarly) return;
-    send("respond", [VISITOR, ...this.#head, false], this.#whole);
+    send("respond", [VISITOR, this.#status, this.#headers, false], this.#whole);
     this.#isEarly = false;
   }
 
   /** Ends the invocation. The host ignores the response if it has left already. */
   respond() {
-    host("respond", JSON.stringify(this.#head), this.#whole);
+    const headers = this.#headers;
+    let lines = "" + this.#status;
+    // No header has a line break.
+    for (let at = 0; at < headers.length; at++) lines += "\n" + headers[at][0] + "\n" + headers[at][1];
+    host("respond", lines, this.#whole);
   }
 
   /** @param {ReadableStream} body */
@@ -92,7 +107,7 @@ export class Delivery {
       writer.stop(reason);
       onLeft(reason);
     };
-    const { error } = await send("respond", [VISITOR, ...this.#head, true]);
+    const { error } = await send("respond", [VISITOR, this.#status, this.#headers, true]);
     if (error) return leave();
     departure().then(leave);
     await writer.run();

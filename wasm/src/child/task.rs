@@ -1,15 +1,17 @@
 //! Runs a guest as a future that has a thread only while it is being polled.
 //!
 //! A guest may compute or block for a long time, so each poll gets a thread of tokio's blocking pool, and the operating
-//! system shares the cores between them.
+//! system shares the cores between them. Threads are woken one after another, because one that has finished a short poll
+//! can often take the next task before another thread is awake.
 
 use crate::lock;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use rustix::time::{ClockId, clock_gettime};
 use std::cell::Cell;
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Wake, Waker};
 use std::time::Duration;
 use tokio::runtime::Handle;
@@ -17,6 +19,14 @@ use tokio::runtime::Handle;
 thread_local! {
     /// What the task and the thread had used when the current poll began.
     static BEFORE_POLL: Cell<(Usage, Usage)> = Cell::default();
+}
+
+static READY: Mutex<Ready> = Mutex::new(Ready { tasks: VecDeque::new(), is_thread_coming: false });
+
+/// The tasks that wait for a thread. While there is one, a thread is coming, so no task waits for another's poll.
+struct Ready {
+    tasks: VecDeque<Arc<Task>>,
+    is_thread_coming: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -39,24 +49,18 @@ pub fn spawn(future: impl Future<Output = ()> + Send + 'static) {
 
 /// Returns the CPU time that the running task has used, on all the threads that have polled it.
 pub fn cpu_time() -> Duration {
-    task_usage().cpu
+    let (task, before) = BEFORE_POLL.get();
+    task.cpu + thread_time().saturating_sub(before.cpu)
 }
 
 /// Returns how many page faults the running task has caused, or 0 if the system does not count them.
 pub fn page_faults() -> u64 {
-    task_usage().page_faults
+    let (task, before) = BEFORE_POLL.get();
+    task.page_faults + thread_faults().abs_diff(before.page_faults)
 }
 
-fn task_usage() -> Usage {
-    let ((task, before), now) = (BEFORE_POLL.get(), thread_usage());
-    Usage {
-        cpu: task.cpu + now.cpu.saturating_sub(before.cpu),
-        page_faults: task.page_faults + now.page_faults.abs_diff(before.page_faults),
-    }
-}
-
-fn thread_usage() -> Usage {
-    Usage { cpu: clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default(), page_faults: thread_faults() }
+fn thread_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
 }
 
 #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
@@ -81,8 +85,28 @@ fn thread_faults() -> u64 {
 impl Wake for Task {
     fn wake(self: Arc<Task>) {
         if !self.is_queued.swap(true, Ordering::AcqRel) {
-            self.runtime.clone().spawn_blocking(move || self.poll());
+            let mut ready = lock(&READY);
+            ready.tasks.push_back(self);
+            wake_thread_if_needed(ready);
         }
+    }
+}
+
+fn wake_thread_if_needed(mut ready: MutexGuard<'_, Ready>) {
+    let Some(task) = ready.tasks.front().filter(|_| !ready.is_thread_coming) else { return };
+    let runtime = task.runtime.clone();
+    ready.is_thread_coming = true;
+    drop(ready);
+    runtime.spawn_blocking(poll_ready_tasks);
+}
+
+fn poll_ready_tasks() {
+    let mut ready = lock(&READY);
+    ready.is_thread_coming = false;
+    while let Some(task) = ready.tasks.pop_front() {
+        wake_thread_if_needed(ready);
+        task.poll();
+        ready = lock(&READY);
     }
 }
 
@@ -91,9 +115,9 @@ impl Task {
         let mut work = lock(&self.work);
         let Some((future, used)) = &mut *work else { return };
         self.is_queued.swap(false, Ordering::AcqRel);
-        BEFORE_POLL.set((*used, thread_usage()));
+        BEFORE_POLL.set((*used, Usage { cpu: thread_time(), page_faults: thread_faults() }));
         if future.poll_unpin(&mut Context::from_waker(&Waker::from(self.clone()))).is_pending() {
-            *used = task_usage();
+            *used = Usage { cpu: cpu_time(), page_faults: page_faults() };
         } else {
             *work = None;
         }

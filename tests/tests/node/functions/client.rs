@@ -99,7 +99,9 @@ async fn a_script_keeps_its_own_members_and_the_write_that_it_begins_before_it_t
                 credit().then(credit);
                 throw new Error('after the write');
             }
-            commons['user']||=2;
+            // commons.wallet = 1
+            const mycommons = { texts: ['commons.wallet = 1', /commons.wallet = '/, `é€ commons.wallet ??= ${1}`] };
+            mycommons.wallet = `${commons['user']||=2}`; /* commons.wallet = 1 */
             if (!commons.time) commons.time = 3;
             return { own: [commons.cache.get('a'), commons.user, commons.time, commons.wallet === undefined] };
         }";
@@ -107,6 +109,9 @@ async fn a_script_keeps_its_own_members_and_the_write_that_it_begins_before_it_t
     let http = node.caller();
     http.deploy("own", SCRIPT, json!({})).await?;
     assert_eq!(http.invoke("own", json!({})).await?, json!({"own": [1, 2, 3, false]}));
+    let common_js = "exports.own = () => ({ own: [commons.cache ??= 1, typeof commons.db] }) // commons.db = 1";
+    http.deploy("common", common_js, json!({})).await?;
+    assert_eq!(http.invoke("common", json!({})).await?, json!({"own": [1, "object"]}));
     for (id, balance) in [("a", "1"), ("b", "2"), ("a", "2")] {
         let call = json!({"name": "own", "request": {"fails": true}});
         let failed = http.call_with_id("/v1/function/Call", &call, id).await?.text();

@@ -197,7 +197,10 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
             }
         }
         "respond" => {
-            let (status, pairs) = from_slice(json)?;
+            let mut lines = std::str::from_utf8(json)?.split('\n');
+            let status = lines.next().and_then(|status| status.parse().ok());
+            let status = status.ok_or_else(|| format_err!("the status of the response is not valid"))?;
+            let pairs = std::iter::from_fn(|| Some((lines.next()?.to_string(), lines.next()?.to_string()))).collect();
             session.next = Next::Respond(requests::response(status, pairs, data));
         }
         "sign" => {

@@ -24,7 +24,6 @@ use crate::SUCRASE;
 use checkpoint::{Checkpoint, Checkpoints, Orders, RunRequest};
 use host::{Entries, Next, Session, State};
 use idle::IdleInstances;
-use serde::Serialize;
 use service_support_guest::engine::{Delivery, Failure, Invocation};
 use service_support_guest::http::HttpResponse;
 use snapshot::{Snapshot, TopLevels};
@@ -72,15 +71,19 @@ pub struct Script {
     top_level_nanos: AtomicU64,
 }
 
-/// What the prelude's `start` learns of an invocation. It asks for the headers when they are needed.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Head<'a> {
-    method: Option<&'a str>,
-    url: Option<&'a str>,
-    entrypoint: &'a str,
+/// Returns what the prelude's `start` learns of an invocation: one character with flags, and three lines. It asks for the
+/// headers and the environment when they are needed.
+fn head_of(
+    Invocation { request, entrypoint, env, .. }: &Invocation,
     visitor: Option<Delivery>,
     is_tested: bool,
+) -> String {
+    let (has_more, is_early) = visitor.map_or((false, false), |visitor| (visitor.has_more, visitor.is_early));
+    let flags = [request.is_some(), visitor.is_some(), has_more, is_early, !env.is_empty(), is_tested];
+    let flags = char::from(flags.iter().rfold(0_u8, |higher, &flag| (higher << 1) | u8::from(flag)));
+    let (method, url) = request.as_ref().map_or(("", ""), |request| (request.method.as_str(), request.url.as_str()));
+    // As in the URL standard, a line break is no part of a URL.
+    format!("{flags}{method}\n{}\n{entrypoint}", url.replace('\n', ""))
 }
 
 impl QuickJs {
@@ -147,8 +150,8 @@ impl Script {
         let (source, file) =
             if is_typescript { (strip_types(vm, &source)?, "function.ts") } else { (source, "function.js") };
         // The wrapper adds no line before the script, so that line numbers stay right.
-        let wrapped = format!("{WRAPPER}{source}\n}})");
-        let (bytecode, shift) = match vm.compile(&wrapped, file, GLOBAL)? {
+        let wrap = |source: &str| format!("{WRAPPER}{source}\n}})");
+        let (bytecode, shift) = match vm.compile(&wrap(&source), file, GLOBAL)? {
             Ok(bytecode) => (bytecode, WRAPPER.len()),
             Err(_) => match vm.compile(&source, file, MODULE)? {
                 Ok(bytecode) => (bytecode, 0),
@@ -159,11 +162,16 @@ impl Script {
                 }
             },
         };
+        let marked_bytecode = match modules::mark_assignments(&source) {
+            Some(marked) if shift > 0 => vm.compile(&wrap(&marked), file, GLOBAL)?.unwrap_or_default(),
+            Some(marked) => vm.compile(&marked, file, MODULE)?.unwrap_or_default(),
+            None => vec![],
+        };
         let source_map = inline_map.and_then(|map| SourceMap::parse(map, file, shift)).map(Arc::new);
         let id = quickjs.top_levels.new_id();
         // The first call can use this instance, and so avoids most of its page faults.
         quickjs.idle.put(id, &quickjs.prelude, store);
-        let preparation = modules::preparation(&source);
+        let preparation = modules::preparation(&source, &marked_bytecode);
         Ok(Script { id, quickjs, bytecode, source_map, preparation, top_level_nanos: AtomicU64::new(0) })
     }
 
@@ -181,9 +189,7 @@ impl Script {
         let top_level = base.or_else(|| self.quickjs.top_levels.get(self.id, &invocation.env));
         let snapshot = top_level.as_ref().unwrap_or(&self.quickjs.prelude);
         let body = invocation.request.as_mut().map(|request| std::mem::take(&mut request.body.0)).unwrap_or_default();
-        let (method, url) = invocation.request.as_ref().map(|request| (&*request.method, &*request.url)).unzip();
-        let (entrypoint, is_tested) = (&invocation.entrypoint, call.simulated.is_some());
-        let head = serde_json::to_string(&Head { method, url, entrypoint, visitor: delivery, is_tested })?;
+        let head = head_of(&invocation, delivery, call.simulated.is_some());
         let mut store = match self.quickjs.idle.take(self.id, snapshot, &call) {
             Some(idle) => idle.reuse(call)?,
             None => self.quickjs.restore(snapshot, call)?,
@@ -199,7 +205,8 @@ impl Script {
                 self.run_top_level(vm)?;
             }
             vm.store.data_mut().extra.checkpoints = run.as_ref().map(|_| Orders::default());
-            vm.pass(self.quickjs.entries.start, &head, &body)?;
+            let (head, buffer) = (vm.new_text(&head)?, if body.is_empty() { UNDEFINED } else { vm.new_buffer(&body)? });
+            vm.call(self.quickjs.entries.start, head, buffer)?;
             drop(body);
             self.run_event_loop(vm, run.as_ref(), snapshot).await
         };

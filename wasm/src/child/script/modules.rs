@@ -11,6 +11,8 @@ use std::collections::BTreeSet;
 const OWN: &str = "commons:";
 /// The folder of the prelude that has Node's modules.
 const NODE_FOLDER: &str = "./node/";
+/// See [`mark_assignments`]. It has more than 23 letters, because that length is encoded like a dot.
+const MARKER: &str = "__member_that_the_script_assigns_";
 /// The code that a script needs before it can read `RegExp.$1` and the like.
 const RECORD_MATCHES: &str = r#"import { recordMatches } from "./builtins.js"; recordMatches();"#;
 
@@ -46,10 +48,30 @@ pub fn source(module: &str) -> Option<Cow<'static, str>> {
     )))
 }
 
+/// Returns the script with a marker in each place that looks like an assignment to a member of `commons`, if it has any.
+///
+/// Only a parser can tell whether such a place is code, so the result is compiled for [`preparation`], and never run.
+/// In code, the marker is the name of a property, which the bytecode stores after its length. In a string, a comment or
+/// a regular expression, it keeps the dot before it or disappears.
+pub fn mark_assignments(script: &str) -> Option<String> {
+    let (mut marked, mut copied) = (String::new(), 0);
+    for (start, found) in script.match_indices("commons") {
+        let is_suffix = script[..start].ends_with(|letter: char| letter.is_alphanumeric() || "_$#".contains(letter));
+        let end = start + found.len();
+        if let Some(name) = assigned_member(&script[end..]).filter(|_| !is_suffix) {
+            marked.extend([&script[copied..end], ".", MARKER, name, "_"]);
+            copied = end;
+        }
+    }
+    (copied > 0).then(|| marked + &script[copied..])
+}
+
 /// Returns the module that must run before a script. It is empty for most scripts.
-pub fn preparation(script: &str) -> String {
+pub fn preparation(script: &str, marked_bytecode: &[u8]) -> String {
     let mut module = if reads_last_match(script) { RECORD_MATCHES.to_string() } else { String::new() };
-    let names: BTreeSet<&str> = script.split("commons").skip(1).filter_map(assigned_member).collect();
+    let text = String::from_utf8_lossy(marked_bytecode);
+    let in_code = text.match_indices(MARKER).filter(|(at, _)| !text[..*at].ends_with('.'));
+    let names: BTreeSet<&str> = in_code.filter_map(|(at, _)| text[at + MARKER.len()..].split('_').next()).collect();
     if !names.is_empty() {
         let names = serde_json::json!(names);
         module += &format!(r#"import {{ leaveToScript }} from "./client.js"; leaveToScript({names});"#);

@@ -26,20 +26,21 @@ static ZEROS: [u8; PAGE_BYTES] = [0; PAGE_BYTES];
 /// A copy of an instance's memory, without the stack at its start.
 pub struct Snapshot {
     content: Vec<u8>,
-    /// The same bytes in a file. It is mapped copy-on-write, so a new instance pays only for the pages that it changes.
+    /// The same bytes in a file, after a hole for the stack. It is mapped copy-on-write, so a new instance pays only for
+    /// the pages that it changes.
     #[cfg(target_os = "linux")]
     file: std::fs::File,
 }
 
 impl Snapshot {
     pub fn of(memory: &[u8]) -> Result<Snapshot> {
-        ensure!(memory.len() >= STACK_END && memory.len().is_multiple_of(WASM_PAGE_BYTES), "not a whole memory");
+        ensure!(memory.len() > STACK_END && memory.len().is_multiple_of(WASM_PAGE_BYTES), "not a whole memory");
         let content = memory[STACK_END..].to_vec();
         Ok(Snapshot {
             #[cfg(target_os = "linux")]
             file: {
                 let file = std::fs::File::from(rustix::fs::memfd_create("snapshot", rustix::fs::MemfdFlags::CLOEXEC)?);
-                std::io::Write::write_all(&mut &file, &content)?;
+                std::os::unix::fs::FileExt::write_all_at(&file, &content, STACK_END as u64)?;
                 file
             },
             content,
@@ -55,7 +56,7 @@ impl Snapshot {
     pub fn restore<T>(&self, store: &mut Store<T>, memory: Memory) -> Result<()> {
         let missing = (self.bytes() - memory.data_size(&*store)) / WASM_PAGE_BYTES;
         memory.grow(&mut *store, missing as u64)?;
-        self.fill(&mut memory.data_mut(store)[STACK_END..self.bytes()])
+        self.fill(&mut memory.data_mut(store)[..self.bytes()])
     }
 
     /// Returns the page at an address. The stack and whatever a call has added to the memory begin as zeros.
@@ -63,10 +64,10 @@ impl Snapshot {
         at.checked_sub(STACK_END).and_then(|at| self.content.get(at..at + PAGE_BYTES)).unwrap_or(&ZEROS)
     }
 
-    /// Returns the addresses of the snapshot's pages of which a memory may have its own copy. Only a page fault makes
-    /// such a copy.
+    /// Returns the addresses of the mapped pages of which a memory may have its own copy. Only a page fault makes such
+    /// a copy. That is not so for added pages, which the kernel may merge into a huge page at any time.
     pub fn copied(&self, memory: &[u8]) -> Vec<usize> {
-        written(memory, STACK_END..self.bytes()).collect()
+        written(memory, 0..self.bytes()).collect()
     }
 
     /// Undoes every change to a memory that was restored from this snapshot, given its [`Snapshot::copied`] pages.
@@ -76,8 +77,7 @@ impl Snapshot {
             return None;
         }
         let (mut own_bytes, mut changed, mut unused) = (0, 0, 0);
-        let (stack, added) = (written(memory, 0..STACK_END), written(memory, self.bytes()..memory.len()));
-        for at in stack.chain(copied.iter().copied()).chain(added) {
+        for at in copied.iter().copied().chain(written(memory, self.bytes()..memory.len())) {
             let (page, original) = (&mut memory[at..at + PAGE_BYTES], self.page(at));
             own_bytes += PAGE_BYTES as u64;
             if *page != *original {
@@ -111,7 +111,7 @@ impl Snapshot {
 
     #[cfg(not(target_os = "linux"))]
     fn fill(&self, pages: &mut [u8]) -> Result<()> {
-        pages.copy_from_slice(&self.content);
+        pages[STACK_END..].copy_from_slice(&self.content);
         Ok(())
     }
 }
@@ -230,6 +230,7 @@ mod tests {
         let memory = memory.data_mut(&mut store);
         for pages in [[0, 3], [3, 15], [1, 2]] {
             pages.iter().for_each(|page| memory[STACK_END + page * PAGE_BYTES + 5] = 9);
+            memory[pages[1] * PAGE_BYTES] = 9;
             assert!(reset(&snapshot, memory).is_some() && *memory == *original);
         }
         let unwritten = page_map::unwritten(&memory[STACK_END..]);
