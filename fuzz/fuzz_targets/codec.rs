@@ -1,5 +1,5 @@
 //! Fuzzes the binary codec. Any input decodes to a payload or an error, and a decoded payload can be encoded again. The
-//! first byte selects the type.
+//! first byte selects the type. For a request, the second byte helps to select the endpoint.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
@@ -31,8 +31,8 @@ fn enters(endpoint: &Endpoint, bytes: &[u8]) {
 }
 
 fuzz_target!(|bytes: &[u8]| {
-    let Some((&which, rest)) = bytes.split_first() else { return };
-    match which {
+    let [which, low, rest @ ..] = bytes else { return };
+    match *which {
         0 => reads::<Hello>(rest),
         1 => reads::<Welcome>(rest),
         2 => reads::<Call>(rest),
@@ -41,6 +41,6 @@ fuzz_target!(|bytes: &[u8]| {
         5 => reads::<Reply>(rest),
         6 => reads::<Credit>(rest),
         7 => reads::<Error>(rest),
-        which => enters(&ENDPOINTS[which as usize % ENDPOINTS.len()], rest),
+        which => enters(&ENDPOINTS[usize::from(u16::from_be_bytes([which, *low])) % ENDPOINTS.len()], rest),
     }
 });

@@ -1,6 +1,6 @@
 //! Fuzzes the coercion of JSON and form input for every endpoint. Any input is either coerced or rejected with an
-//! error. A coerced value is valid for the request type, and its output form can be coerced again. The first byte
-//! selects the endpoint, and the second the origin of the value.
+//! error. A coerced value is valid for the request type, and its output form can be coerced again. The first two bytes
+//! select the endpoint, and the third the origin of the value.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
@@ -15,9 +15,9 @@ static ENDPOINTS: LazyLock<Vec<(Endpoint, Coercer)>> = LazyLock::new(|| {
 });
 
 fuzz_target!(|bytes: &[u8]| {
-    let [which, from, text @ ..] = bytes else { return };
+    let [high, low, from, text @ ..] = bytes else { return };
     let Ok(value) = serde_json::from_slice::<Value>(text) else { return };
-    let (endpoint, fit) = &ENDPOINTS[*which as usize % ENDPOINTS.len()];
+    let (endpoint, fit) = &ENDPOINTS[usize::from(u16::from_be_bytes([*high, *low])) % ENDPOINTS.len()];
     let origin = if from % 2 == 0 { Origin::Json } else { Origin::Text };
     let Ok(strict) = fit.coerce(value, origin) else { return };
     let bytes = (endpoint.request_from_json)(strict.clone()).expect("a coerced value is a valid request");
