@@ -3,7 +3,7 @@
 use super::steps::{LIGHT, api_features, run_chaos, simulation_tests};
 use super::{nextest, run_within};
 use crate::cargo::{self, Profile};
-use crate::{bench, drill, programs};
+use crate::{bench, drill, paths, programs};
 use anyhow::Result;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -18,7 +18,8 @@ pub fn light_builds() -> Result<()> {
     check(&["-p", "services", "--no-default-features", "--features", "wallet,implementation"])?;
     // Each service's tests must also compile as a target of its own crate.
     run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &["check", "--quiet", "--workspace", "--test", "*"])?)?;
-    // The fuzz targets are outside the workspace, so nothing else compiles them.
+    // The fuzz targets are outside the workspace, so nothing else compiles them. They get its locked versions.
+    std::fs::copy(paths::root().join("Cargo.lock"), paths::root().join("fuzz/Cargo.lock"))?;
     check(&["--manifest-path", "fuzz/Cargo.toml"])
 }
 
@@ -75,6 +76,8 @@ pub fn forty_days() -> Result<()> {
 
 /// Runs the black-box tests against the release binary, including those that only the release binary can pass.
 pub fn release_tests() -> Result<()> {
+    // Some tests start other programs, such as xtask and the bank's worker.
+    run_within(60, &mut cargo::with_rocksdb(Profile::Dev, &["build", "--bins", "--examples"])?)?;
     let targets = ["node", "cluster", "docs", "full"].map(|target| ["--test", target]);
     nextest::run(&cargo::build(Profile::Release, "commons")?, targets.as_flattened(), &format!("not {FORTY_DAYS}"))
 }

@@ -27,6 +27,9 @@ const REQUIREMENTS: &[Requirement] = &[
         &[
             "a_partition_separates_a_node_from_the_others_but_not_from_the_test",
             "clusters_keep_working_and_name_the_fault_while_links_are_broken",
+            "leaders_do_not_return_to_a_node_whose_network_comes_and_goes",
+            "the_doctor_names_each_fault_and_is_clean_after_the_repair",
+            "the_doctor_finds_no_error_in_a_healthy_cluster_under_full_load",
         ],
     ),
     (
