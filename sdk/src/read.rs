@@ -10,7 +10,8 @@ use crate::table::{Stored, key_bytes};
 use crate::tx::Scope;
 use crate::{Format, Index, Limit, Owner, Reason, Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
-use std::cell::RefCell;
+use std::borrow::Cow;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
 /// The methods that commands ([`Tx`](crate::Tx)) and queries ([`View`]) share. An expired row is treated as absent.
@@ -139,7 +140,16 @@ pub trait Read {
     where
         Self: Sized,
     {
-        self.live(table.name(), &key_bytes(key))?.map(|stored| table.layout.decode(&stored)).transpose()
+        self.get_encoded(table, &key_bytes(key))
+    }
+
+    /// Works like [`Read::get_at`], for a key that is already encoded.
+    #[doc(hidden)]
+    fn get_encoded<K: TableKey, V: Stored>(&self, table: &Table<K, V>, key: &[u8]) -> Result<Option<V>>
+    where
+        Self: Sized,
+    {
+        self.live(table.name(), key)?.map(|stored| table.layout.decode(&stored)).transpose()
     }
 
     /// Returns when the table's row under `key` expires. See [`Read::due`].
@@ -183,10 +193,13 @@ pub trait Read {
 
     #[doc(hidden)]
     fn live(&self, table: &'static str, row_key: &[u8]) -> Result<Option<Value>> {
-        let key = section::row_key(self, table).row(row_key);
-        let stored = self.raw_get(&key)?.map(|bytes| Value::decode(table, bytes)).transpose()?;
-        Ok(stored.filter(|value| !value.is_due(self.scope().now.0)))
+        unexpired(self, table, &section::row_key(self, table).row(row_key))
     }
+}
+
+fn unexpired(read: &(impl Read + ?Sized), table: &str, key: &RowKey) -> Result<Option<Value>> {
+    let stored = read.raw_get(key)?.map(|bytes| Value::decode(table, bytes)).transpose()?;
+    Ok(stored.filter(|value| !value.is_due(read.scope().now.0)))
 }
 
 /// Returns the page size for a request's `limit`. A limit of 0 or less means the default.
@@ -199,11 +212,13 @@ pub(crate) fn page_limit(sizes: Limit, limit: i64) -> Result<usize> {
 
 /// The read-only context of a query: a consistent snapshot of committed rows, without uncommitted writes (P4).
 pub struct View<'a> {
-    scope: Scope,
+    scope: Cow<'a, Scope>,
     rows: Source<'a>,
     format: Format,
     section: String,
     dependencies: Option<&'a RefCell<Dependencies>>,
+    /// The table of the last lookup and the prefix of its rows, because a query often reads many rows of one table.
+    last_prefix: Cell<Option<(&'static str, RowKey)>>,
 }
 
 /// Where a view gets its rows.
@@ -222,12 +237,21 @@ struct Dependencies {
 impl<'a> View<'a> {
     #[doc(hidden)]
     pub fn new(scope: Scope, rows: &'a dyn Rows) -> View<'a> {
-        View { scope, rows: Source::Snapshot(rows), format: Format::V3, section: String::new(), dependencies: None }
+        let (scope, rows) = (Cow::Owned(scope), Source::Snapshot(rows));
+        View {
+            scope,
+            rows,
+            format: Format::V3,
+            section: String::new(),
+            dependencies: None,
+            last_prefix: Cell::new(None),
+        }
     }
 
     fn of(reader: &'a dyn Read, section: &str) -> View<'a> {
-        let (scope, format, section) = (reader.scope().clone(), reader.active_format(), section::checked(section));
-        View { scope, rows: Source::Reader(reader), format, section, dependencies: None }
+        let (scope, format, section) =
+            (Cow::Borrowed(reader.scope()), reader.active_format(), section::checked(section));
+        View { scope, rows: Source::Reader(reader), format, section, dependencies: None, last_prefix: Cell::new(None) }
     }
 
     /// Runs `query`, and returns its result with the key prefixes of the tables that it read, so that a live query runs
@@ -267,6 +291,16 @@ impl Read for View<'_> {
         } else if let Source::Reader(reader) = self.rows {
             reader.record_read(prefix, in_section);
         }
+    }
+    fn live(&self, table: &'static str, row_key: &[u8]) -> Result<Option<Value>> {
+        let prefix = match self.last_prefix.take() {
+            Some((last, prefix)) if last == table => prefix,
+            _ => section::row_key(self, table),
+        };
+        let (prefix_bytes, key) = (prefix.as_bytes().len(), prefix.row(row_key));
+        let found = unexpired(self, table, &key);
+        self.last_prefix.set(Some((table, key.truncated(prefix_bytes))));
+        found
     }
     fn expect_rows(&self, count: usize) -> Result<()> {
         match self.rows {

@@ -2,7 +2,7 @@
 
 use crate::index::{Sorts, is_live};
 use crate::read::page_limit;
-use crate::runtime::keys::RowKey;
+use crate::runtime::keys::{RowKey, successor};
 use crate::runtime::{Order, broken_row, cursor, value::Value};
 use crate::section;
 use crate::table::{Stored, key_bytes, whole_key};
@@ -66,7 +66,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
 
     /// Starts at `key`, inclusive.
     pub fn from(mut self, key: &S) -> Self {
-        self.from = self.at(key).as_bytes().to_vec();
+        self.from = self.at(key);
         self
     }
 
@@ -74,15 +74,15 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
     pub fn after(mut self, key: &S) -> Self {
         self.from = match self.index {
             // Several rows may have the same sort key, so skip all of them.
-            Some(_) => self.at(key).end(),
-            None => [self.at(key).as_bytes(), &[0]].concat(),
+            Some(_) => successor(&self.at(key)),
+            None => [&self.at(key)[..], &[0]].concat(),
         };
         self
     }
 
     /// Ends before `key`.
     pub fn before(mut self, key: &S) -> Self {
-        self.to = self.at(key).as_bytes().to_vec();
+        self.to = self.at(key);
         self
     }
 
@@ -136,8 +136,11 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         Ok(self.take(1)?.pop())
     }
 
-    fn at(&self, key: &S) -> RowKey {
-        self.prefix.clone().row(&key_bytes(key))
+    fn at(&self, key: &S) -> Vec<u8> {
+        let mut whole = Vec::with_capacity(self.prefix.as_bytes().len() + 96);
+        whole.extend_from_slice(self.prefix.as_bytes());
+        key.write(&mut whole);
+        whole
     }
 
     fn read(mut self, limit: usize) -> Result<Found<K, V>> {

@@ -3,7 +3,7 @@
 //! The encoding is not self-describing. Adding a field to a plain struct makes a new version of the type, which needs a
 //! `From` conversion from the old one. Structs of [`api_types!`](crate::api_types) can grow in place.
 
-use serde::{Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 /// The first byte of every encoded value.
 pub const VERSION: u8 = 1;
@@ -56,11 +56,17 @@ pub fn encode_into<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Resul
 
 /// Decodes a value. Another version byte and trailing bytes are errors.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
-    let (&version, body) = bytes.split_first().ok_or(CodecError::Empty)?;
+    decode_borrowed(bytes)
+}
+
+/// Works like [`decode`], for a value that borrows its strings from `bytes`.
+#[doc(hidden)]
+pub fn decode_borrowed<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, CodecError> {
+    let Some((&version, body)) = bytes.split_first() else { return Err(CodecError::Empty) };
     if version != VERSION {
         return Err(CodecError::Newer { found: version });
     }
-    let (value, used) = bincode::serde::decode_from_slice(body, config())?;
+    let (value, used) = bincode::serde::borrow_decode_from_slice(body, config())?;
     match body.len() - used {
         0 => Ok(value),
         left => Err(CodecError::Trailing(left)),

@@ -92,6 +92,12 @@ impl RowKey {
         self
     }
 
+    /// Keeps only the first `bytes` of the key.
+    pub(crate) fn truncated(mut self, bytes: usize) -> RowKey {
+        self.0.truncate(bytes);
+        self
+    }
+
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }

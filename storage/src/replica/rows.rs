@@ -63,7 +63,10 @@ impl<'a> Rows<'a> {
 
 impl View for Rows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, state::Error> {
-        self.view.get(&keys::row(&self.prefix, key))
+        match state::joined(&[&self.prefix[..], key], &mut [0; 128]) {
+            Some(short) => self.view.get(short),
+            None => self.view.get(&keys::row(&self.prefix, key)),
+        }
     }
 
     fn visit(

@@ -3,7 +3,7 @@
 //! The checksum also covers the key, so a valid value under the wrong key counts as damage. Engines store values with
 //! [`with_checksum`] and read them through [`Checked`]. No engine computes or verifies a checksum itself.
 
-use super::{Error, Order, View};
+use super::{Error, Order, View, joined};
 use bytes::Bytes;
 use std::ops::{ControlFlow, Range};
 
@@ -34,11 +34,15 @@ pub fn open(key: &[u8], mut stored: Bytes) -> Result<Bytes, Error> {
 }
 
 fn sum(key: &[u8], value: &[u8]) -> u32 {
-    let mut sum = crc32fast::Hasher::new();
     // The key's length distinguishes this key and value from the same bytes split at another point.
-    sum.update(&(key.len() as u64).to_be_bytes());
-    sum.update(key);
-    sum.update(value);
+    let length = (key.len() as u64).to_be_bytes();
+    let parts = [&length[..], key, value];
+    // One pass over a copy of a small row is faster than three short passes.
+    if let Some(joined) = joined(&parts, &mut [0; 256]) {
+        return crc32fast::hash(joined);
+    }
+    let mut sum = crc32fast::Hasher::new();
+    parts.iter().for_each(|part| sum.update(part));
     sum.finalize()
 }
 
@@ -68,5 +72,16 @@ impl<V: View> View for Checked<V> {
             }
         })?;
         damage.map_or(Ok(()), Err)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn small_and_large_rows_have_the_checksum_of_the_stored_format() {
+        for length in 0..300 {
+            let value = vec![7; length];
+            assert_eq!(super::sum(b"key", &value), crc32fast::hash(&[&b"\0\0\0\0\0\0\0\x03key"[..], &value].concat()));
+        }
     }
 }

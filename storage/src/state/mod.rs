@@ -85,6 +85,9 @@ pub trait View: Sync {
         let mut rows = Vec::new();
         if limit > 0 {
             self.visit(range, order, &mut |key, value| {
+                if rows.is_empty() {
+                    rows.reserve(limit.min(32));
+                }
                 rows.push((key, value));
                 if rows.len() == limit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             })?;
@@ -100,6 +103,17 @@ pub trait View: Sync {
         order: Order,
         row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
     ) -> Result<(), Error>;
+}
+
+/// Concatenates `parts` at the start of `buffer`, if they fit.
+#[inline]
+pub(crate) fn joined<'a>(parts: &[&[u8]], buffer: &'a mut [u8]) -> Option<&'a [u8]> {
+    let mut end = 0;
+    for part in parts {
+        buffer.get_mut(end..end + part.len())?.copy_from_slice(part);
+        end += part.len();
+    }
+    Some(&buffer[..end])
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

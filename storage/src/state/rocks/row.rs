@@ -1,6 +1,6 @@
 //! The in-memory form of a row in the pending buffer and the row cache.
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -50,9 +50,12 @@ impl Row {
         Some(&self.bytes[self.key_bytes as usize..]).filter(|stored| !stored.is_empty())
     }
 
-    /// Works like [`Row::stored`], but returns a copy for a reader.
-    pub fn copy_stored(&self) -> Option<Bytes> {
-        self.stored().map(Bytes::copy_from_slice)
+    /// Works like [`Row::stored`], but the result shares the row's memory and can outlive it.
+    pub fn shared_stored(&self) -> Option<Bytes> {
+        self.stored()?;
+        let mut stored = Bytes::from_owner(self.bytes.clone());
+        stored.advance(self.key_bytes as usize);
+        Some(stored)
     }
 
     pub fn has_key(&self, key: Hashed) -> bool {

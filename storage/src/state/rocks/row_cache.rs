@@ -68,7 +68,7 @@ impl RowCache {
         if (self.cleared.load(SeqCst)..=seen).contains(&slot.since)
             && let Some(row) = slot.get(key)
         {
-            return Ok(row.copy_stored());
+            return Ok(row.shared_stored());
         }
         drop(slot);
         let found = read()?;

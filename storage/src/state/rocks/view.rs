@@ -5,11 +5,26 @@ use super::error::classified;
 use super::pending::{Pending, take_next};
 use super::row::Hashed;
 use crate::state::{Error, Order, View};
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use rocksdb::{ReadOptions, Snapshot};
 use std::cmp::Ordering;
 use std::ops::{ControlFlow, Range};
 use std::sync::{Arc, PoisonError};
+
+/// The small keys and values of a scan share allocations of this size. A reader that keeps one keeps the whole chunk.
+const CHUNK_BYTES: usize = 1024;
+
+/// Copies `bytes` into the rest of `chunk` or into a new chunk, unless they are large.
+fn copied(bytes: &[u8], chunk: &mut BytesMut) -> Bytes {
+    if bytes.len() > CHUNK_BYTES / 4 {
+        return Bytes::copy_from_slice(bytes);
+    }
+    if chunk.capacity() < bytes.len() {
+        *chunk = BytesMut::with_capacity(CHUNK_BYTES);
+    }
+    chunk.extend_from_slice(bytes);
+    chunk.split().freeze()
+}
 
 pub struct RocksView<'a> {
     pending: Arc<Pending>,
@@ -38,7 +53,7 @@ impl View for RocksView<'_> {
         };
         let (Rocks { rows, bulk, .. }, hashed) = (self.rocks, Hashed::of(key));
         rows.get(hashed, self.seen, || match self.pending.get(hashed) {
-            Some(row) => Ok(row.copy_stored()),
+            Some(row) => Ok(row.shared_stored()),
             None => Ok(bulk.get(key, read).map_err(classified)?.map(Bytes::from)),
         })
     }
@@ -60,6 +75,7 @@ impl View for RocksView<'_> {
         }
         let mut runs = self.pending.within(range);
         let mut buffered = take_next(&mut runs, first);
+        let mut chunk = BytesMut::new();
         loop {
             let (key, stored) = match (underlying.item(), buffered) {
                 (Some((key, stored)), buffered) if buffered.is_none_or(|buffered| key.cmp(buffered.key()) == first) => {
@@ -73,8 +89,7 @@ impl View for RocksView<'_> {
                     None => return Ok(()),
                 },
             };
-            if stored.is_some_and(|stored| row(Bytes::copy_from_slice(key), Bytes::copy_from_slice(stored)).is_break())
-            {
+            if stored.is_some_and(|stored| row(copied(key, &mut chunk), copied(stored, &mut chunk)).is_break()) {
                 return Ok(());
             }
             if buffered.is_some_and(|buffered| buffered.key() == key) {
