@@ -14,6 +14,7 @@ mod operation;
 mod resolver;
 pub mod rpc;
 mod scopes;
+mod shortcut;
 #[doc(hidden)]
 pub mod simulated;
 #[cfg(test)]
@@ -34,8 +35,8 @@ use crate::system;
 use crate::telemetry::Observed;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
+use futures::FutureExt;
 use futures::future::Either;
-use futures::{FutureExt, TryFutureExt};
 use sdk::end_user::{self, Audience, UserEntry};
 use sdk::runtime::{RawItems, Taker};
 use std::future::poll_fn;
@@ -45,7 +46,7 @@ use std::time::Duration;
 use wire::error::reasons;
 use wire::failed_at::FailedAt;
 use wire::ids::{ClusterId, NodeId};
-use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
+use wire::rpc::REQUEST_ID_BYTES_MAX;
 use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Reason};
 
 /// The size limit of a request as text, unless its endpoint allows more. JSON is larger than the binary encoding of the
@@ -204,7 +205,7 @@ impl IngressState {
             let (user_entry, key, mut permit) = admitted.map_err(at_endpoint)?;
             let query = shortcut.and_then(|shortcut| {
                 let user = user_entry.as_ref().map(|_| caller.end_user());
-                (shortcut.rewrite)(user.as_deref(), &call.body).map(|(key, body)| (shortcut.query.clone(), key, body))
+                (shortcut.rewrite)(user.as_deref(), &call.body).map(|(key, body)| (shortcut, key, body))
             });
             let runs_as = user_entry.as_ref().map_or(call.endpoint.kind, |entry| entry.internal.kind);
             let runs_as = if query.is_some() { Kind::Query } else { runs_as };
@@ -222,12 +223,7 @@ impl IngressState {
             let user = (runs_as == Kind::Stream && caller.is_end_user())
                 .then(|| Box::new(StreamUser::new(caller.end_user(), &call, dispatcher.clone())));
             let pending = match query {
-                Some((endpoint, key, body)) => {
-                    let call =
-                        Call { endpoint, body: body.into(), request_id: RequestId::None, stale_ok: false, ..call };
-                    let answer = dispatcher.call_with_key(call, key);
-                    answer.map_err(|error| Error { id: String::new(), ..error }).left_future()
-                }
+                Some(query) => shortcut::run(&dispatcher, share.as_mut(), query, call).left_future(),
                 None => {
                     interceptor::dispatch(&dispatcher, &meter, &caller, active, user_entry, call, key).right_future()
                 }

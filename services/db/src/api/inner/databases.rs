@@ -2,6 +2,9 @@
 
 use super::*;
 
+/// A step stops after 4 MiB and one more record.
+const STEP_RESULT: Bound = Bound::bytes(0, 8 << 20);
+
 api_types! {
     /// Runs a transaction for a handler.
     pub struct ApplyRequest {
@@ -52,16 +55,21 @@ api_types! {
         pub bindings: Bindings,
     }
 
-    /// Answers a `Read` that names only a table of a database and an id.
-    pub struct ReadOneRequest {
-        /// The id of the table.
-        #[schemars(transform = KEY.on())]
-        pub table: String,
-        /// The id of the record.
-        #[schemars(transform = ID.on())]
-        pub id: String,
+    /// Answers a `Read` of a database's table, or takes its first step if it needs several.
+    pub struct BeginReadRequest {
+        /// The read, with the id of its table. It has no `offset` and no `expand`.
+        pub read: ReadV3Request,
         /// The end user who reads. It is absent for an ordinary token.
         pub reader: Option<Reader>,
+    }
+
+    /// Takes the further steps of a read.
+    pub struct FinishReadRequest {
+        /// The request that began the read.
+        pub begun: BeginReadRequest,
+        /// The encoded result of its first step.
+        #[schemars(transform = STEP_RESULT.on())]
+        pub first_step: Bytes,
     }
 
     /// The result of a step, with the warnings for its request.
@@ -167,7 +175,7 @@ addressed! {
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
     table: InterestsRequest FingerprintsRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
-    table: ReadOneRequest;
+    read.table: BeginReadRequest;
     step.part: BoundStepRequest CheckedStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;

@@ -14,7 +14,7 @@
 //! | [`submit`], [`transaction`] | Make writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
 //! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
 //! | [`watchers`] | Tells which changes concern a watcher. |
-//! | [`reads`], [`by_id`], [`expand`] | Run queries under the read rule, and add related records. |
+//! | [`reads`], [`shortcut`], [`by_id`], [`expand`] | Run queries under the read rule, and add related records. |
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
@@ -48,6 +48,7 @@ mod review;
 pub mod routing;
 pub mod schema;
 mod shape;
+mod shortcut;
 pub mod submit;
 mod tombstones;
 pub mod transaction;
@@ -129,8 +130,9 @@ pub fn register(service: Service) -> Service {
         .command(admin::begin_restore)
         .command(admin::finish_restore)
         .query(reads::checked_step)
-        .query(by_id::read)
-        .shortcut(by_id::shortcut)
+        .query(shortcut::begin)
+        .handler(shortcut::finish)
+        .shortcut::<_, _, super::unparsed::FinishRead>(shortcut::rewrite)
         .query(address_use::of_rule)
         .query(cascade::outcome)
         .command(tombstones::note_files)

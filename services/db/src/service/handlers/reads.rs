@@ -16,7 +16,6 @@ use sdk::prelude::*;
 use sdk::{EndUser, Format};
 use service_support_common::inner::{as_own, call};
 use service_support_query::sort_key::{Direction, SortKey};
-use std::collections::BTreeSet;
 
 /// Returns the id of a table, and the bindings with which `user` may query it.
 pub async fn bind(cx: &Cx, user: Option<&EndUser>, table: Target, params: JsonObject) -> Result<(String, Bindings)> {
@@ -60,29 +59,11 @@ pub async fn user_read(cx: Cx, user: EndUser, req: unparsed::ReadV3) -> Result<u
 pub async fn read_text(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<bodies::Page> {
     let (order_by, direction, expands) = (req.order_by.clone(), Direction::named(&req.order)?, !req.expand.is_empty());
     let found = Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default();
-    let mut reply = shown(found, &order_by, direction);
+    let mut reply = found.shown(&order_by, direction);
     if expands {
         reply.warnings.extend(expand::warnings(&reply.records)?);
     }
     Ok(reply)
-}
-
-/// Converts a page to the form that callers receive. Its cursor is valid only for this sort order.
-pub fn shown(found: Merged, order_by: &str, direction: Direction) -> bodies::Page {
-    let (records, versions) = (Vec::with_capacity(found.hits.len()), Vec::with_capacity(found.hits.len()));
-    let mut reply = bodies::Page { records, versions, cursor: String::new(), warnings: found.warnings };
-    if let (Some((last, _)), Some(_)) = (found.hits.last_key_value(), &found.beyond) {
-        reply.cursor = SortKey(last.0.clone()).cursor(order_by, direction);
-    }
-    // A record that moved in the sort order between two steps can appear twice, so duplicates are removed.
-    let mut seen = BTreeSet::new();
-    for hit in found.hits.into_values() {
-        if found.steps == 1 || seen.insert(hit.id) {
-            reply.records.push(wire::exact::print(hit.json));
-            reply.versions.push(hit.version);
-        }
-    }
-    reply
 }
 
 pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {

@@ -2,7 +2,7 @@
 //! [text](crate::service::record::text), and whose planner may use the table's
 //! [search index](crate::service::index::postings).
 
-use super::{formats, reads};
+use super::formats;
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, hide_table};
 use crate::service::database::routing;
@@ -64,7 +64,6 @@ async fn search_as(cx: &Cx, user: Option<&EndUser>, req: unparsed::Search) -> Re
     let first = StepRequest { part, query, order_by: search, order, fields, after, ..Default::default() };
     let found = formats::run(cx, first, &bindings, limit).await?;
     let total = found.totals.count;
-    let bodies::Page { records, versions, cursor, warnings } =
-        reads::shown(found, &bindings.text, Direction::Descending);
+    let bodies::Page { records, versions, cursor, warnings } = found.shown(&bindings.text, Direction::Descending);
     Ok(bodies::SearchPage { records, versions, total, cursor, warnings }.into())
 }

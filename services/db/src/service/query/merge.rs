@@ -11,10 +11,12 @@ use crate::api::{inner::*, *};
 use crate::service::index::arrays::Extra;
 use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;
+use crate::service::unparsed::bodies;
 use sdk::Format;
 use sdk::prelude::*;
 use service_support_common::inner::{as_own, call};
-use std::collections::BTreeMap;
+use service_support_query::sort_key::{Direction, SortKey};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub const PAGE_BYTES: usize = 4 << 20;
@@ -41,12 +43,36 @@ pub struct Merged {
 pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -> Result<Merged> {
     // Ask for one extra match, which shows whether there is another page.
     let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
-    let (head, warnings) = if Kind::of(&first.part) == Kind::Database && cx.is_active(Format::V6) {
-        let checked = call(cx, CheckedStepRequest { step: first.clone(), bindings: bindings.clone() }).await?;
-        (checked.stepped, checked.warnings)
+    let head = if Kind::of(&first.part) == Kind::Database && cx.is_active(Format::V6) {
+        call(cx, CheckedStepRequest { step: first.clone(), bindings: bindings.clone() }).await?
     } else {
-        (steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0), vec![])
+        CheckedStep { stepped: steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0), warnings: vec![] }
     };
+    run_after(cx, first, head, bindings, limit).await
+}
+
+/// Returns how many hits of a first step make up the page, if [`run_after`] would succeed without another step.
+pub fn whole_page(step: &Stepped, limit: usize) -> Option<usize> {
+    let mut bytes = 0;
+    let fits = |hit: &&Hit| {
+        bytes += hit.json.len();
+        bytes <= PAGE_BYTES
+    };
+    let length = step.hits.iter().take(limit).take_while(fits).count();
+    let is_last = step.resume.0.is_empty() || (!step.plan.sorts && length < step.hits.len());
+    let is_alone = step.others.is_empty() && split_id(step.way).1 == Extra::Nothing;
+    (is_last && is_alone && i64::from(step.plan.examined) <= step.scan_rows).then_some(length)
+}
+
+/// Continues [`run`] with the result of the step `first`.
+pub async fn run_after(
+    cx: &Cx,
+    first: StepRequest,
+    result: CheckedStep,
+    bindings: &Bindings,
+    limit: i32,
+) -> Result<Merged> {
+    let CheckedStep { stepped: head, warnings } = result;
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
@@ -122,6 +148,24 @@ async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result
 }
 
 impl Merged {
+    /// Converts a page to the form that callers receive. Its cursor is valid only for this sort order.
+    pub fn shown(self, order_by: &str, direction: Direction) -> bodies::Page {
+        let (records, versions) = (Vec::with_capacity(self.hits.len()), Vec::with_capacity(self.hits.len()));
+        let mut reply = bodies::Page { records, versions, cursor: String::new(), warnings: self.warnings };
+        if let (Some((last, _)), Some(_)) = (self.hits.last_key_value(), &self.beyond) {
+            reply.cursor = SortKey(last.0.clone()).cursor(order_by, direction);
+        }
+        // A record that moved in the sort order between two steps can appear twice, so duplicates are removed.
+        let mut seen = BTreeSet::new();
+        for hit in self.hits.into_values() {
+            if self.steps == 1 || seen.insert(hit.id) {
+                reply.records.push(wire::exact::print(hit.json));
+                reply.versions.push(hit.version);
+            }
+        }
+        reply
+    }
+
     /// Merges the result of a step. Returns the part's next step, if that could still add matches, and the first step
     /// through the part's [extra records](crate::service::index::arrays), if it has any.
     fn take(&mut self, asked: StepRequest, step: Stepped, limit: i32) -> Result<Vec<StepRequest>> {

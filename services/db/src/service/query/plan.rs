@@ -241,7 +241,7 @@ fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
         None => matches!(part, Expr::Is(Comparison { test: Test::Among(_), .. })),
     };
     let is_one_value = ranges.points() == Some(1) && goal.search.is_none() && !goal.query.contains(&has_lookup);
-    let run = ranges.runs(&[]).filter(|_| is_one_value && goal.order.is_none_or(<[Key]>::is_empty));
+    let run = if is_one_value && goal.order.is_none_or(<[Key]>::is_empty) { ranges.runs(&[]) } else { None };
     let (spans, sequence) = match run.and_then(|mut runs| runs.pop()) {
         Some(Run { prefix, span }) => (vec![span], by_creation(goal, prefix)),
         None if goal.order.is_some_and(|order| ranges.is_sorted_by(order)) => {

@@ -81,7 +81,10 @@ impl<'a> Ranges<'a> {
     /// Returns the index's keys that the query restricts and that therefore narrow the ranges.
     pub fn limited(&self) -> BTreeSet<String> {
         let keys = self.layout.iter().take(self.fixed + usize::from(self.next.is_some()));
-        keys.map(Key::name).collect()
+        // Collecting would sort the names in a temporary list.
+        let mut names = BTreeSet::new();
+        names.extend(keys.map(Key::name));
+        names
     }
 
     /// The number of value combinations that the ranges cover, if the query restricts every key to exact values.
@@ -103,7 +106,9 @@ impl<'a> Ranges<'a> {
 
     /// The spans are sorted and do not overlap.
     pub fn spans(&self) -> Vec<Span> {
-        values::joined(self.by_value(0).into_iter().map(|run| run.span).collect())
+        let mut spans = vec![];
+        self.starts.iter().for_each(|start| self.each_span(start, |span| spans.push(span)));
+        values::joined(spans)
     }
 
     /// Whether [`spans`](Self::spans) are in this order already.
@@ -129,19 +134,23 @@ impl<'a> Ranges<'a> {
     fn by_value(&self, before: usize) -> Vec<Run> {
         let mut runs = vec![];
         for start in &self.starts {
-            let (prefix, whole) =
-                (concatenated(self.index.by_value(), &start[..before]), concatenated(self.index.by_value(), start));
-            let spans = match &self.next {
-                Some(spans) => spans.iter().map(|span| span.within(&whole)).collect(),
-                None => vec![Span::under(whole)],
-            };
-            runs.extend(spans.into_iter().map(|span| Run { prefix: prefix.clone(), span }));
+            let prefix = || concatenated(self.index.by_value(), &start[..before]);
+            self.each_span(start, |span| runs.push(Run { prefix: prefix(), span }));
         }
         runs
+    }
+
+    fn each_span(&self, start: &[SortKey], mut add: impl FnMut(Span)) {
+        let whole = concatenated(self.index.by_value(), start);
+        match &self.next {
+            Some(spans) => spans.iter().for_each(|span| add(span.within(&whole))),
+            None => add(Span::under(whole)),
+        }
     }
 }
 
 fn concatenated(mut first: SortKey, rest: &[SortKey]) -> SortKey {
+    first.0.reserve(rest.iter().map(|next| next.0.len()).sum());
     rest.iter().for_each(|next| first.0.extend_from_slice(&next.0));
     first
 }

@@ -57,6 +57,7 @@ struct Step<'a> {
     equalities: Option<Equalities<'a>>,
     /// The top-level names that the step reads in a record, if they are known.
     names: OnceCell<Option<BTreeSet<String>>>,
+    /// The first matches so far, if they must be sorted. Those of an ordered plan go straight to `out`.
     first: BTreeMap<SortKey, (Record, OwnId)>,
     groups: Groups,
     bytes: usize,
@@ -213,7 +214,8 @@ impl Task<'_> {
 impl<'a> Step<'a> {
     fn new(task: &'a Task<'a>, plan: &'a Plan) -> Step<'a> {
         let way = plan::join_id(plan.id, plan.extra);
-        let out = Stepped { way, resume: task.req.resume.clone(), ..Default::default() };
+        let hits = Vec::with_capacity(if plan.is_ordered() { task.req.want.min(128) as usize } else { 0 });
+        let out = Stepped { way, hits, resume: task.req.resume.clone(), ..Default::default() };
         let (equalities, names) = (Equalities::of(&task.query), OnceCell::new());
         Step { task, plan, equalities, names, first: BTreeMap::new(), groups: Groups::default(), bytes: 0, out }
     }
@@ -248,12 +250,13 @@ impl<'a> Step<'a> {
     }
 
     fn is_full(&self) -> bool {
-        self.task.req.want > 0 && self.first.len() == self.task.req.want as usize
+        self.task.req.want > 0 && self.first.len() + self.out.hits.len() == self.task.req.want as usize
     }
 
     fn has_room_for(&self, key: &SortKey) -> bool {
         let is_past_page = self.is_full() && self.first.last_key_value().is_some_and(|(last, _)| key > last);
-        key.0 > self.task.req.after.0 && !is_past_page
+        let after = &self.task.req.after.0;
+        (after.is_empty() || key.0 > *after) && !is_past_page
     }
 
     /// Parses as much of a record as the step needs.
@@ -295,10 +298,14 @@ impl<'a> Step<'a> {
             _ => self.visit_parsed(found, &record, position)?,
         };
         if let Some(key) = key.map(|key| key.directed(*direction)).filter(|key| self.has_room_for(key)) {
+            self.bytes += key.0.len() + record.id.len();
+            if self.plan.is_ordered() {
+                self.out.hits.push(hit(req, key, record, own_id)?);
+                return Ok(());
+            }
             if self.is_full() {
                 self.first.pop_last();
             }
-            self.bytes += key.0.len() + record.id.len();
             self.first.insert(key, (record, own_id));
         }
         Ok(())
@@ -353,16 +360,20 @@ impl<'a> Step<'a> {
 
     fn finish(mut self) -> Result<(Stepped, usize)> {
         let req = self.task.req;
-        self.out.hits = self.groups.into_hits()?;
+        self.out.hits.extend(self.groups.into_hits()?);
         self.out.hits.reserve(self.first.len());
-        for (key, (mut record, own_id)) in self.first {
-            let json = if req.keys_only { String::new() } else { record.take_shown(own_id, &req.fields)? };
-            self.out.hits.push(Hit { key: Bytes(key.0), id: record.id, version: record.version, json });
+        for (key, (record, own_id)) in self.first {
+            self.out.hits.push(hit(req, key, record, own_id)?);
         }
         self.out.plan.index = self.plan.index.clone().unwrap_or_default();
         self.out.plan.sorts = !self.plan.is_ordered();
         Ok((self.out, self.bytes))
     }
+}
+
+fn hit(req: &StepRequest, key: SortKey, mut record: Record, own_id: OwnId) -> Result<Hit> {
+    let json = if req.keys_only { String::new() } else { record.take_shown(own_id, &req.fields)? };
+    Ok(Hit { key: Bytes(key.0), id: record.id, version: record.version, json })
 }
 
 /// Adds `more` to `totals`.

@@ -43,8 +43,9 @@ pub fn of_field(query: &Query, field: &str) -> Option<Values> {
 fn equal_to(values: &[Value], is_strict: bool) -> Values {
     let spelled: Vec<Value> =
         values.iter().filter(|_| !is_strict).filter_map(|value| spelled(value.as_str()?)).collect();
-    let points = Values::Points(values.iter().chain(&spelled).map(Some).map(SortKey::of).collect());
-    points.with(values.iter().flat_map(Span::also_equal_to).collect())
+    let mut points = BTreeSet::new();
+    points.extend(values.iter().chain(&spelled).map(Some).map(SortKey::of));
+    Values::Points(points).with(values.iter().flat_map(Span::also_equal_to).collect())
 }
 
 /// Returns a set of values such that every matching record has at least one of them in `items(field)`, or `None` if the

@@ -116,6 +116,9 @@ fn merge(
     direction: Direction,
     visit: &mut dyn FnMut(Found) -> Result<ControlFlow<()>>,
 ) -> Result<usize> {
+    if cursors.len() == 1 {
+        return cursors.remove(0).visit_all(rows, visit).map(|_| 0);
+    }
     let (mut heads, mut previous, count) = (BinaryHeap::new(), None, cursors.len());
     let mut head = |at: usize| {
         let next = cursors[at].next(rows);

@@ -11,7 +11,7 @@ pub type Field<'a> = (&'a str, &'a str);
 
 pub fn fields(object: &str) -> Option<Vec<Field<'_>>> {
     parts(object, *b"{}", |text| {
-        let name = text.value()?.strip_prefix('"')?.strip_suffix('"')?;
+        let name = text.name()?;
         text.take(b':')?;
         Some((name, text.value()?))
     })
@@ -33,7 +33,36 @@ pub fn plain_string(value: &str) -> Option<&str> {
 
 /// Whether JSON writes this string without escapes.
 pub fn is_plain(content: &str) -> bool {
-    !content.bytes().any(|byte| byte < b' ' || byte == b'"' || byte == b'\\')
+    first_special(content.as_bytes()).is_none()
+}
+
+/// Returns the position of the first quote, backslash or control character. It tests eight bytes at a time.
+#[inline]
+fn first_special(bytes: &[u8]) -> Option<usize> {
+    let repeated = |byte: u8| u64::from_le_bytes([byte; 8]);
+    // This sets the top bit of the first byte that is below `limit`, and of no byte before it.
+    let below = |word: u64, limit: u8| word.wrapping_sub(repeated(limit)) & !word & repeated(0x80);
+    let (words, rest) = bytes.as_chunks::<8>();
+    for (at, word) in words.iter().map(|word| u64::from_le_bytes(*word)).enumerate() {
+        let found = below(word, b' ') | below(word ^ repeated(b'"'), 1) | below(word ^ repeated(b'\\'), 1);
+        if found != 0 {
+            return Some(8 * at + found.trailing_zeros() as usize / 8);
+        }
+    }
+    rest.iter().position(|byte| matches!(byte, 0..b' ' | b'"' | b'\\')).map(|at| 8 * words.len() + at)
+}
+
+/// Returns the position of the quote that closes the string whose content begins at `at`.
+#[inline]
+fn string_end(bytes: &[u8], mut at: usize) -> Option<usize> {
+    loop {
+        at += first_special(bytes.get(at..)?)?;
+        match bytes[at] {
+            b'"' => return Some(at),
+            b'\\' => at += 2,
+            _ => return None,
+        }
+    }
 }
 
 fn parts<'a, T>(text: &'a str, [open, close]: [u8; 2], part: impl Fn(&mut Scanner<'a>) -> Option<T>) -> Option<Vec<T>> {
@@ -68,18 +97,19 @@ impl<'a> Scanner<'a> {
         (self.peek()? == byte).then(|| self.at += 1)
     }
 
+    fn name(&mut self) -> Option<&'a str> {
+        self.take(b'"')?;
+        let (start, end) = (self.at, string_end(self.text.as_bytes(), self.at)?);
+        self.at = end + 1;
+        self.text.get(start..end)
+    }
+
     fn value(&mut self) -> Option<&'a str> {
         self.peek()?;
         let (bytes, start, mut at, mut depth) = (self.text.as_bytes(), self.at, self.at, 0);
         loop {
             match *bytes.get(at)? {
-                b'"' => loop {
-                    at += 1 + bytes.get(at + 1..)?.iter().position(|byte| matches!(byte, b'"' | b'\\'))?;
-                    if bytes[at] == b'"' {
-                        break;
-                    }
-                    at += 1;
-                },
+                b'"' => at = string_end(bytes, at + 1)?,
                 b'{' | b'[' if depth == DEPTH_MAX => return None,
                 b'{' | b'[' => depth += 1,
                 b'}' | b']' if depth > 0 => depth -= 1,

@@ -8,6 +8,7 @@ use crate::api::inner::Patch;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_query::sort_key::SortKey;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use wire::error::reasons::STORAGE;
 use wire::exact;
@@ -24,7 +25,17 @@ pub struct Record {
     /// The version at which the record was created.
     pub created: i64,
     pub version: i64,
+    #[serde(deserialize_with = "with_room_for_id")]
     pub json: String,
+}
+
+/// Decodes a record's text with enough spare capacity for [`Record::take_shown`] to append a generated id.
+fn with_room_for_id<'de, D: serde::Deserializer<'de>>(deserializer: D) -> std::result::Result<String, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(transparent)]
+    struct Text<'a>(#[serde(borrow)] Cow<'a, str>);
+    let Text(text) = Text::deserialize(deserializer)?;
+    Ok(String::with_capacity(text.len() + 48) + &*text)
 }
 
 impl Record {
@@ -87,9 +98,13 @@ impl Record {
 
     /// Takes the record's text, in the form of [`Document::shown`].
     pub fn take_shown(&mut self, own_id: OwnId, fields: &[String]) -> Result<String> {
-        Ok(match (fields, own_id, self.json.strip_suffix('}')) {
+        Ok(match (fields, own_id, self.json.ends_with('}')) {
             ([], OwnId::Present, _) => std::mem::take(&mut self.json),
-            ([], OwnId::Absent, Some(open)) => [open, r#","id":""#, &self.id, r#""}"#].concat(),
+            ([], OwnId::Absent, true) => {
+                self.json.pop();
+                self.json.extend([r#","id":""#, &self.id, r#""}"#]);
+                std::mem::take(&mut self.json)
+            }
             ([], ..) => self.document()?.shown(&[]).to_string(),
             _ => {
                 let names = fields.iter().map(|field| field::first_name(field)).collect();
@@ -145,6 +160,6 @@ pub fn batch(rows: &impl Read, after: i64, count: usize, bytes: usize) -> Result
 
 /// The row that an entry of an index leads to. It has yet to be upgraded.
 pub fn row_at(rows: &impl Read, created: i64) -> Result<Record> {
-    rows.get_at(&RECORDS, &place(created))?
+    rows.get_encoded(&RECORDS, &created.to_be_bytes())?
         .ok_or_else(|| STORAGE.refuse("an index refers to a record that does not exist"))
 }

@@ -122,7 +122,7 @@ same_endpoints! {
     Batch(BatchRequest, bodies::Batch) -> BatchResponse { request: requests::batch };
     Transact(TransactRequest, bodies::Transact) -> TransactResponse { request: requests::transact }
         key |req| database_key(&req.database);
-    ReadOne(ReadOneRequest, ReadOneRequest) -> PageV3 {} key |req| of_table(req);
+    FinishRead(FinishReadRequest, FinishReadRequest) -> PageV3 {};
     Apply(ApplyRequest, bodies::Apply) -> TransactResponse {} key |req| database_key(&req.transaction.database);
     Commit(CommitRequest, bodies::Batch) -> BatchResponse {} key |req| req.table.clone();
     UserCommit(UserCommitRequest, bodies::UserCommit) -> UserCommitted {} key |req| req.table.clone();

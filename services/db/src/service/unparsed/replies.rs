@@ -1,17 +1,34 @@
 //! Writes binary replies as the JSON that callers receive, and copies their records instead of parsing them.
 
-use super::bodies::{Page, SearchPage};
+use super::bodies::SearchPage;
 use crate::api::CreateResponse;
-use serde::Serialize;
-use wire::codec::decode;
+use serde::{Deserialize, Serialize};
+use wire::codec::{decode, decode_borrowed};
+
+/// A [`Page`](super::bodies::Page) that borrows its records. Its encoding begins with the number of fields that follow,
+/// which decodes as the position of a variant.
+#[derive(Deserialize)]
+enum PageUpTo<'a> {
+    Nothing,
+    Records(#[serde(borrow)] Vec<&'a [u8]>),
+    Versions(#[serde(borrow)] Vec<&'a [u8]>, Vec<i64>),
+    Cursor(#[serde(borrow)] Vec<&'a [u8]>, Vec<i64>, &'a str),
+    Warnings(#[serde(borrow)] Vec<&'a [u8]>, Vec<i64>, &'a str, Vec<String>),
+}
 
 pub fn page(reply: &[u8]) -> Option<String> {
-    let (records, versions, cursor): (Vec<String>, Vec<i64>, String) = decode(reply).ok()?;
+    let (records, versions, cursor): (Vec<&[u8]>, Vec<i64>, &str) = decode_borrowed(reply).ok()?;
     Printer::page(records, &versions)?.field("cursor", &cursor)?.end()
 }
 
 pub fn page_v3(reply: &[u8]) -> Option<String> {
-    let Page { records, versions, cursor, warnings } = decode(reply).ok()?;
+    let (records, versions, cursor, warnings) = match decode_borrowed(reply).ok()? {
+        PageUpTo::Nothing => (vec![], vec![], "", vec![]),
+        PageUpTo::Records(records) => (records, vec![], "", vec![]),
+        PageUpTo::Versions(records, versions) => (records, versions, "", vec![]),
+        PageUpTo::Cursor(records, versions, cursor) => (records, versions, cursor, vec![]),
+        PageUpTo::Warnings(records, versions, cursor, warnings) => (records, versions, cursor, warnings),
+    };
     Printer::page(records, &versions)?.field("cursor", &cursor)?.field("warnings", &warnings)?.end()
 }
 
@@ -30,12 +47,12 @@ pub fn created(reply: &[u8]) -> Option<String> {
 struct Printer(Vec<u8>);
 
 impl Printer {
-    fn page(records: Vec<String>, versions: &[i64]) -> Option<Printer> {
-        let mut text = Vec::with_capacity(256 + records.iter().map(|record| record.len() + 24).sum::<usize>());
+    fn page(records: Vec<impl AsRef<[u8]>>, versions: &[i64]) -> Option<Printer> {
+        let mut text = Vec::with_capacity(256 + records.iter().map(|record| record.as_ref().len() + 24).sum::<usize>());
         text.extend_from_slice(br#"{"records":["#);
         for (at, record) in records.into_iter().enumerate() {
             text.extend((at > 0).then_some(b','));
-            text.extend_from_slice(record.as_bytes());
+            text.extend_from_slice(record.as_ref());
         }
         text.extend_from_slice(br#"],"versions":["#);
         for (at, version) in versions.iter().enumerate() {

@@ -97,11 +97,78 @@ fn pages_of_odd_records_are_those_that_parsing_every_record_gives() {
             let request = ReadV3Request::default().query(text.to_string()).fields(fields.clone());
             let page = s.call(unparsed::ReadV3::from(request)).unwrap();
             prop_assert_eq!(&page.body.records, &shown.collect::<Vec<_>>());
-            let bytes = encode(&page).unwrap();
+            let ends = [("", vec![]), ("c", vec![]), ("", vec!["w".to_string()])];
+            let (cursor, warnings) = ends[(text.len() + fields.len()) % 3].clone();
+            let bytes = encode(&page.body.cursor(cursor.into()).warnings(warnings)).unwrap();
             let general = schema.render((declared.response_to_json)(&bytes).unwrap());
             prop_assert_eq!((own.text.reply)(&bytes), Some(exact::print(general.to_string())));
         }
     });
+}
+
+/// Checks that the shortcut answers as the handler does. Returns the answer, and whether it took more than one query.
+fn read_both_ways(
+    s: &Sandbox,
+    service: &sdk::Service,
+    user: Option<&str>,
+    request: Value,
+) -> (Result<bodies::Page>, bool) {
+    let body = (Endpoint::of::<ReadV3Request>().request_from_json)(request.clone()).unwrap();
+    let (_, query) = (service.shortcuts()[0].rewrite)(user.map(person).as_ref(), &body).unwrap();
+    let attempt = s.call(decode::<service_db::internals::inner::BeginReadRequest>(&query).unwrap());
+    let is_unfinished = attempt.as_ref().is_ok_and(|attempt| attempt.is_unfinished);
+    let direct = attempt.and_then(|attempt| match is_unfinished {
+        true => s.call(decode::<unparsed::FinishRead>(&attempt.body.0).unwrap()),
+        false => decode(&attempt.body.0),
+    });
+    let [direct, general] = [direct, call::<unparsed::ReadV3>(s, user, request.clone())]
+        .map(|answer| answer.map(|page| page.body).map_err(service_support_common::inner::as_own));
+    assert_eq!(direct, general, "{user:?} reads {request}");
+    (direct, is_unfinished)
+}
+
+#[test]
+fn pages_and_their_errors_are_the_same_without_the_handler() {
+    let indexes = json!([{"fields": ["owner"]}, {"fields": ["owner", "n"]}, {"fields": ["a.b"]}]);
+    let table = json!({"rules": {"read": "owner == $user"}, "indexes": indexes, "renamed": {"old": "n"}});
+    let (s, service) = (with_tables(json!({"t": table, "closed": {}})), service());
+    let record = |n: usize| {
+        let (owner, a) = (["ann", "bob"][n % 2], if n < 2 { json!([{"b": 1}]) } else { json!({"b": n % 5}) });
+        create("t", n, json!({"owner": owner, "n": n * 7 % 10, "a": a}))
+    };
+    write(&s, (0..16).map(record));
+    let requests = json!([
+        {}, {"limit": 3}, {"limit": 4, "order": "desc"}, {"limit": 3, "orderBy": "old desc", "fields": ["n"]},
+        {"limit": 5, "orderBy": "a.b"}, {"query": "a.b == $b", "params": {"b": 1}}, {"query": "n > 99"},
+        {"id": "2", "fields": ["n"]}, {"table": "app/closed"}, {"table": "app/none", "query": "("},
+        {"limit": 1001, "query": "("}, {"order": "up", "query": "("}, {"order": "up"}, {"cursor": "x"}, {"fields": ["("]},
+    ]);
+    let mut ways = std::collections::BTreeSet::new();
+    for user in [Some("ann"), Some(""), None] {
+        for mut request in requests.as_array().unwrap().clone() {
+            request.as_object_mut().unwrap().entry("table").or_insert("App/T".into());
+            while let (Ok(page), is_unfinished) = read_both_ways(&s, &service, user, request.clone()) {
+                ways.insert((is_unfinished, page.cursor.is_empty()));
+                if page.cursor.is_empty() {
+                    break;
+                }
+                request["cursor"] = page.cursor.into();
+            }
+        }
+    }
+    assert_eq!(ways.len(), 4, "{ways:?}");
+}
+
+#[test]
+fn a_page_of_one_step_keeps_the_limits_on_bytes_and_examined_rows() {
+    use query::merge::{PAGE_BYTES, whole_page};
+    use service_db::internals::inner::{Hit, Stepped};
+    let hit = Hit { json: "x".repeat(PAGE_BYTES / 2), ..Default::default() };
+    let mut step = Stepped { hits: vec![hit; 3], resume: sdk::Bytes(vec![1]), scan_rows: 3, ..Default::default() };
+    for (sorts, examined, expected) in [(false, 3, Some(2)), (true, 3, None), (false, 4, None)] {
+        (step.plan.sorts, step.plan.examined) = (sorts, examined);
+        assert_eq!(whole_page(&step, 25), expected);
+    }
 }
 
 #[test]
@@ -142,12 +209,7 @@ fn a_read_by_id_without_the_handler_shows_and_hides_what_the_handler_does() {
         for (table, id) in records.into_iter().chain([("app/none", "a"), ("none/t", "a"), ("app/teams", "x")]) {
             for user in [Some("ann"), Some("bob"), Some(""), None] {
                 let request = json!({"table": table, "id": id});
-                let body = (Endpoint::of::<ReadV3Request>().request_from_json)(request.clone()).unwrap();
-                let (_, query) = (service.shortcuts()[0].rewrite)(user.map(person).as_ref(), &body).unwrap();
-                let direct = s.call(decode::<unparsed::ReadOne>(&query).unwrap());
-                let [direct, general] = [direct, call::<unparsed::ReadV3>(&s, user, request)]
-                    .map(|answer| answer.map(|page| page.body).map_err(service_support_common::inner::as_own));
-                assert_eq!(direct, general, "{rule}: {user:?} reads {id} of {table}");
+                let (direct, _) = read_both_ways(&s, &service, user, request);
                 for record in direct.unwrap_or_default().records {
                     assert!(!record.contains("secret"), "{record}");
                     seen.extend((user == Some("ann")).then_some(id));

@@ -1,0 +1,76 @@
+//! The [shortcut](sdk::shortcut) of `Read`. Most reads take one step, so a single query can make their reply.
+
+use super::{by_id, reads};
+use crate::api::{ReadV3Request, inner::*};
+use crate::service::access::rules;
+use crate::service::query::{merge, order, page};
+use crate::service::record::field;
+use crate::service::table::kind::{Kind, is_name};
+use crate::service::unparsed::{FinishRead, PageV3, ReadV3, bodies::Page};
+use sdk::shortcut::Attempt;
+use sdk::{Bytes, Cx, EndUser, Result, View};
+use service_support_query::sort_key::{Direction, SortKey};
+use std::mem::take;
+use wire::endpoint::{decode, encode};
+
+pub fn rewrite(user: Option<&EndUser>, req: ReadV3) -> Option<BeginReadRequest> {
+    let mut read = req.body;
+    let (database, table) = read.table.split_once('/')?;
+    if !is_name(database) || !is_name(table) || read.offset != 0 || !read.expand.is_empty() {
+        return None;
+    }
+    sdk::trace::note_table(&read.table);
+    read.table = normalized(&read.table);
+    Some(BeginReadRequest { read, reader: user.map(rules::database_reader) })
+}
+
+pub fn begin(view: &View, mut req: BeginReadRequest) -> Result<Attempt> {
+    let (table, id) = (take(&mut req.read.table), take(&mut req.read.id));
+    if !id.is_empty() && req.read == ReadV3Request::default() {
+        return Ok(finished(&by_id::read(view, &table, &id, req.reader.as_ref())?, 1));
+    }
+    (req.read.table, req.read.id) = (table, id);
+    let limit = page::page_size(0, req.read.limit)?;
+    let first = first_step(&req, limit).and_then(|step| reads::checked_step(view, step)).map_err(|error| {
+        // The handler reports a mistake in the query before any of these errors.
+        let (read, user) = (&req.read, req.reader.as_ref().map(|reader| &*reader.user));
+        rules::parse_asked(Kind::Database, &read.id, &read.query, &read.params.0, user).err().unwrap_or(error)
+    })?;
+    let Some(length) = merge::whole_page(&first.stepped, limit as usize) else {
+        let rest = FinishReadRequest { begun: req, first_step: Bytes(encode(&first)?) };
+        return Ok(Attempt::default().body(Bytes(encode(&rest)?)).is_unfinished(true));
+    };
+    let Stepped { mut hits, plan, .. } = first.stepped;
+    let mut page = Page::default().warnings(first.warnings);
+    if (1..hits.len()).contains(&length) {
+        let last = SortKey(take(&mut hits[length - 1].key.0));
+        page.cursor = last.cursor(&req.read.order_by, Direction::named(&req.read.order)?);
+    }
+    page.versions = hits[..length].iter().map(|hit| hit.version).collect();
+    page.records = hits.drain(..length).map(|hit| wire::exact::print(hit.json)).collect();
+    Ok(finished(&page, plan.examined.unsigned_abs()))
+}
+
+pub async fn finish(cx: Cx, req: FinishRead) -> Result<PageV3> {
+    let FinishReadRequest { begun, first_step: result } = req.body;
+    let limit = page::page_size(0, begun.read.limit)?;
+    let CheckedStepRequest { step, bindings } = first_step(&begun, limit)?;
+    let head = decode(&result.0)?;
+    let found = merge::run_after(&cx, step, head, &bindings, limit).await?;
+    Ok(found.shown(&begun.read.order_by, Direction::named(&begun.read.order)?).into())
+}
+
+fn first_step(BeginReadRequest { read, reader }: &BeginReadRequest, limit: i32) -> Result<CheckedStepRequest> {
+    let (order_by, order) = order::requested(&read.order_by, &read.order)?;
+    let fields = field::outermost_paths(&read.fields)?;
+    let after = Bytes(SortKey::from_cursor(&read.cursor, &read.order_by, Direction::named(&read.order)?)?.0);
+    let (part, id, query) = (read.table.clone(), read.id.clone(), read.query.clone());
+    let step = StepRequest { part, id, query, order_by, order, fields, after, want: limit + 1, ..Default::default() };
+    Ok(CheckedStepRequest { step, bindings: Bindings::default().params(read.params.clone()).reader(reader.clone()) })
+}
+
+fn finished(page: &Page, rows: u32) -> Attempt {
+    let mut body = Vec::with_capacity(128 + page.records.iter().map(|record| record.len() + 12).sum::<usize>());
+    wire::codec::encode_into(page, &mut body).expect("strings and numbers can always be encoded");
+    Attempt::default().body(Bytes(body)).rows(rows)
+}
