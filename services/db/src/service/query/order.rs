@@ -18,16 +18,18 @@ use std::borrow::Cow;
 /// Converts the `order_by` and `order` of a request to the canonical form, in which the last key ascends.
 pub fn requested(order_by: &str, order: &str) -> Result<(String, String)> {
     let mut is_descending = Direction::named(order)? == Direction::Descending;
-    let mut list = vec![];
-    if !order_by.is_empty() {
+    let mut canonical = order_by.to_string();
+    if !order_by.is_empty() && !field::is_plain_name(order_by) {
         let invalid = |why: &str| BAD_ORDER.because(format!("invalid ordering: {order_by}{why}"));
-        list = keys::items(order_by).map(parse_key).collect::<Option<_>>().ok_or_else(|| invalid(""))?;
+        let mut list: Vec<Key> =
+            keys::items(order_by).map(parse_key).collect::<Option<_>>().ok_or_else(|| invalid(""))?;
         if list.len() > KEYS_MAX {
             return Err(invalid(&format!(" has more than {KEYS_MAX} keys")));
         }
         is_descending ^= keys::end_ascending(&mut list);
+        canonical = keys::text(&list);
     }
-    Ok((keys::text(&list), if is_descending { "desc".into() } else { String::new() }))
+    Ok((canonical, if is_descending { "desc".into() } else { String::new() }))
 }
 
 fn parse_key(written: &str) -> Option<Key> {

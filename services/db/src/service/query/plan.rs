@@ -118,8 +118,8 @@ impl Plan {
 pub fn candidates(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
     // A query for one id has up to two keys, because an id may look like a number. No other plan can be much better, so
     // the others are not considered.
-    let ids = FieldIndex::of_ids();
-    let of_ids = values::of_field(goal.query, "id").and_then(|_| Ranges::of(&ids, goal.query));
+    let ids = values::of_field(goal.query, "id").map(|_| FieldIndex::of_ids());
+    let of_ids = ids.as_ref().and_then(|ids| Ranges::of(ids, goal.query));
     if let Some(ranges) = of_ids.filter(|ranges| ranges.points().is_some_and(|count| count <= 2)) {
         return Ok(vec![Plan { only_entry: ranges.only_value().map(entry_of_id_key), ..sequential(&ranges, goal) }]);
     }

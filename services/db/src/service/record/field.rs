@@ -79,7 +79,7 @@ fn path(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
                 None => return stop("expected a field"),
             },
         };
-        if name.starts_with(starts_name) && name.chars().all(continues_name) {
+        if is_plain_name(&name) {
             path += &name;
         } else {
             path += &format!("`{}`", name.replace('`', "``"));
@@ -89,6 +89,11 @@ fn path(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
         }
         path.push('.');
     }
+}
+
+/// Returns whether a name needs no quotes, and so is its own canonical text.
+pub fn is_plain_name(name: &str) -> bool {
+    name.starts_with(starts_name) && name.chars().all(continues_name)
 }
 
 /// Returns whether `c` can start an unquoted field name. Field paths are stored as text, so the result must not depend
