@@ -207,10 +207,14 @@ impl Settings {
 
     /// Returns the value that the operator has set, without the default.
     pub fn configured(&self, setting: &Setting) -> Result<Option<String>> {
+        self.read(setting, |value| value.map(String::from))
+    }
+
+    fn read<T>(&self, setting: &Setting, convert: impl FnOnce(Option<&str>) -> T) -> Result<T> {
         let pending =
             || SETTINGS_PENDING.refuse("this node has not read the cluster's settings yet").retry_after_ms(500);
         let values = self.values.read().unwrap_or_else(PoisonError::into_inner);
-        Ok(values.as_ref().ok_or_else(pending)?.get(setting.key).cloned())
+        Ok(convert(values.as_ref().ok_or_else(pending)?.get(setting.key).map(String::as_str)))
     }
 
     /// Returns the value that the operator has set, or else the default.
@@ -225,7 +229,7 @@ impl Settings {
 
     /// Returns the value of a [`SettingKind::Number`], like [`Settings::require`].
     pub fn number(&self, setting: &Setting) -> Result<u64> {
-        self.require(setting)?.parse().map_err(|_| setting.missing())
+        self.read(setting, |value| value.or(setting.default)?.parse::<u64>().ok())?.ok_or_else(|| setting.missing())
     }
 
     /// Returns the value of a [`SettingKind::Duration`], like [`Settings::require`].

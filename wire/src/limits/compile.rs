@@ -38,8 +38,16 @@ pub fn compile(schema: &Value) -> Vec<Node> {
     let empty = Map::new();
     let defs = schema.get("$defs").and_then(Value::as_object).unwrap_or(&empty);
     let names = defs.keys().enumerate().map(|(at, name)| (name.as_str(), at + 1)).collect();
-    let compiler = Compiler { names };
-    std::iter::once(schema).chain(defs.values()).map(|schema| compiler.node(schema)).collect()
+    let mut compiler = Compiler { names };
+    // A reference to a type without limits is dropped, which can leave the type that holds it without limits too.
+    loop {
+        let nodes: Vec<_> = std::iter::once(schema).chain(defs.values()).map(|schema| compiler.node(schema)).collect();
+        let count = compiler.names.len();
+        compiler.names.retain(|_, at| !nodes[*at].is_free());
+        if compiler.names.len() == count {
+            return nodes;
+        }
+    }
 }
 
 struct Compiler<'a> {
