@@ -1,10 +1,14 @@
 //! Tracks which request ids have a call in flight on this node, from its arrival until its outcome is certain.
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use wire::rpc::RequestId;
 
-type Ids = BTreeMap<(Arc<str>, String), usize>;
+/// The account and the id of each call. They are not indexed, because every call registers and few ask.
+#[derive(Default)]
+struct Ids {
+    slots: Vec<Option<(Arc<str>, String)>>,
+    free: Vec<usize>,
+}
 
 #[derive(Default)]
 pub(crate) struct InFlight(Mutex<Ids>);
@@ -18,26 +22,27 @@ pub(crate) struct InFlightGuard {
 
 struct Registration {
     of: Arc<InFlight>,
-    key: (Arc<str>, String),
+    slot: usize,
 }
 
 impl InFlight {
     /// Registers a call. Returns `None` unless it has a request id that its caller chose.
     pub(crate) fn begin(self: &Arc<InFlight>, account: &Arc<str>, id: &RequestId) -> Option<InFlightGuard> {
         let RequestId::Caller(id) = id else { return None };
-        let key = (account.clone(), id.clone());
-        *self.lock().entry(key.clone()).or_default() += 1;
-        Some(InFlightGuard { _held: Arc::new(Registration { of: self.clone(), key }) })
+        let (call, mut ids) = ((account.clone(), id.clone()), self.lock());
+        let slot = ids.free.pop().unwrap_or_else(|| {
+            ids.slots.push(None);
+            ids.slots.len() - 1
+        });
+        ids.slots[slot] = Some(call);
+        Some(InFlightGuard { _held: Arc::new(Registration { of: self.clone(), slot }) })
     }
 
     /// Whether a call with this id is in flight.
     pub(crate) fn has(&self, account: &Arc<str>, id: &str) -> bool {
-        let ids = self.lock();
         // Calls that a handler made under the id count too. Their ids are the id, a space and a number.
-        let inner = (account.clone(), format!("{id} "));
-        let calls = ids.range(inner.clone()..).next();
-        ids.contains_key(&(account.clone(), id.to_string()))
-            || calls.is_some_and(|((owner, of), _)| owner == account && of.starts_with(&inner.1))
+        let is_under_id = |own: &str| own.strip_prefix(id).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
+        self.lock().slots.iter().flatten().any(|(owner, own)| owner == account && is_under_id(own))
     }
 
     fn lock(&self) -> MutexGuard<'_, Ids> {
@@ -48,12 +53,8 @@ impl InFlight {
 impl Drop for Registration {
     fn drop(&mut self) {
         let mut ids = self.of.lock();
-        if let Some(count) = ids.get_mut(&self.key) {
-            *count -= 1;
-            if *count == 0 {
-                ids.remove(&self.key);
-            }
-        }
+        ids.slots[self.slot] = None;
+        ids.free.push(self.slot);
     }
 }
 
@@ -71,9 +72,10 @@ mod tests {
         drop(second);
         assert!(ids.has(&alice, "k") && !ids.has(&"bob".into(), "k") && !ids.has(&alice, "l"));
         drop(held_by_the_command);
-        assert!(!ids.has(&alice, "k") && ids.lock().is_empty());
+        assert!(!ids.has(&alice, "k") && ids.lock().slots == [None, None]);
         assert!(ids.begin(&alice, &RequestId::None).is_none());
         let _inner = ids.begin(&alice, &RequestId::Caller("k 0".into()));
         assert!(ids.has(&alice, "k") && !ids.has(&alice, "j") && !ids.has(&alice, ""));
+        assert_eq!(ids.lock().slots.len(), 2);
     }
 }

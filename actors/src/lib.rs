@@ -28,6 +28,8 @@ mod groups;
 pub mod holds;
 mod in_flight;
 pub mod invariants;
+#[doc(hidden)]
+pub mod lookup;
 pub mod messaging;
 pub mod mutants;
 pub mod node_services;

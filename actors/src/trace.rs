@@ -141,15 +141,18 @@ impl Tracer {
     }
 
     fn random(&self) -> [u8; 8] {
-        let n = self.next.fetch_add(1, Ordering::Relaxed);
+        self.hash(self.next.fetch_add(1, Ordering::Relaxed))
+    }
+
+    fn hash(&self, n: u64) -> [u8; 8] {
         xxh3_64_with_seed(&n.to_be_bytes(), self.seed.load(Ordering::Relaxed)).to_be_bytes()
     }
 
     /// Returns the id of a new trace. It is unique, but no secret.
     pub fn new_id(&self) -> [u8; 16] {
-        let mut id = [0; 16];
-        id[..8].copy_from_slice(&self.random());
-        id[8..].copy_from_slice(&self.random());
+        let (mut id, n) = ([0; 16], self.next.fetch_add(2, Ordering::Relaxed));
+        id[..8].copy_from_slice(&self.hash(n));
+        id[8..].copy_from_slice(&self.hash(n + 1));
         id
     }
 

@@ -9,6 +9,7 @@ use crate::env::Env;
 use crate::peers::Peers;
 use recorded::RecordedTimes;
 use sdk::Time;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -102,6 +103,8 @@ pub(crate) fn monotonic_now() -> Instant {
 /// clock.
 pub struct Clock {
     started: Instant,
+    /// Until when the clock is trusted not to be behind the cluster's time, counted from `started`.
+    confirmed_until_ns: AtomicU64,
     state: Mutex<State>,
     recorded: Mutex<RecordedTimes>,
     env: Arc<dyn Env>,
@@ -113,15 +116,20 @@ struct State {
     is_set: bool,
     /// When a new heartbeat was last seen.
     heartbeat_at: Option<Instant>,
-    /// When the clock was last known not to be behind the cluster's time.
-    confirmed_at: Option<Instant>,
 }
 
 impl Clock {
     pub(crate) fn new(env: Arc<dyn Env>, peers: Arc<dyn Peers>, recorded: RecordedTimes) -> Clock {
         let slewed = SlewedClock::new(0, Duration::ZERO);
-        let state = State { slewed, is_set: false, heartbeat_at: None, confirmed_at: None };
-        Clock { started: monotonic_now(), state: Mutex::new(state), recorded: Mutex::new(recorded), env, peers }
+        let state = State { slewed, is_set: false, heartbeat_at: None };
+        Clock {
+            started: monotonic_now(),
+            confirmed_until_ns: AtomicU64::new(0),
+            state: Mutex::new(state),
+            recorded: Mutex::new(recorded),
+            env,
+            peers,
+        }
     }
 
     /// Raises the clock to the latest time that any replica on this node has recorded. This reads from storage.
@@ -199,11 +207,11 @@ impl Clock {
 
     /// Records that the clock was not behind the cluster's time at the instant `at`.
     pub(crate) fn confirm(&self, at: Instant) {
-        lock(&self.state).confirmed_at = Some(at);
+        self.confirmed_until_ns.store((at + CONFIRMED_FOR - self.started).as_nanos() as u64, SeqCst);
     }
 
-    pub(crate) fn is_confirmed(&self) -> bool {
-        lock(&self.state).confirmed_at.is_some_and(|at| monotonic_now() - at < CONFIRMED_FOR)
+    pub(crate) fn is_confirmed(&self, now: Instant) -> bool {
+        now - self.started < Duration::from_nanos(self.confirmed_until_ns.load(SeqCst))
     }
 
     fn advance(&self, State { slewed, heartbeat_at, .. }: &mut State) {
@@ -353,7 +361,10 @@ mod tests {
     async fn p13_peers_learn_only_a_recorded_time_that_is_ahead_of_the_wall_clock() {
         let machine = Arc::new(Machine(monotonic_now(), AtomicI64::new(86_400)));
         let clock = Clock::new(machine.clone(), machine.clone(), RecordedTimes::new(vec![], [].into()));
-        assert!(!clock.may_have_lead());
+        let now = monotonic_now();
+        assert!(!clock.may_have_lead() && !clock.is_confirmed(now));
+        clock.confirm(now);
+        assert!(clock.is_confirmed(now + CONFIRMED_FOR / 2) && !clock.is_confirmed(now + CONFIRMED_FOR));
         clock.follow_peer(START + 60 * SECOND);
         assert_eq!((clock.now().0, clock.recorded_lead_ns()), (START + 86_400 * SECOND, None));
         machine.1.store(0, Ordering::Relaxed);

@@ -222,7 +222,7 @@ impl LocalGroups {
             let found = read(store.clone(), now).await;
             // A replica that was removed during the read may have lost its rows, and the replica that replaces it may
             // not have them yet.
-            let is_same_replica = entry.rows.get().is_some_and(|current| current.replica() == store.replica());
+            let is_same_replica = entry.rows.replica() == Some(store.replica());
             if is_same_replica { found } else { Err(no_leader()) }
         };
         // The only voter of a group needs no read index, provided that its term does not change during the read.

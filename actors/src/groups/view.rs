@@ -12,6 +12,7 @@ use sdk::Error;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Instant;
 use tokio::sync::watch;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
@@ -90,7 +91,7 @@ impl ClusterView {
     }
 
     pub(crate) fn has_replica(&self, group: GroupId) -> bool {
-        self.groups.get(&group).is_some_and(|entry| entry.rows.get().is_some())
+        self.groups.get(&group).is_some_and(|entry| entry.rows.replica().is_some())
     }
 
     pub(crate) fn leads(&self, group: GroupId) -> bool {
@@ -121,8 +122,13 @@ impl ClusterView {
 
     /// Fails if this node's clock differs too much from the cluster's, or may have fallen behind it (P13).
     pub(crate) fn check_clock(&self) -> Result<(), Error> {
+        self.check_clock_at(monotonic_now())
+    }
+
+    /// Like [`ClusterView::check_clock`], for a caller that has just read the monotonic time.
+    pub(crate) fn check_clock_at(&self, now: Instant) -> Result<(), Error> {
         self.peers.clock_off().map_or(Ok(()), Err)?;
-        if !self.clock.is_confirmed() && self.needs_peer_times() {
+        if !self.clock.is_confirmed(now) && self.needs_peer_times() {
             let detail = "this node has not learned the cluster's time from the other nodes yet";
             return Err(reasons::NO_LEADER.refuse(detail).retry_after_ms(200));
         }

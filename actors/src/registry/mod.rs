@@ -6,6 +6,7 @@ pub(crate) mod versions;
 use crate::actor::mailbox::Mailbox;
 use crate::actor::supervisor::SupervisorMessage;
 use crate::call::Call;
+use crate::lookup::LookupMap;
 use ractor::ActorRef;
 use sdk::runtime::{Declared, Run};
 use sdk::{Endpoint, Error, Key, Service};
@@ -15,7 +16,10 @@ use wire::error::reasons;
 use wire::ids::GroupId;
 
 /// The services by name. It does not change after start-up.
-pub(crate) struct ServiceRegistry(BTreeMap<&'static str, Arc<ServiceEntry>>);
+pub(crate) struct ServiceRegistry {
+    by_name: LookupMap<&'static str, Arc<ServiceEntry>>,
+    ordered: Vec<Arc<ServiceEntry>>,
+}
 
 /// One service on this node.
 pub(crate) struct ServiceEntry {
@@ -25,26 +29,30 @@ pub(crate) struct ServiceEntry {
     /// One mailbox for each data group.
     pub mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
     /// The rules of the endpoints whose calls may have to claim their request id.
-    pub claim_rules: BTreeMap<&'static str, versions::ClaimRule>,
+    pub claim_rules: LookupMap<&'static str, versions::ClaimRule>,
     /// The endpoints of `definition` by name. A lookup in `definition` is a linear search, and a service may have a
     /// hundred endpoints.
-    endpoints: BTreeMap<&'static str, (Endpoint, Run)>,
+    endpoints: LookupMap<&'static str, (Endpoint, Run)>,
     /// The schema hash of each endpoint, computed on first use.
     schema_hashes: BTreeMap<&'static str, OnceLock<u64>>,
 }
 
 impl ServiceRegistry {
     pub(crate) fn new(services: Vec<ServiceEntry>) -> ServiceRegistry {
-        ServiceRegistry(services.into_iter().map(|service| (service.name(), Arc::new(service))).collect())
+        let by_name: LookupMap<_, _> =
+            services.into_iter().map(|service| (service.name(), Arc::new(service))).collect();
+        let mut ordered: Vec<Arc<ServiceEntry>> = by_name.values().cloned().collect();
+        ordered.sort_by_key(|service| service.name());
+        ServiceRegistry { by_name, ordered }
     }
 
     /// All services, ordered by name.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &ServiceEntry> {
-        self.0.values().map(|service| &**service)
+        self.ordered.iter().map(|service| &**service)
     }
 
     pub(crate) fn get(&self, name: &str) -> Option<&Arc<ServiceEntry>> {
-        self.0.get(name)
+        self.by_name.get(name)
     }
 
     /// The service that a request from another node names. That node may run another release.

@@ -142,7 +142,10 @@ impl RequestLog {
         let mut account = lock(account);
         let before = account.bytes();
         change(&mut account);
-        self.bytes.fetch_add(account.bytes().wrapping_sub(before), Relaxed);
+        // In a full list, a record usually replaces one of the same size.
+        if account.bytes() != before {
+            self.bytes.fetch_add(account.bytes().wrapping_sub(before), Relaxed);
+        }
     }
 
     /// Frees a little more than is needed, so that the accounts are not compared for every record.

@@ -6,6 +6,7 @@
 use crate::call::limited_as;
 use sdk::Error;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::{Arc, Mutex, MutexGuard};
 use wire::error::reasons;
 
@@ -24,21 +25,22 @@ pub(super) struct Admission {
 }
 
 /// Counts a call against its account until it is dropped.
-pub(super) struct Permit {
-    admission: Arc<Admission>,
+pub(super) struct Permit<'a> {
+    admission: &'a Admission,
     account: Arc<str>,
     bytes: usize,
 }
 
 impl Admission {
-    pub(super) fn admit(self: &Arc<Admission>, account: &Arc<str>, bytes: usize) -> Result<Permit, Error> {
+    pub(super) fn admit(&self, account: &Arc<str>, bytes: usize) -> Result<Permit<'_>, Error> {
         let (account, mut used) = (limited_as(account), self.lock());
-        let usage = used.get(&account).copied().unwrap_or_default();
+        let entry = used.entry(account.clone());
+        let usage = if let Entry::Occupied(usage) = &entry { *usage.get() } else { Usage::default() };
         let more = usage.with(bytes, ACCOUNT_MAX).ok_or_else(|| {
             reasons::OVERLOADED.refuse("the account has too many calls in flight").retry_after_ms(100)
         })?;
-        used.insert(account.clone(), more);
-        Ok(Permit { admission: self.clone(), account, bytes })
+        *entry.or_default() = more;
+        Ok(Permit { admission: self, account, bytes })
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Usage>> {
@@ -58,14 +60,13 @@ impl Usage {
     }
 }
 
-impl Drop for Permit {
+impl Drop for Permit<'_> {
     fn drop(&mut self) {
         let mut used = self.admission.lock();
-        let usage = used[&self.account].without(self.bytes);
-        if usage == Usage::default() {
+        let Some(usage) = used.get_mut(&self.account) else { return };
+        *usage = usage.without(self.bytes);
+        if usage.calls == 0 {
             used.remove(&self.account);
-        } else {
-            used.insert(self.account.clone(), usage);
         }
     }
 }

@@ -210,7 +210,7 @@ impl EntityRouter {
                 retries.check_quorum(group)?;
             }
             let (node, result) = match search.next(cluster) {
-                Target::Local => (cluster.me, self.run_local(target, retries.attempt_deadline(READ_ATTEMPT)).await),
+                Target::Local => (cluster.me, self.run_local(target, Some(READ_ATTEMPT)).await),
                 Target::Remote(node) if search.is_first_at_leader(cluster, node) || retries.may_send() => {
                     (node, boxed(|| self.run_remote(target, node, &retries)).await)
                 }
@@ -234,15 +234,21 @@ impl EntityRouter {
         }
     }
 
-    /// Makes one attempt on this node. A read that is not confirmed by `until` fails, so that another node can be
-    /// tried.
-    pub(super) async fn run_local(&self, target: &EntityCall<'_>, until: Instant) -> Result<EntityReply, Failure> {
+    /// Makes one attempt on this node. A read that is not confirmed within `patience` fails, so that another node
+    /// can be tried.
+    pub(super) async fn run_local(
+        &self,
+        target: &EntityCall<'_>,
+        patience: Option<Duration>,
+    ) -> Result<EntityReply, Failure> {
         let EntityCall { service, call, entity, group, run } = target;
-        self.hot.record(&call.endpoint, &call.account, entity, monotonic_now());
+        let now = monotonic_now();
+        let until = patience.map_or(call.deadline, |patience| call.deadline.min(now + patience));
+        self.hot.record(&call.endpoint, &call.account, entity, now);
         let failure = |error| Failure::local(error, self.cluster.remote_leader_of(*group));
         // Expiry and timestamps depend on this node's clock. If it is off, another node may still answer (P13).
         if !target.allows_stale() {
-            self.cluster.check_clock().map_err(failure)?;
+            self.cluster.check_clock_at(now).map_err(failure)?;
         }
         let fresh = |body| (body, false);
         let result = match run {

@@ -108,7 +108,7 @@ impl Handlers {
     /// unless it is an invocation. The last item may be an error.
     async fn start_stream(&self, router: &Router, call: Call, run: &RunStream) -> Result<RawItems, Error> {
         let (sink, mut items) = pipe(STREAM_BUFFER);
-        let (id, deadline, error_sink) = (call.endpoint.id(), call.deadline, sink.again());
+        let (deadline, error_sink) = (call.deadline, sink.again());
         // A stream lasts as long as its reader, so each call in it gets its own deadline. Its calls have no request id,
         // because a stream that is reopened under the same id makes different calls. Only those of an invocation are
         // traced, because another trace would never end.
@@ -135,8 +135,9 @@ impl Handlers {
             drop(invocation);
             let error = match result {
                 Ok(Ok(())) => return,
-                Ok(Err(error)) => error.at(&id),
+                Ok(Err(error)) => error.at(&call.endpoint.id()),
                 Err(panic) => {
+                    let id = call.endpoint.id();
                     log_panic("a stream", &id, &call.account, panic.as_ref());
                     reasons::PANICKED.refuse(format!("{id} failed")).with_outcome(Outcome::Unknown).at(&id)
                 }

@@ -33,7 +33,8 @@ pub(super) fn start(router: &Router) {
             let answers = join_all(nodes.into_iter().map(|node| follow(&cluster, node))).await;
             if !could_serve {
                 failures = 0;
-            } else if answers.contains(&None) && !cluster.clock.is_confirmed() && failures + 1 < ATTEMPTS {
+            } else if answers.contains(&None) && !cluster.clock.is_confirmed(monotonic_now()) && failures + 1 < ATTEMPTS
+            {
                 failures += 1;
             } else {
                 failures = 0;

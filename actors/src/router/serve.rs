@@ -145,7 +145,7 @@ impl Router {
         check_deadline(deadline)?;
         let _permit = self.parts.admission.admit(&call.account, call.body.len())?;
         let target = EntityCall { service, call, entity: entity.into(), group, run };
-        let reply = self.parts.entities.run_local(&target, deadline).await.map_err(|failure| failure.error)?;
+        let reply = self.parts.entities.run_local(&target, None).await.map_err(|failure| failure.error)?;
         Ok(PeerReply { body: service.encode_reply(endpoint, &reply.body, codec)?, stale: reply.stale })
     }
 

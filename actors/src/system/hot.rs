@@ -3,9 +3,10 @@
 //! Calls are counted in a bounded map (Misra and Gries, 1982). An entity that receives more than one in every
 //! [`TRACKED`] calls is never missed, and counts are never overestimated.
 
+use crate::lookup::LookupMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::hash::BuildHasher;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use wire::Endpoint;
@@ -16,8 +17,12 @@ const TRACKED: usize = 1024;
 /// How many entities are reported.
 const REPORTED: usize = 20;
 
-/// The entity's hash comes first, so that a lookup rarely has to compare strings.
-type EntityKey = (u64, Arc<str>, Arc<str>, &'static str);
+struct Counted {
+    calls: u64,
+    service: &'static str,
+    account: Arc<str>,
+    entity: Arc<str>,
+}
 
 /// An entity that receives many calls.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -37,30 +42,31 @@ pub struct HotEntities(Mutex<State>);
 
 struct State {
     began: Instant,
-    counts: BTreeMap<EntityKey, u64>,
+    /// The entities by the hash of their names.
+    counts: LookupMap<u64, Counted>,
     /// The report of the previous window.
     last: Vec<HotEntity>,
 }
 
 impl HotEntities {
     pub(crate) fn new(now: Instant) -> HotEntities {
-        HotEntities(Mutex::new(State { began: now, counts: BTreeMap::new(), last: vec![] }))
+        HotEntities(Mutex::new(State { began: now, counts: LookupMap::default(), last: vec![] }))
     }
 
     /// Counts a call. Entities of sensitive endpoints may be people's addresses, so they are counted together without a
     /// name.
     pub(crate) fn record(&self, endpoint: &Endpoint, account: &Arc<str>, entity: &Arc<str>, now: Instant) {
-        let entity: Arc<str> = if endpoint.sensitive { "…".into() } else { entity.clone() };
+        let hidden: Option<Arc<str>> = endpoint.sensitive.then(|| "…".into());
+        let (service, entity) = (endpoint.service, hidden.as_ref().unwrap_or(entity));
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         state.roll_window(now);
-        *state
-            .counts
-            .entry((xxhash_rust::xxh3::xxh3_64(entity.as_bytes()), entity, account.clone(), endpoint.service))
-            .or_default() += 1;
+        let hash = state.counts.hasher().hash_one((entity, service, account));
+        let first = || Counted { calls: 0, service, account: account.clone(), entity: entity.clone() };
+        state.counts.entry(hash).or_insert_with(first).calls += 1;
         if state.counts.len() > TRACKED {
-            state.counts.retain(|_, count| {
-                *count -= 1;
-                *count > 0
+            state.counts.retain(|_, counted| {
+                counted.calls -= 1;
+                counted.calls > 0
             });
         }
     }
@@ -80,20 +86,20 @@ impl State {
         if lasted >= WINDOW {
             // Discard a window that ended long ago, because its counts are out of date.
             self.last = if lasted < 2 * WINDOW { self.top(now) } else { vec![] };
-            (self.began, self.counts) = (now, BTreeMap::new());
+            (self.began, self.counts) = (now, LookupMap::default());
         }
     }
 
     fn top(&self, now: Instant) -> Vec<HotEntity> {
         let millis = now.saturating_duration_since(self.began).as_millis().max(1000) as u64;
-        let mut all: Vec<(&EntityKey, u64)> = self.counts.iter().map(|(name, count)| (name, *count)).collect();
-        all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        let mut all: Vec<(&u64, &Counted)> = self.counts.iter().collect();
+        all.sort_by_key(|(hash, counted)| (std::cmp::Reverse(counted.calls), **hash));
         all.truncate(REPORTED);
-        let describe = |((_, entity, account, service), count): (&EntityKey, u64)| HotEntity {
+        let describe = |(_, Counted { calls, service, account, entity }): (&u64, &Counted)| HotEntity {
             service: service.to_string(),
             account: account.to_string(),
             entity: entity.to_string(),
-            per_second: (count * 1000).div_ceil(millis),
+            per_second: (*calls * 1000).div_ceil(millis),
         };
         all.into_iter().map(describe).collect()
     }

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, Weak};
 use storage::replica::ReplicaStore;
+use wire::ids::ReplicaId;
 
 type OnMarker = Box<dyn Fn(u64, &ReplicaStore) + Send + Sync>;
 
@@ -36,6 +37,11 @@ impl ReplicaCell {
     /// The replica's rows, if the group has a replica here now.
     pub fn get(&self) -> Option<ReplicaStore> {
         self.store.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The replica's id, if the group has a replica here now.
+    pub fn replica(&self) -> Option<ReplicaId> {
+        self.store.read().unwrap_or_else(PoisonError::into_inner).as_ref().map(ReplicaStore::replica)
     }
 
     /// Adds a listener, which is notified until it is dropped.
