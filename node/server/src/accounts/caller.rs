@@ -151,8 +151,8 @@ impl Caller {
         Actor { account: self.host().to_string(), token: token.into(), scopes, expires }
     }
 
-    /// Returns the caller's token as [`Caller::actor`] names it, and the id of the user who is signed in, if any.
-    pub(crate) fn names(&self) -> (&str, String) {
+    /// Returns the caller's token as [`Caller::actor`] names it, and the user who is signed in, if any.
+    pub(crate) fn names(&self) -> (&str, Option<Arc<EndUser>>) {
         let token = match &self.0 {
             Proof::Root { .. } => ROOT,
             Proof::Token { token, .. } => &token.id,
@@ -160,7 +160,7 @@ impl Caller {
             Proof::Guest { guest, .. } => &guest.name,
             Proof::EndUser { user, .. } => &user.token.id,
         };
-        (token, self.session().map(Session::user_id).unwrap_or_default())
+        (token, self.session().map(Session::user))
     }
 
     /// Returns whether the caller is deployed code.

@@ -96,6 +96,9 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// Returns a copy of an internal endpoint that the router accepts, so that the node itself can call it. Clients cannot
 /// reach the copy, because the catalogue has no internal endpoints.
 pub(crate) fn callable(mut endpoint: Endpoint) -> Endpoint {
-    endpoint.internal = false;
+    // Changing an endpoint copies it.
+    if endpoint.internal {
+        endpoint.internal = false;
+    }
     endpoint
 }

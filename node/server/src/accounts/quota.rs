@@ -14,7 +14,7 @@ use super::window::Window;
 use super::{SERVICE, ask, lock, storage};
 use actors::call::{Call, Dispatch, Pending};
 use actors::fairness::{Activity, Turn, Turns};
-use std::collections::BTreeMap;
+use actors::lookup::LookupMap;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -41,15 +41,21 @@ pub struct Quotas {
     /// A smaller limit on concurrent calls, which applies while this account is busy and another account's calls are
     /// slow. Its permits are called turns (see [`actors::fairness`]).
     turns: Arc<Turns>,
-    /// The budget of each service. The empty name stands for all services together.
-    budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
+    /// The budget of each service.
+    budgets: Mutex<LookupMap<&'static str, Arc<Budget>>>,
+    /// The budget of all services together, whose quota has an empty name.
+    total: Arc<Budget>,
 }
 
 impl Quotas {
     pub fn new(lane: &'static str, activity: &Arc<Activity>) -> Quotas {
         let turns = Turns::new(activity.clone());
         let [window, registry_window, worker_window]: [Window; 3] = Default::default();
-        Quotas { lane, window, registry_window, worker_window, turns, budgets: Mutex::default() }
+        Quotas { lane, window, registry_window, worker_window, turns, budgets: Mutex::default(), total: Arc::default() }
+    }
+
+    fn budget(&self, name: &'static str) -> Arc<Budget> {
+        if name.is_empty() { self.total.clone() } else { lock(&self.budgets).entry(name).or_default().clone() }
     }
 }
 
@@ -105,11 +111,14 @@ impl Share {
             of_end_user: None,
         };
         let names = if is_own { &[endpoint.service][..] } else { &[endpoint.service, ""] };
-        let quota = |name: &str| account.quotas.iter().find(|quota| quota.service == name);
+        // Comparing two empty strings calls `memcmp` with unmapped addresses, which is slow on some processors.
+        let total = account.quotas.iter().find(|quota| quota.service.is_empty());
+        let own = account.quotas.iter().find(|quota| quota.service == endpoint.service);
+        let quota = |name: &str| if name.is_empty() { total } else { own };
         for (&name, held) in names.iter().zip(&mut share.budgets) {
             let unsaid = if is_own || name.is_empty() { IN_FLIGHT } else { i64::MAX };
             let most = quota(name).map(|quota| quota.in_flight).filter(|&most| most > 0).unwrap_or(unsaid);
-            let budget = held.insert(lock(&quotas.budgets).entry(name).or_default().clone());
+            let budget = held.insert(quotas.budget(name));
             if budget.in_flight.fetch_add(1, Ordering::Relaxed) >= most {
                 return Err(too_many(format!("the account may have {most} calls in flight"), 100));
             }
@@ -130,7 +139,7 @@ impl Share {
             ("actor", "Take" | "Commit" | "Rows") => &quotas.worker_window,
             _ => &quotas.window,
         };
-        let in_flight = quota("").filter(|_| endpoint.service != SERVICE).map_or(0, |quota| quota.in_flight);
+        let in_flight = total.filter(|_| endpoint.service != SERVICE).map_or(0, |quota| quota.in_flight);
         share.window = window.sized_for(in_flight).try_acquire_owned().ok();
         if share.window.is_none() {
             let until = deadline.min(Instant::now() + WAIT).into();
@@ -177,7 +186,9 @@ impl Drop for Share {
         for budget in self.budgets.iter().flatten() {
             budget.in_flight.fetch_sub(1, Ordering::Relaxed);
         }
-        self.tenant.wrote.fetch_or(self.writes, Ordering::Relaxed);
+        if self.writes {
+            self.tenant.wrote.store(true, Ordering::Relaxed);
+        }
     }
 }
 

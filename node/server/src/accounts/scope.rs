@@ -21,7 +21,7 @@ const SELF_SERVICE: [&str; 8] =
 
 /// Splits a scope into its service and its verb.
 pub fn parts(scope: &str) -> (&str, &str) {
-    scope.split_once(':').unwrap_or((scope, ANY))
+    scope.bytes().position(|byte| byte == b':').map_or((scope, ANY), |at| (&scope[..at], &scope[at + 1..]))
 }
 
 /// Returns whether a scope is for managing accounts or the cluster, which `*` does not include.

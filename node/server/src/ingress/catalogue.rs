@@ -3,13 +3,13 @@
 pub use crate::suggest::did_you_mean;
 
 use super::Operation;
+use actors::lookup::LookupMap;
 use bytes::Bytes;
 use sdk::Service;
 use sdk::describe::{Described, describe};
 use sdk::end_user::UserEntry;
 use sdk::shortcut::Shortcut;
 use serde_json::Value;
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
@@ -28,13 +28,13 @@ pub struct ResolvedEndpoint {
 
 /// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
-    services: BTreeMap<&'static str, BTreeMap<&'static str, Entry>>,
+    services: LookupMap<&'static str, LookupMap<&'static str, Entry>>,
     /// The endpoints that are open to end users, by service and public name.
-    user_entries: BTreeMap<(&'static str, &'static str), Arc<UserEntry>>,
+    user_entries: LookupMap<(&'static str, &'static str), Arc<UserEntry>>,
     /// For each endpoint whose calls may belong in the audit log, the position of its service in `definitions`.
-    audited: BTreeMap<(&'static str, &'static str), usize>,
+    audited: LookupMap<(&'static str, &'static str), usize>,
     /// The shortcuts, by the service and the name of their handler.
-    shortcuts: BTreeMap<(&'static str, &'static str), Arc<Shortcut>>,
+    shortcuts: LookupMap<(&'static str, &'static str), Arc<Shortcut>>,
     definitions: Vec<Service>,
     /// The descriptions of the services. They are built on first use, because building them would take a third of a
     /// node's startup time.
@@ -101,7 +101,7 @@ impl Catalogue {
     /// Indexes the endpoints of `services`, and registers the hints of their errors.
     pub fn new(services: &[Service]) -> Catalogue {
         crate::hint::register(services);
-        let mut by_name: BTreeMap<_, _> =
+        let mut by_name: LookupMap<_, _> =
             services.iter().map(|service| (service.name(), entries(service.endpoints().cloned()))).collect();
         by_name.insert(actors::system::SERVICE, entries(crate::system::endpoints()));
         let registry = [crate::accounts::api::endpoints(), service_support_data::store::endpoints()].concat();
@@ -109,7 +109,7 @@ impl Catalogue {
         let user_entries = services
             .iter()
             .flat_map(|service| service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)))
-            .map(|entry| ((entry.public.service, entry.public.public_name()), Arc::new(entry.clone())))
+            .map(|entry| ((entry.public.service, entry.public.public_name()), callable_entry(entry)))
             .collect();
         let audited = (services.iter().enumerate())
             .flat_map(|(at, service)| service.audited_endpoints().map(move |name| ((service.name(), name), at)))
@@ -166,7 +166,7 @@ impl Catalogue {
         }
         let Some(endpoints) = self.services.get(service.to_lowercase().as_str()) else {
             actors::unbuilt::check(service).map_err(|error| error.at("v1"))?;
-            let hint = did_you_mean(service, self.services.keys().copied());
+            let hint = did_you_mean(service, sorted_names(&self.services));
             let detail = format!("No such API: there is no service {service:?}{hint}");
             return Err(reasons::NO_SUCH_SERVICE.refuse(detail).at("v1"));
         };
@@ -174,7 +174,7 @@ impl Catalogue {
         let mut letters = endpoint.chars();
         let capitalized: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
         endpoints.get(capitalized.as_str()).map(|entry| entry.operation().released()).ok_or_else(|| {
-            let hint = did_you_mean(endpoint, endpoints.keys().copied());
+            let hint = did_you_mean(endpoint, sorted_names(endpoints));
             let detail = format!("No such API: {service} has no endpoint {endpoint:?}{hint}");
             reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1")
         })
@@ -186,7 +186,7 @@ impl Catalogue {
 
     /// Returns the names of all services, including the node's built-in ones.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.services.keys().copied()
+        sorted_names(&self.services)
     }
 
     /// Returns the descriptions of the services, ordered by name.
@@ -195,8 +195,20 @@ impl Catalogue {
     }
 }
 
+fn sorted_names<'a, T>(map: &LookupMap<&'static str, T>) -> std::vec::IntoIter<&'a str> {
+    let mut names: Vec<&'static str> = map.keys().copied().collect();
+    names.sort_unstable();
+    names.into_iter()
+}
+
+fn callable_entry(entry: &UserEntry) -> Arc<UserEntry> {
+    let mut entry = entry.clone();
+    entry.internal = crate::accounts::callable(entry.internal);
+    Arc::new(entry)
+}
+
 /// Groups the public endpoints of one service into operations. An operation is an endpoint with its later versions.
-fn entries(table: impl IntoIterator<Item = Endpoint>) -> BTreeMap<&'static str, Entry> {
+fn entries(table: impl IntoIterator<Item = Endpoint>) -> LookupMap<&'static str, Entry> {
     let table: Vec<Endpoint> = table.into_iter().filter(|endpoint| !endpoint.internal).collect();
     let released = table.iter().filter(|endpoint| endpoint.extends.is_none());
     let entry = |released: &Endpoint| {

@@ -10,6 +10,7 @@ use super::recent::current_minute;
 use super::{refusal, subject};
 use crate::accounts::{self, Caller};
 use crate::request::IngressRequest;
+use actors::lookup::LookupMap;
 use actors::requests::{Field, Rank, Record, redact};
 use actors::ring::Ring;
 use actors::trace::{ABANDONED, Span, Tracer};
@@ -20,7 +21,6 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 use sdk::trace::{self, Flags, Kind, Reads, is_on};
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant};
@@ -60,7 +60,7 @@ pub struct Calls {
     sampled: PerSecond,
     asked: PerSecond,
     logged: PerSecond,
-    tallies: RwLock<BTreeMap<Name, Tally>>,
+    tallies: RwLock<LookupMap<Name, Tally>>,
     counts: Family<Labels, Counter>,
     errors: Family<Labels, Counter>,
     durations: Family<Labels, Histogram>,
@@ -187,7 +187,7 @@ impl Calls {
         let (token, user) = caller.names();
         record.endpoint = name.1;
         record.set(Field::Token, token);
-        record.set(Field::User, &user);
+        record.set(Field::User, user.as_ref().map_or("", |user| user.id.as_str()));
         record.set(Field::Installation, caller.route().target().map_or("", |installed| installed.name.as_str()));
         record
     }
@@ -258,7 +258,9 @@ impl Calls {
                 failed: tally.failed.get(),
                 duration_us: tally.duration_us.get(),
             });
-        load.collect()
+        let mut load: Vec<EndpointLoad> = load.collect();
+        load.sort_by(|a, b| a.endpoint.cmp(&b.endpoint));
+        load
     }
 
     fn count(&self, name: Name, code: u16, reason: &str, took: Duration) {

@@ -98,10 +98,6 @@ impl Session {
         lock(&self.latest).0.clone()
     }
 
-    pub fn user_id(&self) -> String {
-        lock(&self.latest).0.id.clone()
-    }
-
     fn trusted_until(&self) -> Instant {
         lock(&self.latest).1 + TRUSTED
     }

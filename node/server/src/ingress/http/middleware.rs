@@ -6,7 +6,7 @@
 use super::compress::Compressor;
 use super::connection_guard::ConnectionGuard;
 use super::public::OverTls;
-use super::public_routes::{PublicRouter, Routes, is_apps_host};
+use super::public_routes::{Diverted, Routes};
 use super::routes::Peer;
 use super::{call, cors, headers, origin, reply, routes};
 use crate::hint::Credential;
@@ -51,18 +51,17 @@ impl Client {
 pub struct Middleware {
     ingress: Arc<IngressState>,
     node_router: Router,
-    public_router: Option<PublicRouter>,
+    public: Option<Routes>,
     compressor: Compressor,
 }
 
 impl Middleware {
     /// `public` holds the services' public routes, which take precedence over the node's own paths.
     pub fn new(ingress: Arc<IngressState>, public: Option<Routes>) -> Arc<Middleware> {
-        let public_router = public.map(|public| PublicRouter::new(public, ingress.clone()));
         Arc::new(Middleware {
             node_router: routes::router(ingress.clone()),
             ingress,
-            public_router,
+            public,
             compressor: Compressor::new(),
         })
     }
@@ -71,15 +70,15 @@ impl Middleware {
         let info = cors::RequestInfo::of(&request, self.ingress.access.allowed_origins());
         let accepted = request.headers().get(header::ACCEPT_ENCODING).cloned();
         let (mut parts, body) = request.into_parts();
-        if let Some(https) = self.public_router.as_ref().and_then(PublicRouter::https) {
+        if let Some(https) = self.public.as_ref().and_then(Routes::https) {
             client.extend(&mut parts);
             if let Some(response) = Box::pin(https.intercept(&self.ingress, &parts)).await {
                 return response;
             }
         }
-        let public_match = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
+        let public_match = self.public.as_ref().and_then(|public| public.divert(&parts));
         // An app has cookies, so it must decide by itself which origins may read its responses.
-        let has_cors = !is_apps_host(&parts);
+        let has_cors = !public_match.as_ref().is_some_and(Diverted::is_apps_host);
         let context = self.ingress.calls.context_for(headers::traceparent(&parts.headers).unwrap_or_default().0);
         let mut response = if let Some(called) =
             routes::plain_call(&self.ingress, &parts).filter(|_| public_match.is_none())
@@ -89,14 +88,16 @@ impl Middleware {
             self.finish(answered.unwrap_or_else(|error| reply::error(&error)), || origin::credential(&parts))
         } else {
             client.extend(&mut parts);
-            let credential = origin::credential(&parts);
-            let response = match public_match.unwrap_or(&self.node_router) {
-                _ if info.is_preflight && has_cors => ().into_response(),
-                router => within(context, Box::pin(router.clone().oneshot(Request::from_parts(parts, body))))
-                    .await
-                    .into_response(),
-            };
-            if public_match.is_none() { self.finish(response, || credential) } else { response }
+            match public_match {
+                Some(_) if info.is_preflight && has_cors => ().into_response(),
+                Some(diverted) => within(context, pin!(diverted.answer(self.ingress.clone(), parts, body))).await,
+                None if info.is_preflight => self.finish(().into_response(), || origin::credential(&parts)),
+                None => {
+                    let credential = origin::credential(&parts);
+                    let routed = Box::pin(self.node_router.clone().oneshot(Request::from_parts(parts, body)));
+                    self.finish(within(context, routed).await.into_response(), || credential)
+                }
+            }
         };
         if has_cors {
             info.add_headers(response.headers_mut());

@@ -7,7 +7,7 @@ use super::table::{Codec, Live, Table};
 use super::{Limits, hello, request, system};
 use crate::accounts::Caller;
 use crate::deadline::{DEADLINE_GRACE, time_for};
-use crate::ingress::{DRAIN, IngressResponse, IngressState, Operation, declared, json, too_late};
+use crate::ingress::{DRAIN, IngressResponse, IngressState, Operation, ResolvedEndpoint, declared, json, too_late};
 use crate::limiter;
 use crate::shutdown::Stop;
 use bytes::{Bytes, BytesMut};
@@ -20,7 +20,7 @@ use tokio::io::AsyncReadExt;
 use tokio::time::sleep_until;
 use wire::codec;
 use wire::error::reasons;
-use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind};
+use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind, Trace};
 use wire::rpc::{Body, Call, Credit, Reply};
 use wire::{Error, Outcome};
 
@@ -111,7 +111,7 @@ impl Connection {
             if self.is_busy() && timer.deadline() > tokio::time::Instant::now() + CHECK_INTERVAL {
                 timer.as_mut().reset(tokio::time::Instant::now() + CHECK_INTERVAL);
             }
-            let has_capacity = self.out.len() < self.limits.unsent;
+            let has_capacity = self.has_capacity();
             tokio::select! {
                 biased;
                 // Handle all futures that are ready first, so that one write carries all of their replies.
@@ -151,6 +151,10 @@ impl Connection {
 
     fn is_busy(&self) -> bool {
         !self.table.is_empty() || self.is_writing() || !self.input.is_empty() || self.stopping.is_some()
+    }
+
+    fn has_capacity(&self) -> bool {
+        self.out.len() < self.limits.unsent
     }
 
     fn is_writing(&self) -> bool {
@@ -210,7 +214,7 @@ impl Connection {
         }
         let time_limit = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
         let is_built_in = self.ingress.catalogue.address(&call.service, &call.endpoint).is_none();
-        let arrived = Arrived { call, trace: frame.trace, deadline: Instant::now() + time_for(time_limit) };
+        let arrived = Arrived { call, trace: frame.trace, deadline: self.last_received + time_for(time_limit) };
         let started = match is_built_in {
             true => self.dispatch(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
             false => self.resolve(frame.stream, arrived),
@@ -252,8 +256,30 @@ impl Connection {
             request::prepare(&self.ingress, arrived, caller, operation, || self.check_room(sent))?;
         let (bytes, times_out_at) = (request.body.len(), Some(request.deadline + DEADLINE_GRACE));
         let trace = self.ingress.calls.context_for(request.trace);
-        let answer = sdk::trace::with(trace, || self.ingress.enter(&resolved, request));
-        let abort = self.start(answer.map(move |answer| (stream, Done::Answered(answer))).boxed());
+        let enter = || {
+            self.ingress
+                .enter_detailed(&resolved, request)
+                .map(move |(answer, _)| (stream, Done::Answered(answer)))
+                .boxed()
+        };
+        let mut step = sdk::trace::with(trace, enter);
+        // A query that need not wait is answered here, and never enters the table. It must not overtake an earlier call.
+        if resolved.endpoint.kind == wire::Kind::Query && self.steps.is_empty() && self.has_capacity() {
+            match step.as_mut().now_or_never() {
+                Some((_, Done::Answered(Ok(IngressResponse::Reply(bytes))))) => {
+                    let reply = reply(&resolved, codec, bytes, false).map_err(|error| error.at(&resolved.id))?;
+                    self.send_traced(Kind::Reply, stream, trace, &reply);
+                    return Ok(());
+                }
+                Some((_, Done::Answered(Err(error)))) => {
+                    self.send_traced(Kind::Error, stream, trace, &error.at(&resolved.id));
+                    return Ok(());
+                }
+                Some(done) => step = std::future::ready(done).boxed(),
+                None => {}
+            }
+        }
+        let abort = self.start(step);
         self.table.insert(stream, Live { resolved, codec, times_out_at, flow, abort, bytes, trace });
         Ok(())
     }
@@ -306,7 +332,7 @@ impl Connection {
                 item
             }
         };
-        match item.map(|item| item.and_then(|bytes| reply(live, bytes, false))) {
+        match item.map(|item| item.and_then(|bytes| reply(&live.resolved, live.codec, bytes, false))) {
             Some(Ok(item)) => {
                 self.send(Kind::Item, stream, &item);
                 self.pump(stream);
@@ -326,7 +352,7 @@ impl Connection {
     /// Sends the single reply of a call that is not a stream.
     fn reply(&mut self, stream: u64, bytes: Bytes, stale: bool) {
         let Some(live) = self.table.remove(stream) else { return };
-        match reply(&live, bytes, stale) {
+        match reply(&live.resolved, live.codec, bytes, stale) {
             Ok(reply) => self.send_traced(Kind::Reply, stream, live.trace, &reply),
             Err(error) => self.fail(stream, error.at(&live.resolved.id)),
         }
@@ -389,7 +415,7 @@ impl Connection {
         self.send_traced(kind, stream, sdk::trace::NONE, payload);
     }
 
-    fn send_traced(&mut self, kind: Kind, stream: u64, trace: wire::frame::Trace, payload: &impl Serialize) {
+    fn send_traced(&mut self, kind: Kind, stream: u64, trace: Trace, payload: &impl Serialize) {
         match codec::encode(payload) {
             Ok(bytes) if bytes.len() + HEADER_BYTES > FRAME_BYTES_MAX => {
                 // The client would treat an oversized frame as a protocol error and disconnect, which would fail all of
@@ -405,10 +431,10 @@ impl Connection {
     }
 }
 
-fn reply(live: &Live, bytes: Bytes, stale: bool) -> Result<Reply, Error> {
-    let body = match live.codec {
-        Codec::Binary => Body::Binary { schema: live.resolved.schema, bytes: wire::Bytes(bytes.into()) },
-        Codec::Json => Body::Json(wire::Bytes(live.resolved.printed(&bytes)?.into_bytes())),
+fn reply(resolved: &ResolvedEndpoint, codec: Codec, bytes: Bytes, stale: bool) -> Result<Reply, Error> {
+    let body = match codec {
+        Codec::Binary => Body::Binary { schema: resolved.schema, bytes: wire::Bytes(bytes.into()) },
+        Codec::Json => Body::Json(wire::Bytes(resolved.printed(&bytes)?.into_bytes())),
     };
     Ok(Reply { body, stale })
 }

@@ -30,7 +30,7 @@ pub enum Done {
     Resolved(Box<(Arrived, Caller, Arc<Operation>)>),
     Answered(Result<IngressResponse, Error>),
     /// The next item or the end of a stream, together with the stream to continue from.
-    Item(Option<Result<Bytes, Error>>, Items),
+    Item(Option<Result<Bytes, Error>>, Box<Items>),
 }
 
 /// The most bytes of stream items that may be sent and not yet acknowledged. The first item may exceed this limit.
@@ -42,7 +42,7 @@ const WINDOW_BYTES: usize = 1 << 20;
 pub struct Flow {
     credit: u32,
     /// The stream, while it waits for credit.
-    parked: Option<Items>,
+    parked: Option<Box<Items>>,
     taker: Option<Taker>,
     /// The size of each item that was sent and is not acknowledged yet.
     in_flight: VecDeque<usize>,
@@ -55,10 +55,10 @@ impl Flow {
     /// Starts flow control for a stream that has become live.
     pub fn begin(&mut self, items: Items) {
         self.taker = Some(items.taker());
-        self.parked = Some(items);
+        self.parked = Some(Box::new(items));
     }
 
-    pub fn park(&mut self, items: Items) {
+    pub fn park(&mut self, items: Box<Items>) {
         self.parked = Some(items);
     }
 
@@ -82,7 +82,7 @@ impl Flow {
     }
 
     /// Returns the stream if it is waiting and may send another item, and uses up one credit.
-    pub fn next(&mut self) -> Option<Items> {
+    pub fn next(&mut self) -> Option<Box<Items>> {
         if self.credit == 0 || self.bytes >= WINDOW_BYTES {
             return None;
         }

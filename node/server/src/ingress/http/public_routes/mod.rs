@@ -14,17 +14,17 @@ use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
 use crate::request::IngressRequest;
 use actors::env::{Env, SystemEnv};
-use axum::Router;
-use axum::extract::{Extension, Request, State};
+use actors::lookup::LookupMap;
+use axum::body::{Body, HttpBody};
 use axum::http::{HeaderValue, Method, header, request::Parts};
 use axum::response::Response;
+use futures::FutureExt;
 use sdk::Service;
 use sdk::fetch::{Host, Url};
 use sdk::public::{NO_SUCH_LINK, PublicRequest, Routed, Served, Site};
 use sdk::settings::Settings;
 use service_support_guest::http::Owned;
 use service_support_guest::site;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Semaphore;
@@ -39,7 +39,7 @@ const PIECES_HELD_MAX: usize = 1024;
 
 /// All public routes of a node.
 pub struct Routes {
-    by_name: BTreeMap<&'static str, (Routed, Arc<ResolvedEndpoint>)>,
+    by_name: LookupMap<&'static str, (Routed, Arc<ResolvedEndpoint>)>,
     site: Site,
     /// The public URL's host, if that is a name.
     domain: Option<String>,
@@ -78,7 +78,7 @@ struct RouteCall {
 
 impl Routes {
     pub fn new(services: &[Service], site: Site, settings: Arc<Settings>) -> Routes {
-        let mut by_name = BTreeMap::new();
+        let mut by_name = LookupMap::default();
         for routed in services.iter().flat_map(Service::routes) {
             let (name, resolved) = (routed.route.name(), Arc::new(ResolvedEndpoint::of(routed.endpoint.clone())));
             assert!(by_name.insert(name, (routed.clone(), resolved)).is_none(), "two routes are called /{name}");
@@ -103,7 +103,9 @@ impl Routes {
         Routes { https: Some(https), ..self }
     }
 
-    fn https(&self) -> Option<&Https> {
+    /// Returns the handler for ACME challenges and HTTPS redirects, which runs before [`Routes::divert`]. It is `None`
+    /// if the cluster has no domains.
+    pub(super) fn https(&self) -> Option<&Https> {
         self.https.as_ref().filter(|https| !https.domains.is_unused())
     }
 
@@ -129,54 +131,59 @@ impl Routes {
         let by_host = label.and_then(|(name, _)| found(name, Origin::Route, target));
         by_host.or_else(|| target.split_once('/').and_then(|(name, rest)| found(name, Origin::Node, rest)))
     }
-}
 
-/// The routers that serve the public routes.
-pub(super) struct PublicRouter {
-    routes: Arc<Routes>,
-    router: Router,
-    guests: Router,
-}
-
-impl PublicRouter {
-    pub fn new(routes: Routes, ingress: Arc<IngressState>) -> PublicRouter {
-        let routes = Arc::new(routes);
-        let guests = Router::new().fallback(guests::answer).with_state(ingress.clone());
-        PublicRouter { guests, router: Router::new().fallback(answer).with_state((routes.clone(), ingress)), routes }
-    }
-
-    /// Returns the handler for ACME challenges and HTTPS redirects, which runs before [`PublicRouter::divert`]. It is
-    /// `None` if the cluster has no domains.
-    pub fn https(&self) -> Option<&Https> {
-        self.routes.https()
-    }
-
-    /// Returns the router that serves the request, if the request matches a public route.
-    pub fn divert(&self, parts: &mut Parts) -> Option<&Router> {
-        let found = self.routes.find(parts);
+    /// Returns what the request addresses, if it matches a public route.
+    pub(super) fn divert(&self, parts: &Parts) -> Option<Diverted<'_>> {
+        let found = self.find(parts);
         let is_routes_host = found.as_ref().is_some_and(|found| found.origin == Origin::Route);
-        let app = if is_routes_host { None } else { self.routes.find_app(parts) };
+        let app = if is_routes_host { None } else { self.find_app(parts) };
         let Some(found) = found.filter(|_| app.is_none()) else {
-            let target = app.or_else(|| guests::find(&self.routes.guests, parts))?;
-            parts.extensions.insert(target);
-            return Some(&self.guests);
+            let target = app.or_else(|| guests::find(&self.guests, parts))?;
+            return Some(Diverted(Destination::Guest(target)));
         };
-        parts.extensions.insert(found);
-        Some(&self.router)
+        Some(Diverted(Destination::Route(self, found)))
     }
 }
 
-/// Returns whether [`PublicRouter::divert`] has found that the request is for an app's own host.
-pub(super) fn is_apps_host(parts: &Parts) -> bool {
-    parts.extensions.get::<guests::Target>().is_some_and(|target| target.origin == Origin::Route)
+/// What a request for a public URL addresses.
+pub(super) struct Diverted<'a>(Destination<'a>);
+
+enum Destination<'a> {
+    Route(&'a Routes, RouteMatch),
+    Guest(guests::Target),
+}
+
+impl Diverted<'_> {
+    /// Returns whether the request is for an app's own host.
+    pub fn is_apps_host(&self) -> bool {
+        matches!(&self.0, Destination::Guest(target) if target.origin == Origin::Route)
+    }
+
+    pub async fn answer(self, ingress: Arc<IngressState>, parts: Parts, body: Body) -> Response {
+        let method = parts.method.clone();
+        let mut response = match self.0 {
+            Destination::Route(routes, found) => answer(routes, ingress, found, parts, body).boxed().await,
+            Destination::Guest(target) => guests::answer(ingress, target, parts, body).boxed().await,
+        };
+        // A successful CONNECT has neither a length nor a body (RFC 9110, 9.3.6).
+        let is_tunnel = method == Method::CONNECT && response.status().is_success();
+        if let Some(bytes) = response.body().size_hint().exact().filter(|_| !is_tunnel) {
+            response.headers_mut().entry(header::CONTENT_LENGTH).or_insert_with(|| bytes.into());
+        }
+        if is_tunnel || method == Method::HEAD {
+            *response.body_mut() = Body::empty();
+        }
+        response
+    }
 }
 
 async fn answer(
-    State((routes, ingress)): State<(Arc<Routes>, Arc<IngressState>)>,
-    Extension(found): Extension<RouteMatch>,
-    request: Request,
+    routes: &Routes,
+    ingress: Arc<IngressState>,
+    found: RouteMatch,
+    parts: Parts,
+    mut body: Body,
 ) -> Response {
-    let (parts, mut body) = request.into_parts();
     let (route, service) = (found.routed.route, found.resolved.endpoint.service);
     let allowed = if route.is_upload() { "PUT, HEAD, OPTIONS" } else { "GET, HEAD, OPTIONS" };
     let answered = async {

@@ -170,6 +170,21 @@ async fn calls_are_dispatched_in_the_order_in_which_they_were_sent() {
 }
 
 #[tokio::test]
+async fn a_query_that_need_not_wait_takes_no_slot_and_overtakes_no_call() {
+    let fake = Fake::new(|_| Reaction::Reply(credited(1)));
+    let node = run_with(fake.clone(), |_| {}, |limits| limits.calls = 2).await;
+    let mut raw = Raw::admitted(node.at).await;
+    let names = ["Balance", "Balance", "Balance", "Credit", "Balance"];
+    let frames: Vec<Frame> = (1..).zip(names).map(|(n, name)| call(n, name, json("{}"))).collect();
+    raw.send(&frames).await;
+    for _ in names {
+        let frame = raw.frame().await.unwrap();
+        assert_eq!((frame.kind, sdk::trace::is_on(&frame.trace)), (Kind::Reply, true));
+    }
+    assert_eq!(fake.seen().iter().map(|seen| seen.endpoint).collect::<Vec<_>>(), names);
+}
+
+#[tokio::test]
 async fn invalid_bodies_are_rejected() {
     let node = run(Fake::echo()).await;
     let mut raw = Raw::admitted(node.at).await;

@@ -20,7 +20,6 @@ use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
 use crate::request::IngressRequest;
 use crate::telemetry::Observed;
 use axum::body::Body;
-use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderValue, header, request::Parts};
 use axum::response::Response;
 use owners::RecentOwners;
@@ -121,12 +120,7 @@ pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, owned: Option<Owned>
     Some(Target { route, id: id.into(), rest, origin: Origin::Route, owned })
 }
 
-pub(super) async fn answer(
-    State(ingress): State<Arc<IngressState>>,
-    Extension(target): Extension<Target>,
-    request: Request,
-) -> Response {
-    let (parts, body) = request.into_parts();
+pub(super) async fn answer(ingress: Arc<IngressState>, target: Target, parts: Parts, body: Body) -> Response {
     let (mut body, mut observed) = (Some(Unserved::Arriving(body)), None);
     let served = resolve_and_serve(&ingress, &target, &parts, &mut body, &mut observed).await;
     if let Some(Unserved::Arriving(body)) = body {
