@@ -15,7 +15,8 @@ pub fn account(host: &str, id: &str) -> String {
 
 /// Returns the host and the id, if `account` is an installation's.
 pub fn split(account: &str) -> Option<(&str, &str)> {
-    account.split_once('.')
+    // For short names this is faster than `split_once`.
+    account.bytes().position(|byte| byte == b'.').map(|at| (&account[..at], &account[at + 1..]))
 }
 
 /// Returns the real account that `account` is or belongs to. Quotas and limits are counted under this name.

@@ -16,7 +16,10 @@ pub struct Json(pub serde_json::Value);
 
 impl Serialize for Json {
     fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
-        if s.is_human_readable() { self.0.serialize(s) } else { s.serialize_str(&exact::print(self.0.to_string())) }
+        if s.is_human_readable() {
+            return self.0.serialize(s);
+        }
+        s.serialize_str(&exact::print(serde_json::to_string(&self.0).map_err(serde::ser::Error::custom)?))
     }
 }
 

@@ -36,7 +36,6 @@ use crate::telemetry::Observed;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::FutureExt;
-use futures::future::Either;
 use sdk::end_user::{self, Audience, UserEntry};
 use sdk::runtime::{RawItems, Taker};
 use std::future::poll_fn;
@@ -164,22 +163,14 @@ impl IngressState {
         let mut observed = self.calls.begin(&resolved.endpoint, &mut call);
         let (service, active) = (resolved.endpoint.service, self.status.active_format());
         call.trace = observed.context(active);
-        let end = move |observed: Observed, answer: Result<IngressResponse, Error>| {
+        // The future is large, so it is boxed before it is moved.
+        let mut pending = observed.collect_reads(|| Box::pin(self.admit_and_dispatch(resolved, call, active)));
+        async move {
+            let answer = poll_fn(|waker| observed.collect_reads(|| pending.as_mut().poll(waker))).await;
             let (answer, failed_at) = failed_at::detach(answer, service, active);
             observed.end(answer.as_ref().err(), &failed_at);
             (answer, failed_at)
-        };
-        // Only `db` reports tables and rows.
-        if service != "db" {
-            return Either::Left(
-                self.admit_and_dispatch(resolved, call, active).map(move |answer| end(observed, answer)),
-            );
         }
-        let mut pending = observed.reads.collect(|| Box::pin(self.admit_and_dispatch(resolved, call, active)));
-        Either::Right(async move {
-            let answer = poll_fn(|waker| observed.reads.collect(|| pending.as_mut().poll(waker))).await;
-            end(observed, answer)
-        })
     }
 
     fn admit_and_dispatch(

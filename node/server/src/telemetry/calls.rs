@@ -85,7 +85,7 @@ pub struct Observed {
     account: Arc<str>,
     client: Option<std::net::IpAddr>,
     record: Record,
-    pub(crate) reads: Reads,
+    reads: Reads,
     /// An end user's request. If an access rule refuses the call, the request is decoded to find out which rule.
     request: Option<(ToJson, Bytes)>,
     request_id: Option<String>,
@@ -307,6 +307,11 @@ impl Observed {
     pub(crate) fn context(&self, active: Format) -> Trace {
         let context = self.record.context;
         if active >= Format::V6 || Flags::of(&context).is_sampled { context } else { trace::NONE }
+    }
+
+    /// Runs a part of the call, and notes the table and the rows that it reports. Only `db` reports them.
+    pub(crate) fn collect_reads<T>(&mut self, code: impl FnOnce() -> T) -> T {
+        if self.name.0 == "db" { self.reads.collect(code) } else { code() }
     }
 
     /// Says what a visitor has asked an app or a function for.
