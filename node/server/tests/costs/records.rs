@@ -34,6 +34,13 @@ fn set_up(connection: &mut Connection, token: &str) -> [String; 2] {
         ask("db/Batch", json!({"table": "records/tasks", "writes": Value::from_iter(writes)}));
     }
     ask("db/Create", json!({"table": "records/lists", "record": {"owner": user, "list": vec![json!({"v": 1}); 4000]}}));
+    // A record whose indexed path leads through an array takes a second step, which the ingress must not leave out.
+    ask("db/SetSchema", json!({"database": "steps", "tables": {"t": {"indexes": [{"fields": ["a.b"]}]}}}));
+    let records = [json!({"a": [{"b": 1}], "id": "x"}), json!({"a": {"b": 1}, "id": "y"})];
+    for record in &records {
+        ask("db/Create", json!({"table": "steps/t", "record": record}));
+    }
+    assert_eq!(ask("db/Read", json!({"table": "steps/t", "query": "a.b == 1"}))["records"], json!(records));
     [user.into(), access_token.into()]
 }
 

@@ -70,23 +70,27 @@ fn resolve(resolver: &mut Resolver, table: &str, req: &StepRequest, bindings: &B
     let asked = rules::parse_asked(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;
     let query = resolver.query(table, if user.is_some() { query::simplify(asked) } else { asked })?;
     let mut derived = Derived::new();
+    let mut add = |field: &str, operand: Operand| {
+        if !matches!(operand, Operand::Field(_)) {
+            derived.insert(field.into(), operand);
+        }
+    };
     // In a search, `order_by` names the search index.
     for key in keys::of(if bindings.text.is_empty() { &req.order_by } else { "" }) {
         let field = order::source(&key);
-        derived.insert(field.into(), resolver.at("orderBy", BAD_ORDER).value(table, field, ANY)?);
+        add(field, resolver.at("orderBy", BAD_ORDER).value(table, field, ANY)?);
     }
     if !req.total_of.is_empty() {
         let operand = resolver.at("field", BAD_PATH).value(table, &req.total_of, NUMBER | TEXT)?;
-        derived.insert(req.total_of.clone(), operand);
+        add(&req.total_of, operand);
     }
     for field in &req.fields {
         if req.want == 0 {
-            derived.insert(field.clone(), resolver.at("group_by", BAD_PATH).value(table, field, ANY)?);
+            add(field, resolver.at("group_by", BAD_PATH).value(table, field, ANY)?);
         } else {
             resolver.at("fields", BAD_PATH).own_field(table, field, "Use expand to get it");
         }
     }
-    derived.retain(|_, operand| !matches!(operand, Operand::Field(_)));
     Ok((query, derived))
 }
 

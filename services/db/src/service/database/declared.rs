@@ -160,6 +160,9 @@ impl Declared {
 
     /// Translates the order and the fields of a request. The [resolver](super::resolver) translates its query.
     pub fn request(&self, req: StepRequest) -> StepRequest {
+        if self.renamed.is_empty() {
+            return req;
+        }
         let fields = req.fields.iter().map(|field| self.field(field)).collect();
         StepRequest { order_by: self.keys(&req.order_by), total_of: self.field(&req.total_of), fields, ..req }
     }

@@ -159,7 +159,11 @@ fn may_match(pattern: &str, name: &str) -> bool {
 
 /// Returns the name that is nearest to `name`, if it takes at most `edits` to get there. Case and separators are free.
 pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, edits: usize) -> Option<&'a str> {
-    let plain = |name: &str| name.to_lowercase().replace(['_', '-', ' '], "");
+    let plain = |name: &str| {
+        let mut letters = name.to_lowercase();
+        letters.retain(|letter| !['_', '-', ' '].contains(&letter));
+        letters
+    };
     let wanted = plain(name);
     let distance = |other: &'a str| {
         let letters = Some(plain(other)).filter(|it| it.len().abs_diff(wanted.len()) <= 2 * edits && it.len() <= 64)?;
