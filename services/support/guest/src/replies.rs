@@ -78,7 +78,7 @@ pub struct Retriable<'a, S> {
 }
 
 /// The id is longer than any guest's name, so the two cannot collide.
-fn entity_of(label: &str, id: &str) -> String {
+pub(crate) fn entity_of(label: &str, id: &str) -> String {
     format!("invocation:{}", hex(&Sha256::digest(serde_json::json!([label, id]).to_string())))
 }
 

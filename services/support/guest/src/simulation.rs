@@ -7,6 +7,7 @@ use crate::gateway::{Context, Gateway, GuestCall, Invoker, SharedGateway};
 use crate::http::{HttpRequest, HttpResponse};
 use crate::journal::entry::digest;
 use crate::journal::mutants::{ACTIVE, Mutant};
+use crate::journal::rows::UndoWrites;
 use crate::replies::{self, GuestService, Retriable};
 use crate::run::Guest;
 use crate::settings::Settings;
@@ -107,8 +108,9 @@ impl World {
 
     async fn program(&self, name: &str, host: &dyn Host) -> Result<()> {
         let call = |endpoint: &str, json: &str| {
+            let service = if name == "restored" { "db" } else { "s" };
             host.call(HostCall::Call {
-                service: if json == KEY { "cache" } else { "s" }.into(),
+                service: if json == KEY { "cache" } else { service }.into(),
                 endpoint: endpoint.into(),
                 json: json.into(),
                 key: "".into(),
@@ -129,6 +131,10 @@ impl World {
         };
         let unpaid: Vec<_> = ["a", "b", "c"].into_iter().filter(|one| !seen.contains(&format!("Mark {one}"))).collect();
         match name {
+            "restored" => {
+                call("Create", "{}").await?;
+                call("Update", "{}").await?;
+            }
             "refused by endpoint" => match call("Book", "room").await {
                 Err(error) if error.is_refusal() => {}
                 other => drop(other?),
@@ -255,6 +261,7 @@ async fn attempt(cx: &Cx, program: &str) -> Result<HttpResponse> {
     let invocation = Retriable::<World>::new(cx, "guest", context);
     let invocation = match program {
         "endpoint" => invocation.for_endpoint(cx.node_context().resource::<World>().unwrap()),
+        "restored" => invocation,
         _ => invocation.for_trigger(),
     };
     invocation
@@ -281,11 +288,22 @@ fn simulate_one_of(programs: &[(&str, &[&str])], seed: u64) -> Result<(), String
         // This program writes only from its request, so it is safe without a journal, and is upgraded on the way.
         let is_upgraded = program != "plain" || step >= world.lock().changes_at;
         sandbox.set_format(if is_upgraded { Format::V6 } else { Format::V5 });
+        let is_restored = program == "restored" && step >= world.lock().changes_at;
+        if is_restored && step == world.lock().changes_at {
+            let (invocation, part) = (replies::entity_of("guest", "one"), "default".to_string());
+            sandbox.call(UndoWrites::<World> { invocation, part, keeps_writes: true, ..Default::default() }).unwrap();
+            world.lock().effects.clear();
+            world.lock().records.clear();
+            successes = 0;
+        }
         let slot = &mut attempts[usize::from(world.lock().draw() % 2)];
         let running = slot.get_or_insert_with(|| Box::pin(attempt(&cx, program)));
         let polled = running.poll_unpin(&mut std::task::Context::from_waker(Waker::noop()));
         if polled.is_ready() || world.lock().strikes(10) {
             *slot = None;
+        }
+        if is_restored && matches!(&polled, Poll::Ready(Err(error)) if error.detail.contains("a restore has undone")) {
+            return Ok(());
         }
         if matches!(&polled, Poll::Ready(Ok(response)) if response.status != 200) {
             return Err(format!("seed {seed}: {program} did not know of its effects"));
@@ -323,5 +341,13 @@ fn an_endpoint_takes_effect_once_even_if_its_reply_is_rejected_or_it_refuses() {
     let simulate = || (0..200).try_for_each(|seed| simulate_one_of(&ENDPOINTS, seed));
     simulate().unwrap();
     ACTIVE.set(Some(Mutant::RenewAfterEffect));
+    assert!(simulate().is_err(), "the mutant was not detected");
+}
+
+#[test]
+fn an_attempt_never_succeeds_without_the_writes_that_a_restore_has_undone() {
+    let simulate = || (0..200).try_for_each(|seed| simulate_one_of(&[("restored", &["Create {}, Update {}"])], seed));
+    simulate().unwrap();
+    ACTIVE.set(Some(Mutant::IgnoreRestore));
     assert!(simulate().is_err(), "the mutant was not detected");
 }

@@ -26,6 +26,8 @@ pub enum Mutant {
     SkipReadMarker,
     /// A call gets a new request id although its endpoint refused only after it had written.
     RenewAfterEffect,
+    /// An attempt succeeds although a restore has undone its writes.
+    IgnoreRestore,
 }
 
 #[cfg(test)]

@@ -88,7 +88,7 @@ requests! { Format::V6;
     /// Withdraws the stored response if the invocation wrote to `part`, a table or database that is being restored.
     /// With `keeps_writes`, some of its writes to that part may outlast the restore.
     /// With `is_in_use`, any code that the invocation called is assumed to have written to it.
-    Command UndoWrites { is_visitor: bool, part: String, keeps_writes: bool, is_in_use: bool } -> (), frees true;
+    pub Command UndoWrites { is_visitor: bool, part: String, keeps_writes: bool, is_in_use: bool } -> (), frees true;
 }
 
 pub fn declare<S: GuestService>(service: Service) -> Service {
@@ -133,7 +133,7 @@ fn read_restores(view: &impl Read, is_visitor: bool) -> Result<Vec<Restore>> {
 /// Replaces the response in `change` if a restore may have undone writes of its attempt, and returns whether it did.
 fn withdraw_if_undone(tx: &mut Tx, change: &mut Change) -> Result<bool> {
     let restores = read_restores(tx, change.is_visitor)?;
-    if restores.is_empty() {
+    if restores.is_empty() || Mutant::IgnoreRestore.is_on() {
         return Ok(false);
     }
     tx.delete_at(table(change.is_visitor), &RESTORES_ROW)?;
