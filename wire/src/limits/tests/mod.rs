@@ -268,6 +268,10 @@ fn a_type_without_limits_is_not_walked() {
     // schemars emits bounds for `u8`, so this type has a limit after all. The check below uses a handwritten schema
     // without limits.
     limits.check(&json!({"a": "x", "b": [1], "c": null})).unwrap();
-    let schema = json!({"type": "object", "properties": {"a": {"type": "string"}, "b": {"type": "array", "items": {"type": "integer"}}, "c": {}}});
+    let schema = json!({
+        "type": "object",
+        "properties": {"a": {}, "b": {"type": "array", "items": {"type": "integer"}}, "c": {"$ref": "#/$defs/List"}},
+        "$defs": {"List": {"items": {"$ref": "#/$defs/Text"}}, "Text": {"type": "string"}},
+    });
     Limits::of(&schema).check(&Same { a: Untouched, b: Untouched, c: Untouched }).unwrap();
 }
