@@ -127,3 +127,35 @@ async fn an_entity_id_that_is_too_long_is_rejected_and_the_error_names_the_field
     let error = test_node.call(bump(&"x".repeat(1025), 1)).await.unwrap_err();
     assert!(error.code == 400 && error.detail.contains("entity"), "{error:?}");
 }
+
+mod skipping {
+    use sdk::prelude::*;
+
+    endpoints! { kit:
+        Handler Skip(SkipRequest) -> crate::test_service::Counted;
+    }
+
+    api_types! {
+        /// Reads a counter and then raises it.
+        pub struct SkipRequest {
+            /// Whether to leave out the read.
+            pub skips: bool,
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn p12_a_retry_that_skips_a_read_keeps_the_ids_of_its_later_calls() {
+    async fn run(cx: sdk::Cx, request: skipping::SkipRequest) -> sdk::Result<Counted> {
+        if request.skips {
+            assert!(cx.skip_id());
+        } else {
+            cx.call(CountRequest { entity: "e".into() }).await?;
+        }
+        cx.call(bump("e", 1)).await
+    }
+    let cluster = super::cluster::Cluster::of(|_, _| true, |_| service().handler(run)).await;
+    for skips in [false, true] {
+        assert_eq!(cluster.once_at(1, skipping::SkipRequest { skips }, "id").await.unwrap().count, 1);
+    }
+}
