@@ -30,6 +30,7 @@ pub fn begin(view: &View, mut req: BeginReadRequest) -> Result<Attempt> {
         return Ok(finished(&by_id::read(view, &table, &id, req.reader.as_ref())?, 1));
     }
     (req.read.table, req.read.id) = (table, id);
+    let direction = Direction::named(&req.read.order)?;
     let limit = page::page_size(0, req.read.limit)?;
     let first = first_step(&req, limit).and_then(|step| reads::checked_step(view, step)).map_err(|error| {
         // The handler reports a mistake in the query before any of these errors.
@@ -44,7 +45,7 @@ pub fn begin(view: &View, mut req: BeginReadRequest) -> Result<Attempt> {
     let mut page = Page::default().warnings(first.warnings);
     if (1..hits.len()).contains(&length) {
         let last = SortKey(take(&mut hits[length - 1].key.0));
-        page.cursor = last.cursor(&req.read.order_by, Direction::named(&req.read.order)?);
+        page.cursor = last.cursor(&req.read.order_by, direction);
     }
     page.versions = hits[..length].iter().map(|hit| hit.version).collect();
     page.records = hits.drain(..length).map(|hit| wire::exact::print(hit.json)).collect();
