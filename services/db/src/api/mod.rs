@@ -156,7 +156,7 @@ endpoints! { db:
     since(Format::V6) {
         internal Query CheckedStep(CheckedStepRequest)         -> CheckedStep, key(of_table, "the step's table");
         internal Query BeginRead(BeginReadRequest)             -> sdk::shortcut::Attempt, key(of_table, "table");
-        internal reads body(8 << 20) Handler FinishRead(FinishReadRequest) -> ReadV3Response;
+        internal reads body(2 << 20) Handler FinishRead(FinishReadRequest) -> ReadV3Response;
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
         internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
         internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");

@@ -2,8 +2,9 @@
 
 use super::*;
 
-/// A step stops after 4 MiB and one more record.
-const STEP_RESULT: Bound = Bound::bytes(0, 8 << 20);
+/// A first step with a larger result is repeated, because a request counts towards its account's bytes in flight.
+pub const FIRST_STEP_BYTES_MAX: usize = 256 << 10;
+const STEP_RESULT: Bound = Bound::bytes(0, FIRST_STEP_BYTES_MAX);
 
 api_types! {
     /// Runs a transaction for a handler.
@@ -67,7 +68,7 @@ api_types! {
     pub struct FinishReadRequest {
         /// The request that began the read.
         pub begun: BeginReadRequest,
-        /// The encoded result of its first step.
+        /// The encoded result of its first step. It is empty if it was too large.
         #[schemars(transform = STEP_RESULT.on())]
         pub first_step: Bytes,
     }

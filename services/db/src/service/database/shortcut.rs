@@ -38,7 +38,8 @@ pub fn begin(view: &View, mut req: BeginReadRequest) -> Result<Attempt> {
         rules::parse_asked(Kind::Database, &read.id, &read.query, &read.params.0, user).err().unwrap_or(error)
     })?;
     let Some(length) = merge::whole_page(&first.stepped, limit as usize) else {
-        let rest = FinishReadRequest { begun: req, first_step: Bytes(encode(&first)?) };
+        let result = Some(encode(&first)?).filter(|result| result.len() <= FIRST_STEP_BYTES_MAX);
+        let rest = FinishReadRequest { begun: req, first_step: Bytes(result.unwrap_or_default()) };
         return Ok(Attempt::default().body(Bytes(encode(&rest)?)).is_unfinished(true));
     };
     let Stepped { mut hits, plan, .. } = first.stepped;
@@ -56,8 +57,12 @@ pub async fn finish(cx: Cx, req: FinishRead) -> Result<PageV3> {
     let FinishReadRequest { begun, first_step: result } = req.body;
     let limit = page::page_size(0, begun.read.limit)?;
     let CheckedStepRequest { step, bindings } = first_step(&begun, limit)?;
-    let head = decode(&result.0)?;
-    let found = merge::run_after(&cx, step, head, &bindings, limit).await?;
+    let found = if result.0.is_empty() {
+        merge::run(&cx, step, &bindings, limit).await?
+    } else {
+        let head = decode(&result.0)?;
+        merge::run_after(&cx, step, head, &bindings, limit).await?
+    };
     Ok(found.shown(&begun.read.order_by, Direction::named(&begun.read.order)?).into())
 }
 

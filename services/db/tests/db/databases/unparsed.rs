@@ -137,6 +137,7 @@ fn pages_and_their_errors_are_the_same_without_the_handler() {
         create("t", n, json!({"owner": owner, "n": n * 7 % 10, "a": a}))
     };
     write(&s, (0..16).map(record));
+    write(&s, (0..8).map(|n| create("closed", n, json!({"text": "x".repeat(40_000)}))));
     let requests = json!([
         {}, {"limit": 3}, {"limit": 4, "order": "desc"}, {"limit": 3, "orderBy": "old desc", "fields": ["n"]},
         {"limit": 5, "orderBy": "a.b"}, {"query": "a.b == $b", "params": {"b": 1}}, {"query": "n > 99"},
