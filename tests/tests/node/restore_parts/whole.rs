@@ -297,7 +297,7 @@ async fn a_function_that_outlasts_the_restore_of_its_table_does_not_succeed() ->
     call(shop, "db/Create", json!({"table": "orders", "record": {"n": 1}})).await?;
     site.back_up()?;
     let order = async |table: &str, waits: bool| {
-        shop.call_with_id("/fn/order", &json!({"table": table, "waits": waits}), "a").await
+        anyhow::Ok(shop.call_with_id("/fn/order", &json!({"table": table, "waits": waits}), "a").await?)
     };
     let count = async |table: &str| anyhow::Ok(call(shop, "db/Count", json!({"table": table})).await?["count"].take());
     ensure!(order("orders", false).await?.code == 500);

@@ -168,13 +168,13 @@ async fn resolve_and_serve(
         Err(error) if body.is_some() => error,
         served => return served,
     };
-    let owned = resolve(ingress, target).await?;
-    if owned == recent {
+    let owned = resolve(ingress, target).await;
+    if owned.as_ref().is_ok_and(|owned| *owned == recent) {
         return Err(refusal);
     }
-    // The request was not meant for the former owner, whose log must not show it.
+    // The request may not be meant for the former owner, whose log must not show it.
     observed.take().into_iter().for_each(Observed::discard);
-    serve(ingress, target, &owned, parts, body, observed).await
+    serve(ingress, target, &owned?, parts, body, observed).await
 }
 
 async fn resolve(ingress: &IngressState, Target { route, id, .. }: &Target) -> Result<Owned, Error> {
