@@ -287,7 +287,7 @@ async fn a_function_with_writes_on_both_sides_of_the_point_does_not_run_again() 
 #[tokio::test]
 async fn a_function_that_outlasts_the_restore_of_its_table_does_not_succeed() -> Result<()> {
     const SCRIPT: &str = "export default async ({ body }) => {
-        await commons.db.create({ table: body.table, record: {} });
+        await commons.db.create({ table: body.table, record: { n: 1 } });
         const isOpen = () => commons.secret.get({ key: 'open' }).catch((error) => { if (!body.waits) throw error });
         while (!(await isOpen())) await new Promise((resolve) => setTimeout(resolve, 300));
         return {} }";
