@@ -49,12 +49,12 @@ pub fn check(http: SocketAddr, token: &str) {
     let [user, access_token] = set_up(&mut connection, token);
     // The reads show that no record is read twice, and the allocations that a list of 4,000 objects is never parsed.
     let cases = [
-        ("db/Read", json!({"table": table, "id": "t7"}), [110, 9, 1, 0, 0]),
-        ("db/Read", json!({"table": table}), [750, 36, 1, 0, 0]),
-        ("db/Read", json!({"table": table, "query": "status == 'open'", "orderBy": "score"}), [850, 36, 1, 0, 0]),
-        ("db/Read", json!({"table": table, "limit": 100}), [2250, 111, 1, 0, 0]),
-        ("db/Read", json!({"table": table, "limit": 250}), [6000, 271, 2, 0, 0]),
-        ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [300, 11, 1, 1, 0]),
+        ("db/Read", json!({"table": table, "id": "t7"}), [90, 9, 1, 0, 0]),
+        ("db/Read", json!({"table": table}), [330, 36, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "query": "status == 'open'", "orderBy": "score"}), [380, 36, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "limit": 100}), [820, 111, 1, 0, 0]),
+        ("db/Read", json!({"table": table, "limit": 250}), [2100, 271, 2, 0, 0]),
+        ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [210, 11, 1, 1, 0]),
         ("db/Create", json!({"table": table, "record": task(&user)}), [510, 11, 1, 4, 1]),
     ];
     for (path, body, limits) in cases {
