@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn a_checkpoint_serves_only_its_run_and_the_oldest_are_dropped() {
-        let snapshot = Arc::new(Snapshot::of(&vec![0; STACK_END]).unwrap());
+        let snapshot = Arc::new(Snapshot::of(&vec![0; STACK_END + (64 << 10)]).unwrap());
         let (all, env, memory) = (Checkpoints::default(), BTreeMap::new(), vec![1; STACK_END + RUN_BYTES_MAX]);
         let changes = snapshot.changes(&memory);
         let one =
