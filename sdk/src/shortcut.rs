@@ -25,7 +25,7 @@ pub struct Shortcut {
     /// The name of the handler.
     pub handler: &'static str,
     pub query: Endpoint,
-    /// The handler that continues an unfinished [`Attempt`], so that no work is repeated.
+    /// The handler that continues an unfinished [`Attempt`].
     pub finish: Endpoint,
     /// Turns a valid request of the handler into the query's key and request, if the query can answer it.
     pub rewrite: Arc<Rewrite>,
