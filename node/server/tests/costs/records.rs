@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::atomic::Ordering::Relaxed;
 
 /// The calls of all cases must fit into the burst of 100 that the rate limit allows.
-const CALLS: usize = 12;
+const CALLS: usize = 10;
 
 /// Returns the allocations, reads, queries, parses and commits so far.
 fn totals() -> [usize; 5] {
@@ -28,10 +28,21 @@ fn set_up(connection: &mut Connection, token: &str) -> [String; 2] {
         "rules": {"read": "owner == $user", "create": "owner == $user"},
         "indexes": [{"fields": ["owner"]}, {"fields": ["owner", "status", "score"]}],
     });
-    ask("db/SetSchema", json!({"database": "records", "tables": {"tasks": table, "lists": table}}));
+    let projects = json!({"rules": table["rules"], "indexes": [{"fields": ["name"]}]});
+    let indexes = json!([{"fields": ["owner"]}, {"fields": ["assignee"]}]);
+    let issues = json!({"rules": table["rules"], "indexes": indexes, "references": {"project": "projects"}});
+    let tables = json!({"tasks": table, "lists": table, "projects": projects, "issues": issues});
+    ask("db/SetSchema", json!({"database": "records", "tables": tables}));
+    let projects = (0..100).map(|n| json!({"id": format!("p{n}"), "record": {"owner": user, "name": format!("P{n}")}}));
+    ask("db/Batch", json!({"table": "records/projects", "writes": Value::from_iter(projects)}));
     for first in [0, 100, 200] {
         let writes = (first..first + 100).map(|n| json!({"id": format!("t{n}"), "record": task(user)}));
         ask("db/Batch", json!({"table": "records/tasks", "writes": Value::from_iter(writes)}));
+    }
+    for _ in 0..7 {
+        let issue = |n: usize| json!({"owner": user, "project": format!("p{}", n % 5), "assignee": n % 10});
+        let writes = (0..100).map(|n| json!({"record": issue(n)}));
+        ask("db/Batch", json!({"table": "records/issues", "writes": Value::from_iter(writes)}));
     }
     ask("db/Create", json!({"table": "records/lists", "record": {"owner": user, "list": vec![json!({"v": 1}); 4000]}}));
     // A record whose indexed path leads through an array takes a second step, which the ingress must not leave out.
@@ -47,6 +58,8 @@ fn set_up(connection: &mut Connection, token: &str) -> [String; 2] {
 pub fn check(http: SocketAddr, token: &str) {
     let (mut connection, table) = (Connection::http(http), "records/tasks");
     let [user, access_token] = set_up(&mut connection, token);
+    // Here the projects' issues are many, and the index of `assignee` is the better plan.
+    let of_many_projects = "project.name in ['P0', 'P1', 'P2', 'P3', 'P4'] and assignee == 3";
     // The reads show that no record is read twice, and the allocations that a list of 4,000 objects is never parsed.
     let cases = [
         ("db/Read", json!({"table": table, "id": "t7"}), [90, 9, 1, 0, 0]),
@@ -55,6 +68,8 @@ pub fn check(http: SocketAddr, token: &str) {
         ("db/Read", json!({"table": table, "limit": 100}), [820, 111, 1, 0, 0]),
         ("db/Read", json!({"table": table, "limit": 250}), [2100, 271, 2, 0, 0]),
         ("db/Read", json!({"table": "records/lists", "query": "owner != 'x'"}), [210, 11, 1, 1, 0]),
+        ("db/Read", json!({"table": "records/issues", "query": "project.name == 'P3'"}), [690, 44, 1, 1, 0]),
+        ("db/Read", json!({"table": "records/issues", "query": of_many_projects}), [8600, 274, 2, 192, 0]),
         ("db/Create", json!({"table": table, "record": task(&user)}), [510, 11, 1, 4, 1]),
     ];
     for (path, body, limits) in cases {

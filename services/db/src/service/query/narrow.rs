@@ -33,6 +33,15 @@ fn has_link(query: &Query) -> bool {
     }
 }
 
+/// Returns the references whose tests a pass may replace by lists.
+pub fn references(query: &Query) -> Vec<&str> {
+    match (query, Related::of(query)) {
+        (Expr::All(parts) | Expr::Any(parts), _) => parts.iter().flat_map(references).collect(),
+        (_, Some(Related::Parent(link, _))) => vec![&link.path],
+        _ => vec![],
+    }
+}
+
 fn reads_fewer(rows: &impl Read, part: &Part, query: &Query, most: usize) -> Result<bool> {
     if *query == NEVER || (part.count as usize) < most {
         return Ok(true);

@@ -112,6 +112,11 @@ impl Plan {
     pub fn is_narrow(&self) -> bool {
         self.reach < Reach::All
     }
+
+    /// Whether a condition on this field narrows the spans.
+    pub fn is_limited_by(&self, field: &str) -> bool {
+        self.limited.contains(field)
+    }
 }
 
 /// Returns the plans that may be the cheapest, with the most likely one first. There is at least one.
@@ -155,6 +160,8 @@ pub fn resumed(rows: &impl Read, part: &Part, goal: &Goal, id: i64) -> Result<Pl
 pub fn smallest(rows: &impl Read, plans: &[Plan], mut most: usize) -> Result<Option<usize>> {
     let mut best = None;
     for (at, plan) in plans.iter().enumerate().filter(|(_, plan)| plan.is_narrow()) {
+        // The count may end far below `most`, so it is no reason to leave this thread before it has begun.
+        rows.expect_rows(1)?;
         let mut count = 0;
         for span in &plan.spans {
             count += rows.scan(&ENTRIES).from(&span.from).before(&span.to).take(most - count)?.len();

@@ -42,6 +42,8 @@ const TOKEN_BYTES: usize = 32;
 struct Task<'a> {
     req: &'a StepRequest,
     query: Cow<'a, Query>,
+    /// The references from whose far side the query may start, once it has been narrowed.
+    references: Vec<&'a str>,
     derived: &'a Derived,
     relations: Relations<'a>,
     /// The words and the fields of a search.
@@ -105,7 +107,8 @@ pub fn measured(
     let search = (!text.is_empty()).then(|| (Wanted::parse(text), postings::fields(&req.order_by)));
     let order = if search.is_some() { vec![] } else { keys::of(&req.order_by) };
     let (relations, direction) = (Relations::new(rows, budget), Direction::named(&req.order)?);
-    let mut task = Task { req, query: Cow::Borrowed(query), derived, relations, search, order, direction };
+    let references = narrow::references(query);
+    let mut task = Task { req, query: Cow::Borrowed(query), references, derived, relations, search, order, direction };
     let mut left = budget;
     let (mut stepped, bytes) = match task.narrow(rows, part, &mut left)? {
         Some(finished) => finished,
@@ -140,8 +143,7 @@ impl Task<'_> {
                 && let Some(plan) = plan::candidates(rows, part, &self.goal())?.into_iter().find(Plan::is_ordered)
             {
                 let mut trial = Step::new(self, &plan);
-                trial.read(rows, limit)?;
-                if trial.out.resume.0.is_empty() {
+                if trial.finishes_within(rows, limit)? {
                     return trial.finish().map(Some);
                 }
             }
@@ -191,16 +193,21 @@ impl Task<'_> {
         let want = self.req.want as usize;
         // If the matches are spread evenly, both plans cost the same when about sqrt(want * records) records match.
         let most = (2 * (want * records as usize).isqrt()).clamp(PROBE_ROWS, TRIAL_ROWS);
-        let (mut trial, mut limit) = (Step::new(self, &plans[ordered]), (2 * want).clamp(2, most));
+        let mut limit = (2 * want).clamp(2, most);
+        // Narrowing has just counted the other plans and found none small, so its list gets one short trial first.
+        if let Some(plan) = plans.iter().find(|plan| plan.spans.len() <= limit && self.reads_list_in_order(plan)) {
+            let mut trial = Step::new(self, plan);
+            if trial.finishes_within(rows, limit)? {
+                return trial.finish().map(ControlFlow::Break);
+            }
+        }
+        let mut trial = Step::new(self, &plans[ordered]);
         let best = loop {
             if let Some(best) = plan::smallest(rows, &plans, limit)? {
                 break best;
             }
-            if trial.bytes < STEP_BYTES {
-                trial.read(rows, limit)?;
-                if trial.out.resume.0.is_empty() {
-                    return trial.finish().map(ControlFlow::Break);
-                }
+            if trial.bytes < STEP_BYTES && trial.finishes_within(rows, limit)? {
+                return trial.finish().map(ControlFlow::Break);
             }
             if limit == most {
                 break 0;
@@ -208,6 +215,12 @@ impl Task<'_> {
             limit = (4 * limit).min(most);
         };
         Ok(ControlFlow::Continue(plans.swap_remove(best)))
+    }
+
+    /// Whether the plan is in the requested order, and reads a list that narrowing has made.
+    fn reads_list_in_order(&self, plan: &Plan) -> bool {
+        let is_narrowed = matches!(self.query, Cow::Owned(_));
+        is_narrowed && plan.is_ordered() && self.references.iter().any(|field| plan.is_limited_by(field))
     }
 }
 
@@ -247,6 +260,11 @@ impl<'a> Step<'a> {
             self.out.plan.examined += compared as i32;
         }
         Ok(())
+    }
+
+    /// Reads on like [`Step::read`], and returns whether that has finished the plan.
+    fn finishes_within(&mut self, rows: &impl Read, limit: usize) -> Result<bool> {
+        self.read(rows, limit).map(|()| self.out.resume.0.is_empty())
     }
 
     fn is_full(&self) -> bool {
