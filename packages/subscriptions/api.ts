@@ -18,6 +18,10 @@ export interface Subscription {
   cancel_at: number | null;
   items: { data: { price: { id: string }; current_period_end: number }[] };
 }
+export interface StripeCustomer {
+  id: string;
+  metadata?: Record<string, string>;
+}
 export interface Session {
   id: string;
   status: string | null;
@@ -109,6 +113,7 @@ export const Refresh: Handlers["Refresh"] = (request, { user }) => refresh(userI
 
 export const Cancel: Handlers["Cancel"] = async (request, { user }) => {
   const id = userId(request, user);
+  await recover(id);
   const subscriptions = await listSubscriptions(await readCustomer(id));
   if (subscriptions.length === 0) throw notSubscribed();
   for (const { id, status, cancel_at } of subscriptions.filter(isSubscribed)) {
@@ -119,7 +124,9 @@ export const Cancel: Handlers["Cancel"] = async (request, { user }) => {
 };
 
 export const Portal: Handlers["Portal"] = async (request, { user }) => {
-  const customer = (await readCustomer(userId(request, user)))?.stripe_id;
+  const id = userId(request, user);
+  await recover(id);
+  const customer = (await readCustomer(id))?.stripe_id;
   if (!customer) throw notSubscribed();
   const { url } = await stripe<{ url: string }>("POST", "billing_portal/sessions", { customer, return_url: request.return_url });
   return { url };
@@ -131,18 +138,26 @@ export const WebhookUrl: Handlers["WebhookUrl"] = async () => ({
 
 export const ForgetUser: Handlers["ForgetUser"] = async ({ user }) => {
   await commons.transaction("main", async (tx) => {
-    if (await tx.get("customers", user)) tx.update("customers", user, { forgotten: true, check_at: fromNow(0) });
+    // Even a user without a record may pay at Stripe: see `recover`.
+    const customer = (await tx.get("customers", user)) ?? newCustomer(user);
+    tx.upsert("customers", user, { ...customer, forgotten: true, check_at: fromNow(0) });
   });
   await refresh(user).catch((error) => console.warn("The deletion at Stripe will be tried again within an hour:", error));
   return {};
 };
 
-export const sync = ({ body }: { body: { user: string } }) => refresh(body.user);
+/** Takes a user's id, or the id of a customer at Stripe that no record has. */
+export async function sync({ body }: { body: { user: string } | { stripe_id: string } }) {
+  if ("user" in body) return refresh(body.user);
+  const user = (await stripe<StripeCustomer>("GET", `customers/${body.stripe_id}`)).metadata?.user;
+  return user && (await recover(user, body.stripe_id)) ? refresh(user) : {};
+}
 
 // Customers
 
 const notSubscribed = () => new Refusal("not_subscribed", "This user has no subscription.");
 const beingForgotten = () => new Refusal("being_forgotten", "This user is being deleted.");
+const newCustomer = (id: string): Customer => ({ id, nonce: crypto.randomUUID(), plan: FREE, status: "none" });
 const isSubscribed = ({ status }: { status: string }) => status !== "none" && !ENDED.includes(status);
 const fromNow = (ms: number) => new Date(Date.now() + ms).toISOString();
 const fromSeconds = (seconds?: number | null) => (seconds ? new Date(seconds * 1000).toISOString() : null);
@@ -165,8 +180,9 @@ async function readCustomer(id: string): Promise<Customer | undefined> {
 
 /** Gives the user a record, and then a customer at Stripe. */
 async function register(id: string) {
+  await recover(id);
   await commons.transaction("main", async (tx) => {
-    if (!(await tx.get("customers", id))) tx.create("customers", { id, nonce: crypto.randomUUID(), plan: FREE, status: "none" });
+    if (!(await tx.get("customers", id))) tx.create("customers", newCustomer(id));
   });
   await commons.transaction("main", async (tx) => {
     const customer = await tx.get("customers", id);
@@ -178,7 +194,31 @@ async function register(id: string) {
   });
 }
 
+/**
+ * A restore loses the records of later customers, whom Stripe goes on billing. This links the user again to a customer who has
+ * bought one of the plans, and returns whether it did. Without a `candidate`, it searches Stripe for one.
+ */
+function recover(id: string, candidate?: string) {
+  return commons.transaction("main", async (tx) => {
+    const customer = (await tx.get("customers", id)) ?? newCustomer(id);
+    if (customer.stripe_id && (!candidate || candidate === customer.stripe_id)) return false;
+    for (const stripe_id of candidate ? [candidate] : await searchCustomers(id)) {
+      const items = (await listSubscriptions({ ...customer, stripe_id })).flatMap(({ items }) => items.data);
+      // Other installations and products may share the account at Stripe.
+      if (!(await knownPrice(tx, items))) continue;
+      if (await existsAtStripe(customer)) {
+        console.error(`The user ${id} has two customers at Stripe. ${customer.stripe_id} counts, so cancel the subscription of ${stripe_id}.`);
+        return false;
+      }
+      tx.upsert("customers", id, { ...customer, stripe_id, session: null, check_at: fromNow(0) });
+      return true;
+    }
+    return false;
+  });
+}
+
 async function refresh(id: string) {
+  await recover(id);
   await commons.transaction("main", async (tx) => {
     const customer = await tx.get("customers", id);
     if (!customer) return;
@@ -197,7 +237,7 @@ async function withSubscriptions(tx: Transaction, customer: Customer): Promise<C
   const current = all.find(({ status }) => PAID.includes(status)) ?? all.find(isSubscribed);
   const status = (current ?? all[0])?.status ?? "none";
   const items = current?.items.data ?? [];
-  const known = (await Promise.all(items.map(({ price }) => tx.get("prices", price.id)))).find(Boolean);
+  const known = await knownPrice(tx, items);
   if (current && !known) console.error(`No plan has a price of the subscription ${current.id}. Call SetPlan, and then Refresh.`);
 
   const graceDays = Number(process.env.GRACE_DAYS);
@@ -213,6 +253,10 @@ async function withSubscriptions(tx: Transaction, customer: Customer): Promise<C
     cancel_at: fromSeconds(current?.cancel_at),
     grace_end,
   };
+}
+
+async function knownPrice(tx: Transaction, items: Subscription["items"]["data"]) {
+  return (await Promise.all(items.map(({ price }) => tx.get("prices", price.id)))).find(Boolean);
 }
 
 /** Stores the record, with the next time at which it may be out of date if webhooks are lost. */
@@ -235,6 +279,18 @@ function idempotencyKey({ nonce, stripe_id, session }: Customer, parameters: For
 
 async function existsAtStripe({ stripe_id }: Customer) {
   return Boolean(stripe_id) && !(await stripe<{ deleted?: true }>("GET", `customers/${stripe_id}`)).deleted;
+}
+
+/** Returns the ids of the customers that name the user. The search ignores case, and Stripe refuses it in some countries. */
+async function searchCustomers(user: string) {
+  try {
+    const { data } = await stripe<{ data: StripeCustomer[] }>("GET", "customers/search", { query: `metadata["user"]:${JSON.stringify(user)}` });
+    return data.filter(({ metadata }) => metadata?.user === user).map(({ id }) => id);
+  } catch (error) {
+    if ((error as { status?: number }).status !== 400) throw error;
+    console.warn("Stripe refused a search for customers:", error);
+    return [];
+  }
 }
 
 /** Returns the customer's subscriptions, newest first. */
@@ -273,7 +329,8 @@ async function stripe<Reply>(method: string, path: string, parameters: Form = {}
       const response = await fetch(url, { method, headers, body, signal: AbortSignal.timeout(5000) });
       if (response.ok) return (await response.json()) as Reply;
       isTemporary = response.status >= 500 || [409, 429].includes(response.status);
-      throw new Error(`Stripe answered ${method} /v1/${path} with ${response.status}: ${await response.text()}`);
+      const message = `Stripe answered ${method} /v1/${path} with ${response.status}: ${await response.text()}`;
+      throw Object.assign(new Error(message), { status: response.status });
     } catch (error) {
       if (!isTemporary || attempt === 4) throw error;
     }

@@ -18,7 +18,7 @@ export default {
     if (id) {
       const { records } = await commons.db.read({ table: "main/customers", query: "stripe_id == $id", params: { id } });
       // If this fails, Stripe gets a 500 and sends the event again.
-      for (const customer of records) await commons.function.call({ name: "sync", request: { user: customer.id } });
+      await commons.function.call({ name: "sync", request: records[0] ? { user: records[0].id } : { stripe_id: id } });
     }
     return Response.json({ received: true });
   },

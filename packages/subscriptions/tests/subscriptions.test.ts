@@ -1,5 +1,5 @@
 import type { Test } from "commons-client";
-import type { Session, Subscription } from "../api.js";
+import type { Session, StripeCustomer, Subscription } from "../api.js";
 
 export const secrets = { stripe: "sk_test_1", webhook: "whsec_1" };
 export const env = { STRIPE_KEY: "secret:stripe", STRIPE_WEBHOOK_SECRET: "secret:webhook", GRACE_DAYS: "0.125" };
@@ -23,11 +23,12 @@ const now = () => Math.floor(Date.now() / 1000);
 
 /** A mock of Stripe, whose billing periods last two hours. It collects its events, and the tests deliver them. */
 class Stripe {
-  customers: { id: string; deleted?: true }[] = [];
+  customers: (StripeCustomer & { deleted?: true })[] = [];
   sessions: (Session & { form: Form })[] = [];
   subscriptions: (Subscription & { customer: string })[] = [];
   events: string[] = [];
   isDown = false;
+  hasSearch = true;
   /** Runs once for a route, after its answer is decided and before it is sent. */
   meanwhile = new Map<string, () => unknown>();
   #answers = new Map<string, string | undefined>();
@@ -54,8 +55,12 @@ class Stripe {
     const find = <Item extends { id: string }>(items: Item[]) => items.find((item) => item.id === id)!;
     switch (route) {
       case "POST /v1/customers":
-        this.customers.push({ id: `cus_${this.customers.length}` });
+        this.customers.push({ id: `cus_${this.customers.length}`, metadata: { user: form["metadata[user]"] } });
         return this.customers.at(-1);
+      case "GET /v1/customers/search": {
+        const user: string = JSON.parse(form.query.replace('metadata["user"]:', "")).toLowerCase();
+        return this.hasSearch ? { data: this.customers.filter((one) => one.metadata?.user.toLowerCase() === user) } : undefined;
+      }
       case "GET /v1/customers/ID":
         return find(this.customers);
       case "DELETE /v1/customers/ID":
@@ -108,7 +113,7 @@ class Stripe {
 
   deleteCustomer(id: string) {
     for (const one of this.subscriptions) if (one.customer === id) this.change({ status: "canceled" }, one);
-    return Object.assign(this.customers.find((one) => one.id === id)!, { deleted: true });
+    return Object.assign(this.customers.find((one) => one.id === id)!, { deleted: true, metadata: undefined });
   }
 }
 
@@ -245,6 +250,35 @@ export async function aForgottenUserStopsPayingEvenIfStripeWasDown(t: Test) {
   await deliver(stripe.events[1]);
   t.equal([stripe.subscriptions[0].status, stripe.pay(unpaid.url)], ["canceled", false]);
   t.equal((await t.owner.service("under-test.db").count({ table: "main/customers" })).count, 0);
+}
+
+export async function aCustomerThatARestoreHasLostIsFoundAgain(t: Test) {
+  const { stripe, owner, ann, persist, deliver, checkout, state } = await open(t);
+  const restore = () => t.withoutFaults(() => t.owner.service("under-test.db").delete({ table: "main/customers", id: "ann" }));
+  stripe.pay(await t.withoutFaults(() => checkout("pro")));
+  await restore();
+  await t.rejects(checkout("pro"), "already_subscribed");
+  await restore();
+  await persist(() => ann.cancel());
+  t.ok(stripe.subscriptions[0].cancel_at, "the subscription does not renew");
+
+  await restore();
+  stripe.hasSearch = false;
+  await persist(() => ann.refresh());
+  await deliver();
+  t.equal(await state(), "pro trialing");
+
+  // Neither another user whose id differs only in case nor a customer of another product is taken over.
+  await restore();
+  stripe.hasSearch = true;
+  await t.rejects(persist(() => owner.portal({ user: "Ann", return_url })), "not_subscribed");
+  stripe.change({ items: items("price_other") });
+  await deliver();
+  t.equal(await state(), "free none");
+
+  stripe.change({ items: items("price_pro") });
+  await t.withoutFaults(() => owner.forgetUser({ user: "ann" }));
+  t.equal(stripe.subscriptions.map(({ status }) => status), ["canceled"]);
 }
 
 export const onlySignedEventsGiveEntitlements = (t: Test) =>

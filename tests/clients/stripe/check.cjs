@@ -18,6 +18,7 @@ const project = path.join(folder, "subscriptions");
 const METHODS = {
   "POST /v1/customers": "customers.create",
   "GET /v1/customers/ID": "customers.retrieve",
+  "GET /v1/customers/search": "customers.search",
   "DELETE /v1/customers/ID": "customers.del",
   "POST /v1/checkout/sessions": "checkout.sessions.create",
   "GET /v1/checkout/sessions/ID": "checkout.sessions.retrieve",
@@ -38,10 +39,11 @@ const TESTS = `
 
 const FIELDS = `
   import Stripe from "stripe";
-  import type { Session, Subscription } from "./subscriptions/api.js";
+  import type { Session, StripeCustomer, Subscription } from "./subscriptions/api.js";
   declare const stripe: Stripe;
   (await stripe.subscriptions.list()).data satisfies (Subscription & { customer: unknown })[];
   (await stripe.checkout.sessions.retrieve("ID")) satisfies Session;
+  (await stripe.customers.search({ query: "" })).data satisfies StripeCustomer[];
   (await stripe.customers.del("ID")) satisfies { id: string; object: "customer"; deleted: true };
   (await stripe.billingPortal.sessions.create({})) satisfies { url: string };`;
 
