@@ -19,7 +19,9 @@ export const Notify: Handlers["Notify"] = async ({ user, title, body = "", url =
     const preferences = preferencesOf(record);
     const kind = essential ? "essential" : modeFor(preferences, category);
     const created = new Date().toISOString();
-    let mail = kind === "digest" ? record?.digest : undefined;
+    // A digest that is past its time takes no more, because a restore can bring back one whose delivery has ended.
+    const open = kind === "digest" && record?.digest ? await tx.get("mails", record.digest) : null;
+    let mail = open && open.due > created ? open.id : undefined;
     if (kind !== "off" && !mail) {
       mail = crypto.randomUUID();
       tx.create("mails", { id: mail, user, kind, due: kind === "digest" ? nextDigest(preferences) : created, status: "waiting" });

@@ -73,6 +73,19 @@ export async function aDigestHasWhatIsUnreadAndLosesNothingThatRacesWithIt(t: Te
   await checkMailed(["One", "Two", "Three", "Four", "Five"]);
 }
 
+export const digestsGoOnAfterARestoreOfTheDatabase = (t: Test) =>
+  t.withoutFaults(async () => {
+    const { ann, notify, outbox } = await open(t);
+    const db = t.owner.service("under-test.db");
+    await ann.setPreferences({ mail: "digest", digest_hour: (new Date().getUTCHours() + 2) % 24 });
+    // A restored digest is overdue and has no run. This one has a status that starts none.
+    await db.create({ table: "main/mails", record: { id: "old", user: "ann", kind: "digest", due: "2020-01-01T08:00:00.000Z", status: "unknown" } });
+    await db.update({ table: "main/users", id: "ann", record: { digest: "old" } });
+    await notify("Later");
+    await t.advance("3h");
+    t.equal((await outbox()).map(({ subject }) => subject), ["Later"]);
+  });
+
 export async function aMailWaitsForTheHourlyAllowance(t: Test) {
   const { notify, outbox, checkMailed } = await open(t);
   await sleepUntil(t, new Date().setUTCMinutes(60));
