@@ -185,6 +185,24 @@ async fn a_version_that_changed_values_in_place_stays_with_its_own_grants_if_the
     node.check_no_panic()
 }
 
+#[tokio::test]
+async fn a_caller_is_pushed_after_the_installation_that_it_calls_and_rolled_back_before_it() -> Result<()> {
+    let node = node().await?;
+    let host = host(&node, "ordered").await?;
+    for name in ["a-called", "b-caller"] {
+        add(&host, name, &[("commons.toml", FIRST), ("api.js", &api("v1"))], &[])?;
+    }
+    host.done("push")?;
+    add(&host, "a-called", &[("commons.toml", &format!("{FIRST}{ADDED}"))], &[])?;
+    add(&host, "b-caller", &[("api.js", &api("v2"))], &["a-called:Added"])?;
+    for (command, is_caller_first) in [("push", false), ("rollback", true)] {
+        let shown = host.done(command)?;
+        let [called, caller] = ["services.a-called", "services.b-caller"].map(|path| shown.find(path).unwrap());
+        assert_eq!(caller < called, is_caller_first, "{shown}");
+    }
+    node.check_no_panic()
+}
+
 /// Kills a push during a migration that has made `count` records, and lets that migration end.
 async fn kill_push(host: &Project, count: u64) -> Result<()> {
     let mut command = tokio::process::Command::new(binary::commons()?);

@@ -37,9 +37,18 @@ pub fn sorted(grants: Vec<String>) -> Value {
     std::collections::BTreeSet::from_iter(grants).into_iter().collect()
 }
 
-/// Returns whether an installation has a grant to call another one.
+/// Returns whether the file gives an installation a grant to call another one.
 pub fn calls(entry: &Entry, other: &Entry) -> bool {
-    strings(entry.get("grants")).iter().any(|grant| grant.starts_with(&format!("{}:", other.name[0])))
+    is_granted(entry.get("grants"), other)
+}
+
+/// Works like [`calls`] for the grants that the installation has now.
+pub fn calls_now(entry: &Entry, other: &Entry) -> bool {
+    is_granted(entry.old("grants"), other)
+}
+
+fn is_granted(grants: &Value, called: &Entry) -> bool {
+    strings(grants).iter().any(|grant| grant.starts_with(&format!("{}:", called.name[0])))
 }
 
 /// Reads an installation, even a removed one. Its version is its id.

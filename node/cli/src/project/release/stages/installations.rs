@@ -7,23 +7,34 @@ use crate::project::Result;
 use crate::project::api::{Api, detail};
 use crate::project::file::dotted;
 use crate::project::installation::{self, PROJECT};
-use crate::project::kinds::services;
+use crate::project::kinds::{Entry, services};
 use crate::project::migrations::{self, Migration, Runner};
 use crate::project::plan::Step;
 use crate::project::release::history::{History, Release};
 use serde_json::json;
 
+/// Sorts installations for a push, in which an endpoint must exist before the code that calls it.
+pub(super) fn callers_last(steps: Vec<Step>) -> Vec<Step> {
+    sorted(steps, services::calls)
+}
+
+/// Sorts installations for undoing a push, in which an endpoint must stay until the code that calls it has gone.
+pub(super) fn callers_first(steps: Vec<Step>) -> Vec<Step> {
+    sorted(steps, |entry, other| services::calls_now(other, entry))
+}
+
+fn sorted(mut steps: Vec<Step>, follows: fn(&Entry, &Entry) -> bool) -> Vec<Step> {
+    let mut sorted = vec![];
+    while !steps.is_empty() {
+        let next = steps.iter().position(|step| !steps.iter().any(|other| follows(&step.entry, &other.entry)));
+        sorted.push(steps.remove(next.unwrap_or_default()));
+    }
+    sorted
+}
+
 impl Rollout<'_> {
-    pub(super) fn install_all(
-        &mut self,
-        mut steps: Vec<Step>,
-        mut pending: installation::plan::Migrations,
-    ) -> Result<()> {
-        while !steps.is_empty() {
-            // An installation follows those that it calls.
-            let next =
-                steps.iter().position(|step| !steps.iter().any(|other| services::calls(&step.entry, &other.entry)));
-            let mut step = steps.remove(next.unwrap_or_default());
+    pub(super) fn install_all(&mut self, steps: Vec<Step>, mut pending: installation::plan::Migrations) -> Result<()> {
+        for mut step in steps {
             if is_set(&step, &["service"]) {
                 self.enter("install");
                 let migrations = pending.remove(&step.entry.name[0]).unwrap_or_default();

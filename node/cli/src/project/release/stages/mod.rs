@@ -27,6 +27,7 @@ use crate::project::migrations::{Migration, Runner};
 use crate::project::plan::{Action, Planner, Step};
 use crate::project::{Object, Result, rehearsal};
 use crate::spinner::Spinner;
+use installations::{callers_first, callers_last};
 
 const DUPLICATES: &str = "Remove the duplicates, by hand or in a migration. To give the index up, remove it from the \
                           file and push with --prune";
@@ -128,7 +129,7 @@ impl<'a> Rollout<'a> {
         let is_rollback = self.history.0[0].undoes.is_some();
         let (late, early): (Vec<_>, Vec<_>) =
             installed.into_iter().partition(|step| is_rollback && step.action == Action::Update);
-        self.install_all(early, inner)?;
+        self.install_all(callers_last(early), inner)?;
 
         for migration in migrations {
             self.enter("migrate");
@@ -160,7 +161,7 @@ impl<'a> Rollout<'a> {
                 applied => applied.and_then(|()| self.report.step(&step))?,
             }
         }
-        self.install_all(late, Migrations::new())?;
+        self.install_all(callers_first(late), Migrations::new())?;
         self.deferred.extend(removals.into_iter().rev());
         Ok(())
     }
@@ -373,7 +374,9 @@ impl<'a> Rollout<'a> {
         let (removals, mut steps): (Vec<_>, Vec<_>) =
             plan.steps.into_iter().partition(|it| it.action == Action::Remove);
         steps.extend(removals.into_iter().rev());
-        steps.sort_by_key(|step| (step.entry.kind.id == "database", step.entry.is_installation()));
+        let (installed, mut steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|it| it.entry.is_installation());
+        steps.extend(callers_first(installed));
+        steps.sort_by_key(|step| step.entry.kind.id == "database");
         let mut is_complete = true;
         for step in &mut steps {
             match at(&dotted(&step.entry.path), self.restore(step)) {
