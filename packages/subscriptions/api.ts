@@ -283,6 +283,8 @@ async function existsAtStripe({ stripe_id }: Customer) {
 
 /** Returns the ids of the customers that name the user. The search ignores case, and Stripe refuses it in some countries. */
 async function searchCustomers(user: string) {
+  // An installation that is not connected to Stripe yet must still be able to forget users.
+  if (!process.env.STRIPE_KEY) return [];
   try {
     const { data } = await stripe<{ data: StripeCustomer[] }>("GET", "customers/search", { query: `metadata["user"]:${JSON.stringify(user)}` });
     return data.filter(({ metadata }) => metadata?.user === user).map(({ id }) => id);

@@ -19,5 +19,8 @@ export async function aDeletedUsersPlaceGoesToTheWaitingList(t: Test) {
     const titles = async (user: string) => (await t.owner.service("club-notifications").inbox({ user })).notifications.map(({ title }) => title);
     t.equal(await titles("flo"), ["Your place is booked", "You are on the waiting list"]);
     t.equal([await titles("ann"), (await bookings.list({ user: "ann" })).bookings], [[], []]);
+    // A deletion that a fault has interrupted is finished by the package's hourly schedule.
+    await t.advance("1h");
+    t.equal((await t.owner.service("club-subscriptions.db").count({ table: "main/customers" })).count, 0);
   });
 }
