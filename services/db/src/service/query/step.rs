@@ -42,7 +42,7 @@ const TOKEN_BYTES: usize = 32;
 struct Task<'a> {
     req: &'a StepRequest,
     query: Cow<'a, Query>,
-    /// The references from whose far side the query may start, once it has been narrowed.
+    /// The references whose tests narrowing may replace by lists of ids.
     references: Vec<&'a str>,
     derived: &'a Derived,
     relations: Relations<'a>,
