@@ -18,6 +18,8 @@ const DIRECTORY_EVERY: Duration = Duration::from_secs(20);
 const BUCKET_EVERY: Duration = Duration::from_secs(300);
 /// The wait after a check that failed, or that had no chain to examine.
 const RETRY_WAIT: Duration = Duration::from_secs(5);
+/// The wait before the leader is asked for a check again.
+const ASK_WAIT: Duration = Duration::from_millis(100);
 /// The most requests that one check answers.
 const REQUESTS_MAX: usize = 16;
 
@@ -28,6 +30,18 @@ impl Agent {
     /// Has the node that archives check the archive now, and returns its report. Before format 6 another node cannot be
     /// asked, so this returns the latest report that it sent.
     pub async fn check_archive(&self, until: Instant) -> Result<Report, wire::Error> {
+        loop {
+            match self.ask_for_check(until).await {
+                Err(error) if error.is(&reasons::NO_LEADER) && Instant::now() + 2 * ASK_WAIT < until => {
+                    // tidy: sleep because no event reports that a new leader has begun to archive
+                    tokio::time::sleep(ASK_WAIT).await;
+                }
+                checked => return checked,
+            }
+        }
+    }
+
+    async fn ask_for_check(&self, until: Instant) -> Result<Report, wire::Error> {
         let leader = self.leaders(&[GroupId::META]).await?.into_keys().next().unwrap_or(self.parts.me);
         if leader != self.parts.me && self.meta().active < Format::V6 {
             return Ok(self.archive_report());
@@ -35,22 +49,24 @@ impl Agent {
         self.ask(leader, PeerRequest::CheckArchive, until).await
     }
 
-    /// Waits for a check by this node's archiver, if one is running.
+    /// Waits for a check by this node's archiver. It fails if that has not begun, as after a change of leader.
     pub(super) async fn check_own_archive(&self) -> Result<Report, wire::Error> {
         let (request, outcome) = oneshot::channel();
         let checks = lock(&self.checks).clone();
         if let Some(checks) = checks
             && checks.send(request).await.is_ok()
-            && let Ok(Err(why)) = outcome.await
+            && let Ok(checked) = outcome.await
         {
-            return Err(reasons::STORAGE.refuse(why));
+            return checked.map(|()| self.archive_report()).map_err(|why| reasons::STORAGE.refuse(why));
         }
-        Ok(self.archive_report())
+        Err(reasons::NO_LEADER.refuse(format!("{} has not begun to archive the log", self.parts.me)))
     }
 }
 
 impl Archiver {
     pub(super) async fn check_chains(&self) {
+        // An earlier check would find nothing, and so report a damaged archive as sound.
+        self.has_chain.notified().await;
         let (checks, mut requests) = mpsc::channel::<CheckRequest>(REQUESTS_MAX);
         *lock(&self.agent.checks) = Some(checks.clone());
         let (mut bases, mut wait) = (Bases::default(), RETRY_WAIT);

@@ -18,7 +18,7 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 use tokio::time::Instant;
 use wire::ids::{GroupId, Index, NodeId};
 
@@ -79,6 +79,8 @@ pub struct Archiver {
     every: Duration,
     pub(super) open: OpenStore,
     pub(super) state: Mutex<State>,
+    /// Notified once [`State::restorable`] has been determined.
+    pub(super) has_chain: Notify,
 }
 
 /// What the archiver's loops share.
@@ -148,7 +150,7 @@ impl Archiver {
         // Until the archiver knows where the archive ends, the replicas retain their whole logs.
         let hold = vec![0; agent.parts.groups.len()];
         let state = Mutex::new(State { report: agent.archive_report(), hold, restorable: None, is_damaged: false });
-        Archiver { agent, every, open, state }
+        Archiver { agent, every, open, state, has_chain: Notify::new() }
     }
 
     /// Runs until it is dropped. It calls `begun` once it has taken its first restore point. The archive can be
@@ -298,6 +300,7 @@ impl Archiver {
             return Err(Failure::Broken(MISSING_FILE));
         }
         lock(&self.state).restorable = tip.has_base.then(|| (tip.chain.clone(), summary(&tip.point.groups).entries));
+        self.has_chain.notify_one();
         self.publish(|report| {
             (report.problem, report.no_base_ns) = (None, (!tip.has_base).then_some(looked_ns));
             let earlier_ns = report.restorable_ns.filter(|ns| *ns <= latest_ns);

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use tests::backups::{restore, run_cli};
 use tests::place::{self, TempDir};
@@ -22,19 +22,25 @@ async fn start_archive(node: &Node, store: &Path) -> Result<()> {
     wait::until("a backup", TIMEOUT, || async { Ok(store.join("manifests").exists().then_some(())) }).await
 }
 
-/// Credits 1, waits until that is archived, and returns a file that was stored after the credit began.
-async fn credit(node: &Node, store: &Path) -> Result<std::path::PathBuf> {
-    let now_ms = || SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis();
+fn now_ms() -> u128 {
+    SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()
+}
+
+/// Returns the time and the last file of each restore point in the store, which holds one cluster.
+fn points(store: &Path) -> impl Iterator<Item = (u128, PathBuf)> {
+    let list = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let point_ms = |path: &Path| path.file_name()?.to_str()?.strip_suffix("-last")?.split('-').next()?.parse().ok();
+    list(store.join("log")).flat_map(list).flat_map(list).filter_map(move |path| Some((point_ms(&path)?, path)))
+}
+
+/// Credits 1, and waits until that is archived.
+async fn credit(node: &Node, store: &Path) -> Result<()> {
     node.caller().call("/v1/wallet/Credit", &json!({"amount": 1, "reference": "gift"})).await?.done()?;
-    let (credited_ms, status) = (now_ms(), node.status().await?);
-    let chains = store.join("log").join(status["cluster_id"].as_str().context("no cluster id")?);
+    let credited_ms = now_ms();
     wait::until("a later restore point", TIMEOUT, || async {
         // An idle cluster would store its next point only after a minute.
         node.caller().call("/v1/cache/Increment", &json!({"key": "busy", "value": 1})).await?.done()?;
-        let chains = fs::read_dir(&chains).into_iter().flatten().flatten();
-        let mut files = chains.flat_map(|chain| fs::read_dir(chain.path()).into_iter().flatten().flatten());
-        let point_ms = |name: &str| name.strip_suffix("-last")?.split('-').next()?.parse::<u128>().ok();
-        Ok(files.find(|file| point_ms(&file.file_name().to_string_lossy()) > Some(credited_ms)).map(|file| file.path()))
+        Ok(points(store).any(|(point_ms, _)| point_ms > credited_ms).then_some(()))
     })
     .await
 }
@@ -62,13 +68,17 @@ async fn every_node_reports_a_hole_in_the_archive_at_once_and_a_new_backup_ends_
     let second = second.start().await?;
     start_archive(&first, store).await?;
     // A file in the place of this folder makes backups fail, so the hole stays until both nodes have been asked. It comes
-    // before the credits, because a new leader may take another backup, which would not need the deleted file.
+    // before the credits, because a new leader may take another backup, which would not need the deleted files.
     let running = store.join("running");
     let block = || async { Ok(fs::remove_dir(&running).and_then(|()| fs::write(&running, "")).ok()) };
     wait::until("the end of the backup", TIMEOUT, block).await?;
-    let middle = credit(&first, store).await?;
+    // When the leader changes, two nodes may store the same entries for a second. So the hole must be longer than that.
+    let from_ms = now_ms();
     credit(&first, store).await?;
-    fs::remove_file(middle)?;
+    credit(&first, store).await?;
+    let hole = from_ms..=now_ms();
+    credit(&first, store).await?;
+    points(store).filter(|(point_ms, _)| hole.contains(point_ms)).try_for_each(|(_, file)| fs::remove_file(file))?;
     for node in [&second, &first] {
         let report = node.caller().call("/v1/_/Doctor", &json!({})).await?.done()?;
         let mut errors = report["findings"].as_array().into_iter().flatten().filter(|it| it["severity"] == "error");
@@ -77,7 +87,7 @@ async fn every_node_reports_a_hole_in_the_archive_at_once_and_a_new_backup_ends_
     fs::remove_file(running)?;
     doctor(&second, 0, "a gap from").await?;
     credit(&first, store).await?;
-    check_balance(restore(store, &secret, setup()?).await?, "3").await
+    check_balance(restore(store, &secret, setup()?).await?, "4").await
 }
 
 #[tokio::test]
