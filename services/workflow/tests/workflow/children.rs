@@ -64,6 +64,18 @@ fn the_retry_of_a_parent_continues_its_failed_child() {
 }
 
 #[test]
+fn the_outcome_of_a_child_stays_unknown_when_a_retry_does_not_run_it_again() {
+    let test = Test::parent(json!([[child("c", json!([[once("ship", &["Ship"])]]))]]));
+    test.fail("Ship", lost_reply(), 1);
+    assert_eq!(test.shown(), "failed, c unknown 1");
+    test.retry(false).unwrap();
+    assert_eq!(test.shown(), "failed, c unknown 2");
+    test.workflows.call(DeleteRequest::default().name(NAME.into()).id("c".into())).unwrap();
+    test.retry(false).unwrap();
+    assert_eq!(test.shown(), "failed, c unknown 3");
+}
+
+#[test]
 fn a_retried_parent_gets_the_result_of_a_child_that_was_retried_before() {
     let test = with_failed_child();
     test.workflows.call(RetryRequest::default().name(NAME.into()).id("c".into()).force(true)).unwrap();

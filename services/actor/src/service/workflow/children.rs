@@ -159,7 +159,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
             if journal.state.status != Status::Failed {
                 journal.tell_parent();
             } else if let Err(error) = journal.retry(args.child.force, false, context) {
-                return Ok(Some(failure(&journal.state.parent, StepError::of(CHILD_FAILED, error.detail))));
+                return Ok(Some(failure(&journal.state.parent, journal.error_for_parent(&error.detail))));
             }
         }
         _ if !journal.is_running() => {}
@@ -185,24 +185,24 @@ fn create(run: &mut Option<Journal>, args: Args, context: &TurnContext) -> Optio
 impl Journal {
     /// Tells the parent, if there is one, how the run has ended.
     pub fn tell_parent(&mut self) {
-        let State { parent, status, result, error, failed_step, .. } = &self.state;
+        let State { parent, status, result, error, .. } = &self.state;
         let error = match status {
             _ if parent.entity.is_empty() => return,
             Status::Running => return,
             Status::Completed => None,
             Status::Cancelled => Some(StepError::of(CHILD_CANCELLED, "the child run was cancelled")),
-            Status::Failed => {
-                let is_unknown = |step: &StoredStep| step.name == *failed_step && step.status == StepStatus::Unknown;
-                Some(StepError {
-                    is_unknown: self.steps.values().any(is_unknown),
-                    ..StepError::of(CHILD_FAILED, error)
-                })
-            }
+            Status::Failed => Some(self.error_for_parent(error)),
         };
         // A child whose workflow is misspelt has done nothing, so new code may ask for another in its place.
         let child = Child { has_run: !self.steps.is_empty() || self.state.restarts > 0, ..Child::default() };
         let value = if error.is_none() { result.clone() } else { Json::default() };
         self.outbox.push(message(&parent.entity, ENDED, Args { parent: parent.clone(), child, value, error }));
+    }
+
+    /// Returns the error of a failed run, whose outcome is unknown if that of the step that ended it is.
+    fn error_for_parent(&self, message: &str) -> StepError {
+        let is_unknown = |step: &StoredStep| step.name == self.state.failed_step && step.status == StepStatus::Unknown;
+        StepError { is_unknown: self.steps.values().any(is_unknown), ..StepError::of(CHILD_FAILED, message) }
     }
 
     /// Sends [`CANCEL`] or [`UNDO`] to the children that are running.
@@ -215,13 +215,17 @@ impl Journal {
         }
     }
 
-    fn record_child(&mut self, Args { parent, child, value, error }: Args) {
+    fn record_child(&mut self, Args { parent, child, value, mut error }: Args) {
         let too_large = self.check_room(&value).err().map(StepError::unstored);
         let is_meant = |step: &&mut StoredStep| {
             step.is_running_child() && step.attempt == parent.row && step.attempts == parent.number
         };
         let Some(step) = self.steps.values_mut().find(is_meant) else { return };
         step.child.has_run |= child.has_run;
+        // A child that has not run again says nothing about the outcome of its earlier run.
+        if let Some(error) = error.as_mut().filter(|_| !child.has_run) {
+            error.is_unknown |= step.error.as_ref().is_some_and(|earlier| earlier.is_unknown);
+        }
         match error.or(too_large) {
             Some(error) if self.state.holds_back(step) => {
                 (step.status, step.error) = (StepStatus::Pending, Some(error))
