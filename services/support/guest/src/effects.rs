@@ -487,6 +487,13 @@ pub(crate) fn has_run() -> Error {
     ID_REUSED.refuse(detail).with_outcome(Outcome::Ran)
 }
 
+pub(crate) fn unrecorded_success() -> Error {
+    let detail = "a repeated fetch has succeeded, but the writes after it differ from those of an earlier attempt, and \
+                  were not made. If a write depends on the response, give it a key such as \
+                  `{ key: String(response.status) }`";
+    ID_REUSED.refuse(detail).with_outcome(Outcome::Unknown)
+}
+
 pub(crate) fn not_stored(error: Error) -> Error {
     let detail = format!("the code ran, but its response could not be stored for retries: {}", error.detail);
     Error { id: String::new(), detail, outcome: Outcome::Unknown, ..error }

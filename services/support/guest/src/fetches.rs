@@ -4,7 +4,7 @@
 
 use crate::effects::{Effects, Stop};
 use crate::engine::{StreamCall, StreamReply};
-use crate::journal::entry::{Entry, Observed, reply_bytes};
+use crate::journal::entry::{Entry, Observed, Source, reply_bytes};
 use crate::journal::pass::OBSERVED_BYTES_MAX;
 use crate::outbound::Connections;
 use crate::streams::{Reply, Streams, closed};
@@ -88,6 +88,9 @@ impl Fetches {
     }
 
     fn record(&self, effects: &Effects, stream: u32, mut fetch: Observed, bytes: usize, piece: &Result<StreamReply>) {
+        if fetch.source == Source::UnsafeFetch && fetch.pieces.is_empty() {
+            effects.lock().pass.has_accepted_fetch |= piece.as_ref().is_ok_and(|head| head.response.status < 400);
+        }
         let bytes = bytes + reply_bytes(piece);
         if bytes > OBSERVED_BYTES_MAX {
             return effects.lock().pass.add(Entry::Incomplete);

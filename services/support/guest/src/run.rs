@@ -2,7 +2,7 @@
 
 pub use crate::host::ReadCode;
 
-use crate::effects::{Effects, Ending, Stop};
+use crate::effects::{Effects, Ending, Stop, unrecorded_success};
 use crate::engine::{Failure, Host, Invocation, Language, Program, Report};
 use crate::gateway::Context;
 use crate::host::GuestHost;
@@ -133,6 +133,7 @@ impl<'code> Guest<'code> {
             return self.pass(&host(), request, logged).await.unwrap_or_else(|stop| Err(effects.error_of(stop)));
         }
         let can_repeat = || visitor.is_none_or(Visitor::can_repeat) && cx.node_context().now().plus(REPLY_TIME) < until;
+        let (mut has_sent, mut has_recovered) = (false, false);
         loop {
             let host = host();
             let ended = match self.pass(&host, request.clone(), logged).await {
@@ -148,6 +149,11 @@ impl<'code> Guest<'code> {
                 }
                 Err(stop) => Err(stop),
             };
+            if matches!(ended, Err(Stop::Diverged)) {
+                let stopped = &effects.lock().pass;
+                has_sent |= stopped.has_accepted_fetch;
+                has_recovered |= stopped.has_recovered();
+            }
             match (ended, replayed.take()) {
                 (Ok(result), _) if !effects.has_failed(&result) => {
                     logged.extend(effects.warn_of_skipped_writes().map(|warning| ("warn".into(), warning)));
@@ -173,8 +179,17 @@ impl<'code> Guest<'code> {
                 (Err(Stop::Diverged), Some(earlier)) if can_repeat() && effects.begin_following_pass() => {
                     replayed = Some(earlier);
                 }
+                // The earlier failure is no longer true, and each further retry would send the request again.
+                (Err(Stop::Diverged), Some(_)) if has_recovered => {
+                    logged.push(("warn".into(), effects.error_of(Stop::Diverged).detail));
+                    return Err(unrecorded_success());
+                }
                 // Another retry may get past the request that has just failed.
                 (Err(Stop::Diverged), Some((result, true))) => return result,
+                // A step reports its failure in a response, which would hide that a request may have taken effect.
+                (Err(Stop::Diverged), Some((Ok(_), false))) if has_sent && effects.is_step() => {
+                    return Err(effects.error_of(Stop::Diverged));
+                }
                 (Err(Stop::Diverged), Some((result, false))) => {
                     let result = result.map_err(|error| error.with_outcome(Outcome::Unknown));
                     return explained(result, effects.error_of(Stop::Diverged).detail, logged);

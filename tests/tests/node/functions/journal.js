@@ -77,6 +77,9 @@ const routes = {
     else await count("fallback");
     await gate();
   },
+  async parcel() {
+    return new Response(null, { status: (await count("parcel")).value === "1" ? 503 : 200 });
+  },
   async large() {
     for (let n = 0; n < 25; n++) await commons.call("cache", "Get", { key: "padding" });
     await count("large");

@@ -62,6 +62,31 @@ async fn a_retry_sees_what_the_earlier_attempt_saw_unless_that_keeps_it_from_suc
 }
 
 #[tokio::test]
+async fn a_step_whose_repeated_post_succeeds_but_cannot_be_recorded_ends_as_unknown() -> Result<()> {
+    let (node, (carrier_node, carrier)) = tokio::try_join!(node(), start())?;
+    let (http, url) = (node.caller(), format!("http://{}/fn/code/parcel", carrier_node.http()));
+    let source = "export const order = workflow((flow, { url, isNamed }) => flow.step('ship', async () => {
+        const { ok, status } = await fetch(url, { method: 'POST' });
+        await commons.call('cache', 'Increment', { key: 'answers', value: status }, isNamed ? { key: String(status) } : {});
+        if (!ok) throw new Error('the carrier is down');
+        return 'shipped';
+    }, { backoff: 0 }).catch((error) => [error.outcome, error.reason]))";
+    http.call_compiled("/v1/workflow/Deploy", json!({ "source": source })).await?.done()?;
+    for (is_named, expected) in [(false, json!(["unknown", "request_id_reused"])), (true, json!("shipped"))] {
+        set(&carrier, "parcel", "0").await?;
+        let id = is_named.to_string();
+        let start = json!({"name": "order", "id": id, "input": {"url": url, "isNamed": is_named}});
+        http.call("/v1/workflow/Start", &start).await?.done()?;
+        let result = wait::until("the run", TIMEOUT, || async {
+            let mut status = http.call("/v1/workflow/Status", &json!({"name": "order", "id": id})).await?.done()?;
+            Ok((status["status"] != "running").then(|| status["result"].take()))
+        });
+        assert_eq!((result.await?, count(&carrier, "parcel").await?), (expected, json!("2")));
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn changed_headers_never_repeat_a_visit_or_reveal_its_response() -> Result<()> {
     let (node, http) = start().await?;
     let visit = async |key: &str, headers: &[(&str, &str)]| {

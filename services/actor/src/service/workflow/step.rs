@@ -248,7 +248,11 @@ async fn execute(
                 format!("{}. The option timeout gives a step up to 15 minutes, but no more CPU time", error.detail);
             failed(StepError { reason: error.reason.into(), ..StepError::unknown(why) })
         }
-        Err(error) => failed(StepError { reason: error.reason.into(), ..StepError::unknown(error.detail) }),
+        Err(error) => {
+            // The step's writes differ from those of an earlier attempt, and would do so in a later one.
+            let is_final = error.is(&wire::error::reasons::ID_REUSED) && error.outcome == wire::Outcome::Unknown;
+            failed(StepError { reason: error.reason.into(), is_final, ..StepError::unknown(error.detail) })
+        }
     };
     if let Some(result) = results::take_large(&mut report.result.0, &req.id) {
         let stored =

@@ -98,6 +98,8 @@ pub struct Pass {
     may_have_timed_out: bool,
     /// Whether a request that was really sent has failed, which is a likelier cause of failure than the journal.
     has_new_failure: bool,
+    /// Whether a server has accepted a fetch such as a `POST` that was really sent.
+    pub has_accepted_fetch: bool,
     /// Whether a server has refused a fetch, perhaps because a replayed token has expired.
     has_refused_fetch: bool,
     /// Whether the status of such a refusal was 401 or 403.
@@ -204,6 +206,11 @@ impl Pass {
     /// Returns whether something other than the journal's replies explains why the pass has failed.
     pub fn has_own_failure(&self) -> bool {
         self.has_new_failure() || self.mode.replaces_journal()
+    }
+
+    /// Returns whether a server has accepted a request that had failed before, and no other request has failed.
+    pub fn has_recovered(&self) -> bool {
+        self.has_accepted_fetch && !self.has_new_failure && !self.mode.replaces_journal()
     }
 
     fn has_new_failure(&self) -> bool {
