@@ -42,7 +42,7 @@ pub struct Push {
     /// Accept a package whose new interface can break its callers
     #[arg(long)]
     breaking: bool,
-    /// Run an unfinished migration again, even though some of its writes may then happen twice
+    /// Run an unfinished or earlier migration again, even though some of its writes may then happen twice
     #[arg(long)]
     rerun: bool,
     /// Push despite an old checkout, another environment, or a dropped field that may still be needed

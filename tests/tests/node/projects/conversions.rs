@@ -126,6 +126,39 @@ async fn migrations_of_one_table_apply_in_order_and_include_the_writes_after_a_f
 }
 
 #[tokio::test]
+async fn a_migration_does_not_convert_what_a_later_one_wrote_before_the_push_failed() -> Result<()> {
+    let node = node().await?;
+    let seed = "await commons.call('db', 'Create', { table: 'shop/items', record: { price: 250 } })";
+    for (name, is_cancelled) in [("seeded", false), ("cancelled", true)] {
+        let project = shop(&node, name, 0).await?;
+        project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
+        project.write("migrations/2-seed.js", format!("export async function migrate() {{ {seed} }}"))?;
+        project.write("migrations/3-stop.js", "export function migrate() { throw new Error('not yet') }")?;
+        assert_has(&project.refused("push")?, &["not yet", "shop/items takes no writes"]);
+        project.write("migrations/3-stop.js", "export function migrate() {}")?;
+        if is_cancelled {
+            project.call("db.Convert", json!({"table": "shop/items", "step": "cancel"})).await?;
+            assert_has(&project.refused("push")?, &["1-cents was given up after 2-seed had begun"]);
+        } else {
+            project.done("push --rerun")?;
+        }
+        assert_eq!(sum(&project).await?, Some(250.0));
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_migration_cannot_delete_a_renamed_field_by_removing_its_earlier_name() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "renamed", 2).await?;
+    project.write("commons.toml", format!("{FILE}renamed = {{ price = 'cents' }}"))?;
+    project.write("migrations/1-rename.js", conversion("", "return { cents: record.price, price: undefined }"))?;
+    assert_has(&project.refused("push")?, &["price: was renamed to cents", "do not remove price"]);
+    assert_eq!(sum(&project).await?, Some(3.0));
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_fill_follows_the_old_code_again_after_a_rollback_and_keeps_what_the_new_code_wrote() -> Result<()> {
     let node = node().await?;
     let project = shop(&node, "reopened", 2).await?;

@@ -186,7 +186,7 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     let newest = files.last().and_then(|file| number(&name_of(file)));
     let mut own: Vec<_> = notes.iter().map(|(old, _)| old).filter(|old| names.contains(old.project.as_str())).collect();
     own.sort_by_key(|old| number(&old.name));
-    for old in own {
+    for (at, old) in own.iter().enumerate() {
         let status = old.status(planner.context.api)?;
         let is_continued = pending.migrations.iter().any(|it| it.progress.address() == old.address());
         // A fill can go on following writes while other changes are pushed.
@@ -198,6 +198,14 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
                 old.name,
                 old.table,
                 cancel_command(planner.context.api, &old.table)
+            ));
+        }
+        let is_given_up = old.is_in_place && is_continued && (status["state"] == "" || status["state"] == "cancelled");
+        if let Some(script) = own[at..].iter().find(|later| later.table.is_empty()).filter(|_| is_given_up && !rerun) {
+            pending.mistakes.push(format!(
+                "the migration {} was given up after {} had begun, so it would also convert what that has written \
+                 to {}. Check those records, and pass --rerun to run it anyway",
+                old.name, script.name, old.table
             ));
         }
         // A conversion that failed before it changed anything has left no trace.
@@ -291,9 +299,15 @@ fn resumed(
                 old.name
             ));
         }
-        return match notes.iter().find(|(old, _)| is_own(old) && number(&old.name) >= number(&new.name)) {
-            Some((later, _)) => refuse(format!("{} has already run, so this one needs a higher number", later.name)),
-            None => Ok(Some((new, Value::Null))),
+        let later =
+            notes.iter().map(|(old, _)| old).filter(|old| is_own(old) && number(&old.name) >= number(&new.name));
+        let too_low = |later: &Progress| format!("{} has already run, so this one needs a higher number", later.name);
+        return match later.min_by_key(|old| number(&old.name)) {
+            Some(later) if number(&later.name) == number(&new.name) => refuse(too_low(later)),
+            Some(later) if !rerun => {
+                refuse(too_low(later) + ". If you have deleted its secret to repeat it, pass --rerun")
+            }
+            _ => Ok(Some((new, Value::Null))),
         };
     };
     let is_edited = old.digest != new.digest;

@@ -17,15 +17,19 @@ const GRACE: Duration = Duration::from_secs(3);
 pub struct Runner<'a> {
     api: &'a Api,
     open: Vec<Conversion>,
+    /// Whether a script or a fill has begun while a table was held. It relies on the new form of that table's values.
+    is_hold_relied_on: bool,
 }
 
 impl<'a> Runner<'a> {
     pub fn new(api: &'a Api) -> Runner<'a> {
-        Runner { api, open: vec![] }
+        Runner { api, open: vec![], is_hold_relied_on: false }
     }
 
     pub fn run(&mut self, mut migration: Migration) -> Result<()> {
         let api = self.api;
+        self.is_hold_relied_on |=
+            !migration.progress.is_in_place && self.open.iter().any(|open| open.converter.holds());
         let Some(converter) = migration.converter.take() else {
             self.catch_up()?;
             let databases = self.open.iter().map(|open| database_of(&open.converter.table)).collect();
@@ -87,7 +91,7 @@ impl<'a> Runner<'a> {
         let is_untouched = |open: &Conversion| read(open).is_ok_and(|page| page["status"]["changed"] == false);
         let mut holding: Vec<_> = self.open.iter().filter(|open| open.converter.holds()).collect();
         // An earlier push may have switched the code, whose writes a new scan would then convert.
-        if !has_switched && holding.iter().all(|open| open.is_new && is_untouched(open)) {
+        if !has_switched && !self.is_hold_relied_on && holding.iter().all(|open| open.is_new && is_untouched(open)) {
             holding.retain(|open| open.step(self.api, "cancel").is_err());
         }
         holding.retain(|open| !read(open).is_ok_and(|page| page["held"] == false));

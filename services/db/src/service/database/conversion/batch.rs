@@ -113,11 +113,12 @@ impl<'a> Batch<'a, '_> {
     }
 
     fn apply(&mut self, tx: &mut Tx, record: &Record, mut result: ConvertedRecord) -> Result<()> {
-        resolve(self.table, &mut result);
         let old = stored::object(&record.json)?;
-        let applied = check_fields(&result.set.0).and_then(|()| match self.conversion.holds() {
-            true => self.change(tx, record, &old, result),
-            false => self.fill(tx, record, &old, result),
+        let applied = resolve(self.table, &mut result).and_then(|()| check_fields(&result.set.0)).and_then(|()| {
+            match self.conversion.holds() {
+                true => self.change(tx, record, &old, result),
+                false => self.fill(tx, record, &old, result),
+            }
         });
         applied.map_err(|error| Error { detail: format!("record {}: {}", record.id, error.detail), ..error })
     }
@@ -143,7 +144,7 @@ impl<'a> Batch<'a, '_> {
         record.0.shift_remove("id");
         check_fields(&record.0)?;
         let mut given = ConvertedRecord::default().set(record);
-        resolve(table, &mut given);
+        resolve(table, &mut given)?;
         let held = part::record(&tx.read_section(&table.name), &id)?;
         let old = held.as_ref().map(|held| stored::object(&held.json)).transpose()?;
         let write = TableWrite::default().record(given.set);
@@ -219,7 +220,17 @@ fn check_fields(given: &Data) -> Result<()> {
 }
 
 /// Replaces the earlier names of fields in a result, and leaves out the dropped ones.
-pub fn resolve(table: &TableSchema, result: &mut ConvertedRecord) {
+pub fn resolve(table: &TableSchema, result: &mut ConvertedRecord) -> Result<()> {
+    // The function sees a renamed field under both names, so removing only the earlier one may mean a rename.
+    for old in &result.unset {
+        let new = table.declared.current(old);
+        if !result.unset.iter().any(|name| name == new) && !table.declared.is_dropped(old) {
+            return Err(BAD_RECORD.because(format!(
+                "{old}: was renamed to {new}, so removing it could delete the value of {new}. To keep that, do not \
+                 remove {old}. To delete it, remove {new}"
+            )));
+        }
+    }
     result.set.0 = std::mem::take(&mut result.set.0)
         .into_iter()
         .map(|(name, it)| (table.declared.current(&name).to_string(), it))
@@ -227,6 +238,7 @@ pub fn resolve(table: &TableSchema, result: &mut ConvertedRecord) {
     result.set.0.retain(|name, _| !table.declared.dropped.contains(name));
     result.keep = result.keep.iter().map(|name| table.declared.current(name).to_string()).collect();
     result.unset = result.unset.iter().map(|name| table.declared.current(name).to_string()).collect();
+    Ok(())
 }
 
 /// Writes records with their index entries and the change log, but without events.

@@ -23,7 +23,7 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
             fields::stamp(table, None, &write.record.0, &mut data, None, view.now());
         }
         if let Some(mut result) = results.next() {
-            resolve(table, &mut result);
+            resolve(table, &mut result)?;
             result.set.0.retain(|name, _| filled.is_empty() || !has_value(&data, &defaults, name));
             data.retain(|name, _| !result.unset.contains(name));
             data.extend(result.set.0);
