@@ -1,7 +1,7 @@
 //! The endpoints that describe, list, export, drop and restore databases.
 
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
-use super::{deletion, misfits};
+use super::{deletion, misfits, tombstones};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
@@ -80,7 +80,12 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
     if !req.replace && tx.get(&DATABASE)?.is_some() && tx.get(&RESTORE)?.is_none() {
         return Err(ALREADY_EXISTS.because(format!("database {} already exists", catalog::name(tx))));
     }
+    // Rows that cannot be read must not prevent the restore that replaces them.
+    let replaced = tombstones::before_restore(tx).unwrap_or_default();
     tx.delete_all()?;
+    if !replaced.is_empty() {
+        tx.put(&tombstones::REPLACED, &replaced)?;
+    }
     tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into() })
 }
 
@@ -96,6 +101,7 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
         for table in schema.tables.values() {
             catalog::retire_indexes(&mut tx.section(&table.name), table)?;
         }
+        tombstones::after_restore(tx)?;
         deletion::resume(tx)?;
         tx.delete(&RESTORE)?;
     }

@@ -107,6 +107,7 @@ pub fn register(service: Service) -> Service {
         .table(&cascade::OUTCOMES)
         .table(&tombstones::TOMBSTONES)
         .row(&tombstones::OPENS_FILES)
+        .row(&tombstones::REPLACED)
         .command(catalog::set_schema)
         .command(transaction::transact)
         .query(admin::describe)

@@ -13,9 +13,9 @@ use crate::api::{inner::*, *};
 use crate::service::index::{State, definition};
 use crate::service::query::lookup::Lookup;
 use crate::service::query::rule::User;
-use crate::service::record::field;
-use crate::service::record::stored::Record;
-use crate::service::table::part::Part;
+use crate::service::record::stored::{RECORDS, Record};
+use crate::service::record::{field, upgrades};
+use crate::service::table::part::{self, Part};
 use sdk::Format;
 use sdk::prelude::*;
 
@@ -23,6 +23,16 @@ use sdk::prelude::*;
 pub static TOMBSTONES: Table<String, Vec<String>> = Table::new("tombstones");
 /// This row exists in a table's section once a lookup of its ids has given access to files.
 pub static OPENS_FILES: Row<()> = Row::new("opens_files");
+
+/// The tombstones that a running restore leaves, unless it brings their records back. The row belongs to the database.
+pub static REPLACED: Row<Vec<Tombstone>> = Row::new("replaced_ids").large();
+/// The limits on the ids and the records that a restore reads from one table, and on the size of [`REPLACED`].
+const REPLACED_IDS_MAX: usize = 10_000;
+const REPLACED_READ_BYTES: usize = 16 << 20;
+const REPLACED_BYTES_MAX: usize = 1_000_000;
+
+/// A table, an id, and the end users who may use that id again.
+pub type Tombstone = (String, String, Vec<String>);
 
 /// Returns the table whose ids are the values of a lookup, if there is one.
 fn table_of_values<'a>(schema: &'a Schema, lookup: &Lookup) -> Option<&'a str> {
@@ -84,18 +94,10 @@ fn is_outside_name(c: char) -> bool {
     !c.is_ascii_alphanumeric() && c != '_'
 }
 
-/// Leaves the tombstone of a deleted record, if it needs one. Its owners are the users that it names for a lookup such
-/// as `teams.id where owner == $user`, or else the user who deletes it.
-pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record, user: Option<&User>) -> Result<()> {
-    let lookups = lookups_of(schema, &table.name);
-    let is_needed = !lookups.is_empty()
-        || tx.read_section(&table.name).get(&OPENS_FILES)?.is_some()
-        || is_in_left_out_table(tx, schema, &record.id)?;
-    if !is_needed || !tx.is_active(Format::V6) {
-        return Ok(());
-    }
+/// Returns the users that a record names for a lookup such as `teams.id where owner == $user`.
+fn named_owners(schema: &Schema, table: &TableSchema, record: &Record) -> Result<Vec<String>> {
     let (document, mut owners) = (record.document()?, vec![]);
-    for (name, lookup) in lookups.into_iter().filter(|(_, lookup)| lookup.field == "id") {
+    for (name, lookup) in lookups_of(schema, &table.name).into_iter().filter(|(_, lookup)| lookup.field == "id") {
         // The index of a lookup begins with the field that it compares with the caller.
         if schema.source.lookups[name].as_str().is_some_and(|text| text.contains("$user"))
             && let Some(field) = lookup.index().and_then(|index| definition::paths(&index).into_iter().next())
@@ -105,6 +107,19 @@ pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record,
             );
         }
     }
+    Ok(owners)
+}
+
+/// Leaves the tombstone of a deleted record, if it needs one. Its owners are the users that it names, or else the user
+/// who deletes it.
+pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record, user: Option<&User>) -> Result<()> {
+    let is_needed = !lookups_of(schema, &table.name).is_empty()
+        || tx.read_section(&table.name).get(&OPENS_FILES)?.is_some()
+        || is_in_left_out_table(tx, schema, &record.id)?;
+    if !is_needed || !tx.is_active(Format::V6) {
+        return Ok(());
+    }
+    let mut owners = named_owners(schema, table, record)?;
     if owners.is_empty() {
         owners.extend(user.map(|user| user.id.clone()));
     }
@@ -113,6 +128,52 @@ pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record,
     let earlier = section.get_at(&TOMBSTONES, &record.id)?;
     owners.retain(|id| (1..=ID_BYTES_MAX).contains(&id.len()) && earlier.as_ref().is_none_or(|it| it.contains(id)));
     section.put_at(&TOMBSTONES, &record.id, &owners)
+}
+
+/// Returns tombstones for the ids that may have files, before a restore empties the database. The newest records come
+/// first, because the backup has the older ones.
+pub fn before_restore(tx: &Tx) -> Result<Vec<Tombstone>> {
+    if tx.get(&catalog::RESTORE)?.is_some() {
+        return tx.get_or_default(&REPLACED);
+    }
+    let Some(schema) = catalog::stored(tx)? else { return Ok(vec![]) };
+    let mut ranked = vec![];
+    for table in schema.tables.values() {
+        let section = tx.read_section(&table.name);
+        if section.get(&OPENS_FILES)?.is_none() {
+            continue;
+        }
+        let (upgrades, newest) = (upgrades::of(&section)?, section.scan(&RECORDS).backwards());
+        for (rank, (_, row)) in newest.within(REPLACED_READ_BYTES).take(REPLACED_IDS_MAX)?.into_iter().enumerate() {
+            let record = row.upgraded(&upgrades)?;
+            let owners = named_owners(&schema, table, &record)?;
+            ranked.push((rank, (table.name.clone(), record.id, owners)));
+        }
+        let deleted = section.scan(&TOMBSTONES).take(REPLACED_IDS_MAX)?.into_iter();
+        ranked.extend(deleted.map(|(id, owners)| (table.name.clone(), id, owners)).enumerate());
+    }
+    ranked.sort_by_key(|(rank, _)| *rank);
+    let mut bytes = 0;
+    let fits = |(table, id, owners): &Tombstone| {
+        // The encoding adds at most 8 bytes for each length.
+        bytes += 8 + owners.iter().chain([table, id]).map(|text| 8 + text.len()).sum::<usize>();
+        bytes <= REPLACED_BYTES_MAX
+    };
+    Ok(ranked.into_iter().map(|(_, tombstone)| tombstone).take_while(fits).collect())
+}
+
+/// Leaves the tombstones of the records that a restore has not brought back.
+pub fn after_restore(tx: &mut Tx) -> Result<()> {
+    for (table, id, mut owners) in tx.get_or_default(&REPLACED)? {
+        let mut section = tx.section(&table);
+        if part::record(&section, &id)?.is_none() {
+            let earlier = section.get_at(&TOMBSTONES, &id)?;
+            owners.retain(|owner| earlier.as_ref().is_none_or(|it| it.contains(owner)));
+            section.put(&OPENS_FILES, &())?;
+            section.put_at(&TOMBSTONES, &id, &owners)?;
+        }
+    }
+    tx.delete(&REPLACED)
 }
 
 /// Decides whether the caller may create a record with this id. A user may always use their own id.
