@@ -18,6 +18,7 @@ use client::Client;
 use node_server::accounts::TRUSTED;
 use node_server::accounts::api::{UpdateRequest, UpdateV2Request, WhoamiRequest};
 use node_server::accounts::installations::SERVICES;
+use node_server::accounts::restores::api::RestoresRequest;
 use sdk::runtime::account_key::AccountKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -65,7 +66,9 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
     if asked.suspend {
         suspend(client, account, Duration::from_secs(asked.wait.into())).await?;
     }
+    refuse_incomplete(client, account).await?;
     let manifest = each(client, asked, services).await?;
+    refuse_incomplete(client, account).await?;
     // A parked message may be a pending refund, which the exported rows would not include.
     for account in installations::ids(&manifest.installations).map(|id| installations::account(account, id)) {
         let parked = client.call(ParkedRequest { account: account.clone(), limit: 1, ..Default::default() }).await?;
@@ -79,6 +82,20 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
     }
     manifest.write(&asked.dir).map_err(at(&asked.dir))?;
     Ok(manifest)
+}
+
+/// Fails if a restore or an import of the whole account has not finished, unless the operator has resumed the account.
+async fn refuse_incomplete(client: &Client, account: &str) -> Result<(), Failure> {
+    if super::active_format(client).await? < wire::Format::V6 {
+        return Ok(());
+    }
+    let unfinished = client.call(RestoresRequest::default()).await?.unfinished;
+    match unfinished.iter().any(|it| it.account == account && it.erased) {
+        true => Err(Failure::Run(format!(
+            "account {account} is incomplete, because a restore or an import of it has not finished; see `commons doctor`"
+        ))),
+        false => Ok(()),
+    }
 }
 
 /// Exports an account from a scratch node into the new directory `dir`. Parked messages are left out.

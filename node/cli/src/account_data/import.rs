@@ -5,6 +5,8 @@
 //! interrupted import serves no partial data.
 
 use super::folder::{self, Exported, Manifest, at};
+use super::later::Present;
+use super::notes::Notes;
 use super::suspension::{put_into_service, suspend};
 use super::{Lock, addresses, installations};
 use crate::connect::ConnectArgs;
@@ -69,6 +71,9 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
         return finish(lock, record).await.and(Err(failure));
     }
     let written = async {
+        if let Some(record) = record.as_ref().filter(|record| !record.erased) {
+            summarise(lock, record).await?;
+        }
         if asked.replace {
             super::wait_for_erasures(lock).await?;
             lock.call(EraseRequest { account: account.clone() }).await?;
@@ -113,18 +118,29 @@ async fn begin(lock: &Lock) -> Result<Option<RecordRestoreRequest>, Failure> {
         .account(account.clone())
         .command(IMPORT.into())
         .point(earlier.map_or_else(|| Rfc3339(SystemEnv.wall_ns()), |earlier| earlier.point))
-        .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends));
+        .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends))
+        .erased(earlier.is_some_and(|earlier| earlier.erased));
     lock.call(record.clone()).await?;
-    if record.suspends {
-        suspend(lock).await?;
-        super::wait_for_suspension().await;
-    }
+    // The operator's own suspension does not stop all timers.
+    suspend(lock).await?;
+    super::wait_for_suspension().await;
     Ok(Some(record))
+}
+
+/// Stores a summary of the account for a restore that undoes the import, and records that the data is now incomplete.
+async fn summarise(lock: &Lock, record: &RecordRestoreRequest) -> Result<(), Failure> {
+    let is_empty = lock.call(StoredRequest { account: lock.account.clone() }).await?.services.is_empty();
+    let mut notes = Notes::load(lock).await?;
+    notes.present = if is_empty { None } else { Some(Present::read(&lock.client, &lock.account).await?) };
+    notes.save(lock).await?;
+    lock.call(record.clone().erased(true)).await?;
+    Ok(())
 }
 
 /// Deletes the record before the account serves, so that nobody is advised to replace data that has new writes.
 async fn finish(lock: &Lock, record: Option<RecordRestoreRequest>) -> Result<(), Failure> {
     let Some(record) = record else { return Ok(()) };
+    Notes::conclude(lock, &record).await?;
     lock.call(record.clone().finished(true)).await?;
     let resumed = put_into_service(lock, record.suspends).await;
     if !record.suspends || resumed.is_err() {

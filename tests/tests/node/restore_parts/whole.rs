@@ -180,12 +180,16 @@ async fn the_calls_since_the_point_of_a_restored_database_can_be_sent_again() ->
     let direct = async |id: &str| shop.call_with_id("/v1/db/Create", &record, id).await;
     let count = async || anyhow::Ok(call(shop, "db/Count", json!({"table": "main/t"})).await?["count"].take());
     let before = (order("a", "main/t", false).await?.done()?, direct("b").await?.done()?);
+    let note = |number: u8, value: &str| json!({"key": format!("commons-project/migrations/{number}"), "value": value});
+    call(shop, "secret/Set", note(5, "done")).await?;
+    call(shop, "secret/Set", note(6, "begun")).await?;
     site.back_up()?;
     order("c", "Main/t", false).await?.done()?;
     direct("d").await?.done()?;
     order("paid", "main/t", true).await?.done()?;
     let elsewhere = order("e", "other/t", false).await?.done()?;
-    call(shop, "secret/Set", json!({"key": "commons-project/migrations/7", "value": "{}"})).await?;
+    call(shop, "secret/Set", note(6, "done")).await?;
+    call(shop, "secret/Set", note(7, "done")).await?;
     let request = json!({"database": "main", "replace": true});
     let begin = json!({"account": "shop", "endpoint": "db.BeginDatabaseRestore", "request": request});
     call(&site.node.caller(), "_/RestoreStep", begin).await?;
@@ -193,7 +197,8 @@ async fn the_calls_since_the_point_of_a_restored_database_can_be_sent_again() ->
     ensure!(refused["reason"] == "restoring" && refused["outcome"] == "not_run", "{refused}");
 
     let report = site.restore("--account shop --database main --replace")?;
-    ensure!(report.contains("commons-project/migrations/7") && report.contains("event for each: main\n"), "{report}");
+    let is_listed = [5, 6, 7].map(|number| report.contains(&format!("commons-project/migrations/{number}")));
+    ensure!(is_listed == [false, true, true] && report.contains("event for each: main\n"), "{report}");
     ensure!((order("a", "main/t", false).await?.done()?, direct("b").await?.done()?) == before);
     ensure!(order("e", "other/t", false).await?.done()? == elsewhere);
     let paid = order("paid", "main/t", true).await?;
@@ -369,16 +374,41 @@ async fn users_who_were_deleted_or_suspended_since_the_point_are_named_and_can_b
     call(shop, "user/Delete", json!({"id": "deleted"})).await?;
     let login = async |id: &str| shop.call("/v1/user/Login", &json!({"username": id, "password": password})).await;
 
-    let report = site.restore("--account shop --replace --suspend-revived")?;
-    ensure!(report.contains("barred, deleted (2 in all)"), "{report}");
-    for id in ["barred", "deleted"] {
-        let refused = login(id).await?;
-        ensure!(refused.code != 200 && refused.text().contains("suspended"), "{refused:?}");
+    for _ in 0..2 {
+        let report = site.restore("--account shop --replace")?;
+        ensure!(report.contains("barred, deleted (2 in all). They can sign in"), "{report}");
+        login("deleted").await?.done()?;
+        let report = site.restore("--account shop --replace --suspend-revived")?;
+        ensure!(report.contains("barred, deleted (2 in all)"), "{report}");
+        for id in ["barred", "deleted"] {
+            let refused = login(id).await?;
+            ensure!(refused.code != 200 && refused.text().contains("suspended"), "{refused:?}");
+        }
+        login("kept").await?.done()?;
     }
-    login("kept").await?.done()?;
-    let report = site.restore("--account shop --replace")?;
-    ensure!(report.contains("barred, deleted (2 in all). They can sign in"), "{report}");
-    login("deleted").await?.done()?;
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_restore_that_undoes_an_import_keeps_the_users_and_sessions_that_the_import_removed() -> Result<()> {
+    let site = Site::start().await?;
+    let (shop, export) = (&site.shop, site.node.path("export").display().to_string());
+    credit(shop, 1).await?;
+    site.run(&["export", "--account", "shop", &export])?;
+    let user = json!({"username": "ann", "email": "ann@example.com", "password": "a long password"});
+    call(shop, "user/Create", user).await?;
+    let login = call(shop, "user/Login", json!({"username": "ann", "password": "a long password"})).await?;
+    site.back_up()?;
+    site.run(&["import", &export, "--account", "shop", "--replace"])?;
+
+    let report = site.restore("--account shop --replace --suspend-revived")?;
+    ensure!(!report.contains("suspended the users"), "{report}");
+    call(shop, "user/ReadSession", json!({"session_id": login["session"]["id"]})).await?;
+
+    let record = json!({"account": "shop", "point": "2026-01-01T00:00:00Z", "command": "import", "erased": true});
+    call(&site.node.caller(), "_/RecordRestore", record).await?;
+    let refused = run_cli(&site.node, &["export", "--account", "shop", &format!("{export}-2")])?;
+    ensure!(refused.code == Some(1) && refused.err.contains("shop is incomplete"), "{refused:?}");
     site.node.check_no_panic()
 }
 

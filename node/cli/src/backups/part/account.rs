@@ -1,8 +1,9 @@
 //! Restores a whole account: it is exported from the scratch node, and imported into the suspended account.
 
-use super::later::{self, Present};
 use super::{Backup, Report, Restorer, pages};
 use crate::account_data::calls::{concurrently, find_account, items, read_rows, step, text};
+use crate::account_data::later::Present;
+use crate::account_data::notes::Notes;
 use crate::account_data::suspension::{put_into_service, suspend};
 use crate::account_data::{self, Pass, addresses};
 use crate::failure::Failure;
@@ -69,23 +70,24 @@ pub async fn restore(restorer: &Restorer<'_>) -> Result<Report, Failure> {
         return Err(failure);
     }
     let owner = if lock.is_upgraded { address_owner(restorer).await? } else { None };
-    let present = match &owner {
-        _ if !lock.is_upgraded => None,
-        Some(original) if original.account != name => read_present(restorer, &backup, original).await?,
-        _ if is_erased => later::load(lock).await?,
-        _ => match &account {
+    let mut notes = Notes::load(lock).await?;
+    let original = owner.as_ref().filter(|owner| owner.account != name);
+    if !is_erased {
+        notes.present = match account.as_ref().filter(|_| lock.is_upgraded && original.is_none()) {
             Some(account) => read_present(restorer, &backup, account).await?,
             None => None,
-        },
-    };
-    if !is_erased {
-        later::save(lock, present.as_ref()).await?;
+        };
+        notes.save(lock).await?;
         writing.advance(|record| record.erased(true)).await?;
     }
+    let present = match original {
+        Some(original) => read_present(restorer, &backup, original).await?,
+        None => notes.into_present(backup.point),
+    };
     let report = write(restorer, &backup, pass, owner, present).await?;
     writing.advance(|record| record.erased(false).copied(true).paused(report.paused > 0)).await?;
     writing.set_state(&format!("account {name} has all its data, and may be in service already"));
-    later::save(lock, None).await?;
+    Notes::conclude(lock, &writing.record).await?;
     put_into_service(lock, suspends).await?;
     let record = writing.record.clone().paused(report.paused > 0);
     let report = with_advice(report, &record);
@@ -99,7 +101,7 @@ async fn finish_copied(restorer: &Restorer<'_>, earlier: &RecordRestoreRequest) 
     let lock = restorer.lock;
     let stored = restorer.live.call(StoredRequest { account: lock.account.clone() }).await?.services;
     let addresses = addresses::bind(lock, |name| stored.iter().any(|usage| usage.service == name), false, &[]).await?;
-    later::save(lock, None).await?;
+    Notes::conclude(lock, earlier).await?;
     put_into_service(lock, earlier.suspends).await?;
     Ok(with_advice(Report { addresses, ..restorer.finish_earlier(earlier, &lock.account).await? }, earlier))
 }

@@ -4,7 +4,7 @@
 
 use super::table::{check_copy, copy_rows, described, missing, normalized};
 use super::{Backup, Report, Restorer, found, replies, step, text};
-use crate::account_data::calls::read_rows;
+use crate::account_data::calls::{read_rows, value_of};
 use crate::failure::Failure;
 use actors::system::account_data::Portable;
 use serde_json::json;
@@ -71,7 +71,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     }
     if !migrations.is_empty() {
         let advice =
-            "Migrations have run since then. To make the next push repeat one, delete the secret that names it:";
+            "Migrations have run since then. To repeat one, delete the secret that names it, and push with --rerun:";
         report.lines.extend([advice.to_string()].into_iter().chain(migrations));
     }
     Ok(report)
@@ -84,13 +84,16 @@ async fn topics(backup: &Backup, database: &str) -> Result<BTreeSet<String>, Fai
     Ok(tables.map(|(_, table)| text(&table["topic"]).to_string()).filter(|topic| !topic.is_empty()).collect())
 }
 
-/// Returns the keys of the secrets that record the migrations since the restore point. They are not deleted, because a
-/// migration may also have changed data that is not restored.
-async fn later_migrations(restorer: &Restorer<'_>, backup: &Backup) -> Result<BTreeSet<String>, Failure> {
-    let mut keys = BTreeSet::new();
-    let key = |row: Portable| (row.table == "secret" && row.entity.starts_with(MIGRATIONS)).then_some(row.entity);
-    read_rows(&restorer.live, &restorer.lock.account, "secret", |row| keys.extend(key(row))).await?;
-    read_rows(&backup.client, &backup.source, "secret", |row| _ = key(row).is_some_and(|key| keys.remove(&key)))
+/// Returns the keys of the secrets that record the migrations which have begun or gone on since the restore point. They
+/// are not deleted, because a migration may also have changed data that is not restored.
+async fn later_migrations(restorer: &Restorer<'_>, backup: &Backup) -> Result<Vec<String>, Failure> {
+    let mut notes = BTreeSet::new();
+    let note = |row: Portable| {
+        let is_note = row.table == "secret" && row.entity.starts_with(MIGRATIONS);
+        is_note.then(|| (row.entity.clone(), value_of(&row)["version"].to_string()))
+    };
+    read_rows(&restorer.live, &restorer.lock.account, "secret", |row| notes.extend(note(row))).await?;
+    read_rows(&backup.client, &backup.source, "secret", |row| _ = note(row).is_some_and(|note| notes.remove(&note)))
         .await?;
-    Ok(keys)
+    Ok(notes.into_iter().map(|(key, _)| key).collect())
 }

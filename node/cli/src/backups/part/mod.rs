@@ -7,7 +7,6 @@
 mod account;
 mod database;
 mod files;
-mod later;
 mod pages;
 mod replies;
 mod table;

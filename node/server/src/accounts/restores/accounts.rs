@@ -5,7 +5,7 @@ use crate::accounts::registry;
 use sdk::prelude::*;
 use wire::{Format, api_types, endpoints};
 
-/// The pages of what an unfinished restore has to remember about the data that it erases.
+/// The pages of what restores and imports remember about the data that they erase.
 static NOTES: Table<u32, Bytes> = Table::new("restore_notes");
 /// The account that a deleted account was restored as. It serves the public links of the deleted one.
 static SUCCESSOR: Row<String> = Row::new("successor");

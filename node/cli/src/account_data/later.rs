@@ -1,30 +1,26 @@
 //! What has happened in an account since the restore point, and must not be undone: sessions have ended, users have been
 //! deleted or suspended, and steps with `once` have run.
-//!
-//! The restore erases the rows that show this. It therefore stores a summary in the registry first, where a repeated
-//! command finds it.
 
-use crate::account_data::calls::{concurrently, items, read_rows, text, value_of};
-use crate::account_data::{Lock, installations, sha256};
+use super::calls::{concurrently, items, read_rows, text, value_of};
+use super::{Lock, installations, sha256};
 use crate::failure::Failure;
 use actors::system::account_data::Portable;
 use client::Client;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::Bytes;
 
 /// The tables of `user` whose rows let somebody in without a password.
 const CREDENTIALS: [&str; 4] = ["sessions", "magic_links", "sign_in_links", "reset_code"];
-const PAGE_BYTES: usize = 32 << 10;
+
+/// The digests of the users who are not suspended, and of the sessions, links and codes that are still valid, by the
+/// digest of their entity.
+pub type Access = BTreeMap<String, BTreeSet<String>>;
 
 /// A summary of an account as it is before the restore.
 #[derive(Serialize, Deserialize)]
 pub struct Present {
-    /// The digests of the sessions, links and codes that are still valid.
-    credentials: BTreeSet<String>,
-    /// The digests of the users who are not suspended.
-    users: BTreeSet<String>,
+    pub access: Access,
     /// The runs of workflows, by the id of their installation and by entity. The account's own have the empty id.
     runs: BTreeMap<String, BTreeMap<String, Run>>,
 }
@@ -44,29 +40,27 @@ struct Run {
 
 impl Present {
     pub async fn read(client: &Client, account: &str) -> Result<Present, Failure> {
-        let (mut credentials, mut users) = (BTreeSet::new(), BTreeSet::new());
-        let visit = |row: Portable| {
-            credentials.extend(credential(&row));
-            users.extend(active_user(&row).map(|(_, digest)| digest));
-        };
-        read_rows(client, account, "user", visit).await?;
         let mut runs = BTreeMap::new();
         for id in installations::ids(&installations::list(client, account).await?) {
             runs.insert(id.to_string(), read_runs(client, &installations::account(account, id)).await?);
         }
-        Ok(Present { credentials, users, runs })
+        Ok(Present { access: read_access(client, account).await?, runs })
+    }
+
+    fn has(&self, row: &Portable, digest: &str) -> bool {
+        self.access.get(&short_digest(row.entity.as_bytes())).is_some_and(|digests| digests.contains(digest))
     }
 
     /// Returns whether a row of the backup is a session, link or code that has been ended or used since.
     pub fn has_ended(&self, service: &str, row: &Portable) -> bool {
-        service == "user" && credential(row).is_some_and(|digest| !self.credentials.contains(&digest))
+        service == "user" && credential(row).is_some_and(|digest| !self.has(row, &digest))
     }
 
     /// Returns the ids of the users in `backup` who have been deleted or suspended since its point.
     pub async fn revived_users(&self, backup: &Client, source: &str) -> Result<Vec<String>, Failure> {
         let mut ids = Vec::<String>::new();
-        let barred = |(id, digest): (String, String)| (!self.users.contains(&digest)).then_some(id);
-        read_rows(backup, source, "user", |row| ids.extend(active_user(&row).and_then(barred))).await?;
+        let barred = |row: Portable| active_user(&row).filter(|(_, digest)| !self.has(&row, digest)).map(|(id, _)| id);
+        read_rows(backup, source, "user", |row| ids.extend(barred(row))).await?;
         ids.sort();
         Ok(ids)
     }
@@ -99,50 +93,33 @@ async fn mark_steps(
     Ok(())
 }
 
-/// Stores the summary in the registry, or deletes the stored one.
-pub async fn save(lock: &Lock, present: Option<&Present>) -> Result<(), Failure> {
-    if !lock.is_upgraded {
-        return Ok(());
-    }
-    let all = present.map(serde_json::to_vec).transpose().map_err(unreadable)?.unwrap_or_default();
-    for (page, content) in all.chunks(PAGE_BYTES).chain(all.is_empty().then_some(&all[..])).enumerate() {
-        let request = json!({ "account": lock.account, "page": page, "content": Bytes(content.into()) });
-        lock.step("account.WriteNotes", request).await?;
-    }
-    Ok(())
-}
-
-/// Returns the summary that an interrupted restore has stored.
-pub async fn load(lock: &Lock) -> Result<Option<Present>, Failure> {
-    let mut all = vec![];
-    for page in 0_u32.. {
-        let mut notes = lock.step("account.ReadNotes", json!({ "account": lock.account, "page": page })).await?;
-        let Bytes(content) = serde_json::from_value(notes["content"].take()).map_err(unreadable)?;
-        if content.is_empty() {
-            break;
+pub async fn read_access(client: &Client, account: &str) -> Result<Access, Failure> {
+    let mut access = Access::new();
+    let visit = |row: Portable| {
+        if let Some(digest) = credential(&row).or_else(|| Some(active_user(&row)?.1)) {
+            access.entry(short_digest(row.entity.as_bytes())).or_default().insert(digest);
         }
-        all.extend(content);
-    }
-    (!all.is_empty()).then(|| serde_json::from_slice(&all)).transpose().map_err(unreadable)
+    };
+    read_rows(client, account, "user", visit).await?;
+    Ok(access)
 }
 
-fn unreadable(why: serde_json::Error) -> Failure {
-    Failure::Run(format!("the notes of the restore are damaged: {why}"))
+fn short_digest(bytes: &[u8]) -> String {
+    sha256(bytes)[..24].into()
 }
 
 /// Returns the digest of a credential. That of a session ignores the content, which changes when it is extended.
 fn credential(row: &Portable) -> Option<String> {
     let identity = if row.key.0.is_empty() { &row.content } else { &row.key };
-    let digest = || sha256(&[row.entity.as_bytes(), &identity.0].concat())[..24].to_string();
-    CREDENTIALS.contains(&row.table.as_str()).then(digest)
+    CREDENTIALS.contains(&row.table.as_str()).then(|| short_digest(&[row.entity.as_bytes(), &identity.0].concat()))
 }
 
 /// Returns the id and the digest of a user who is not suspended. The digest includes the time of sign-up, because a
 /// deleted user's id can be given to somebody else.
 fn active_user(row: &Portable) -> Option<(String, String)> {
     let user = (row.table == "account").then(|| value_of(row)).filter(|user| user["suspended"] != true)?;
-    let digest = sha256(json!([user["id"], user["created"]]).to_string().as_bytes());
-    Some((text(&user["id"]).into(), digest[..24].into()))
+    let digest = short_digest(json!([user["id"], user["created"]]).to_string().as_bytes());
+    Some((text(&user["id"]).into(), digest))
 }
 
 async fn read_runs(client: &Client, account: &str) -> Result<BTreeMap<String, Run>, Failure> {
