@@ -30,8 +30,6 @@ pub const TOO_LONG: Reason = Reason::bad_request("too_long");
 pub const NOT_OFFERED: Reason = Reason::unavailable("not_offered");
 
 pub(super) const TEXT_BYTES_MAX: usize = 256 << 10;
-/// The most bytes of a conversation's pictures.
-pub(super) const IMAGE_BYTES_MAX: usize = 5 << 20;
 
 const PROMPT: Bound = Bound::bytes(0, TEXT_BYTES_MAX);
 const TEXT: Bound = Bound::bytes(1, TEXT_BYTES_MAX).missing(MISSING_FIELD, "missing text");

@@ -9,6 +9,9 @@ use sdk::fetch::Fetch;
 use sdk::prelude::*;
 use wire::Outcome;
 
+/// The most bytes of a conversation's pictures.
+const IMAGE_BYTES_MAX: usize = 5 << 20;
+
 const COUNT_MAX: usize = 20;
 
 /// Replaces each picture of the messages with a `data:` URL, and returns their number.
