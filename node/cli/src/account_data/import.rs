@@ -65,6 +65,7 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     asked.refuse_data(lock).await?;
     let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused: false };
     asked.refuse_taken(&check.all().await?.taken)?;
+    asked.warn_of_older_state(lock, manifest).await?;
     let record = begin(lock).await?;
     if let Err(failure) = asked.refuse_data(lock).await {
         // The account has been written to since it was checked.
@@ -89,7 +90,12 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     })?;
     finish(lock, record).await?;
     for (service, name) in taken {
-        output::remark(&format!("skipped, because it belongs to another account: {service} {name:?}"));
+        output::remark(&match service.as_str() {
+            "function" | "app" => {
+                format!("{service} {name:?} is imported without its address, which another account has")
+            }
+            _ => format!("skipped, because it belongs to another account: {service} {name:?}"),
+        });
     }
     addresses.iter().for_each(|address| output::remark(&address.to_string()));
     if *account != manifest.account && manifest.has_rows("app") {
@@ -158,6 +164,19 @@ impl Import {
         let Some(first) = stored.services.first() else { return Ok(()) };
         let advice = "choose another --account, or add --replace to erase its data";
         Err(Failure::Run(format!("account {:?} has rows in {} already: {advice}", lock.account, first.service)))
+    }
+
+    /// An import makes an exact copy, because its export may be newer than the data that it replaces.
+    async fn warn_of_older_state(&self, lock: &Lock, manifest: &Manifest) -> Result<(), Failure> {
+        let stored = lock.call(StoredRequest { account: lock.account.clone() }).await?.services;
+        let is_replaced = |name: &str| manifest.has_rows(name) && stored.iter().any(|usage| usage.service == name);
+        if lock.account == manifest.account && ["user", "actor"].into_iter().any(is_replaced) {
+            output::remark(
+                "warning: users and sessions that have ended since the export will work again, and `once` steps can \
+                 repeat. To go back in time, `commons restore --account` is safer",
+            );
+        }
+        Ok(())
     }
 
     fn refuse_taken(&self, taken: &[(String, String)]) -> Result<(), Failure> {

@@ -198,6 +198,7 @@ async fn the_calls_since_the_point_of_a_restored_database_can_be_sent_again() ->
 
     let report = site.restore("--account shop --database main --replace")?;
     let is_listed = [5, 6, 7].map(|number| report.contains(&format!("commons-project/migrations/{number}")));
+    ensure!(report.contains("migrations/6 (it was unfinished") && !report.contains("migrations/7 ("), "{report}");
     ensure!(is_listed == [false, true, true] && report.contains("event for each: main\n"), "{report}");
     ensure!((order("a", "main/t", false).await?.done()?, direct("b").await?.done()?) == before);
     ensure!(order("e", "other/t", false).await?.done()? == elsewhere);
@@ -404,6 +405,11 @@ async fn a_restore_that_undoes_an_import_keeps_the_users_and_sessions_that_the_i
     let report = site.restore("--account shop --replace --suspend-revived")?;
     ensure!(!report.contains("suspended the users"), "{report}");
     call(shop, "user/ReadSession", json!({"session_id": login["session"]["id"]})).await?;
+
+    let with_user = format!("{export}-1");
+    site.run(&["export", "--account", "shop", &with_user])?;
+    let report = site.run(&["import", &with_user, "--account", "shop", "--replace"])?;
+    ensure!(report.contains("since the export will work again"), "{report}");
 
     let record = json!({"account": "shop", "point": "2026-01-01T00:00:00Z", "command": "import", "erased": true});
     call(&site.node.caller(), "_/RecordRestore", record).await?;

@@ -8,7 +8,7 @@ use crate::account_data::calls::{read_rows, value_of};
 use crate::failure::Failure;
 use actors::system::account_data::Portable;
 use serde_json::json;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The start of the keys of the secrets in which `commons push` records the migrations that have run.
 const MIGRATIONS: &str = "commons-project/migrations/";
@@ -84,16 +84,23 @@ async fn topics(backup: &Backup, database: &str) -> Result<BTreeSet<String>, Fai
     Ok(tables.map(|(_, table)| text(&table["topic"]).to_string()).filter(|topic| !topic.is_empty()).collect())
 }
 
-/// Returns the keys of the secrets that record the migrations which have begun or gone on since the restore point. They
-/// are not deleted, because a migration may also have changed data that is not restored.
+/// Returns a line for each secret that records a migration which has begun or gone on since the restore point. They are
+/// not deleted, because a migration may also have changed data that is not restored.
 async fn later_migrations(restorer: &Restorer<'_>, backup: &Backup) -> Result<Vec<String>, Failure> {
-    let mut notes = BTreeSet::new();
+    let (mut now, mut then) = (BTreeMap::new(), BTreeMap::new());
     let note = |row: Portable| {
         let is_note = row.table == "secret" && row.entity.starts_with(MIGRATIONS);
-        is_note.then(|| (row.entity.clone(), value_of(&row)["version"].to_string()))
+        is_note.then(|| (row.entity.clone(), value_of(&row)["version"].take()))
     };
-    read_rows(&restorer.live, &restorer.lock.account, "secret", |row| notes.extend(note(row))).await?;
-    read_rows(&backup.client, &backup.source, "secret", |row| _ = note(row).is_some_and(|note| notes.remove(&note)))
-        .await?;
-    Ok(notes.into_iter().map(|(key, _)| key).collect())
+    read_rows(&restorer.live, &restorer.lock.account, "secret", |row| now.extend(note(row))).await?;
+    read_rows(&backup.client, &backup.source, "secret", |row| then.extend(note(row))).await?;
+    let line = |(key, version)| match then.get(&key) {
+        None => Some(key),
+        Some(earlier) if *earlier == version => None,
+        Some(_) => Some(format!(
+            "{key} (it was unfinished at that point, so its table may be half converted and refuse writes until you \
+             repeat it)"
+        )),
+    };
+    Ok(now.into_iter().filter_map(line).collect())
 }
