@@ -26,7 +26,7 @@ async function startStripe() {
     }
     const item = { price: { id: "price_member" }, current_period_end: Math.floor(Date.now() / 1000) + 86_400 };
     const reply = {
-      customers: { id: "cus_1" },
+      customers: request.url.startsWith("/v1/customers/search") ? { data: [] } : { id: "cus_1" },
       checkout: { id: "cs_1", url: `${url}/pay`, status: hasPaid ? "complete" : "open" },
       subscriptions: { data: hasPaid ? [{ id: "sub_1", status: "active", items: { data: [item] } }] : [] },
     }[request.url.split(/[/?]/)[2]];
