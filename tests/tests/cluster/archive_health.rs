@@ -65,13 +65,14 @@ async fn every_node_reports_a_hole_in_the_archive_at_once_and_a_new_backup_ends_
     let (store, first) = (TempDir::new()?, setup()?.start().await?);
     let (store, secret) = (store.path(), first.path("secret"));
     let second = setup()?.arg("--join").arg(first.listen().to_string()).arg("--secret-file").arg(&secret);
-    let second = second.start().await?;
     start_archive(&first, store).await?;
     // A file in the place of this folder makes backups fail, so the hole stays until both nodes have been asked. It comes
     // before the credits, because a new leader may take another backup, which would not need the deleted files.
     let running = store.join("running");
     let block = || async { Ok(fs::remove_dir(&running).and_then(|()| fs::write(&running, "")).ok()) };
     wait::until("the end of the backup", TIMEOUT, block).await?;
+    // A node reads the settings as it starts, but may notice later changes only after some seconds.
+    let second = second.start().await?;
     // When the leader changes, two nodes may store the same entries for a second. So the hole must be longer than that.
     let from_ms = now_ms();
     credit(&first, store).await?;
@@ -79,10 +80,10 @@ async fn every_node_reports_a_hole_in_the_archive_at_once_and_a_new_backup_ends_
     let hole = from_ms..=now_ms();
     credit(&first, store).await?;
     points(store).filter(|(point_ms, _)| hole.contains(point_ms)).try_for_each(|(_, file)| fs::remove_file(file))?;
-    for node in [&second, &first] {
+    for (name, node) in [("second", &second), ("first", &first)] {
         let report = node.caller().call("/v1/_/Doctor", &json!({})).await?.done()?;
         let mut errors = report["findings"].as_array().into_iter().flatten().filter(|it| it["severity"] == "error");
-        ensure!(errors.any(|error| error["what"].to_string().contains("is missing")), "{report}");
+        ensure!(errors.any(|error| error["what"].to_string().contains("is missing")), "the {name} node: {report}");
     }
     fs::remove_file(running)?;
     doctor(&second, 0, "a gap from").await?;
