@@ -76,6 +76,8 @@ impl Archiver {
             let checked = self.check_chain(&mut bases).await.map_err(|error| error.to_string());
             wait = *checked.as_ref().unwrap_or(&RETRY_WAIT);
             for request in waiting {
+                // A former leader may have overwritten this node's copy of the report.
+                self.publish(|_| ());
                 // The caller may have stopped waiting.
                 let _ = request.send(checked.clone().map(drop));
             }

@@ -71,8 +71,13 @@ async fn every_node_reports_a_hole_in_the_archive_at_once_and_a_new_backup_ends_
     let running = store.join("running");
     let block = || async { Ok(fs::remove_dir(&running).and_then(|()| fs::write(&running, "")).ok()) };
     wait::until("the end of the backup", TIMEOUT, block).await?;
-    // A node reads the settings as it starts, but may notice later changes only after some seconds.
     let second = second.start().await?;
+    // The new node soon takes over a group, and perhaps the archive. That must not happen between the two reports.
+    wait::until("the second node to lead a group", TIMEOUT, || async {
+        let status = second.status().await?;
+        Ok(status["groups"].as_array().into_iter().flatten().any(|it| it["leader"] == status["node"]).then_some(()))
+    })
+    .await?;
     // When the leader changes, two nodes may store the same entries for a second. So the hole must be longer than that.
     let from_ms = now_ms();
     credit(&first, store).await?;
