@@ -1,7 +1,7 @@
 //! The endpoints that redeem the tokens which were sent by mail.
 
 use super::tokens::{LINK_KNOWN, MAGIC_LINKS, NOT_VALID, VERIFICATIONS, Verification, mark_verified};
-use super::{keys, proof, proof_state, second_factor, sessions, users};
+use super::{credentials, keys, proof, proof_state, second_factor, sessions, users};
 use crate::api::{internal::*, internal_sign_in::*, *};
 use sdk::prelude::*;
 use sdk::public::Served;
@@ -49,11 +49,15 @@ pub fn verify_token(tx: &mut Tx, req: VerifyTokenRequest) -> Result<VerifyTokenR
         return not_valid(second_factor::NEEDED);
     }
     tx.delete_at(&MAGIC_LINKS, &digest)?;
+    let had_password = credentials::exists(tx)?;
     match proof_state::may_be_former_owner(tx)? {
         true => proof::hand_to_mailbox_owner(tx, "")?,
         false => proof::mailbox_shown(tx, "")?,
     }
     let session = sessions::open(tx, account.id, String::new(), String::new())?;
+    if had_password && !credentials::exists(tx)? && tx.is_active(sdk::Format::V6) {
+        tx.put_until(&credentials::REMOVED_BY, &keys::digest(&session.id), sessions::time(session.expires))?;
+    }
     if tx.is_active(sdk::Format::V5) {
         let key = tx.key().into();
         tx.send(SessionOpenedRequest { key, session: keys::digest(&session.id) })?.or_parked();

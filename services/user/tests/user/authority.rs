@@ -197,6 +197,16 @@ fn a_servers_magic_link_locks_out_a_former_owner_who_signed_up_first() {
 }
 
 #[test]
+fn a_servers_magic_link_reports_that_it_has_removed_the_password_of_a_possible_former_owner() {
+    let (on, provider) = with_provider();
+    let former = enter(&on, &provider, once_verified(), "").unwrap();
+    on.call(SetPasswordRequest::default().user_id(former.user.id).password(PASSWORD.into())).unwrap();
+    for is_first in [true, false] {
+        assert_eq!(refresh(&on, &redeem(&on, &magic_token(&on), "").unwrap().id).unwrap().password_removed, is_first);
+    }
+}
+
+#[test]
 fn a_possible_former_owner_adds_a_second_factor_only_after_proving_the_address() {
     let (on, provider) = with_provider();
     let joe = enter(&on, &provider, once_verified(), "").unwrap();
