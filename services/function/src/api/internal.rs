@@ -141,6 +141,9 @@ api_types! {
         /// The function's name.
         #[schemars(transform = ID.on())]
         pub name: String,
+        /// If this is set, it only logs why a scheduled call was given up.
+        #[schemars(transform = WHY.on())]
+        pub why: String,
     }
 
     /// Starts to deliver the topic's events. The `event` service sends this when the topic has new events.

@@ -32,7 +32,7 @@ pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
     shown.private = new.private;
     if is_first || shown.schedule != new.schedule {
         shown.schedule = new.schedule;
-        start_schedule(tx, &shown.schedule, TickRequest { name: tx.key().into() })?;
+        start_schedule(tx, &shown.schedule, TickRequest::default().name(tx.key().into()))?;
     }
     if is_first || shown.topic != new.topic {
         (shown.topic, record.position, record.failures) = (new.topic, new.after, 0);
@@ -47,12 +47,19 @@ pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
 /// Handles the schedule's timer. All firings that were missed during an outage or a pause are merged into one call.
 pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
     let schedule = Record::read(tx)?.shown.schedule;
+    if !req.why.is_empty() {
+        return warn(tx, format!("a scheduled call was given up: {}", req.why)).map(|()| Done {});
+    }
     let Some(time) = advance_schedule(tx, &schedule, req.clone())? else { return Ok(Done {}) };
     if is_running(tx, SCHEDULE)? {
         warn(tx, "a scheduled call was skipped, because the previous one is still running".into())?;
     } else {
-        let fire = FireRequest { name: req.name, time };
-        tx.start(SCHEDULE, fire, Retry::after(&[BLOCKED_WAIT; 20]))?;
+        let (fire, is_upgraded) = (FireRequest { name: req.name.clone(), time }, tx.is_active(Format::V6));
+        let started = tx.start(SCHEDULE, fire, Retry::after(&[BLOCKED_WAIT; 20]))?;
+        // An older node would take the report for another scheduled time.
+        if is_upgraded {
+            started.if_failed(req)?;
+        }
     }
     Ok(Done {})
 }

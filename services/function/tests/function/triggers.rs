@@ -71,6 +71,17 @@ fn a_schedule_fires_until_it_is_removed() {
 }
 
 #[test]
+fn a_scheduled_call_that_is_given_up_after_a_week_is_logged() {
+    let (sandbox, _) = sandbox();
+    sandbox.call(script(r#"{"calls": ["Debit"], "fail": true}"#).schedule("@monthly".into())).unwrap();
+    sandbox.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
+    for (days, reports) in [(31, 0), (6, 0), (2, 1), (1, 1)] {
+        sandbox.advance(Duration::from_secs(days * 86_400));
+        assert_eq!(log(&sandbox).matches("a scheduled call was given up").count(), reports, "{}", log(&sandbox));
+    }
+}
+
+#[test]
 fn new_events_arrive_in_order_also_after_the_topic_was_deleted() {
     let mut both = Both::new();
     both.publish(json!({"n": "before the deploy"}));
