@@ -32,12 +32,14 @@ pub async fn call(caller: &Cx, cx: &Cx, loaded: &Loaded, request: PostRequest, p
     let cause = [sdk::trace::current()];
     let mut run = spans::run_script(cx, &loaded, &turn, &cause).boxed();
     let (posted, ran) = match within(cx, cx.node_context().now().until(until), &mut run).await {
-        Some(Ok(ran)) if ran.output.is_ok() => {
+        Some(Ok((ran, handled))) if ran.output.is_ok() => {
             let (commit, logs) = ran.fill(commit);
             let own = commit.outcomes.first().filter(|_| Mutant::TrustOwnRun.is_on()).cloned();
             let posted = post::store(caller, request.begun(Some(begun.commit(Some(commit))))).await?;
             if posted.id == id && posted.outcome.is_some() {
                 finish::log(cx, &entity, &loaded.revision, logs).await;
+            } else {
+                handled.discard();
             }
             return Ok(if own.is_some() { posted.outcome(own) } else { posted });
         }
@@ -54,12 +56,14 @@ pub async fn call(caller: &Cx, cx: &Cx, loaded: &Loaded, request: PostRequest, p
             None => run.await,
         };
         // After an error the message is still the first, so the caller runs it again.
-        if let Ok(ran) = ran
+        if let Ok((ran, _)) = ran
             && let Ok(applied) =
                 finish::commit_or_fail(cx, commit.entity(entity).revision(id).attempted(1), ran).boxed().await
         {
             return Ok(posted.is_first(!applied.has_outcomes));
         }
+    } else if let Some(Ok((_, handled))) = ran {
+        handled.discard();
     }
     Ok(posted)
 }

@@ -105,7 +105,7 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
             return Err(error);
         }
         // This attempt was rejected before it reached the service, but an earlier attempt may have taken effect.
-        Err(error) if !error.is_refusal() && job.attempt() > 1 => failure(&error.with_outcome(CallOutcome::Unknown)),
+        Err(error) if !error.is_refusal() && job.is_repeated() => failure(&error.with_outcome(CallOutcome::Unknown)),
         Err(error) => failure(&error),
     };
     if let Some(warning) = ignored_warning(&name, &ignored) {

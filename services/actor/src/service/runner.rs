@@ -226,7 +226,7 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Arc<Loaded>, String)>, c
             return cx.call(HandOverRequest::default().entity(entity.into())).await.map(|_| false);
         }
         Some(loaded) => {
-            let ran = spans::run_script(cx, &loaded, &turn, &causes).await?;
+            let (ran, _) = spans::run_script(cx, &loaded, &turn, &causes).await?;
             (request.code, request.scopes) = (loaded.revision.clone(), loaded.settings.scopes.clone());
             ran
         }

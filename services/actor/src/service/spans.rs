@@ -6,44 +6,72 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace::{self, Kind, Span, Subject, Trace};
 
+/// The spans of the messages that a turn has handled. They are recorded when this is dropped.
+pub struct Handled<'a> {
+    /// Each span, with the error of its message.
+    spans: Vec<(Span<'a>, Option<Problem>)>,
+    lines: Vec<(String, String)>,
+}
+
 /// Runs a turn like [`script::run`], with a span for each message. `causes` has the contexts of the messages.
-pub async fn run_script(cx: &Cx, loaded: &Loaded, turn: &Turn, causes: &[Trace]) -> Result<Ran> {
+pub async fn run_script<'a>(
+    cx: &'a Cx,
+    loaded: &Loaded,
+    turn: &'a Turn,
+    causes: &[Trace],
+) -> Result<(Ran, Handled<'a>)> {
     let actor = Subject { kind: Kind::Message, service: "actor", target: &turn.class, name: "", key: &turn.key };
     let mut spans = Vec::with_capacity(turn.messages.len());
     for (at, message) in turn.messages.iter().enumerate() {
         spans.push(cx.span(causes.get(at).copied().unwrap_or_default(), Subject { name: &message.method, ..actor }));
     }
-    let ran = script::run(cx, loaded, turn).await;
-    match &ran {
-        Ok(ran) => end_messages(spans, ran),
-        Err(_) => spans.into_iter().for_each(Span::discard),
+    match script::run(cx, loaded, turn).await {
+        Ok(ran) => {
+            let handled = Handled::new(spans, &ran);
+            Ok((ran, handled))
+        }
+        Err(error) => {
+            spans.into_iter().for_each(Span::discard);
+            Err(error)
+        }
     }
-    ran
 }
 
-fn end_messages(spans: Vec<Span<'_>>, ran: &Ran) {
-    let (count, mut lines) = (spans.len(), ran.logs.clone());
-    if count > 1 && !lines.is_empty() {
-        lines.push(("debug".into(), format!("these lines are those of {count} messages that ran in one turn")));
+impl<'a> Handled<'a> {
+    fn new(all: Vec<Span<'a>>, ran: &Ran) -> Handled<'a> {
+        let (count, mut spans, mut lines) = (all.len(), vec![], ran.logs.clone());
+        if count > 1 && !lines.is_empty() {
+            lines.push(("debug".into(), format!("these lines are those of {count} messages that ran in one turn")));
+        }
+        for (at, span) in all.into_iter().enumerate() {
+            match &ran.output {
+                Ok(output) if at < output.outcomes.len() => spans.push((span, output.outcomes[at].error.clone())),
+                Err(crash) if count == 1 => spans.push((span, Some(crash.clone()))),
+                // The message runs again in another turn.
+                _ => span.discard(),
+            }
+        }
+        Handled { spans, lines }
     }
-    for (at, span) in spans.into_iter().enumerate() {
-        let error = match &ran.output {
-            Ok(output) if at < output.outcomes.len() => output.outcomes[at].error.as_ref(),
-            Err(crash) if count == 1 => Some(crash),
-            // The message runs again in another turn.
-            _ => {
-                span.discard();
-                continue;
+
+    /// Records nothing, because the turn was not committed.
+    pub fn discard(mut self) {
+        self.spans.drain(..).for_each(|(span, _)| span.discard());
+    }
+}
+
+impl Drop for Handled<'_> {
+    fn drop(&mut self) {
+        for (span, error) in self.spans.drain(..) {
+            match error {
+                Some(Problem { code: code @ 500.., reason, detail }) => {
+                    self.lines.push(("error".into(), detail));
+                    span.end_as(code, &reason, &self.lines);
+                    self.lines.pop();
+                }
+                Some(refusal) => span.end_as(refusal.code, &refusal.reason, &self.lines),
+                None => span.end_as(200, "", &self.lines),
             }
-        };
-        match error {
-            Some(Problem { code: code @ 500.., reason, detail }) => {
-                lines.push(("error".into(), detail.clone()));
-                span.end_as(*code, reason, &lines);
-                lines.pop();
-            }
-            Some(refusal) => span.end_as(refusal.code, &refusal.reason, &lines),
-            None => span.end_as(200, "", &lines),
         }
     }
 }

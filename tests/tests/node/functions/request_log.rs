@@ -144,3 +144,21 @@ async fn calls_are_found_and_counted_before_and_after_the_upgrade() -> Result<()
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_retried_actor_call_is_not_shown_as_a_second_message() -> Result<()> {
+    let node = node().await?;
+    let root = node.caller();
+    let source = "export class Bill { state = {};
+        pay() { if (this.state.paid) throw new Error('twice'); this.state.paid = 1 } }";
+    root.call_compiled("/v1/actor/Deploy", json!({ "source": source })).await?.done()?;
+    let pay = json!({"class": "Bill", "key": "a", "method": "pay"});
+    root.call_with_id("/v1/actor/Call", &pay, "one").await?.done()?;
+    let id = id_of(&root.call_with_id("/v1/actor/Call", &pay, "one").await?)?;
+    let trace = wait::until("the trace of the retry", TIMEOUT, || async {
+        Ok(Some(read(&root, &id).await?).filter(|trace| find(trace, &["actor.Call"]).is_some()))
+    })
+    .await?;
+    assert!(find(&trace, &["actor.Call", "pay"]).is_none_or(|span| span["code"] != 500), "{trace}");
+    node.check_no_panic()
+}
