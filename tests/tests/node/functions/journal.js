@@ -80,6 +80,9 @@ const routes = {
   async parcel() {
     return new Response(null, { status: (await count("parcel")).value === "1" ? 503 : 200 });
   },
+  async ticket() {
+    return new Response((await count("ticket")).value);
+  },
   async large() {
     for (let n = 0; n < 25; n++) await commons.call("cache", "Get", { key: "padding" });
     await count("large");

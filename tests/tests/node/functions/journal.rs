@@ -87,6 +87,25 @@ async fn a_step_whose_repeated_post_succeeds_but_cannot_be_recorded_ends_as_unkn
 }
 
 #[tokio::test]
+async fn a_step_whose_repeated_post_gets_another_answer_does_not_claim_to_have_failed() -> Result<()> {
+    let (node, (office_node, _)) = tokio::try_join!(node(), start())?;
+    let (http, url) = (node.caller(), format!("http://{}/fn/code/ticket", office_node.http()));
+    let source = "export const order = workflow((flow, { url }) => flow.step('draw', async () => {
+        const value = await (await fetch(url, { method: 'POST' })).text();
+        await commons.call('cache', 'Increment', { key: 'tickets', value });
+        if (value === '1') throw new Error('the first ticket is void');
+    }, { retries: 1, backoff: 0 }).catch((error) => error.outcome))";
+    http.call_compiled("/v1/workflow/Deploy", json!({ "source": source })).await?.done()?;
+    http.call("/v1/workflow/Start", &json!({"name": "order", "id": "a", "input": {"url": url}})).await?.done()?;
+    let result = wait::until("the run", TIMEOUT, || async {
+        let mut status = http.call("/v1/workflow/Status", &json!({"name": "order", "id": "a"})).await?.done()?;
+        Ok((status["status"] != "running").then(|| status["result"].take()))
+    });
+    assert_eq!((result.await?, count(&http, "tickets").await?), (json!("unknown"), json!("1")));
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn changed_headers_never_repeat_a_visit_or_reveal_its_response() -> Result<()> {
     let (node, http) = start().await?;
     let visit = async |key: &str, headers: &[(&str, &str)]| {
