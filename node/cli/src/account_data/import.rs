@@ -36,7 +36,7 @@ pub struct Import {
     /// Erase all of the account's data first
     #[arg(long, requires = "account")]
     replace: bool,
-    /// Skip items whose name another account already uses, such as short links
+    /// Where another account has an address, leave out the short link, and import the function or app without it
     #[arg(long)]
     skip_taken: bool,
 }
@@ -183,7 +183,8 @@ impl Import {
         let Some((service, name)) = taken.first().filter(|_| !self.skip_taken) else { return Ok(()) };
         let count = taken.len();
         Err(Failure::Run(format!(
-            "{service} {name:?} belongs to another account ({count} in all); --skip-taken skips these"
+            "{service} {name:?} belongs to another account ({count} in all); --skip-taken leaves out such short \
+             links, and imports functions and apps without their addresses"
         )))
     }
 }

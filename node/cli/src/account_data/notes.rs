@@ -6,7 +6,7 @@
 use super::Lock;
 use super::later::{self, Access, Present};
 use crate::failure::Failure;
-use actors::env::{Env, SystemEnv};
+use crate::output;
 use node_server::accounts::restores::api::{IMPORT, RecordRestoreRequest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -20,8 +20,10 @@ const REPLACEMENTS_MAX: usize = 5;
 pub struct Notes {
     /// The account as it was before the command that has not finished.
     pub present: Option<Present>,
-    /// The latest commands that have replaced the account's data, with the newest first.
+    /// The latest commands that have removed or revived users, with the newest first.
     replacements: Vec<Replacement>,
+    /// When the newest command ended that no longer fits into that list.
+    forgotten_ns: Option<i64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -31,26 +33,38 @@ struct Replacement {
     revived: BTreeSet<String>,
 }
 
+#[derive(Deserialize)]
+struct Page {
+    content: Bytes,
+    now: Rfc3339,
+}
+
+impl Page {
+    async fn read(lock: &Lock, page: u32) -> Result<Page, Failure> {
+        let page = lock.step("account.ReadNotes", json!({ "account": lock.account, "page": page })).await?;
+        serde_json::from_value(page).map_err(unreadable)
+    }
+}
+
 impl Notes {
     pub async fn load(lock: &Lock) -> Result<Notes, Failure> {
         let mut all = vec![];
         for page in (0_u32..).take_while(|_| lock.is_upgraded) {
-            let mut notes = lock.step("account.ReadNotes", json!({ "account": lock.account, "page": page })).await?;
-            let Bytes(content) = serde_json::from_value(notes["content"].take()).map_err(unreadable)?;
+            let Bytes(content) = Page::read(lock, page).await?.content;
             if content.is_empty() {
                 break;
             }
             all.extend(content);
         }
-        // An interrupted `save` leaves only the first pages, which must not block the repeated command.
-        Ok(serde_json::from_slice(&all).unwrap_or_default())
+        if all.is_empty() { Ok(Notes::default()) } else { serde_json::from_slice(&all).map_err(unreadable) }
     }
 
     pub async fn save(&self, lock: &Lock) -> Result<(), Failure> {
         if !lock.is_upgraded {
             return Ok(());
         }
-        for (page, content) in serde_json::to_vec(self).map_err(unreadable)?.chunks(PAGE_BYTES).enumerate() {
+        let (all, end) = (serde_json::to_vec(self).map_err(unreadable)?, [].as_slice());
+        for (page, content) in all.chunks(PAGE_BYTES).chain([end]).enumerate() {
             let request = json!({ "account": lock.account, "page": page, "content": Bytes(content.into()) });
             lock.step("account.WriteNotes", request).await?;
         }
@@ -60,6 +74,12 @@ impl Notes {
     /// Returns the summary, with the users as they would be without the restores and imports since `point`.
     pub fn into_present(self, point: Rfc3339) -> Option<Present> {
         let mut present = self.present?;
+        if self.forgotten_ns.is_some_and(|ended_ns| ended_ns > point.0) {
+            output::remark(&format!(
+                "warning: more than {REPLACEMENTS_MAX} restores and imports have changed the users since that point. \
+                 Users whom the earlier ones removed count as deleted, and those whom they revived are not named"
+            ));
+        }
         for Replacement { removed, revived, .. } in self.replacements.into_iter().filter(|it| it.ended_ns > point.0) {
             present.access.values_mut().for_each(|digests| digests.retain(|digest| !revived.contains(digest)));
             present.access.retain(|_, digests| !digests.is_empty());
@@ -78,8 +98,14 @@ impl Notes {
             // An export may be newer than the data that it replaces, or be of another account.
             revived.extend(digests.difference(&before).filter(|_| record.command != IMPORT).cloned());
         }
-        notes.replacements.insert(0, Replacement { ended_ns: SystemEnv.wall_ns(), removed, revived });
-        notes.replacements.truncate(REPLACEMENTS_MAX);
+        if !removed.is_empty() || !revived.is_empty() {
+            // Restore points are dated by the cluster, and this machine's clock may differ.
+            let Rfc3339(ended_ns) = Page::read(lock, 0).await?.now;
+            notes.replacements.insert(0, Replacement { ended_ns, removed, revived });
+        }
+        if notes.replacements.len() > REPLACEMENTS_MAX {
+            notes.forgotten_ns = notes.replacements.pop().map(|oldest| oldest.ended_ns);
+        }
         notes.save(lock).await
     }
 }

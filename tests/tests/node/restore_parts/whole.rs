@@ -401,6 +401,10 @@ async fn a_restore_that_undoes_an_import_keeps_the_users_and_sessions_that_the_i
     let login = call(shop, "user/Login", json!({"username": "ann", "password": "a long password"})).await?;
     site.back_up()?;
     site.run(&["import", &export, "--account", "shop", "--replace"])?;
+    // This is what a command leaves that is killed while it stores its notes.
+    let request = json!({"account": "shop", "page": 0, "content": Bytes(b"{".to_vec())});
+    let step = json!({"account": "shop", "endpoint": "account.WriteNotes", "request": request});
+    call(&site.node.caller(), "_/RestoreStep", step).await?;
 
     let report = site.restore("--account shop --replace --suspend-revived")?;
     ensure!(!report.contains("suspended the users"), "{report}");

@@ -5,8 +5,11 @@ use crate::accounts::registry;
 use sdk::prelude::*;
 use wire::{Format, api_types, endpoints};
 
-/// The pages of what restores and imports remember about the data that they erase.
-static NOTES: Table<u32, Bytes> = Table::new("restore_notes");
+/// The pages of what restores and imports remember about the data that they erase. New notes are written to the
+/// table that is not in use, so an interrupted command leaves the earlier ones whole.
+static NOTES: [Table<u32, Bytes>; 2] = [Table::new("restore_notes"), Table::new("other_restore_notes")];
+/// Whether the second of those tables is in use.
+static USES_OTHER: Row<bool> = Row::new("uses_other_restore_notes");
 /// The account that a deleted account was restored as. It serves the public links of the deleted one.
 static SUCCESSOR: Row<String> = Row::new("successor");
 
@@ -18,13 +21,13 @@ endpoints! { account since(Format::V6):
 }
 
 api_types! {
-    /// Stores a page of notes. The first page replaces all earlier notes.
+    /// Stores a page of notes. An empty page ends the notes, which then replace the earlier ones.
     pub struct WriteNotesRequest {
         /// The account.
         pub account: String,
         /// The number of the page, from 0.
         pub page: u32,
-        /// The content. An empty page is not stored.
+        /// The content.
         pub content: Bytes,
     }
 
@@ -40,6 +43,8 @@ api_types! {
     pub struct Notes {
         /// The content, which is empty after the last page.
         pub content: Bytes,
+        /// The time in the cluster.
+        pub now: Time,
     }
 
     /// Gives a deleted account a successor, unless it has one.
@@ -65,22 +70,34 @@ api_types! {
 
 pub(super) fn declare(service: Service) -> Service {
     service
-        .table(&NOTES)
+        .table(&NOTES[0])
+        .table(&NOTES[1])
+        .row(&USES_OTHER)
         .row(&SUCCESSOR)
         .command(write_notes)
-        .query(|view, req: ReadNotesRequest| Ok(Notes { content: view.get_at(&NOTES, &req.page)?.unwrap_or_default() }))
+        .query(read_notes)
         .command(name_successor)
         .query(|view, _: ReadSuccessorRequest| Ok(Successor { successor: view.get_or_default(&SUCCESSOR)? }))
 }
 
 fn write_notes(tx: &mut Tx, req: WriteNotesRequest) -> Result<Done> {
+    let uses_other = tx.get_or_default(&USES_OTHER)?;
+    let (old, new) = (&NOTES[usize::from(uses_other)], &NOTES[usize::from(!uses_other)]);
     if req.page == 0 {
-        tx.delete_table(&NOTES);
+        tx.delete_table(new);
     }
     if !req.content.0.is_empty() {
-        tx.put_at(&NOTES, &req.page, &req.content)?;
+        tx.put_at(new, &req.page, &req.content)?;
+    } else if tx.get_at(new, &0)?.is_some() {
+        tx.delete_table(old);
+        tx.put(&USES_OTHER, &!uses_other)?;
     }
     Ok(Done {})
+}
+
+fn read_notes(view: &View, req: ReadNotesRequest) -> Result<Notes> {
+    let content = view.get_at(&NOTES[usize::from(view.get_or_default(&USES_OTHER)?)], &req.page)?;
+    Ok(Notes { content: content.unwrap_or_default(), now: view.now() })
 }
 
 fn name_successor(tx: &mut Tx, req: NameSuccessorRequest) -> Result<Successor> {
