@@ -159,6 +159,25 @@ async fn a_migration_cannot_delete_a_renamed_field_by_removing_its_earlier_name(
 }
 
 #[tokio::test]
+async fn a_fill_converts_a_record_again_when_a_deletion_unsets_its_reference() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "unset").await?;
+    project.write("commons.toml", format!("{FILE}references.part = 'parts unset'"))?;
+    project.done("push")?;
+    project.call("db.Create", json!({"table": "shop/parts", "record": {"id": "p"}})).await?;
+    project.call("db.Create", json!({"table": "shop/items", "record": {"part": "p"}})).await?;
+    project.write("migrations/1-whole.js", conversion("'whole'", "return { whole: !!record.part }"))?;
+    project.write("migrations/2-stop.js", "export function migrate() { throw new Error('not yet') }")?;
+    project.refused("push")?;
+    assert_eq!(records(&project, "shop/items").await?[0]["whole"], true);
+    project.call("db.Delete", json!({"table": "shop/parts", "id": "p"})).await?;
+    project.write("migrations/2-stop.js", "export function migrate() {}")?;
+    project.done("push --rerun")?;
+    assert_eq!(records(&project, "shop/items").await?[0]["whole"], false);
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_fill_follows_the_old_code_again_after_a_rollback_and_keeps_what_the_new_code_wrote() -> Result<()> {
     let node = node().await?;
     let project = shop(&node, "reopened", 2).await?;

@@ -104,13 +104,21 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     if let Some(unfit) = unfit.find(|it| it.field.split('.').next().is_some_and(|name| filled.contains_key(name))) {
         return Err(bad(&format!("{place}.backfill.{}", unfit.field), unfit.problem));
     }
+    let is_new = |name: &&String| before.dropped.iter().all(|known| declared.current(known) != *name);
+    let written = schema.source.tables[&table.name]["dropped"].as_array().map_or(&[][..], Vec::as_slice);
+    if let Some(name) = declared.dropped.iter().filter(is_new).find(|name| written.iter().all(|it| it != *name)) {
+        let why = format!(
+            "dropping an old name of {name} would delete the values of {name}. To end the old name, remove it from \
+             `renamed`. To delete the field, drop {name}"
+        );
+        return Err(bad(&format!("{place}.dropped"), why));
+    }
     let Some(old) = old else { return Ok(false) };
 
     let (mut state, mut changes) = (TableState::load(&tx.read_section(&table.name))?, vec![]);
     for to in declared.targets() {
         changes.extend(rename(old, table, &state, to)?);
     }
-    let is_new = |name: &&String| before.dropped.iter().all(|known| declared.current(known) != *name);
     changes.extend(declared.dropped.iter().filter(is_new).cloned().map(FieldChange::Drop));
     changes.extend((!filled.is_empty()).then_some(FieldChange::Fill(JsonObject(filled))));
     if changes.is_empty() {

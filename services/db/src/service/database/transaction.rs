@@ -392,7 +392,11 @@ impl<'a> Transaction<'a> {
             first.get_or_insert(version);
         }
         for (table, record, data) in plan.updated {
-            self.store(tx, table, &record.id.clone(), Some(record), &data)?;
+            let (position, old, is_of_migration) =
+                (record.created, stored::object(&record.json)?, self.is_of_migration);
+            let version = self.store(tx, table, &record.id.clone(), Some(record), &data)?;
+            let (old, new, given) = (Some(&old), &fields::completed(table, &data), &Data::new());
+            guard::follow(tx, table, &Written { position, version, old, new, given, is_of_migration })?;
         }
         Ok(first.unwrap_or(0))
     }

@@ -205,6 +205,7 @@ fn a_mistaken_declaration_is_refused_and_changes_nothing() {
         (json!({"renamed": ["a"]}), "write renamed"),
         (json!({"renamed": {"a": "b"}, "schema": {"properties": {"a": {}, "b": {}}}}), "one field"),
         (json!({"dropped": ["a"], "rules": {"read": "a == null"}}), "rules.read: a is listed in `dropped`"),
+        (json!({"dropped": ["a"], "renamed": {"a": "b"}}), "would delete the values of b"),
         (json!({"dropped": ["a"], "schema": {"required": ["a"]}}), "the definition uses it"),
         (json!({"backfill": {"b": 1}, "schema": {"properties": {"b": {"type": "string"}}}}), "backfill.b"),
         (json!({"backfill": {"b": null}}), "no null"),
