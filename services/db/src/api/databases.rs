@@ -287,5 +287,7 @@ api_types! {
     pub struct DatabaseLocation {
         /// The key of the database's entity.
         pub entity: String,
+        /// What the restore that begins cannot protect.
+        pub warnings: Vec<String>,
     }
 }

@@ -121,3 +121,11 @@ fn comparisons_that_may_match_different_items_get_a_warning() {
         assert!(warnings.iter().all(|warning| warning.starts_with(&expected)), "{warnings:?}");
     }
 }
+
+#[test]
+fn a_rule_that_may_find_the_user_in_part_of_a_string_gets_a_warning() {
+    let sandbox = teams(0);
+    let warnings = |rule: &str| sandbox.ask::<SetRulesRequest>(json!({"read": rule})).unwrap().warnings.concat();
+    assert!(warnings("open == true or members contains $user").starts_with("read: if the field is text"));
+    assert_eq!(warnings("owner == $user and tags contains 'new'"), "");
+}

@@ -4,8 +4,9 @@
 
 use super::table::{check_copy, copy_rows, described, missing, normalized};
 use super::{Backup, Report, Restorer, found, replies, step, text};
-use crate::account_data::calls::{read_rows, value_of};
+use crate::account_data::calls::{items, read_rows, value_of};
 use crate::failure::Failure;
+use crate::output;
 use actors::system::account_data::Portable;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +54,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         }
         begun => begun?,
     };
+    items(&begun["warnings"]).iter().for_each(|warning| output::remark(&format!("warning: {}", text(warning))));
     let (from, to) = (text(&located["entity"]), text(&begun["entity"]));
     let copied = copy_rows(restorer, &backup, |entity| (entity == from).then(|| to.to_string())).await?;
     let restored = |reply: Portable| (reply.entity == from).then(|| Portable { entity: to.into(), ..reply });

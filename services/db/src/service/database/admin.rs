@@ -1,7 +1,8 @@
 //! The endpoints that describe, list, export, drop and restore databases.
 
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
-use super::{deletion, misfits, tombstones};
+use super::tombstones::{self, Replaced};
+use super::{deletion, misfits};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
@@ -70,7 +71,7 @@ pub fn drop_database(tx: &mut Tx, _: DropDatabaseRequest) -> Result<DropDatabase
 }
 
 pub fn locate(view: &View, _: LocateDatabaseRequest) -> Result<DatabaseLocation> {
-    catalog::load(view).map(|_| DatabaseLocation { entity: view.key().into() })
+    catalog::load(view).map(|_| DatabaseLocation::default().entity(view.key().into()))
 }
 
 pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<DatabaseLocation> {
@@ -81,12 +82,14 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
         return Err(ALREADY_EXISTS.because(format!("database {} already exists", catalog::name(tx))));
     }
     // Rows that cannot be read must not prevent the restore that replaces them.
-    let replaced = tombstones::before_restore(tx).unwrap_or_default();
+    let replaced = tombstones::before_restore(tx).unwrap_or(Replaced { tombstones: vec![], is_incomplete: true });
     tx.delete_all()?;
-    if !replaced.is_empty() {
+    let mut warnings = vec![];
+    if tx.is_active(sdk::Format::V6) {
         tx.put(&tombstones::REPLACED, &replaced)?;
+        warnings.extend(replaced.warning());
     }
-    tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into() })
+    tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into(), warnings })
 }
 
 pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<DatabaseLocation> {
@@ -105,5 +108,5 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
         deletion::resume(tx)?;
         tx.delete(&RESTORE)?;
     }
-    Ok(DatabaseLocation { entity: tx.key().into() })
+    Ok(DatabaseLocation::default().entity(tx.key().into()))
 }

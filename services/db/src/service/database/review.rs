@@ -6,6 +6,7 @@ use super::permissions;
 use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, Setter, TableSchema};
 use super::shape::{self, TEXT};
+use super::tombstones;
 use crate::api::*;
 use crate::service::index::postings;
 use crate::service::query::related::Related;
@@ -85,7 +86,8 @@ fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
     for (name, text) in &schema.source.lookups {
         let (place, mut resolver) = (format!("lookups.{name}"), new_resolver());
         resolver.at(&place, BAD_SCHEMA).lookup(name, &user)?;
-        all.push(Reviewed { place, text: text.to_string(), findings: resolver.findings, remarks: vec![] });
+        let remarks = Vec::from_iter(tombstones::warn_of_reuse(schema, name));
+        all.push(Reviewed { place, text: text.to_string(), findings: resolver.findings, remarks });
     }
     for table in schema.tables.values() {
         let Rules { read, create, update, delete } = &table.rules;

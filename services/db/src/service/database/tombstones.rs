@@ -7,7 +7,7 @@
 //! A database learns that a lookup opens files when it first does so. Until then another user can take the id, but the
 //! tombstone stays, and the lookup opens no files under it.
 
-use super::schema::{Schema, TableSchema};
+use super::schema::{Schema, Setter, TableSchema};
 use super::{catalog, marks, references};
 use crate::api::{inner::*, *};
 use crate::service::index::{State, definition};
@@ -18,6 +18,7 @@ use crate::service::record::{field, upgrades};
 use crate::service::table::part::{self, Part};
 use sdk::Format;
 use sdk::prelude::*;
+use service_support_common::test_limits::Limit;
 
 /// The end users who may use a deleted id again, by that id. It lies in the table's section.
 pub static TOMBSTONES: Table<String, Vec<String>> = Table::new("tombstones");
@@ -25,22 +26,65 @@ pub static TOMBSTONES: Table<String, Vec<String>> = Table::new("tombstones");
 pub static OPENS_FILES: Row<()> = Row::new("opens_files");
 
 /// The tombstones that a running restore leaves, unless it brings their records back. The row belongs to the database.
-pub static REPLACED: Row<Vec<Tombstone>> = Row::new("replaced_ids").large();
+pub static REPLACED: Row<Replaced> = Row::new("replaced_ids").large();
 /// The limits on the ids and the records that a restore reads from one table, and on the size of [`REPLACED`].
-const REPLACED_IDS_MAX: usize = 10_000;
+const REPLACED_IDS_MAX: Limit<usize> = Limit { normal: 10_000, in_tests: 5 };
 const REPLACED_READ_BYTES: usize = 16 << 20;
 const REPLACED_BYTES_MAX: usize = 1_000_000;
+
+#[derive(Default, Serialize, Deserialize)]
+pub struct Replaced {
+    pub tombstones: Vec<Tombstone>,
+    /// Whether an id that may have files is missing from the list.
+    pub is_incomplete: bool,
+}
+
+impl Replaced {
+    pub fn warning(&self) -> Option<String> {
+        self.is_incomplete.then(|| {
+            format!(
+                "only {} ids of the replaced database are protected, those of its newest records first. If it has \
+                 created or deleted others since the restore point, delete the files under them, because an end user \
+                 who reuses such an id gets its files",
+                self.tombstones.len()
+            )
+        })
+    }
+}
 
 /// A table, an id, and the end users who may use that id again.
 pub type Tombstone = (String, String, Vec<String>);
 
+/// Follows the references of a lookup, and returns the table and the path in it that hold its values.
+fn source_of_values<'a, 'b>(schema: &'a Schema, lookup: &'b Lookup) -> Option<(&'a TableSchema, &'b str)> {
+    let (mut table, mut path) = (schema.tables.get(&normalized(&lookup.table))?, field::path_of(&lookup.field));
+    while path != "id" {
+        let (name, more) = field::split_first(path);
+        let Some(reference) = table.reference(&name) else { break };
+        (table, path) = (schema.tables.get(&reference.table)?, more.unwrap_or("id"));
+    }
+    Some((table, path))
+}
+
 /// Returns the table whose ids are the values of a lookup, if there is one.
 fn table_of_values<'a>(schema: &'a Schema, lookup: &Lookup) -> Option<&'a str> {
-    let (mut table, mut rest) = (schema.tables.get(&normalized(&lookup.table))?, Some(field::path_of(&lookup.field)));
-    while let Some((name, more)) = rest.filter(|path| *path != "id").map(field::split_first) {
-        (table, rest) = (schema.tables.get(&table.reference(&name)?.table)?, more);
-    }
-    Some(&table.name)
+    source_of_values(schema, lookup).filter(|(_, path)| *path == "id").map(|(table, _)| &*table.name)
+}
+
+/// Warns of a lookup that gives each user unique names which end users choose, such as slugs. These get no tombstones.
+pub fn warn_of_reuse(schema: &Schema, name: &str) -> Option<String> {
+    let (table, path) = source_of_values(schema, schema.lookups.get(name)?).filter(|(_, path)| *path != "id")?;
+    let path = table.declared.field(path);
+    let is_unique = table.indexes.iter().any(|(index, is_unique)| *is_unique && definition::paths(index) == [&*path]);
+    let is_chosen = [&table.rules.create, &table.rules.update].iter().any(|rule| !rule.is_empty())
+        && matches!(table.fields.get(&*path), None | Some(Setter::Fixed | Setter::Rule(_)));
+    (is_unique && is_chosen && schema.source.lookups[name].as_str()?.contains("$user")).then(|| {
+        format!(
+            "lookups.{name}: once a record of {} is deleted or changes its {path}, another user can take that value, \
+             and with it the files and records that it opens. Look up the id instead",
+            table.name
+        )
+    })
 }
 
 fn lookups_of<'a>(schema: &'a Schema, table: &str) -> Vec<(&'a String, &'a Lookup)> {
@@ -132,25 +176,26 @@ pub fn leave(tx: &mut Tx, schema: &Schema, table: &TableSchema, record: &Record,
 
 /// Returns tombstones for the ids that may have files, before a restore empties the database. The newest records come
 /// first, because the backup has the older ones.
-pub fn before_restore(tx: &Tx) -> Result<Vec<Tombstone>> {
+pub fn before_restore(tx: &Tx) -> Result<Replaced> {
     if tx.get(&catalog::RESTORE)?.is_some() {
         return tx.get_or_default(&REPLACED);
     }
-    let Some(schema) = catalog::stored(tx)? else { return Ok(vec![]) };
-    let mut ranked = vec![];
+    let Some(schema) = catalog::stored(tx)? else { return Ok(Replaced::default()) };
+    let (mut ranked, mut is_incomplete, limit) = (vec![], false, REPLACED_IDS_MAX.get());
     for table in schema.tables.values() {
         let section = tx.read_section(&table.name);
         if section.get(&OPENS_FILES)?.is_none() {
             continue;
         }
-        let (upgrades, newest) = (upgrades::of(&section)?, section.scan(&RECORDS).backwards());
-        for (rank, (_, row)) in newest.within(REPLACED_READ_BYTES).take(REPLACED_IDS_MAX)?.into_iter().enumerate() {
+        let newest = section.scan(&RECORDS).backwards().within(REPLACED_READ_BYTES).take(limit)?;
+        let (upgrades, deleted) = (upgrades::of(&section)?, section.scan(&TOMBSTONES).take(limit)?);
+        is_incomplete |= Part::load(&section)?.count as usize > newest.len() || deleted.len() == limit;
+        for (rank, (_, row)) in newest.into_iter().enumerate() {
             let record = row.upgraded(&upgrades)?;
             let owners = named_owners(&schema, table, &record)?;
             ranked.push((rank, (table.name.clone(), record.id, owners)));
         }
-        let deleted = section.scan(&TOMBSTONES).take(REPLACED_IDS_MAX)?.into_iter();
-        ranked.extend(deleted.map(|(id, owners)| (table.name.clone(), id, owners)).enumerate());
+        ranked.extend(deleted.into_iter().map(|(id, owners)| (table.name.clone(), id, owners)).enumerate());
     }
     ranked.sort_by_key(|(rank, _)| *rank);
     let mut bytes = 0;
@@ -159,12 +204,13 @@ pub fn before_restore(tx: &Tx) -> Result<Vec<Tombstone>> {
         bytes += 8 + owners.iter().chain([table, id]).map(|text| 8 + text.len()).sum::<usize>();
         bytes <= REPLACED_BYTES_MAX
     };
-    Ok(ranked.into_iter().map(|(_, tombstone)| tombstone).take_while(fits).collect())
+    let tombstones = ranked.into_iter().map(|(_, tombstone)| tombstone).take_while(fits).collect();
+    Ok(Replaced { tombstones, is_incomplete: is_incomplete || bytes > REPLACED_BYTES_MAX })
 }
 
 /// Leaves the tombstones of the records that a restore has not brought back.
 pub fn after_restore(tx: &mut Tx) -> Result<()> {
-    for (table, id, mut owners) in tx.get_or_default(&REPLACED)? {
+    for (table, id, mut owners) in tx.get_or_default(&REPLACED)?.tombstones {
         let mut section = tx.section(&table);
         if part::record(&section, &id)?.is_none() {
             let earlier = section.get_at(&TOMBSTONES, &id)?;

@@ -29,6 +29,12 @@ pub async fn set_rules(cx: Cx, req: SetRulesRequest) -> Result<SetRulesResponse>
                 .map_err(|error| BAD_RULE.because(error.detail.replacen("query", name, 1)))?;
             query::check_supported(&parsed, cx.is_active(Format::V5))?;
             warnings.extend(lint::warnings(name, &parsed, |is| field::path_of(&is.field)));
+            if query::has_contains_user(&parsed) {
+                warnings.push(format!(
+                    "{name}: if the field is text and not a list, contains $user matches any part of it, so \"joanna\" \
+                     admits the user ann. In a table of a database it matches only the items of a list"
+                ));
+            }
         }
         Ok::<_, Error>(rule.to_string())
     };

@@ -153,6 +153,11 @@ fn unknown() -> Query {
     is("id", Test::In(vec![NOBODY.into()]))
 }
 
+/// Returns whether a rule that was parsed without a user has the test `contains $user`.
+pub fn has_contains_user(rule: &Query) -> bool {
+    rule.contains(&|part| matches!(part, Expr::Is(Comparison { test: Test::Contains(value), .. }) if value == NOBODY))
+}
+
 fn depends_on_nobody(query: &Query) -> bool {
     query.contains(&|part| matches!(part, Expr::Is(is) if names_nobody(&is.test)))
 }

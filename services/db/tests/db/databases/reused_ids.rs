@@ -66,3 +66,35 @@ fn an_id_is_taken_while_records_that_no_cascade_reached_may_name_it() {
         found(&s, "bob").unwrap();
     }
 }
+
+#[test]
+fn a_lookup_of_names_that_end_users_choose_gets_a_warning() {
+    for (lookup, fields, is_warned) in [
+        ("teams.slug where owner == $user", json!({}), true),
+        ("members.team.slug where user == $user", json!({"slug": "fixed"}), true),
+        ("teams.slug where owner == $user", json!({"slug": "server"}), false),
+        ("teams.slug where open == true", json!({}), false),
+        ("members.team where user == $user", json!({}), false),
+    ] {
+        let indexes = json!([{"fields": ["slug"], "unique": true}]);
+        let teams = json!({"rules": {"create": "true"}, "fields": fields, "indexes": indexes});
+        let tables = json!({"teams": teams, "members": {"references": {"team": "teams cascade"}}});
+        let reply = set_schema(&Sandbox::new(service()), json!({"lookups": {"mine": lookup}, "tables": tables}));
+        assert_eq!(reply.unwrap().warnings.concat().contains("changes its slug"), is_warned, "{lookup} {fields}");
+    }
+}
+
+#[test]
+fn a_restore_warns_if_it_cannot_protect_every_id_and_does_so_again_when_it_is_repeated() {
+    for (created, deleted, warnings) in [(4, 0, 0), (5, 0, 1), (6, 6, 1)] {
+        let s = with_schema(schema(None));
+        found(&s, "ann").unwrap();
+        assert!(opens_files(&s, "ann"));
+        write(&s, (0..created).map(|id| create("teams", id, json!({}))));
+        write(&s, (0..deleted).map(|id| delete("teams", &id.to_string())));
+        for _ in 0..2 {
+            let begun = s.ask::<BeginDatabaseRestoreRequest>(json!({"database": "app", "replace": true})).unwrap();
+            assert_eq!(begun.warnings.len(), warnings, "{created} created, {deleted} deleted");
+        }
+    }
+}
