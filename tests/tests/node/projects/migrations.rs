@@ -54,7 +54,9 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
     project.write("migrations/9-steps.js", credit(1000, ""))?;
     assert_has(&project.run("push")?.err, &["9-steps was edited after it ran"]);
     project.write("migrations/8-early.js", credit(1000, ""))?;
-    assert_has(&project.refused("push")?, &["8-early.js: ", "needs a higher number"]);
+    for command in ["push", "push --rerun"] {
+        assert_has(&project.refused(command)?, &["8-early.js: ", "needs a higher number"]);
+    }
     std::fs::remove_file(project.folder.join("migrations/8-early.js"))?;
 
     project.write("migrations/11-wrong.js", credit(100, "throw new Error('wrong')"))?;

@@ -1,6 +1,7 @@
 //! `commons restore --account` and `commons backup drill`, against a running node.
 
 mod installations;
+mod migrations;
 mod teams;
 mod whole;
 

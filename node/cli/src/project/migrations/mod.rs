@@ -29,6 +29,8 @@ const FUNCTION_PREFIX: &str = "commons-migration-";
 const ENTRYPOINT: &str = "commonsMigration";
 /// How long a step can be repeated safely. A request id is kept for 24 hours, and one hour is left for clock skew.
 const REPEATABLE_SECS: i64 = 23 * 3600;
+/// The most numbers in [`Progress::follows`], which must fit into a secret.
+const FOLLOWS_MAX: usize = 200;
 
 /// The *note* in which a push records the progress of one migration in the account. Later releases must be able to read
 /// it.
@@ -51,6 +53,9 @@ pub struct Progress {
     /// The table of a conversion, which has the rest of its progress, and whether it changes values in place.
     table: String,
     is_in_place: bool,
+    /// The numbers of the migrations that were just before this one in the folder. They tell a migration whose note was
+    /// deleted from one that was inserted later. Notes of 0.1.2 lack them.
+    follows: Option<Vec<u64>>,
 }
 
 impl Progress {
@@ -69,6 +74,23 @@ impl Progress {
             return Ok(Value::Null);
         }
         Ok(api.find("db.ReadConversion", self.address())?.unwrap_or_default()["status"].take())
+    }
+
+    /// Warns of a finished conversion that is running again, because its database was restored to that moment.
+    fn warn_of_restore(&self, api: &Api) -> Option<String> {
+        if !self.is_done || self.table.is_empty() {
+            return None;
+        }
+        // A push without pending conversions does not need the scope for this call.
+        let page = api.call("db.ReadConversion", self.address()).ok()?;
+        let (name, table, key) = (&self.name, &self.table, self.key());
+        let effect = if self.is_in_place { " and takes no writes" } else { "" };
+        (page["status"]["state"] == "running").then(|| {
+            format!(
+                "{table} was restored to a moment during the migration {name}, so it may be half converted{effect}. To \
+                 finish that migration, delete the secret {key}, and push with --rerun"
+            )
+        })
     }
 
     /// Stores the note of a migration that no push is running.
@@ -169,7 +191,9 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
             Some(_) => digest_of(file),
         };
         let migration = checked.map_err(Failure::Usage).and_then(|digest| {
-            let new = Progress { project: project.into(), name, digest, ..Progress::default() };
+            let earlier = files[..at].iter().rev().take(FOLLOWS_MAX);
+            let follows = Some(earlier.filter_map(|file| number(&name_of(file))).collect());
+            let new = Progress { project: project.into(), name, digest, follows, ..Progress::default() };
             let Some((progress, version)) = resumed(new, &notes, &names, rerun, &mut pending)? else {
                 return Ok(None);
             };
@@ -187,6 +211,7 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     let mut own: Vec<_> = notes.iter().map(|(old, _)| old).filter(|old| names.contains(old.project.as_str())).collect();
     own.sort_by_key(|old| number(&old.name));
     for (at, old) in own.iter().enumerate() {
+        pending.warnings.extend(old.warn_of_restore(planner.context.api));
         let status = old.status(planner.context.api)?;
         let is_continued = pending.migrations.iter().any(|it| it.progress.address() == old.address());
         // A fill can go on following writes while other changes are pushed.
@@ -302,8 +327,11 @@ fn resumed(
         let later =
             notes.iter().map(|(old, _)| old).filter(|old| is_own(old) && number(&old.name) >= number(&new.name));
         let too_low = |later: &Progress| format!("{} has already run, so this one needs a higher number", later.name);
+        let is_inserted = |later: &Progress| {
+            later.follows.as_ref().zip(number(&new.name)).is_some_and(|(follows, own)| !follows.contains(&own))
+        };
         return match later.min_by_key(|old| number(&old.name)) {
-            Some(later) if number(&later.name) == number(&new.name) => refuse(too_low(later)),
+            Some(later) if number(&later.name) == number(&new.name) || is_inserted(later) => refuse(too_low(later)),
             Some(later) if !rerun => {
                 refuse(too_low(later) + ". If you have deleted its secret to repeat it, pass --rerun")
             }
