@@ -10,7 +10,7 @@ use super::release::history::{History, Release};
 use super::release::lock::Lock;
 use super::release::report::{Report, count};
 use super::release::stages::Rollout;
-use super::release::{access, checkout, drops};
+use super::release::{access, checkout, drops, triggers};
 use super::{Result, build, environments, rehearsal, survey, watch};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
@@ -253,6 +253,7 @@ impl Pusher<'_> {
 
     /// Prints what a push would do, and what it would find in the real data.
     fn preview(&self, api: &Api, steps: Vec<Step>, migrations: &[Migration], inner: &Migrations) -> Result<()> {
+        triggers::warn_of_handovers(self.report, &steps);
         let (report, mut samples) = (self.report, BTreeMap::new());
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());

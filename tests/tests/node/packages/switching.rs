@@ -67,3 +67,21 @@ async fn a_call_that_a_migration_holds_up_asks_for_a_retry_which_finishes_it() -
     assert_eq!(host.call("a-one.db.Count", json!({"table": "main/entries"})).await?["count"], 2);
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_fill_converts_what_the_old_version_wrote_after_the_push_of_its_host_failed() -> Result<()> {
+    let node = node().await?;
+    let host = host(&node, "refilled").await?;
+    let code = "export async function Earn() { await commons.db.create({ table: 'main/entries', record: { n: 1 } }) }";
+    install(&host, "a-one", &[("commons.toml", FIRST), ("api.js", code)], &[])?;
+    host.call("a-one.Earn", json!({})).await?;
+    let fill = "export const table = 'main/entries', fills = ['twice'], convert = ({ n }) => ({ twice: 2 * n })";
+    add(&host, "a-one", &[("migrations/1.js", fill)], &[])?;
+    host.write("migrations/1.js", "export function migrate() { throw new Error('not yet') }")?;
+    assert_has(&host.refused("push")?, &["not yet", "The previous release keeps serving"]);
+    host.call("a-one.Earn", json!({})).await?;
+    host.write("migrations/1.js", "export function migrate() {}")?;
+    host.done("push --rerun")?;
+    assert_eq!(host.call("a-one.db.Count", json!({"table": "main/entries", "query": "twice == 2"})).await?["count"], 2);
+    node.check_no_panic()
+}

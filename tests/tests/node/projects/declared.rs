@@ -129,6 +129,31 @@ async fn going_back_neither_repeats_a_drop_nor_switches_to_a_name_that_is_gone()
     node.check_no_panic()
 }
 
+#[tokio::test]
+async fn a_rollback_neither_opens_a_backfilled_field_nor_fills_later_records() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "filled").await?;
+    let push = |keys: &str| {
+        let closed = "schema.additionalProperties = false\nschema.properties.title = {}";
+        let file = format!("[databases.app]\nstrict = true\n[databases.app.tables.posts]\n{closed}\n{keys}");
+        project.write("commons.toml", file).and_then(|()| project.done("push"))
+    };
+    let role = "schema.properties.role = {}\nfields.role = 'server'";
+    push("")?;
+    project.post(json!({"title": "early"})).await?;
+    push(&format!("{role}\nbackfill.role = 'founder'"))?;
+    project.done("rollback")?;
+    let schema = project.call("db.DescribeDatabase", json!({"database": "app"})).await?;
+    assert_eq!(schema["tables"]["posts"]["fields"], json!({"role": "server"}));
+
+    push(&format!("{role}\nbackfill.role = 'founder'"))?;
+    push(role)?;
+    project.done("rollback --dry-run")?;
+    project.post(json!({"title": "late"})).await?;
+    assert_has(&project.refused("rollback")?, &["would fill every record that lacks role"]);
+    node.check_no_panic()
+}
+
 #[test]
 fn the_types_leave_out_a_global_that_the_project_declares() -> Result<()> {
     let setup = Setup::new(Verb::Start)?;

@@ -48,3 +48,29 @@ async fn a_push_sets_and_removes_triggers_and_prunes_a_workflow_only_after_its_r
     assert_eq!(project.call("workflow.Status", json!({ "name": "greet", "id": id })).await?["result"], "Hello Ada");
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_new_consumer_is_deployed_first_and_a_rollback_stops_it_even_if_it_has_unfinished_runs() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "consumers").await?;
+    let function = "[functions.visit]\nfile = 'visit.js'\n";
+    project.write("flows.js", CODE)?;
+    project.write("visit.js", "export default () => ({})")?;
+    project.write("commons.toml", format!("{function}topic = 'visits'"))?;
+    project.done("push")?;
+    project.write("commons.toml", format!("{function}{FILE}topic = 'visits'\nenv.MODE = 'live'"))?;
+    let pushed = project.run("push")?;
+    assert!(pushed.out.starts_with("create  workflows.greet"), "{pushed:?}");
+    assert_has(&pushed.err, &["workflows.greet does not continue where functions.visit stops"]);
+    project.call("workflow.Start", json!({"name": "greet", "id": "a", "input": {"name": "Ada"}})).await?;
+
+    let deployed = async || {
+        let reply = project.call("workflow.Describe", json!({"name": "greet"})).await?;
+        anyhow::Ok(json!([reply["workflow"]["topic"], reply["env_vars"]["MODE"]]))
+    };
+    assert_has(&project.run("rollback")?.err, &["stays for its unfinished runs", "at the end of the topic visits"]);
+    assert_eq!(deployed().await?, json!(["", "live"]));
+    project.done("push")?;
+    assert_eq!(deployed().await?, json!(["visits", "live"]));
+    node.check_no_panic()
+}

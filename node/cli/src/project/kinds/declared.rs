@@ -48,9 +48,27 @@ pub fn revert(earlier: &mut Object, live: &Object) -> Result<(), String> {
         }
         set(table, "renamed", renamed.into());
         let backfill = backfills(table, [live, &*table]);
+        // `db` admits any value of a backfilled field, even where the schema has kept end users from setting it.
+        for (field, _) in entries(&backfill) {
+            if names(table, field).iter().all(|name| !is_defined(table, name) && forbids(&table["schema"], name)) {
+                table["fields"][field] = "server".into();
+            }
+        }
         set(table, "backfill", backfill);
     }
     Ok(())
+}
+
+/// Returns the tables and fields, by their live names, that `wanted` backfills and the `live` database does not.
+pub fn new_backfills<'a>(wanted: &'a Object, live: &'a Object) -> Vec<(&'a str, &'a str)> {
+    let mut found = vec![];
+    for (name, table) in wanted.get("tables").into_iter().flat_map(entries) {
+        let Some(live) = find(live, name) else { continue };
+        let is_new = |field: &&str| names(live, field).iter().all(|name| live["backfill"].get(name).is_none());
+        let fields = entries(&table["backfill"]).map(|(field, _)| current(live, field));
+        found.extend(fields.filter(is_new).map(|field| (name.as_str(), field)));
+    }
+    found
 }
 
 /// Refuses a table that removes the declaration of a rename while it still uses the old name.
@@ -160,6 +178,21 @@ fn is_defined(table: &Value, name: &str) -> bool {
     let parts = [&table["schema"]["properties"], &table["fields"], &table["references"], &table["backfill"]];
     parts.iter().any(|part| part.get(name).is_some())
         || strings(&table["schema"]["required"]).iter().any(|it| it == name)
+}
+
+/// Returns whether a JSON Schema admits only the fields that it lists, and no part of it lists this one.
+fn forbids(schema: &Value, name: &str) -> bool {
+    let (mut parts, mut waiting) = (vec![], vec![schema]);
+    while let Some(part) = waiting.pop() {
+        if !parts.contains(&part) {
+            parts.push(part);
+            waiting.extend(part["$ref"].as_str().and_then(|to| schema.pointer(to.strip_prefix('#')?)));
+            waiting.extend(["allOf", "anyOf", "oneOf"].iter().flat_map(|keyword| items(&part[keyword])));
+            waiting.extend(["if", "then", "else"].iter().filter_map(|keyword| part.get(keyword)));
+        }
+    }
+    parts.iter().any(|part| part["additionalProperties"] == false || part["unevaluatedProperties"] == false)
+        && parts.iter().all(|part| part["properties"].get(name).or(part.get("patternProperties")).is_none())
 }
 
 /// Returns whether a table's rules, indexes or search name one of its own fields.

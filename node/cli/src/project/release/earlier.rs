@@ -3,6 +3,7 @@
 //! Scripts are saved as text. The files of apps and other large code are named by their version, which the service
 //! keeps. Values that may be secret are replaced as in a pull.
 
+use super::triggers;
 use crate::failure::Failure;
 use crate::function::text;
 use crate::project::api::{Api, detail, items, strings};
@@ -152,7 +153,8 @@ impl Earlier {
                     Some(value) if step.entry.is_installation() => saved.reinstall(planner, &mut step, value),
                     Some(value) => saved.restore(planner, &mut step, value),
                     None => {
-                        planner.plan_removal(&mut step, about().find(|it| it.project != project && !it.is_only_found))
+                        let other = about().find(|it| it.project != project && !it.is_only_found);
+                        planner.plan_removal(&mut step, other).and_then(|()| stop_new_work(planner, &mut step))
                     }
                 };
                 match planned.and_then(|()| planner.check_token(kind, step.action)) {
@@ -168,6 +170,23 @@ impl Earlier {
         plan.share_released_domains();
         Ok(plan)
     }
+}
+
+/// Takes the triggers from a new workflow that must stay for its runs, because the restored code does their work again.
+fn stop_new_work(planner: &Planner, step: &mut Step) -> Result<()> {
+    let has = |key: &str| step.action == Action::Keep && triggers::named(step.entry.old(key)).is_some();
+    if has("webhook_url") {
+        step.entry.warnings.push("it is in use, so it stays, and its webhook still gets new events".into());
+    } else if triggers::KEYS.into_iter().any(has) {
+        let mut saved = Saved { version: Value::Null, ..Saved::of(step) };
+        let mut value = saved.value.take().unwrap_or_default();
+        value.extend(triggers::KEYS.map(|key| (key.into(), "".into())));
+        // The entry no longer matches the file that it was pushed from.
+        saved.note.get_or_insert_default().inputs.clear();
+        saved.restore(planner, step, &value)?;
+        step.entry.warnings.push("it stays for its unfinished runs, but no topic or schedule starts new ones".into());
+    }
+    Ok(())
 }
 
 impl Saved {
@@ -287,6 +306,10 @@ impl Saved {
         // The next push deploys an app again, which renews the copy of its files that a pull reads.
         step.inputs = if kind.id == "app" { String::new() } else { note.inputs.clone() };
         (step.declared, step.restored) = (note.declared.clone(), Some(note));
+        let skipped =
+            |topic| format!("it starts again at the end of the topic {topic}, and skips the events until now");
+        let skipped = triggers::gained(step).map(skipped);
+        step.entry.warnings.extend(skipped);
         missing.map_or(Ok(()), Err)
     }
 

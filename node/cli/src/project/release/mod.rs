@@ -15,3 +15,4 @@ pub mod report;
 pub mod rollback;
 pub mod stages;
 mod trial;
+pub mod triggers;

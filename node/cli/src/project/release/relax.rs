@@ -1,7 +1,8 @@
 //! The definitions that are in force between two releases.
 //!
-//! Each has the rules and lookups of exactly one release, its *base*. Only the validation is relaxed, field by field, so
-//! that it admits the records of both releases and those that a migration has brought part of the way.
+//! Each has the lookups of one release, its *base*, and rules that admit no more than those of the base. Only the
+//! validation is relaxed, field by field, so that it admits the records of both releases and those that a migration
+//! has brought part of the way.
 
 use crate::project::Object;
 use crate::project::api::{items, strings};
@@ -12,6 +13,8 @@ use serde_json::{Value, json};
 
 /// The keywords of an object's schema that are merged one by one, or that admit everything.
 const MERGED: [&str; 7] = ["properties", "required", "additionalProperties", "type", "default", "title", "description"];
+/// The longest rule that `db` accepts.
+const RULE_BYTES_MAX: usize = 4096;
 
 fn part<'a>(database: &'a Object, key: &str) -> &'a Value {
     database.get(key).unwrap_or(&Value::Null)
@@ -85,10 +88,38 @@ pub fn switched(old: &Object, new: &Object) -> Object {
     let mut stage = with_closed_tables(new, old);
     declared::before_switch(&mut stage, old, new);
     widen_all(&mut stage, old);
+    hide_dropped_fields(&mut stage, old, new);
     if stage != *new && *part(old, "strict") != true {
         stage.shift_remove("strict");
     }
     stage
+}
+
+/// Lets only those read a table whom both releases admit, while it has fields that the new one drops. The new rule was
+/// written for records without them.
+fn hide_dropped_fields(stage: &mut Object, old: &Object, new: &Object) {
+    let changed = pairs(part(old, "lookups")).filter(|(name, text)| part(new, "lookups")[*name] != **text);
+    let changed: Vec<String> = changed.map(|(name, _)| format!("${name}")).collect();
+    for (name, table) in tables(stage) {
+        let [before, after] = [old, new].map(|database| &part(database, "tables")[name]);
+        let [was, is] = [before, after].map(|table| table["rules"]["read"].as_str().unwrap_or_default());
+        if is.trim().is_empty() || strings(&after["dropped"]).iter().all(|field| declared::is_dropped(table, field)) {
+            continue;
+        }
+        let mut words = was.split(|c: char| !c.is_alphanumeric() && !"_$".contains(c));
+        let both = if was == is { is.into() } else { format!("({was}) and ({is})") };
+        let is_unusable = was.trim().is_empty()
+            || both.len() > RULE_BYTES_MAX
+            || words.any(|word| changed.iter().any(|lookup| lookup == word));
+        table["rules"]["read"] = if is_unusable { "" } else { &both }.into();
+    }
+}
+
+/// Returns the tables whose read rule in a stage of the switch is not yet that of the new release.
+pub fn hidden_tables<'a>(stage: &'a Object, new: &'a Object) -> impl Iterator<Item = &'a String> {
+    let is_hidden =
+        |name: &String, table: &Value| table["rules"]["read"] != part(stage, "tables")[name]["rules"]["read"];
+    pairs(part(new, "tables")).filter_map(move |(name, table)| is_hidden(name, table).then_some(name))
 }
 
 /// Returns the database after a failure: the old one, which also admits what has been written under `live`.
@@ -327,4 +358,27 @@ fn union_of_objects(base: &Value, other: &Value, additions: Additions) -> Value 
         merged["additionalProperties"] = union(base, other, additions);
     }
     merged
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_read_rule_does_not_expose_a_field_that_is_about_to_be_dropped() {
+        let database = |lookup: &str, read: &str, dropped: &[&str]| {
+            let table = json!({"rules": {"read": read}, "dropped": dropped});
+            json!({"lookups": {"mine": lookup}, "tables": {"t": table}}).as_object().unwrap().clone()
+        };
+        for (old, expected) in [
+            (database("same", "team in $mine", &[]), "(team in $mine) and (true)"),
+            (database("other", "team in $mine", &[]), ""),
+            (database("same", "", &[]), ""),
+            (database("other", "true", &[]), "true"),
+            (database("same", "team in $mine", &["email"]), "true"),
+        ] {
+            let stage = switched(&old, &database("same", "true", &["email"]));
+            assert_eq!(stage["tables"]["t"]["rules"]["read"], expected, "{old:?}");
+        }
+    }
 }

@@ -5,6 +5,7 @@ use super::history::{History, Release, Status};
 use super::lock::Lock;
 use super::report::{Report, count};
 use super::stages::Rollout;
+use super::triggers;
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::text;
@@ -12,7 +13,7 @@ use crate::output::Format;
 use crate::project::api::{Api, strings};
 use crate::project::entries::Entries;
 use crate::project::file::{self, File, dotted};
-use crate::project::kinds::Context;
+use crate::project::kinds::{Context, Entry, declared};
 use crate::project::plan::{Action, Planner, Step};
 use crate::project::{Result, installation, migrations, rehearsal, survey};
 use clap::Args;
@@ -72,6 +73,7 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     objections.iter().for_each(|why| report.warn(why));
     earlier.migrations.iter().for_each(|name| report.warn(&format!("what the migration {name} has written stays")));
     if asked.dry_run {
+        triggers::warn_of_handovers(&report, &plan.steps);
         plan.steps.iter().try_for_each(|step| report.step(step))?;
     } else {
         migrations::reopen(api, &project, &earlier.migrations)?;
@@ -132,7 +134,7 @@ fn objections(api: &Api, project: &str, steps: &[Step], earlier: &Earlier) -> Re
                 if !earlier.has_more_misfits(entry, &survey.misfit_counts) {
                     survey.misfits.clear();
                 }
-                [survey.misfits, survey.duplicates].concat()
+                [survey.misfits, survey.duplicates, repeated_backfills(api, entry)].concat()
             }
             "table" => survey::table(api, &entry.name[0], entry.get("indexes"))?.duplicates,
             _ => Vec::from_iter(earlier.newer_state(entry)),
@@ -140,4 +142,18 @@ fn objections(api: &Api, project: &str, steps: &[Step], earlier: &Earlier) -> Re
         found.extend(reasons.iter().map(|why| format!("{}: {why}", dotted(&entry.path))));
     }
     Ok(found)
+}
+
+/// Describes the backfills that the release has ended, and that would now reach records which were left without a value.
+fn repeated_backfills(api: &Api, database: &Entry) -> Vec<String> {
+    let objection = |(table, field): (&str, &str)| {
+        let query = format!("not exists(`{}`)", field.replace('`', "``"));
+        let counted = api.call("db.Count", json!({ "table": format!("{}/{table}", database.name[0]), "query": query }));
+        // A table that is too large to count may have such records too.
+        let is_complete = counted.is_ok_and(|reply| reply["count"] == 0);
+        (!is_complete)
+            .then(|| format!("tables.{table}: the earlier backfill would fill every record that lacks {field}"))
+    };
+    let repeated = database.live.iter().flat_map(|live| declared::new_backfills(&database.value, &live.value));
+    repeated.filter_map(objection).collect()
 }

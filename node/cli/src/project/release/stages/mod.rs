@@ -17,13 +17,13 @@ use super::earlier::{self, Earlier};
 use super::history::{ENDED_ACCESS_MAX, History, Release, Status};
 use super::lock::Lock;
 use super::report::Report;
-use super::{access, relax, trial};
+use super::{access, relax, trial, triggers};
 use crate::failure::Failure;
 use crate::project::api::{Api, detail};
 use crate::project::file::dotted;
 use crate::project::installation::plan::Migrations;
 use crate::project::kinds::{Context, Entry};
-use crate::project::migrations::{Migration, Runner};
+use crate::project::migrations::{self, Migration, Runner};
 use crate::project::plan::{Action, Planner, Step};
 use crate::project::{Object, Result, rehearsal};
 use crate::spinner::Spinner;
@@ -113,9 +113,11 @@ impl<'a> Rollout<'a> {
     /// `inner` has the migrations of the installations.
     fn run(&mut self, steps: Vec<Step>, migrations: Vec<Migration>, inner: Migrations, tried: &[Entry]) -> Result<()> {
         let is_first_call = self.stages.is_empty();
+        triggers::warn_of_handovers(self.report, &steps);
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (installed, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.is_installation());
-        let (code, mut data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|it| it.entry.kind.is_after_migrations());
+        let (mut code, mut data): (Vec<_>, Vec<_>) =
+            steps.into_iter().partition(|it| it.entry.kind.is_after_migrations());
 
         self.enter("prepare");
         self.try_code(tried, "function")?;
@@ -154,6 +156,7 @@ impl<'a> Rollout<'a> {
                 self.warn_of_records(&step);
             }
         }
+        triggers::consumers_first(self.api, &mut code);
         for mut step in code {
             match at(&dotted(&step.entry.path), self.apply(&mut step)) {
                 // A placeholder address may fail an app's health check. The real one follows.
@@ -263,6 +266,9 @@ impl<'a> Rollout<'a> {
             Action::Create if self.earlier.migrations.is_empty() => step.entry.canonical.clone(),
             _ => relax::switched(&live_value(&step.entry), &step.entry.canonical),
         };
+        let warning =
+            |table| format!("fewer end users, or none, can read {table} until this push has dropped its fields");
+        self.report.warn_of(step, &Vec::from_iter(relax::hidden_tables(&stage, &step.entry.canonical).map(warning)));
         self.stage_database(&mut step.entry, stage)
     }
 
@@ -363,6 +369,12 @@ impl<'a> Rollout<'a> {
         if let Some(why) = self.earlier.changes_in_place(api, &project)?.pop().or(dropped) {
             return Err(Failure::Run(why));
         }
+        // A fill may have finished, in an installation or in a killed push, and must follow the old code again.
+        if !self.earlier.migrations.is_empty() {
+            let reopened = migrations::reopen(api, &project, &self.earlier.migrations);
+            plan.mistakes.extend(reopened.err().as_ref().map(detail));
+        }
+        plan.steps.iter().for_each(|step| self.report.warn_of(step, &step.entry.warnings));
         self.close_affected_rules(plan.steps.iter().collect())?;
         // Databases get their old rules first, and their old validation only once the new code has gone.
         for step in plan.steps.iter_mut().filter(|step| is_set(step, &["database"])) {
