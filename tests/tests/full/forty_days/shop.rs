@@ -48,7 +48,7 @@ impl Shop {
     pub async fn open(cluster: &Cluster) -> Result<Shop> {
         let operator = cluster.http(0);
         let token = operator.new_account(ACCOUNT).await?.token;
-        // The nodes measure an account's stored bytes only if the account has a quota.
+        // A quota makes the nodes measure the account regularly, which is part of the load.
         operator.call_account("Update", json!({"account": ACCOUNT, "quotas": [{"bytes": 1_u64 << 40}]})).await?;
         let scopes = json!({"account": ACCOUNT, "scopes": ["user", "db", "function"]});
         let publishable = operator.call_account("CreatePublishableToken", scopes).await?;
@@ -100,11 +100,19 @@ impl Shop {
         Ok(self.calls.load(Ordering::Relaxed) - before)
     }
 
-    /// Returns the bytes that each service stores for the shop, as last measured.
+    /// Returns the bytes that each service stores for the shop. The measurement for its quota would not do, because that
+    /// is taken at any moment of the day.
     pub async fn stored_bytes(&self) -> Result<BTreeMap<String, f64>> {
-        let account = self.operator.call_account("Read", json!({"account": ACCOUNT})).await?;
+        let all = self.operator.call("/v1/_/Stored", &json!({"account": ACCOUNT})).await?.done()?;
+        let replies = json!({"service": "~replies", "bytes": all["kept_bytes"]});
         let entry = |stored: &Value| Ok((text(&stored["service"])?, text(&stored["bytes"])?.parse()?));
-        account["stored"].as_array().context("the account has no measurements")?.iter().map(entry).collect()
+        all["services"]
+            .as_array()
+            .context("the account has no measurements")?
+            .iter()
+            .chain([&replies])
+            .map(entry)
+            .collect()
     }
 
     async fn serve_customer(&self, day: usize, n: usize) -> Result<()> {
