@@ -78,7 +78,7 @@ async function anOperatorSwitchesAccounts() {
   await signIn(token);
   await see("There are no tables yet");
   await switchTo("shop");
-  await row("orders").getByText("31").waitFor();
+  await row("orders").getByText("31", { exact: true }).waitFor();
   const [{ scopes, created, expires }] = await consoleTokens();
   assert.deepEqual([scopes, Date.parse(expires) - Date.parse(created)], [["*"], 15 * 60_000]);
 
@@ -335,7 +335,7 @@ async function aWalletHasAStatement() {
   await see("9,007,199,254,740,991 EUR");
   await open("ada");
   await row("Total").getByText("9,007,199,254,740,993").waitFor();
-  await row("tea").getByText("-2").waitFor();
+  await row("tea").getByText("-2", { exact: true }).waitFor();
   await look("wallet");
   await page.getByLabel("Last day (UTC)").last().fill("2020-01-01");
   await page.getByRole("button", { name: "Apply" }).last().click();

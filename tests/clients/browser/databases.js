@@ -163,7 +163,7 @@ async function aRefusalLeadsToItsRule() {
   const [{ id }] = await tasks();
   assert.equal((await post("db/Update", { table: "app/tasks", id, record: { title: "canary" } }, ann.access_token)).status, 403);
   await follow("Requests");
-  await row("db.Update").getByText("403").waitFor();
+  await row("db.Update").getByText("403", { exact: true }).waitFor();
   await look("calls");
   await follow("The update rule of app/tasks");
   const verdicts = (title) => row(title).locator(".badge").allTextContents();
