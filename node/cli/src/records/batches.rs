@@ -113,6 +113,7 @@ pub fn read(args: FileArgs, fields: Fields, has_records: bool) -> Result<(Batche
     let bar =
         ProgressBar::new(0).with_style(style.expect("the template is valid")).with_finish(ProgressFinish::AndClear);
     bar.set_message("checking");
+    let names = fields.names.clone();
     let source = Source::open(args, fields, bar.clone()).map_err(&refuse)?;
     let (mut repeats, mut warnings, mut rows, mut has_aliases) = (Repeats::new(), Warnings::default(), 0, false);
     let checked = source.each(|line, item| {
@@ -120,7 +121,7 @@ pub fn read(args: FileArgs, fields: Fields, has_records: bool) -> Result<(Batche
         let Ok(row) = item else { return Ok(()) };
         row.warnings.iter().for_each(|(field, message)| warnings.add(line, field, message));
         repeats.add(key(&name, &row.record));
-        for alias in has_records.then(|| ids::alias_keys(&name, &row)).into_iter().flatten() {
+        for alias in has_records.then(|| ids::alias_keys(&name, &row, &names)).into_iter().flatten() {
             has_aliases = true;
             repeats.add(alias);
         }
@@ -146,7 +147,7 @@ pub fn read(args: FileArgs, fields: Fields, has_records: bool) -> Result<(Batche
         let (mut batch, mut bytes) = (Batch::default(), 0);
         let ended = source.each(|line, item| {
             let row = item.and_then(|row| {
-                let aliases = has_aliases.then(|| ids::alias_keys(&name, &row)).into_iter().flatten();
+                let aliases = has_aliases.then(|| ids::alias_keys(&name, &row, &names)).into_iter().flatten();
                 let aliases = aliases.map(|alias| ids::uuid(alias, repeats.reserve(alias))).collect();
                 Ok(Row { aliases, ..identify(&name, &mut repeats, line, row.record)? })
             });

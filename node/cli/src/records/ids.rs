@@ -1,8 +1,9 @@
 //! Derives the id of a row that has none, so that a second run finds the record of the first.
 //!
 //! The id is a hash of the row's record and must never change, because files are imported again with later releases.
-//! The same text can give another record, for example after a new cell has turned a column of numbers into text. The
-//! ids of those other records are the row's *aliases*, and a row is not created if the table has one of them.
+//! The same text can give another record, for example after a new cell has turned a column of numbers into text, or
+//! after a field has been renamed. The ids of those other records are the row's *aliases*, and a row is not created if
+//! the table has one of them.
 
 use super::file::{Parsed, Record};
 use serde_json::Value;
@@ -21,10 +22,14 @@ pub fn uuid(key: u128, earlier: u32) -> String {
     [0..4, 4..6, 6..8, 8..10, 10..16].map(|part| sdk::hex(&bytes[part])).join("-")
 }
 
-/// Returns the keys of a row's aliases.
-pub fn alias_keys(file: &str, Parsed { record, released, retyped, .. }: &Parsed) -> BTreeSet<u128> {
+/// Returns the keys of a row's aliases. `names` has all names of each renamed field.
+pub fn alias_keys(
+    file: &str,
+    Parsed { record, released, retyped, .. }: &Parsed,
+    names: &BTreeSet<Vec<String>>,
+) -> BTreeSet<u128> {
     let mut keys = BTreeSet::new();
-    if given_id(record).is_some() || (released.is_empty() && retyped.is_empty()) {
+    if given_id(record).is_some() || (released.is_empty() && retyped.is_empty() && names.is_empty()) {
         return keys;
     }
     let mut as_released = record.clone();
@@ -45,11 +50,30 @@ pub fn alias_keys(file: &str, Parsed { record, released, retyped, .. }: &Parsed)
         for choice in &choices {
             let mut other = base.clone();
             other.extend(choice.iter().map(|at| retyped[*at].clone()));
-            keys.insert(key(file, &other));
+            keys.extend(under_all_names(other, names).iter().map(|other| key(file, other)));
         }
     }
     keys.remove(&key(file, record));
     keys
+}
+
+/// Returns a record under each combination of its fields' names. Once there are many, only two records get further
+/// variants: the one with no name changed, and the one with all changed.
+fn under_all_names(record: Record, names: &BTreeSet<Vec<String>>) -> Vec<Record> {
+    let mut all = vec![record];
+    for names in names {
+        let Some(own) = names.iter().find(|name| all[0].contains_key(*name)) else { continue };
+        let count = all.len();
+        for at in (0..count).filter(|at| count < 1 << COMBINED_CELLS_MAX || [0, count - 1].contains(at)) {
+            for name in names.iter().filter(|name| *name != own) {
+                let mut other = all[at].clone();
+                let value = other.swap_remove(own);
+                other.extend(value.map(|value| (name.clone(), value)));
+                all.push(other);
+            }
+        }
+    }
+    all
 }
 
 /// Returns the key of the row that has this id in the file.

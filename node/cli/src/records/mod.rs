@@ -56,7 +56,7 @@ pub async fn user(target: &ConnectArgs, verb: UserVerb, format: Format) -> Resul
 }
 
 /// Returns the definitions of all tables of a table's database by their normalised names, and the table's own. Both
-/// are null for a standalone table.
+/// are null for a standalone table. The table's own `renamed` also has the names that are no longer declared.
 async fn definitions(client: &Client, table: &str) -> Result<(Value, Value), Failure> {
     let Some((database, name)) = table.split_once('/') else { return Ok((Value::Null, Value::Null)) };
     let described = client.call_json("db", "DescribeDatabase", &json!({ "database": database })).await?;
@@ -64,7 +64,12 @@ async fn definitions(client: &Client, table: &str) -> Result<(Value, Value), Fai
     let names = tables.keys().cloned().collect::<Vec<_>>().join(", ");
     let tables: Value = tables.into_iter().map(|(name, definition)| (normalized(&name), definition)).collect();
     match tables.get(normalized(name)).cloned() {
-        Some(own) => Ok((tables, own)),
+        Some(mut own) => {
+            for (old, current) in described["retired"][normalized(name)].as_object().into_iter().flatten() {
+                own["renamed"][old] = current.clone();
+            }
+            Ok((tables, own))
+        }
         None => Err(Failure::Usage(format!("database {database} has no table {name}; its tables are: {names}"))),
     }
 }

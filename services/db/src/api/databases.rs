@@ -79,6 +79,8 @@ api_types! {
         pub deletions: Vec<DeletionStatus>,
         /// The option of `SetSchema`.
         pub strict: bool,
+        /// By table, the old names that `renamed` no longer lists, each with the current name of its field.
+        pub retired: JsonObject,
     }
 
     /// The state of a table in a database.

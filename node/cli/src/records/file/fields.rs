@@ -3,6 +3,7 @@
 use crate::project::declared;
 use serde_json::Value;
 use std::cell::Cell;
+use std::collections::BTreeSet;
 
 /// `$ref` and `anyOf` are followed this deep.
 const DEPTH_MAX: usize = 8;
@@ -85,6 +86,8 @@ pub struct Fields {
     all: Vec<Field>,
     /// Whether a record can have no other fields.
     pub is_closed: bool,
+    /// All names of each field that has had several.
+    pub names: BTreeSet<Vec<String>>,
     /// The `--map` options: a column, the field that it is imported into, and whether the column has been seen in the
     /// file. An empty field name means that the column is not imported.
     renamed: Vec<(String, String, Cell<bool>)>,
@@ -127,12 +130,17 @@ impl Fields {
         all.extend(dropped.chain(filled.keys().map(String::as_str)).map(|name| Field::new(name, None)));
         for mut field in std::mem::take(&mut all) {
             field.has_default |= filled.contains_key(&field.name);
-            let names = declared::names(table, &field.name).into_iter();
+            // A column with an old spelling of the current name must match that name, which stays valid.
+            let current = declared::current(table, &field.name);
+            let names =
+                declared::names(table, current).into_iter().filter(|it| *it == current || !is_alike(it, current));
             all.extend(names.map(|name| Field { name: name.into(), ..field.clone() }));
         }
         let is_closed = schema["additionalProperties"] == false && schema["patternProperties"].is_null();
         let renamed = renamed.into_iter().map(|(from, to)| (from, to, Cell::new(false))).collect();
-        Fields { all, is_closed, renamed }
+        let old_names = entries(&table["renamed"]);
+        let names = old_names.keys().map(|old| declared::names(table, old).into_iter().map(String::from).collect());
+        Fields { all, is_closed, renamed, names: names.collect() }
     }
 
     /// Returns whether the table names a field besides `id`.

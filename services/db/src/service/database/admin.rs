@@ -31,7 +31,16 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
     }
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
     let (deletions, strict) = (deletion::statuses(view)?, schema.source.strict);
-    Ok(DescribeDatabaseResponse { lookups, tables, ready, states, deletions, strict })
+    let retired = schema.source.retired.iter().map(|(table, names)| (table.clone(), serde_json::json!(names)));
+    Ok(DescribeDatabaseResponse {
+        lookups,
+        tables,
+        ready,
+        states,
+        deletions,
+        strict,
+        retired: JsonObject(retired.collect()),
+    })
 }
 
 pub fn list() -> Listing<ListDatabasesRequest, [u8; 32]> {
