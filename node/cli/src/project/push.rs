@@ -3,14 +3,14 @@
 use super::api::{Api, strings};
 use super::file::File;
 use super::installation::plan::{Installer, Migrations};
-use super::kinds::{ALL, Context, declared};
+use super::kinds::{ALL, Context};
 use super::migrations::{self, Migration, Pending};
 use super::plan::{Action, Plan, Planner, Step};
 use super::release::history::{History, Release};
 use super::release::lock::Lock;
 use super::release::report::{Report, count};
 use super::release::stages::Rollout;
-use super::release::{access, checkout, drops, triggers};
+use super::release::{access, checkout, drops, outdated, triggers};
 use super::{Result, build, environments, rehearsal, survey, watch};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
@@ -45,7 +45,7 @@ pub struct Push {
     /// Run an unfinished or earlier migration again, even though some of its writes may then happen twice
     #[arg(long)]
     rerun: bool,
-    /// Push despite an old checkout, another environment, or a dropped field that may still be needed
+    /// Push despite an old checkout, another environment, a dropped field that may still be needed, or code that may get outdated records
     #[arg(long)]
     force: bool,
     /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]
@@ -123,13 +123,8 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     let (mut plan, mut pending, inner) =
         pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
     pending.warnings.iter().for_each(|warning| report.warn(warning));
-    // With --watch, migrations do not run, because a file is saved many times before it is finished.
-    if asked.watch && !pending.migrations.is_empty() {
-        pending
-            .migrations
-            .drain(..)
-            .for_each(|it| report.warn(&format!("{} waits for a push without --watch", it.path)));
-        plan.steps.iter_mut().filter(|step| step.entry.kind.id == "database").for_each(postpone_drops);
+    if asked.watch {
+        postpone(std::mem::take(&mut pending.migrations), &plan.steps, report)?;
     }
     let has_changes = !pending.migrations.is_empty() || plan.steps.iter().any(Step::is_change);
     if has_changes {
@@ -138,9 +133,7 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     if asked.dry_run {
         return pusher.preview(api, plan.steps, &pending.migrations, &inner);
     }
-    if !asked.force {
-        check_drops(api, &plan.steps, &pending.migrations, &inner)?;
-    }
+    pusher.check_data(api, &plan.steps, &pending.migrations, &inner)?;
     if lock.is_some() {
         environments::remember(api, file)?;
     }
@@ -164,16 +157,6 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     rollout.end(switched)
 }
 
-fn check_drops(api: &Api, steps: &[Step], migrations: &[Migration], inner: &Migrations) -> Result<()> {
-    steps.iter().try_for_each(|Step { entry, inner: steps, .. }| match entry.kind.id {
-        "database" => drops::check(api, entry, migrations),
-        "service" if !steps.is_empty() => {
-            check_drops(&api.inside(&entry.name[0]), steps, &inner[&entry.name[0]], inner)
-        }
-        _ => Ok(()),
-    })
-}
-
 /// Returns whether a step waits for a second plan, in which the new apps have their addresses. New apps do not wait,
 /// since creating them yields the address. Neither do databases and installations, which migrations need earlier.
 fn waits_for_address(step: &Step) -> bool {
@@ -186,12 +169,18 @@ fn waits_for_address(step: &Step) -> bool {
     }
 }
 
-/// Keeps the fields that a database's entry drops, because a migration that has not run may still read them.
-fn postpone_drops(step: &mut Step) {
-    if let (Action::Update, Some(live)) = (step.action, &step.entry.live) {
-        step.entry.value = step.entry.canonical.clone();
-        declared::before_switch(&mut step.entry.value, &live.value, &step.entry.canonical);
+/// Lets `--watch` go on without its migrations, because a file is saved many times before it is finished. It refuses if
+/// they would later convert what the new code has written, or miss the values of a dropped field.
+fn postpone(migrations: Vec<Migration>, steps: &[Step], report: &Report) -> Result<()> {
+    let drops = steps.iter().any(|step| step.is_change() && drops::tables(&step.entry).next().is_some());
+    for Migration { path, converter, .. } in migrations {
+        let waits = format!("{path} waits for a push without --watch");
+        if drops || converter.is_some() {
+            return Err(Failure::Run(format!("{waits}, and so do all other changes, because they may depend on it")));
+        }
+        report.warn(&waits);
     }
+    Ok(())
 }
 
 struct Pusher<'a> {
@@ -251,9 +240,32 @@ impl Pusher<'_> {
         Ok(())
     }
 
+    /// Refuses a push that could lose values, or give new code records that it would misread.
+    fn check_data(&self, api: &Api, steps: &[Step], migrations: &[Migration], inner: &Migrations) -> Result<()> {
+        steps.iter().try_for_each(|Step { entry, inner: steps, .. }| match entry.kind.id {
+            "database" if !self.asked.force => drops::check(api, entry, migrations),
+            "service" if !steps.is_empty() => {
+                self.check_data(&api.inside(&entry.name[0]), steps, &inner[&entry.name[0]], inner)
+            }
+            _ => Ok(()),
+        })?;
+        let readers = outdated::readers(api, steps, migrations);
+        // The work that waits for a held table cannot finish before this push does.
+        if !readers.is_empty() && !self.asked.force && !migrations.iter().any(|it| it.holds_its_table(api)) {
+            return Err(Failure::Run(format!(
+                "{}. Nothing was changed. If the present code works with the new records, change it in a later push, \
+                 once that work has finished. Pass --force if the new code accepts both forms, or if no such work will reach it",
+                readers.join("; ")
+            )));
+        }
+        readers.iter().for_each(|why| self.report.warn(why));
+        Ok(())
+    }
+
     /// Prints what a push would do, and what it would find in the real data.
     fn preview(&self, api: &Api, steps: Vec<Step>, migrations: &[Migration], inner: &Migrations) -> Result<()> {
-        triggers::warn_of_handovers(self.report, &steps);
+        triggers::warn(api, self.report, &steps);
+        outdated::readers(api, &steps, migrations).iter().for_each(|why| self.report.warn(why));
         let (report, mut samples) = (self.report, BTreeMap::new());
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());

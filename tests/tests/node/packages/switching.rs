@@ -85,3 +85,22 @@ async fn a_fill_converts_what_the_old_version_wrote_after_the_push_of_its_host_f
     assert_eq!(host.call("a-one.db.Count", json!({"table": "main/entries", "query": "twice == 2"})).await?["count"], 2);
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_package_keeps_a_dropped_field_until_the_push_of_its_host_has_switched() -> Result<()> {
+    let node = node().await?;
+    let host = host(&node, "dropping").await?;
+    let code = "export async function Earn() { await commons.db.create({ table: 'main/entries', record: { n: 1 } }) }";
+    let count = async || host.call("a-one.db.Count", json!({"table": "main/entries", "query": "n == 1"})).await;
+    install(&host, "a-one", &[("commons.toml", FIRST), ("api.js", code)], &[])?;
+    host.call("a-one.Earn", json!({})).await?;
+    add(&host, "a-one", &[("commons.toml", &FIRST.replace("entries]", "entries]\ndropped = ['n']"))], &[])?;
+    host.write("migrations/1.js", "export function migrate() { throw new Error('not yet') }")?;
+    assert_has(&host.refused("push")?, &["not yet", "The previous release keeps serving"]);
+    assert_eq!(count().await?["count"], 1);
+    host.write("migrations/1.js", "export function migrate() {}")?;
+    host.done("push --rerun")?;
+    assert_eq!(count().await?["count"], 0);
+    assert_has(&host.run("push")?.err, &["up to date"]);
+    node.check_no_panic()
+}

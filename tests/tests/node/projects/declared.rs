@@ -37,6 +37,11 @@ async fn a_rollback_keeps_both_names_and_is_refused_after_a_drop() -> Result<()>
     assert_ne!(refused.code, Some(0));
     assert_has(&refused.err, &["legacy has been dropped"]);
     assert_eq!(count("exists(code) and state == 'open'").await?, 2);
+
+    project.write("commons.toml", [AFTER, &CHANGES.replace("dropped", "# dropped")].concat())?;
+    project.done("push")?;
+    project.done("rollback")?;
+    assert_has(&project.refused("rollback --force")?, &["legacy has been dropped"]);
     node.check_no_panic()
 }
 
@@ -82,6 +87,33 @@ async fn declared_changes_reach_indexes_sql_files_and_types() -> Result<()> {
     project.write("commons.toml", AFTER)?;
     project.done("push")?;
     assert_eq!(project.call("db.Read", json!({"table": "app/posts"})).await?["records"], exported);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn rows_without_ids_are_recognised_after_a_rename() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "sheets").await?;
+    let (token, file) =
+        (project.http.token.clone().unwrap_or_default(), project.folder.join("a.csv").display().to_string());
+    let import = |keys: &str, sheet: &str| {
+        project.write("commons.toml", format!("[databases.app.tables.posts]\n{keys}"))?;
+        project.done("push")?;
+        project.write("a.csv", sheet)?;
+        commons_in(vec![], ["--node", &*project.node, "--token", &*token, "db", "import", "app/posts", &*file])
+    };
+    let (before, after) = ("schema.properties.price.type = 'number'", "schema.properties.cost.type = 'number'");
+    let during = format!("{after}\nrenamed.price = 'cost'");
+    import(before, "Title,Price\nA,1\nA,1")?;
+    for (keys, sheet, expected) in [
+        (&*during, "Title,Cost\nA,1\nA,1\nB,2", "imported: 1, already there: 2"),
+        (&*during, "Title,Price\nA,1\nA,1\nB,2", "imported: 0, already there: 3"),
+        (after, "Title,Cost\nA,1\nA,1\nB,2\nA,1", "imported: 1, already there: 3"),
+    ] {
+        assert_has(&import(keys, sheet)?.out, &[expected]);
+    }
+    assert_has(&import(after, "Title,Price\nC,3")?.err, &["price was renamed to cost"]);
+    assert_eq!(project.call("db.Count", json!({"table": "app/posts"})).await?["count"], 4);
     node.check_no_panic()
 }
 
@@ -151,6 +183,59 @@ async fn a_rollback_neither_opens_a_backfilled_field_nor_fills_later_records() -
     project.done("rollback --dry-run")?;
     project.post(json!({"title": "late"})).await?;
     assert_has(&project.refused("rollback")?, &["would fill every record that lacks role"]);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_rollback_does_not_expose_a_field_that_came_with_a_stricter_rule() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "stricter").await?;
+    for keys in ["rules.read = 'true'", "rules.read = 'owner == $user'\nschema.properties.note = {}"] {
+        project.write("commons.toml", format!("[databases.app.tables.posts]\n{keys}"))?;
+        project.done("push")?;
+    }
+    project.post(json!({"title": "public"})).await?;
+    project.done("rollback --dry-run")?;
+    project.post(json!({"note": "private"})).await?;
+    assert_has(&project.refused("rollback")?, &["read rule `true`", "newer field note"]);
+    project.done("rollback --force")?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_consumer_does_not_change_together_with_the_records_in_its_events() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "waiting").await?;
+    let edit = |keys: &str, field: &str| {
+        project.write("f.js", format!("export default async (request) => (await request.json()).record.{field}"))?;
+        let consumer = "[functions.log]\nfile = 'f.js'\ntopic = 'posts'";
+        project.write("commons.toml", format!("[databases.app.tables.posts]\ntopic = 'posts'\n{keys}\n{consumer}"))
+    };
+    edit("", "price")?;
+    project.done("push")?;
+    project.call("event.Publish", json!({"topic": "posts", "message": {"record": {"price": 1}}})).await?;
+    for keys in ["renamed.price = 'fee'", "backfill.fee = 0"] {
+        edit(keys, "fee")?;
+        assert_has(
+            &project.refused("push")?,
+            &["keep their old form", "functions.log changes together with app/posts"],
+        );
+    }
+    for field in ["price", "fee"] {
+        edit("renamed.price = 'fee'", field)?;
+        project.done("push")?;
+    }
+    project.write("migrations/1.js", "export const table = 'app/posts', fills = ['cents'], convert = () => ({})")?;
+    edit("renamed.price = 'fee'", "cents")?;
+    assert_has(&project.refused("push")?, &["keep their old form"]);
+    project.done("push --force")?;
+
+    project.done("rollback")?;
+    project.write(
+        "migrations/1.js",
+        "export const table = 'app/posts', fills = ['cents'], convert = () => ({ cents: 1 })",
+    )?;
+    assert_has(&project.run("push --dry-run")?.err, &["keep their old form", "was edited after it began"]);
     node.check_no_panic()
 }
 

@@ -161,9 +161,23 @@ async fn watch_mode_keeps_pushing_edits_after_an_error_and_runs_no_migration() -
     logged("commons.toml:").await?;
     project.write("site/index.html", "edited")?;
     project.write("migrations/1-half.js", "export function migrate() { throw new Error('unfinished') }")?;
-    project.write("commons.toml", text)?;
+    project.write("commons.toml", &text)?;
     logged("made 1 change").await?;
     logged("1-half.js waits").await?;
+
+    // This rule must not apply while the records still have the field.
+    project.write(
+        "commons.toml",
+        format!("{text}\n[databases.staff.tables.people]\nrules.read = 'true'\ndropped = ['pay']"),
+    )?;
+    logged("1-half.js waits for a push without --watch, and so do all other changes").await?;
+    // The new page would write cents, which the conversion would multiply again.
+    let convert = "export const table = 'staff/people', convert = ({ pay }) => ({ pay: 100 * pay })";
+    project.write("migrations/2-cents.js", convert)?;
+    project.write("site/index.html", "in cents")?;
+    project.write("commons.toml", format!("{text}\n[databases.staff.tables.people]"))?;
+    logged("2-cents.js waits for a push without --watch, and so do all other changes").await?;
+    assert!(!project.call("db.ListDatabases", json!({})).await?.to_string().contains("staff"));
     assert_eq!(node.caller().get("/apps/watched/").await?.text(), "edited");
     node.check_no_panic()
 }

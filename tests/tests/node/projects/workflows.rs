@@ -74,3 +74,54 @@ async fn a_new_consumer_is_deployed_first_and_a_rollback_stops_it_even_if_it_has
     assert_eq!(deployed().await?, json!(["visits", "live"]));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_push_warns_of_a_consumer_that_can_miss_what_its_release_publishes() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "missed").await?;
+    project.write("f.js", "export default () => ({})")?;
+    let file = |table: &str, function: &str| {
+        format!("[databases.app.tables.posts]\n{table}\n[functions.post]\nfile = 'f.js'\n{function}\n")
+    };
+    project.write("commons.toml", file("", ""))?;
+    project.done("push")?;
+    project.call("event.Publish", json!({"topic": "used", "message": {}})).await?;
+    for (table, function, topic, warns) in [
+        ("", "", "used", false),
+        ("", "env.A = 'b'", "unused", false),
+        ("", "env.A = 'b'", "used", true),
+        ("topic = 'unused'", "", "unused", true),
+    ] {
+        let consumer = format!("[functions.react]\nfile = 'f.js'\ntopic = '{topic}'");
+        project.write("commons.toml", file(table, function) + &consumer)?;
+        let pushed = project.run("push --dry-run")?;
+        assert_has(&pushed.out, &["create  functions.react"]);
+        assert_eq!(pushed.err.contains("functions.react starts at the end of the topic"), warns, "{pushed:?}");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_push_that_renames_a_field_does_not_make_unfinished_runs_use_the_new_name() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "sleeping").await?;
+    let edit = |keys: &str, result: &str| {
+        let read = "const { records } = await flow.step('read', () => commons.db.read({ table: 'app/posts' }))";
+        let code = format!("async (flow) => {{ {read}; await flow.waitFor('word'); return records[0].{result} }}");
+        project.write("flows.js", format!("export const greet = workflow({code})"))?;
+        project.write("commons.toml", format!("{FILE}scopes = ['db']\n[databases.app.tables.posts]\n{keys}"))
+    };
+    edit("", "price")?;
+    project.done("push")?;
+    project.call("workflow.Start", json!({"name": "greet", "id": "a"})).await?;
+    let is_listed = || async {
+        let page = project.call("workflow.List", json!({"name": "greet", "status": "running"})).await?;
+        Ok(page["runs"][0].is_object().then_some(()))
+    };
+    wait::until("the run is listed", Duration::from_secs(60), is_listed).await?;
+    edit("renamed.price = 'fee'", "fee")?;
+    assert_has(&project.refused("push")?, &["workflows.greet changes together with app/posts", "unfinished runs"]);
+    edit("renamed.price = 'fee'", "price + ' for coffee'")?;
+    project.done("push")?;
+    node.check_no_panic()
+}

@@ -1,16 +1,23 @@
-//! A database that is restored to a moment during a migration.
+//! A database that is restored to a moment before or during a migration.
 
 use super::*;
 use std::fs;
+
+fn push(site: &Site, project: &TempDir, flags: &[&str]) -> Result<cli::CommandOutput> {
+    let (node, token) = (site.node.listen().to_string(), site.shop.token.as_deref().context("no token")?);
+    cli::commons([&["push", &*project.path().to_string_lossy(), "--node", &node, "--token", token], flags].concat())
+}
+
+async fn delete_the_secret_in(site: &Site, advice: &str) -> Result<()> {
+    let key = advice.split([' ', ',']).find(|word| word.starts_with("commons-project/")).context("no secret")?;
+    call(&site.shop, "secret/Delete", json!({ "key": key })).await.map(drop)
+}
 
 #[tokio::test]
 async fn a_push_reports_a_migration_that_a_restore_has_reopened_and_its_advice_finishes_it() -> Result<()> {
     let (site, project) = (Site::start().await?, TempDir::new()?);
     let (shop, folder) = (&site.shop, project.path());
-    let (node, token) = (site.node.listen().to_string(), shop.token.as_deref().context("no token")?);
-    let push = |flags: &[&str]| {
-        cli::commons([&["push", &*folder.to_string_lossy(), "--node", &node, "--token", token], flags].concat())
-    };
+    let push = |flags: &[&str]| push(&site, &project, flags);
     let create = async || shop.call("/v1/db/Create", &json!({"table": "app/items", "record": {"price": 1}})).await;
     fs::write(folder.join("commons.toml"), "name = 'shop'\n[databases.app.tables.items]")?;
     succeeded(push(&[])?)?;
@@ -28,13 +35,37 @@ async fn a_push_reports_a_migration_that_a_restore_has_reopened_and_its_advice_f
     site.restore("--account shop --database app --replace")?;
     let warning = succeeded(push(&[])?)?;
     ensure!(warning.contains("during the migration 1-cents") && create().await?.code == 503, "{warning}");
-    let key = warning.split([' ', ',']).find(|word| word.starts_with("commons-project/")).context("no secret")?;
-    call(shop, "secret/Delete", json!({ "key": key })).await?;
+    delete_the_secret_in(&site, &warning).await?;
     ensure!(push(&[])?.err.contains("pass --rerun"));
     succeeded(push(&["--rerun"])?)?;
     ensure!(!succeeded(push(&[])?)?.contains("1-cents"));
     create().await?.done()?;
     let totals = call(shop, "db/Aggregate", json!({"table": "app/items", "field": "price"})).await?;
     ensure!(totals["sum"] == 101.0, "{totals}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_push_drops_no_field_whose_conversion_a_restore_has_undone() -> Result<()> {
+    let (site, project) = (Site::start().await?, TempDir::new()?);
+    let (file, folder) = ("name = 'shop'\n[databases.app.tables.items]", project.path());
+    fs::write(folder.join("commons.toml"), file)?;
+    succeeded(push(&site, &project, &[])?)?;
+    call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"id": "a", "price": 1}})).await?;
+    site.back_up()?;
+    fs::create_dir(folder.join("migrations"))?;
+    let fill = "export const table = 'app/items', fills = ['cents'], convert = ({ price }) => ({ cents: 100 * price })";
+    fs::write(folder.join("migrations/1-cents.js"), fill)?;
+    succeeded(push(&site, &project, &[])?)?;
+    fs::write(folder.join("commons.toml"), format!("{file}\ndropped = ['price']"))?;
+    succeeded(push(&site, &project, &[])?)?;
+
+    ensure!(site.restore("--account shop --database app --replace")?.contains("Push the project"));
+    let refusal = push(&site, &project, &[])?.err;
+    ensure!(refusal.contains("would delete the values of price"), "{refusal}");
+    delete_the_secret_in(&site, &refusal).await?;
+    succeeded(push(&site, &project, &["--rerun"])?)?;
+    let read = call(&site.shop, "db/Read", json!({"table": "app/items"})).await?;
+    ensure!(read["records"] == json!([{"id": "a", "cents": 100}]), "{read}");
     site.node.check_no_panic()
 }

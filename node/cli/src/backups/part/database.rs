@@ -8,7 +8,7 @@ use crate::account_data::calls::{items, read_rows, value_of};
 use crate::failure::Failure;
 use crate::output;
 use actors::system::account_data::Portable;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The start of the keys of the secrets in which `commons push` records the migrations that have run.
@@ -42,7 +42,9 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     let located = located.ok_or_else(|| missing(restorer, &backup, &format!("database {source}")))?;
     check_copy(restorer, &backup).await?;
     let migrations = later_migrations(restorer, &backup).await?;
-    let topics = topics(&backup, source).await?;
+    let schema = step(&backup.client, &backup.source, "db.DescribeDatabase", json!({ "database": source })).await?;
+    let replaced = live("db.DescribeDatabase", json!({ "database": name })).await;
+    let is_same = replaced.is_ok_and(|replaced| ["tables", "lookups"].iter().all(|key| replaced[key] == schema[key]));
 
     let warning = format!("database {name} may refuse all calls");
     let mut writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
@@ -64,6 +66,11 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     live("db.FinishDatabaseRestore", json!({ "database": name })).await?;
     writing.finish(false).await?;
     let mut report = Report { copied, ..backup.report(account, name, &described("database", source, name, &owner)) };
+    if (exists || is_incomplete) && !is_same {
+        let effect = "The schema and its rules are those of that point, so newer code may misread the records";
+        report.lines.push(format!("{effect}. Push the project, or set the current schema again."));
+    }
+    let topics = topics(&schema);
     if !topics.is_empty() {
         report.lines.push(format!(
             "Events that were published since then are not withdrawn. If you send those writes again, the consumers \
@@ -72,18 +79,17 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         ));
     }
     if !migrations.is_empty() {
-        let advice =
-            "Migrations have run since then. To repeat one, delete the secret that names it, and push with --rerun:";
+        let advice = "Migrations have run since then. A push drops fields even if a script has yet to copy their values again. \
+             To repeat a migration, delete the secret that names it, and push with --rerun:";
         report.lines.extend([advice.to_string()].into_iter().chain(migrations));
     }
     Ok(report)
 }
 
-/// Returns the topics to which the tables of a database in the backup publish their changes.
-async fn topics(backup: &Backup, database: &str) -> Result<BTreeSet<String>, Failure> {
-    let schema = step(&backup.client, &backup.source, "db.DescribeDatabase", json!({ "database": database })).await?;
+/// Returns the topics to which the tables of a database publish their changes.
+fn topics(schema: &Value) -> BTreeSet<&str> {
     let tables = schema["tables"].as_object().into_iter().flatten();
-    Ok(tables.map(|(_, table)| text(&table["topic"]).to_string()).filter(|topic| !topic.is_empty()).collect())
+    tables.map(|(_, table)| text(&table["topic"])).filter(|topic| !topic.is_empty()).collect()
 }
 
 /// Returns a line for each secret that records a migration which has begun or gone on since the restore point. They are

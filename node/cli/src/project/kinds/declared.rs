@@ -7,6 +7,7 @@ use crate::failure::Failure;
 use crate::project::api::{items, strings};
 use crate::project::{Object, Result};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 /// Makes a stage between two releases serve the code of both.
 pub fn before_switch(stage: &mut Object, live: &Object, wanted: &Object) {
@@ -69,6 +70,20 @@ pub fn new_backfills<'a>(wanted: &'a Object, live: &'a Object) -> Vec<(&'a str, 
         found.extend(fields.filter(is_new).map(|field| (name.as_str(), field)));
     }
     found
+}
+
+/// Returns the names that a table's new renames and backfills give to its records.
+pub fn added_names<'a>(old: &'a Value, new: &'a Value) -> Vec<&'a str> {
+    let renamed = entries(&new["renamed"]).filter(|(name, _)| !names(old, name).contains(&current(new, name)));
+    let was_filled = |name: &str| names(old, name).iter().any(|name| old["backfill"].get(name).is_some());
+    let filled = entries(&new["backfill"]).filter(|(name, _)| !was_filled(name));
+    renamed.chain(filled).map(|(name, _)| current(new, name)).collect()
+}
+
+/// Returns the fields that the `live` table defines, and that an `earlier` one does not know under any name.
+pub fn newer_fields<'a>(earlier: &Value, live: &'a Value) -> BTreeSet<&'a str> {
+    let is_known = |name: &str| is_defined(earlier, name) || is_read(earlier, name);
+    defined(live).filter(|field| !names(live, field).into_iter().any(is_known)).collect()
 }
 
 /// Refuses a table that removes the declaration of a rename while it still uses the old name.
@@ -174,10 +189,14 @@ pub fn is_dropped(table: &Value, name: &str) -> bool {
     strings(&table["dropped"]).iter().any(|dropped| current(table, dropped) == current(table, name))
 }
 
-fn is_defined(table: &Value, name: &str) -> bool {
+fn defined(table: &Value) -> impl Iterator<Item = &str> {
     let parts = [&table["schema"]["properties"], &table["fields"], &table["references"], &table["backfill"]];
-    parts.iter().any(|part| part.get(name).is_some())
-        || strings(&table["schema"]["required"]).iter().any(|it| it == name)
+    let required = items(&table["schema"]["required"]).filter_map(Value::as_str);
+    parts.into_iter().flat_map(entries).map(|(name, _)| name.as_str()).chain(required)
+}
+
+fn is_defined(table: &Value, name: &str) -> bool {
+    defined(table).any(|field| field == name)
 }
 
 /// Returns whether a JSON Schema admits only the fields that it lists, and no part of it lists this one.

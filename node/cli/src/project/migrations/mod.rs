@@ -5,10 +5,12 @@
 
 mod conversion;
 mod converter;
+mod restored;
 mod runner;
 mod script;
 
 pub use converter::{Converter, take_list};
+pub use restored::lost;
 pub use runner::Runner;
 
 use super::api::{Api, detail};
@@ -74,23 +76,6 @@ impl Progress {
             return Ok(Value::Null);
         }
         Ok(api.find("db.ReadConversion", self.address())?.unwrap_or_default()["status"].take())
-    }
-
-    /// Warns of a finished conversion that is running again, because its database was restored to that moment.
-    fn warn_of_restore(&self, api: &Api) -> Option<String> {
-        if !self.is_done || self.table.is_empty() {
-            return None;
-        }
-        // A push without pending conversions does not need the scope for this call.
-        let page = api.call("db.ReadConversion", self.address()).ok()?;
-        let (name, table, key) = (&self.name, &self.table, self.key());
-        let effect = if self.is_in_place { " and takes no writes" } else { "" };
-        (page["status"]["state"] == "running").then(|| {
-            format!(
-                "{table} was restored to a moment during the migration {name}, so it may be half converted{effect}. To \
-                 finish that migration, delete the secret {key}, and push with --rerun"
-            )
-        })
     }
 
     /// Stores the note of a migration that no push is running.
@@ -211,7 +196,7 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
     let mut own: Vec<_> = notes.iter().map(|(old, _)| old).filter(|old| names.contains(old.project.as_str())).collect();
     own.sort_by_key(|old| number(&old.name));
     for (at, old) in own.iter().enumerate() {
-        pending.warnings.extend(old.warn_of_restore(planner.context.api));
+        pending.warnings.extend(restored::half_converted(planner.context.api, old));
         let status = old.status(planner.context.api)?;
         let is_continued = pending.migrations.iter().any(|it| it.progress.address() == old.address());
         // A fill can go on following writes while other changes are pushed.
@@ -354,6 +339,11 @@ fn resumed(
     }
     // A conversion goes on from its cursor, whatever has changed since.
     if !old.table.is_empty() {
+        let effect =
+            "any records that it has converted keep their values. Correct them in a new migration without `fills`";
+        pending
+            .warnings
+            .extend(is_edited.then(|| format!("the migration {} was edited after it began, and {effect}", old.name)));
         return Ok(Some((Progress { digest: new.digest, ..old.clone() }, version.clone())));
     }
     // Under its own request id, a step can be repeated even while it runs.
@@ -414,6 +404,15 @@ impl Migration {
         self.request.extend(fields.map(|(key, value)| (key.to_string(), value)));
         planner.need(&["function:write".into(), "secret:Set".into()])?;
         self.deploy(planner.rehearsal).map(|()| self)
+    }
+
+    pub fn converts(&self, table: &str) -> bool {
+        self.converter.as_ref().is_some_and(|converter| converter.table == table)
+    }
+
+    /// Returns whether an earlier push has left its table closed to writes.
+    pub fn holds_its_table(&self, api: &Api) -> bool {
+        self.progress.is_in_place && self.progress.status(api).is_ok_and(|status| status["state"] == "running")
     }
 
     /// Gives a script environment variables.

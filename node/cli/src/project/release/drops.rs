@@ -4,19 +4,32 @@ use super::earlier;
 use crate::failure::Failure;
 use crate::project::api::{Api, strings};
 use crate::project::kinds::{Entry, databases::normal, declared};
-use crate::project::migrations::Migration;
+use crate::project::migrations::{self, Migration};
 use crate::project::{Result, survey};
 
-/// Refuses a database that drops a field of a converted table, if more of its records would not fit than now.
-pub fn check(api: &Api, database: &Entry, pending: &[Migration]) -> Result<()> {
-    let (Some(live), Some(tables)) = (&database.live, database.canonical.get("tables")) else { return Ok(()) };
-    for (name, table) in tables.as_object().into_iter().flatten() {
+/// Returns each table in which an entry newly drops fields, with the first of them.
+pub fn tables(database: &Entry) -> impl Iterator<Item = (&String, String)> {
+    let tables = database.canonical.get("tables").and_then(|tables| tables.as_object());
+    tables.into_iter().flatten().filter_map(|(name, table)| {
         let is_new = |field: &String| !declared::is_dropped(&database.old("tables")[name], field);
-        let Some(field) = strings(&table["dropped"]).into_iter().find(is_new) else { continue };
+        Some((name, strings(&table["dropped"]).into_iter().find(is_new)?))
+    })
+}
+
+/// Refuses a database that drops a field of a converted table, if more of its records would not fit than now, or if a
+/// restore has undone the conversion.
+pub fn check(api: &Api, database: &Entry, pending: &[Migration]) -> Result<()> {
+    let Some(live) = &database.live else { return Ok(()) };
+    for (name, field) in tables(database) {
         let path = normal(&format!("{}/{name}", database.name[0]));
-        let converts = |migration: &Migration| migration.converter.as_ref().is_some_and(|it| it.table == path);
+        if let Some(why) = migrations::lost(api, &path)? {
+            return Err(Failure::Run(format!(
+                "this push would delete the values of {field} in {path}, but {why}. To drop the field anyway, pass \
+                 --force. Nothing was changed"
+            )));
+        }
         // The effects of a script cannot be predicted.
-        if pending.iter().any(converts) && pending.iter().all(|it| it.converter.is_some()) {
+        if pending.iter().any(|it| it.converts(&path)) && pending.iter().all(|it| it.converter.is_some()) {
             let found = survey::database(api, &database.name[0], &database.canonical, pending)?;
             let before = earlier::misfits(live).remove(name).unwrap_or_default();
             if found.failures.is_empty() && found.misfit_counts.get(name).is_some_and(|after| *after > before) {

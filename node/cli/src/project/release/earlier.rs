@@ -53,6 +53,8 @@ pub struct Saved {
     state_version: Option<u64>,
     /// How many records of each table did not fit.
     misfits: BTreeMap<String, u64>,
+    /// The fields of each table that are declared as dropped, before or in the release.
+    dropped: BTreeMap<String, Vec<String>>,
     /// The state inside an installation.
     #[serde(skip_serializing_if = "Option::is_none")]
     inner: Option<Earlier>,
@@ -84,7 +86,10 @@ impl Earlier {
 
     fn keep(&mut self, new: Saved) {
         match self.entries.iter_mut().find(|old| old.kind == new.kind && old.name == new.name) {
-            Some(old) => old.inner.iter_mut().zip(new.inner).for_each(|(old, new)| old.absorb(new)),
+            Some(old) => {
+                old.dropped = new.dropped;
+                old.inner.iter_mut().zip(new.inner).for_each(|(old, new)| old.absorb(new));
+            }
             None => self.entries.push(new),
         }
     }
@@ -135,6 +140,24 @@ impl Earlier {
             found.push(format!("the migration {name} has changed values in place"));
         }
         Ok(found)
+    }
+
+    /// Describes a field that the release has dropped, if it has finished. A later one may have removed the declaration.
+    pub fn dropped_field(&self) -> Option<String> {
+        let describe = |saved: &Saved, (name, fields): (&String, &Vec<String>)| {
+            let before = saved.value.as_ref()?.get("tables")?.get(name)?;
+            let field = fields.iter().find(|field| !declared::is_dropped(before, field))?;
+            Some(format!("{}/{name}: the field {field} has been dropped, and its data is gone", saved.name[0]))
+        };
+        self.entries.iter().find_map(|saved| match &saved.inner {
+            Some(inner) => inner.dropped_field().map(|why| format!("services.{}: {why}", saved.name[0])),
+            None => saved.dropped.iter().find_map(|table| describe(saved, table)),
+        })
+    }
+
+    /// Returns an entry as it was.
+    pub fn value(&self, entry: &Entry) -> Option<&Object> {
+        self.find(entry)?.value.as_ref()
     }
 
     /// Returns the steps that restore the entries. Those that cannot be restored are the plan's mistakes.
@@ -212,6 +235,12 @@ impl Saved {
                 (note.is_applied, note.inputs) = (false, String::new());
             }
         }
+        let mut dropped = BTreeMap::<String, Vec<String>>::new();
+        for (name, table) in
+            [&live.value, &entry.canonical].iter().filter_map(|it| it.get("tables")?.as_object()).flatten()
+        {
+            dropped.entry(name.clone()).or_default().extend(strings(&table["dropped"]));
+        }
         Saved {
             value: Some(value),
             private,
@@ -221,6 +250,7 @@ impl Saved {
             prefixes: prefixes(&entry.note),
             state_version: live.reply["state_version"].as_u64().filter(|_| kind.id == "actor"),
             misfits: misfits(live),
+            dropped,
             contents: Some(step.inputs.clone()).filter(|digest| entry.is_installation() && !digest.is_empty()),
             ..absent
         }

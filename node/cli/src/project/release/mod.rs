@@ -10,6 +10,7 @@ pub mod drops;
 mod earlier;
 pub mod history;
 pub mod lock;
+pub mod outdated;
 mod relax;
 pub mod report;
 pub mod rollback;

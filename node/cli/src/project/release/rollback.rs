@@ -17,7 +17,7 @@ use crate::project::kinds::{Context, Entry, declared};
 use crate::project::plan::{Action, Planner, Step};
 use crate::project::{Result, installation, migrations, rehearsal, survey};
 use clap::Args;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 #[derive(Args)]
@@ -60,7 +60,10 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
         interface: None,
     };
     let rehearsal = rehearsal::start(&api.runtime, &scopes, &report.secrets);
-    let plan = earlier.plan(&Planner { context, rehearsal: &rehearsal, secrets: &report.secrets }, &project)?;
+    let mut plan = earlier.plan(&Planner { context, rehearsal: &rehearsal, secrets: &report.secrets }, &project)?;
+    if plan.mistakes.is_empty() && history.in_effect(&project).is_some_and(|release| release.status == Status::Done) {
+        plan.mistakes.extend(earlier.dropped_field());
+    }
     let objections = objections(api, &project, &plan.steps, &earlier)?;
     if !plan.mistakes.is_empty() || (!objections.is_empty() && !asked.force) {
         plan.mistakes.iter().chain(&objections).for_each(|why| report.remark(why));
@@ -73,7 +76,7 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     objections.iter().for_each(|why| report.warn(why));
     earlier.migrations.iter().for_each(|name| report.warn(&format!("what the migration {name} has written stays")));
     if asked.dry_run {
-        triggers::warn_of_handovers(&report, &plan.steps);
+        triggers::warn(api, &report, &plan.steps);
         plan.steps.iter().try_for_each(|step| report.step(step))?;
     } else {
         migrations::reopen(api, &project, &earlier.migrations)?;
@@ -134,7 +137,8 @@ fn objections(api: &Api, project: &str, steps: &[Step], earlier: &Earlier) -> Re
                 if !earlier.has_more_misfits(entry, &survey.misfit_counts) {
                     survey.misfits.clear();
                 }
-                [survey.misfits, survey.duplicates, repeated_backfills(api, entry)].concat()
+                [survey.misfits, survey.duplicates, repeated_backfills(api, entry), exposed_fields(api, entry, earlier)]
+                    .concat()
             }
             "table" => survey::table(api, &entry.name[0], entry.get("indexes"))?.duplicates,
             _ => Vec::from_iter(earlier.newer_state(entry)),
@@ -147,13 +151,34 @@ fn objections(api: &Api, project: &str, steps: &[Step], earlier: &Earlier) -> Re
 /// Describes the backfills that the release has ended, and that would now reach records which were left without a value.
 fn repeated_backfills(api: &Api, database: &Entry) -> Vec<String> {
     let objection = |(table, field): (&str, &str)| {
-        let query = format!("not exists(`{}`)", field.replace('`', "``"));
-        let counted = api.call("db.Count", json!({ "table": format!("{}/{table}", database.name[0]), "query": query }));
-        // A table that is too large to count may have such records too.
-        let is_complete = counted.is_ok_and(|reply| reply["count"] == 0);
-        (!is_complete)
+        may_have(api, database, table, "not exists", field)
             .then(|| format!("tables.{table}: the earlier backfill would fill every record that lacks {field}"))
     };
     let repeated = database.live.iter().flat_map(|live| declared::new_backfills(&database.value, &live.value));
     repeated.filter_map(objection).collect()
+}
+
+/// Describes the fields that the release has added together with a read rule, and that the earlier rule could expose.
+fn exposed_fields(api: &Api, database: &Entry, earlier: &Earlier) -> Vec<String> {
+    let objection = |(table, before): (&String, &Value)| {
+        let live = &database.old("tables")[table];
+        let [was, is] = [before, live].map(|table| table["rules"]["read"].as_str().unwrap_or_default().trim());
+        if ["", "false", is].contains(&was) || is == "true" {
+            return None;
+        }
+        let mut newer = declared::newer_fields(before, live).into_iter();
+        let field = newer.find(|field| may_have(api, database, table, "exists", field))?;
+        Some(format!(
+            "tables.{table}: the earlier read rule `{was}` would apply to records with the newer field {field}"
+        ))
+    };
+    let tables = earlier.value(database).and_then(|value| value.get("tables")?.as_object());
+    tables.into_iter().flatten().filter_map(objection).collect()
+}
+
+/// Returns whether a table has a record whose field passes a test, or is too large to find that out.
+fn may_have(api: &Api, database: &Entry, table: &str, test: &str, field: &str) -> bool {
+    let query = format!("{test}(`{}`)", field.replace('`', "``"));
+    let counted = api.call("db.Count", json!({ "table": format!("{}/{table}", database.name[0]), "query": query }));
+    !counted.is_ok_and(|reply| reply["count"] == 0)
 }

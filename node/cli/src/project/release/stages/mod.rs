@@ -47,6 +47,8 @@ pub struct Rollout<'a> {
     stages: Vec<&'static str>,
     /// The steps that the last stage completes: databases and removals.
     deferred: Vec<Step>,
+    /// The installations, each with the steps of its databases that drop fields in the last stage.
+    dropping: Vec<(Entry, Vec<Step>)>,
 }
 
 /// Names the entry or the migration in a failure.
@@ -92,8 +94,8 @@ impl<'a> Rollout<'a> {
         release.number = history.0.first().map_or(1, |newest| newest.number + 1);
         release.time = format!("{:.0}", jiff::Timestamp::now());
         history.0.insert(0, release);
-        let (runner, stages, deferred) = (Runner::new(api), vec![], vec![]);
-        Ok(Rollout { api, context, report, lock, history, earlier, runner, stages, deferred })
+        let (runner, stages, deferred, dropping) = (Runner::new(api), vec![], vec![], vec![]);
+        Ok(Rollout { api, context, report, lock, history, earlier, runner, stages, deferred, dropping })
     }
 
     /// Takes steps through every stage but the last. A second call adds those that needed the address of a new app.
@@ -113,7 +115,7 @@ impl<'a> Rollout<'a> {
     /// `inner` has the migrations of the installations.
     fn run(&mut self, steps: Vec<Step>, migrations: Vec<Migration>, inner: Migrations, tried: &[Entry]) -> Result<()> {
         let is_first_call = self.stages.is_empty();
-        triggers::warn_of_handovers(self.report, &steps);
+        triggers::warn(self.api, self.report, &steps);
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (installed, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.is_installation());
         let (mut code, mut data): (Vec<_>, Vec<_>) =
@@ -317,6 +319,7 @@ impl<'a> Rollout<'a> {
             at(&dotted(&entry.path), self.api.call("db.SetSchema", entry.request("database")))?;
         }
         self.runner.finish()?;
+        self.drop_fields_of_installations()?;
         for step in &mut databases {
             at(&dotted(&step.entry.path), self.apply(step))?;
             self.warn_of_records(step);
