@@ -249,7 +249,7 @@ impl Pusher<'_> {
             }
             _ => Ok(()),
         })?;
-        let readers = outdated::readers(api, steps, migrations);
+        let readers = outdated::readers(api, self.report, steps, migrations);
         // The work that waits for a held table cannot finish before this push does.
         if !readers.is_empty() && !self.asked.force && !migrations.iter().any(|it| it.holds_its_table(api)) {
             return Err(Failure::Run(format!(
@@ -265,7 +265,7 @@ impl Pusher<'_> {
     /// Prints what a push would do, and what it would find in the real data.
     fn preview(&self, api: &Api, steps: Vec<Step>, migrations: &[Migration], inner: &Migrations) -> Result<()> {
         triggers::warn(api, self.report, &steps);
-        outdated::readers(api, &steps, migrations).iter().for_each(|why| self.report.warn(why));
+        outdated::readers(api, self.report, &steps, migrations).iter().for_each(|why| self.report.warn(why));
         let (report, mut samples) = (self.report, BTreeMap::new());
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());

@@ -1,6 +1,7 @@
 //! Finds new code that could get records in their old form. A release changes the records in a table, but not their
-//! copies in published events and unfinished workflow runs.
+//! copies in published events, workflow runs and the journals of retries.
 
+use super::report::Report;
 use super::triggers;
 use crate::project::api::Api;
 use crate::project::file::dotted;
@@ -19,8 +20,9 @@ struct Change<'a> {
     is_in_place: bool,
 }
 
-/// Describes each changed function or workflow that could misread such a copy.
-pub fn readers(api: &Api, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
+/// Describes each changed function or workflow that could misread the copies in events or runs. Nothing tells
+/// whether a retry will come, so that gets only a warning.
+pub fn readers(api: &Api, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
     let mut found = vec![];
     for Step { entry: database, .. } in steps.iter().filter(|step| step.entry.kind.id == "database") {
         for (name, new) in database.canonical.get("tables").and_then(Value::as_object).into_iter().flatten() {
@@ -32,9 +34,19 @@ pub fn readers(api: &Api, steps: &[Step], migrations: &[Migration]) -> Vec<Strin
                 change.added.extend(converter.fills.iter().map(String::as_str));
                 change.is_in_place |= converter.holds();
             }
-            for Step { entry, .. } in steps.iter().filter(|step| step.action == Action::Update) {
-                let describe = |copies| format!("{} changes together with {table}, but {copies}", dotted(&entry.path));
-                found.extend(change.copies_for(api, entry).map(describe));
+            let mut retried = vec![];
+            for Step { entry, .. } in steps.iter().filter(|step| change.concerns(step)) {
+                let path = dotted(&entry.path);
+                match change.copies_for(api, entry) {
+                    Some(copies) => found.push(format!("{path} changes together with {table}, but {copies}")),
+                    None => retried.extend(may_use(entry, name).then_some(path)),
+                }
+            }
+            if !retried.is_empty() {
+                let effect = format!(
+                    "a retry of work that failed before this push can get records of {table} in their old form"
+                );
+                report.warn(&format!("{}: {effect}", retried.join(", ")));
             }
         }
     }
@@ -42,10 +54,13 @@ pub fn readers(api: &Api, steps: &[Step], migrations: &[Migration]) -> Vec<Strin
 }
 
 impl Change<'_> {
+    fn concerns(&self, Step { action, entry, .. }: &Step) -> bool {
+        *action == Action::Update
+            && ["function", "workflow"].contains(&entry.kind.id)
+            && (self.is_in_place || self.added.iter().any(|field| may_use(entry, field)))
+    }
+
     fn copies_for(&self, api: &Api, code: &Entry) -> Option<String> {
-        if !self.is_in_place && !self.added.iter().any(|field| may_use(code, field)) {
-            return None;
-        }
         let topic = self.topic.filter(|topic| code.old("topic") == topic && code.get("topic") == topic);
         // No endpoint tells how many of a topic's events a consumer has yet to handle.
         if let Some(topic) = topic.filter(|topic| triggers::is_empty(api, topic) != Some(true)) {
