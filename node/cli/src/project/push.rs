@@ -1,6 +1,6 @@
 //! `commons push` makes a [plan](super::plan), and carries it out as a [release](super::release).
 
-use super::api::{Api, strings};
+use super::api::{Api, detail, strings};
 use super::file::File;
 use super::installation::plan::{Installer, Migrations};
 use super::kinds::{ALL, Context};
@@ -253,8 +253,8 @@ impl Pusher<'_> {
         // The work that waits for a held table cannot finish before this push does.
         if !readers.is_empty() && !self.asked.force && !migrations.iter().any(|it| it.holds_its_table(api)) {
             return Err(Failure::Run(format!(
-                "{}. Nothing was changed. If the present code works with the new records, change it in a later push, \
-                 once that work has finished. Pass --force if the new code accepts both forms, or if no such work will reach it",
+                "{}. Nothing was changed. Make that code accept both forms, or let such work finish, and then pass \
+                 --force. If you only rename or backfill, you can instead change it in a later push, once that work has finished",
                 readers.join("; ")
             )));
         }
@@ -278,6 +278,7 @@ impl Pusher<'_> {
             let entry = &step.entry;
             let found = match (entry.kind.id, step.action) {
                 ("database", Action::Update | Action::Leave) => {
+                    drops::check(api, entry, migrations).unwrap_or_else(|why| report.warn(&detail(&why)));
                     survey::database(api, &entry.name[0], &entry.canonical, migrations)?
                 }
                 ("table", Action::Update) => survey::table(api, &entry.name[0], entry.get("indexes"))?,

@@ -221,12 +221,17 @@ async fn a_consumer_does_not_change_together_with_the_records_in_its_events() ->
             &["keep their old form", "functions.log changes together with app/posts"],
         );
     }
-    for field in ["price", "fee"] {
-        edit("renamed.price = 'fee'", field)?;
+    for (keys, field) in [("renamed.price = 'fee'", "price"), ("", "fee")] {
+        edit(keys, field)?;
         project.done("push")?;
     }
-    project.write("migrations/1.js", "export const table = 'app/posts', fills = ['cents'], convert = () => ({})")?;
-    edit("renamed.price = 'fee'", "cents")?;
+    assert_has(&project.refused("rollback")?, &["functions.log changes together with app/posts"]);
+    project.post(json!({"fee": 1})).await?;
+    project.write(
+        "migrations/1.js",
+        "export const table = 'app/posts', fills = ['cents'], convert = () => ({ cents: 0 })",
+    )?;
+    edit("", "cents")?;
     assert_has(&project.refused("push")?, &["keep their old form"]);
     project.done("push --force")?;
 
@@ -236,6 +241,10 @@ async fn a_consumer_does_not_change_together_with_the_records_in_its_events() ->
         "export const table = 'app/posts', fills = ['cents'], convert = () => ({ cents: 1 })",
     )?;
     assert_has(&project.run("push --dry-run")?.err, &["keep their old form", "was edited after it began"]);
+    edit("dropped = ['fee']", "fee")?;
+    for printed in [project.run("push --dry-run")?.err, project.refused("push")?] {
+        assert_has(&printed, &["would delete the values of fee", "was edited after it had converted records"]);
+    }
     node.check_no_panic()
 }
 

@@ -114,7 +114,10 @@ async fn a_push_that_renames_a_field_does_not_make_unfinished_runs_use_the_new_n
     edit("", "price")?;
     project.done("push")?;
     edit("renamed.price = 'fee'", "fee")?;
-    assert_has(&project.run("push --dry-run")?.err, &["workflows.greet: a retry of work that failed before this push"]);
+    assert_has(
+        &project.run("push --dry-run")?.err,
+        &["workflows.greet: a retry of work that failed before this release"],
+    );
     project.call("workflow.Start", json!({"name": "greet", "id": "a"})).await?;
     let is_listed = || async {
         let page = project.call("workflow.List", json!({"name": "greet", "status": "running"})).await?;

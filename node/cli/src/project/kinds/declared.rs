@@ -72,12 +72,13 @@ pub fn new_backfills<'a>(wanted: &'a Object, live: &'a Object) -> Vec<(&'a str, 
     found
 }
 
-/// Returns the names that a table's new renames and backfills give to its records.
-pub fn added_names<'a>(old: &'a Value, new: &'a Value) -> Vec<&'a str> {
+/// Returns the names that a table's new renames and backfills give to its records. If an old name is
+/// `retired`, its rename has happened before, and brings that name back.
+pub fn added_names<'a>(old: &'a Value, new: &'a Value, retired: &Value) -> Vec<&'a str> {
     let renamed = entries(&new["renamed"]).filter(|(name, _)| !names(old, name).contains(&current(new, name)));
     let was_filled = |name: &str| names(old, name).iter().any(|name| old["backfill"].get(name).is_some());
     let filled = entries(&new["backfill"]).filter(|(name, _)| !was_filled(name));
-    renamed.chain(filled).map(|(name, _)| current(new, name)).collect()
+    renamed.chain(filled).map(|(name, _)| if retired[name].is_null() { current(new, name) } else { name }).collect()
 }
 
 /// Returns the fields that the `live` table defines, and that an `earlier` one does not know under any name.

@@ -89,6 +89,8 @@ pub struct Migration {
     progress: Progress,
     /// The version of the note, or null if there is none.
     version: Value,
+    /// Whether the file has changed since an earlier push began it.
+    is_edited: bool,
     /// The request that deploys a script.
     request: Object,
     /// The function of a conversion.
@@ -183,7 +185,8 @@ pub fn pending(planner: &Planner, project: &str, rerun: bool) -> Result<Pending>
                 return Ok(None);
             };
             let request = planner.context.read_code(file)?.request;
-            let migration = Migration { path: path.clone(), request, progress, version, converter: None };
+            let is_edited = notes.iter().any(|(old, _)| old.key() == progress.key() && old.digest != progress.digest);
+            let migration = Migration { path: path.clone(), request, progress, version, is_edited, converter: None };
             migration.checked(planner, &engine).map(Some)
         });
         match migration {
@@ -413,6 +416,11 @@ impl Migration {
     /// Returns whether an earlier push has left its table closed to writes.
     pub fn holds_its_table(&self, api: &Api) -> bool {
         self.progress.is_in_place && self.progress.status(api).is_ok_and(|status| status["state"] == "running")
+    }
+
+    /// Returns whether an earlier version of its function may have changed records.
+    pub fn has_earlier_results(&self, api: &Api) -> bool {
+        self.is_edited && !self.progress.status(api).is_ok_and(|status| status["changed"] == false)
     }
 
     /// Gives a script environment variables.

@@ -16,8 +16,8 @@ pub fn tables(database: &Entry) -> impl Iterator<Item = (&String, String)> {
     })
 }
 
-/// Refuses a database that drops a field of a converted table, if more of its records would not fit than now, or if a
-/// restore has undone the conversion.
+/// Refuses a database that drops a field of a converted table, if more of its records would not fit than now, or if the
+/// conversion has been edited, or undone by a restore.
 pub fn check(api: &Api, database: &Entry, pending: &[Migration]) -> Result<()> {
     let Some(live) = &database.live else { return Ok(()) };
     for (name, field) in tables(database) {
@@ -26,6 +26,13 @@ pub fn check(api: &Api, database: &Entry, pending: &[Migration]) -> Result<()> {
             return Err(Failure::Run(format!(
                 "this push would delete the values of {field} in {path}, but {why}. To drop the field anyway, pass \
                  --force. Nothing was changed"
+            )));
+        }
+        if let Some(edited) = pending.iter().find(|it| it.converts(&path) && it.has_earlier_results(api)) {
+            return Err(Failure::Run(format!(
+                "this push would delete the values of {field} in {path}, but {} was edited after it had converted records. \
+                 Nothing was changed. Check those, and drop the field in a later push, or pass --force",
+                edited.path
             )));
         }
         // The effects of a script cannot be predicted.

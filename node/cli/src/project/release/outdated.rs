@@ -26,9 +26,10 @@ pub fn readers(api: &Api, report: &Report, steps: &[Step], migrations: &[Migrati
     let mut found = vec![];
     for Step { entry: database, .. } in steps.iter().filter(|step| step.entry.kind.id == "database") {
         for (name, new) in database.canonical.get("tables").and_then(Value::as_object).into_iter().flatten() {
-            let Some(old) = database.old("tables").get(name) else { continue };
+            let (Some(live), Some(old)) = (&database.live, database.old("tables").get(name)) else { continue };
             let table = normal(&format!("{}/{name}", database.name[0]));
-            let (topic, added) = (triggers::named(&old["topic"]), declared::added_names(old, new));
+            let (topic, added) =
+                (triggers::named(&old["topic"]), declared::added_names(old, new, &live.reply["retired"][name]));
             let mut change = Change { name, topic, added, is_in_place: false };
             for converter in migrations.iter().filter(|it| it.converts(&table)).flat_map(|it| &it.converter) {
                 change.added.extend(converter.fills.iter().map(String::as_str));
@@ -44,7 +45,7 @@ pub fn readers(api: &Api, report: &Report, steps: &[Step], migrations: &[Migrati
             }
             if !retried.is_empty() {
                 let effect = format!(
-                    "a retry of work that failed before this push can get records of {table} in their old form"
+                    "a retry of work that failed before this release can get records of {table} in their old form"
                 );
                 report.warn(&format!("{}: {effect}", retried.join(", ")));
             }

@@ -5,7 +5,7 @@ use super::history::{History, Release, Status};
 use super::lock::Lock;
 use super::report::{Report, count};
 use super::stages::Rollout;
-use super::triggers;
+use super::{outdated, triggers};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::text;
@@ -64,7 +64,7 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     if plan.mistakes.is_empty() && history.in_effect(&project).is_some_and(|release| release.status == Status::Done) {
         plan.mistakes.extend(earlier.dropped_field());
     }
-    let objections = objections(api, &project, &plan.steps, &earlier)?;
+    let objections = objections(api, &report, &project, &plan.steps, &earlier)?;
     if !plan.mistakes.is_empty() || (!objections.is_empty() && !asked.force) {
         plan.mistakes.iter().chain(&objections).for_each(|why| report.remark(why));
         let why = match plan.mistakes.is_empty() {
@@ -123,13 +123,14 @@ fn previous(api: &Api, history: &History, project: &str) -> Result<(u64, Earlier
 }
 
 /// Returns the reasons why today's data does not fit the earlier set-up.
-fn objections(api: &Api, project: &str, steps: &[Step], earlier: &Earlier) -> Result<Vec<String>> {
+fn objections(api: &Api, report: &Report, project: &str, steps: &[Step], earlier: &Earlier) -> Result<Vec<String>> {
     let mut found = earlier.changes_in_place(api, project)?;
+    found.extend(outdated::readers(api, report, steps, &[]));
     for Step { entry, inner, .. } in steps.iter().filter(|step| step.action == Action::Update) {
         if let Some(earlier) = earlier.inside(entry) {
             let (path, inside) = (dotted(&entry.path), api.inside(&entry.name[0]));
             let placed = |why: String| if why.starts_with(&path) { why } else { format!("{path}: {why}") };
-            found.extend(objections(&inside, installation::PROJECT, inner, earlier)?.into_iter().map(placed));
+            found.extend(objections(&inside, report, installation::PROJECT, inner, earlier)?.into_iter().map(placed));
         }
         let reasons = match entry.kind.id {
             "database" => {
