@@ -1,5 +1,6 @@
 //! Rewrites meta for a node that continues alone after all other nodes were lost.
 
+use super::eviction::Voters;
 use super::{Meta, MetaError, NodeRow, Services};
 use crate::topology::Topology;
 use storage::state::Op;
@@ -27,7 +28,6 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
     meta.nodes.push(NodeRow { node, incarnation: Incarnation(0), ..row });
     meta.duties.clear();
     meta.absent.clear();
-    meta.voters = None;
     // Recovery creates a new secret, so any rotation is obsolete.
     meta.rotation = None;
     let topology = &mut meta.topology;
@@ -36,6 +36,7 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
     let groups: Vec<_> = topology.all().collect();
     groups.into_iter().for_each(|group| _ = Topology::place(topology, group, node));
     topology.version += 1;
+    meta.voters = Voters::of_all(meta);
     node
 }
 
@@ -83,6 +84,8 @@ mod tests {
         register(&mut meta, row(next.0, 1)).unwrap();
         plan(&mut meta).unwrap();
         assert!(meta.topology.all().all(|group| meta.topology.of(group).count() == 2));
+        let voters = meta.voters.as_ref().unwrap();
+        assert!(meta.topology.placed.iter().all(|placed| voters.contains(placed.replica) == (placed.node == node)));
         let again = alone(&mut meta, next);
         assert_eq!((again, meta.removed.len()), (NodeId(6), 5));
     }

@@ -1,5 +1,6 @@
 //! Updates meta by a read-modify-write that no other update can interleave with.
 
+use super::eviction::Voters;
 use super::rows::Rows;
 use super::{Meta, MetaError, WRITER, caught_up, key, put, read, send_reply};
 use crate::entry::{Entry, Fence};
@@ -22,6 +23,7 @@ pub async fn bootstrap(
     caught_up(group).await?;
     let writer = FencedWriter::open(group, epoch, now_ns).await?;
     if let Err(MetaError::Missing(_)) = read(store) {
+        let meta = Meta { voters: Voters::of_all(meta), ..meta.clone() };
         writer.write(1, difference(&Rows::new(), meta.rows()?)).await?;
     }
     read(store)

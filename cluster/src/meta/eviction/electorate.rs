@@ -35,6 +35,13 @@ pub struct NextVoters {
 }
 
 impl Voters {
+    /// Returns a record of all placed replicas, if the active format has one. A new cluster needs it before any node
+    /// joins, because that node's learners would otherwise count, and their death could stop the only voter.
+    pub(crate) fn of_all(meta: &Meta) -> Option<Voters> {
+        let current = meta.topology.placed.iter().map(|placed| placed.replica).collect();
+        (meta.active >= Format::V5).then_some(Voters { current, next: None })
+    }
+
     /// Returns the current electorate, and the next one if there is any.
     pub fn sets(&self) -> impl Iterator<Item = &BTreeSet<ReplicaId>> {
         [&self.current].into_iter().chain(self.next.as_ref().map(|next| &next.replicas))
@@ -49,11 +56,8 @@ impl Voters {
 /// Updates the electorate (the replicas that count towards leases) so that it follows the memberships in `confs`, which
 /// the groups' leaders have reported. `running` has the nodes that reported recently, each with its version of meta.
 pub fn record_voters(meta: &mut Meta, confs: &BTreeMap<GroupId, Conf>, running: &BTreeMap<NodeId, u64>) {
-    if meta.active < Format::V5 {
-        return;
-    }
-    let all = || meta.topology.placed.iter().map(|placed| placed.replica).collect();
-    let mut voters = meta.voters.clone().unwrap_or_else(|| Voters { current: all(), next: None });
+    let Some(all) = Voters::of_all(meta) else { return };
+    let mut voters = meta.voters.clone().unwrap_or(all);
     let finish = |voters: &mut Voters| {
         let is_acknowledged = |next: &mut NextVoters| {
             let knows = |node| running.get(&node).is_some_and(|version| *version >= next.since);

@@ -6,9 +6,9 @@ use crate::cluster::world::{Event, MS};
 use crate::cluster::{Plan, RecoveryMutant, World};
 use crate::consensus::Trace;
 use cluster::contact::CutOff;
-use cluster::meta::Meta;
 use cluster::meta::eviction::{self, Holding, SILENCE, Survey};
 use cluster::meta::request::Report;
+use cluster::meta::{Meta, NodeRow, controller};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, NodeId};
 
@@ -73,6 +73,23 @@ fn two_of_three_nodes_keep_serving_when_the_replacement_of_the_third_dies() {
     };
     fault_delays_ms().for_each(|ms| scenario(ms, None).unwrap_or_else(|why| panic!("after {ms} ms: {why}")));
     assert!(scenario(50, Some(RecoveryMutant::CountLearners)).is_err_and(|why| why.contains("has stopped")));
+}
+
+#[test]
+fn a_founder_keeps_serving_when_three_nodes_join_at_once_and_die() {
+    let mut world = World::new(Plan { groups: 3, ..Plan::calm(0, 1) }, Trace::default());
+    world.start();
+    until(&mut world, |world| world.newest_meta().is_some());
+    world.script(|meta| {
+        for _ in 0..3 {
+            let node = controller::join(meta, wire::Formats::KNOWN)?;
+            controller::register(meta, NodeRow { node, listen: String::new(), ..meta.nodes[0].clone() })?;
+        }
+        controller::plan(meta)
+    });
+    until(&mut world, |world| meta(world).nodes.len() == 4);
+    assert!(world.now < 500 * MS, "the nodes must join before the controller's first round");
+    assert_eq!(serving(&mut world).map(|groups| groups.len()), Ok(4));
 }
 
 #[test]
