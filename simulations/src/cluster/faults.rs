@@ -145,9 +145,9 @@ impl World {
         all.filter(|(_, view)| view.role == Role::Leader).max_by_key(|(_, view)| view.term)
     }
 
-    /// Returns whether no machine is recovering from the loss of its disk.
+    /// Returns whether no machine is recovering from the loss of its disk. One that has stopped for good never will.
     pub(super) fn has_all_disks(&self) -> bool {
-        self.machines.iter().all(|host| host.floor.is_some())
+        self.machines.iter().all(|host| host.floor.is_some() || host.removed)
     }
 
     /// Returns whether every group keeps a quorum if this machine loses its disk. That requires all groups to be

@@ -35,6 +35,8 @@ pub struct Membership {
     pub founding: bool,
     /// The node that another node last named as the meta leader.
     pub hint: Option<NodeId>,
+    /// The latest report, and the holders of a meta replica to which it has not been sent.
+    untried: Option<(MetaRequest, Vec<NodeId>)>,
     /// Whether the last report or registration got no answer, in which case the meta leader may be a node that this one
     /// does not know.
     unanswered: bool,
@@ -194,8 +196,21 @@ impl World {
         let holders: Vec<NodeId> = meta.topology.of(GroupId::META).map(|placed| placed.node).collect();
         let any = self.rng.pick(&holders).copied();
         if let Some(node) = hint.or(leader).or(any) {
+            let others = holders.into_iter().filter(|other| *other != node).collect();
+            let is_repeated = matches!(ask, MetaRequest::Report(_)) && !self.faulty;
+            self.process_mut(machine).member.untried = is_repeated.then(|| (ask.clone(), others));
             self.send_meta_request(machine, node, ask);
         }
+    }
+
+    /// Sends a report on to the next candidate, as a production node does. While faults are active, it is lost instead.
+    fn try_elsewhere(&mut self, machine: usize, hint: Option<NodeId>) {
+        let member = &mut self.process_mut(machine).member;
+        member.hint = hint;
+        let Some((report, others)) = member.untried.as_mut().filter(|(_, others)| !others.is_empty()) else { return };
+        let node = others.remove(others.iter().position(|node| Some(*node) == hint).unwrap_or(0));
+        let report = report.clone();
+        self.send_meta_request(machine, node, report);
     }
 
     fn request_group_views(&mut self, machine: usize, report: bool) {
@@ -330,7 +345,7 @@ impl World {
                 self.machines[machine].floor.get_or_insert(floor);
                 self.adopt_meta(machine, &meta)?;
             }
-            MetaResponse::Elsewhere(hint) => self.process_mut(machine).member.hint = hint.map(|(node, _)| node),
+            MetaResponse::Elsewhere(hint) => self.try_elsewhere(machine, hint.map(|(node, _)| node)),
             MetaResponse::Removed => self.exit_after_removal(machine),
             MetaResponse::Refused(why) => return Err(format!("a request of machine {machine} was refused: {why}")),
             _ => {}
