@@ -144,9 +144,17 @@ impl Session {
         let Some((entity, time)) = begin() else {
             return Ok(SessionWatch { answer: None, restart_at: Some(now + WATCH_PAUSE) });
         };
-        let (user, asked) = look_up(tenant, &self.credential).await?;
+        let (user, asked) = look_up(tenant, &self.credential).await.inspect_err(|error| self.note_refusal(error))?;
         self.note(&user, asked);
         Ok(SessionWatch { answer: Some((user, entity)), restart_at: Some(now + time) })
+    }
+
+    /// Stops trusting the earlier answer, so that calls do not accept a token whose stream has ended with 401.
+    fn note_refusal(&self, error: &Error) {
+        let (_, asked) = &mut *lock(&self.latest);
+        if error.code == 401 {
+            *asked = asked.checked_sub(TRUSTED).unwrap_or(*asked);
+        }
     }
 
     /// Notes that the token was valid at this time, unless something later is known.
