@@ -44,10 +44,18 @@ struct Known {
 /// An access token that was valid when it was last looked up.
 pub(in crate::accounts) struct Session {
     credential: String,
-    /// The result of the latest lookup, and the time at which that lookup started.
-    latest: Mutex<(Arc<EndUser>, Instant)>,
+    latest: Mutex<Answer>,
     /// Held during a lookup, so that concurrent calls share it.
     lookup: tokio::sync::Mutex<()>,
+}
+
+/// The result of the latest lookup.
+struct Answer {
+    /// The user of the latest lookup that found the token valid.
+    user: Arc<EndUser>,
+    /// When the lookup started or, after a refusal, when it ended.
+    at: Instant,
+    is_refusal: bool,
 }
 
 /// What one stream keeps to extend the answer of a lookup.
@@ -82,8 +90,8 @@ impl Sessions {
 
     async fn add(&self, tenant: &Tenant, credential: &str, key: [u8; 32]) -> Result<Arc<Session>, Error> {
         let _turn = timeout(LOOKUP_TIMEOUT, self.first_lookups.acquire()).await.map_err(|_| unverified())?;
-        let latest = Mutex::new(look_up(tenant, credential).await?);
-        let session = Arc::new(Session { credential: credential.into(), latest, lookup: Default::default() });
+        let (user, asked) = look_up(tenant, credential).await?;
+        let session = Arc::new(Session::new(credential, user, asked));
         let mut known = lock(&self.known);
         if known.pruned.elapsed() > TRUSTED {
             known.sessions.retain(|_, session| session.is_trusted());
@@ -94,22 +102,29 @@ impl Sessions {
 }
 
 impl Session {
+    fn new(credential: &str, user: Arc<EndUser>, at: Instant) -> Session {
+        let latest = Mutex::new(Answer { user, at, is_refusal: false });
+        Session { credential: credential.into(), latest, lookup: Default::default() }
+    }
+
     pub fn user(&self) -> Arc<EndUser> {
-        lock(&self.latest).0.clone()
+        lock(&self.latest).user.clone()
     }
 
     fn trusted_until(&self) -> Instant {
-        lock(&self.latest).1 + TRUSTED
+        let latest = lock(&self.latest);
+        if latest.is_refusal { latest.at } else { latest.at + TRUSTED }
     }
 
     /// Returns whether the token can be accepted without another lookup.
     pub fn is_trusted(&self) -> bool {
-        Instant::now() < self.trusted_until()
+        self.trusted_until() > Instant::now()
     }
 
     /// Checks that the token is still valid, and returns until when that can be assumed.
     pub async fn confirm(&self, tenant: &Tenant) -> Result<Instant, Error> {
-        let (called, until) = (Instant::now(), self.trusted_until());
+        // The clock is read last, so that it is never before the time of a refusal.
+        let (until, called) = (self.trusted_until(), Instant::now());
         if called < until { Ok(until) } else { Box::pin(self.renew(tenant, called)).await }
     }
 
@@ -144,31 +159,36 @@ impl Session {
         let Some((entity, time)) = begin() else {
             return Ok(SessionWatch { answer: None, restart_at: Some(now + WATCH_PAUSE) });
         };
-        let (user, asked) = look_up(tenant, &self.credential).await.inspect_err(|error| self.note_refusal(error))?;
+        let (user, asked) = self.look_up(tenant).await?;
         self.note(&user, asked);
         Ok(SessionWatch { answer: Some((user, entity)), restart_at: Some(now + time) })
     }
 
-    /// Stops trusting the earlier answer, so that calls do not accept a token whose stream has ended with 401.
+    async fn look_up(&self, tenant: &Tenant) -> Result<(Arc<EndUser>, Instant), Error> {
+        look_up(tenant, &self.credential).await.inspect_err(|error| self.note_refusal(error))
+    }
+
+    /// Stops trusting earlier answers, so that calls do not accept a token whose stream has ended with 401.
     fn note_refusal(&self, error: &Error) {
-        let (_, asked) = &mut *lock(&self.latest);
+        let mut latest = lock(&self.latest);
         if error.code == 401 {
-            *asked = asked.checked_sub(TRUSTED).unwrap_or(*asked);
+            (latest.at, latest.is_refusal) = (Instant::now(), true);
         }
     }
 
     /// Notes that the token was valid at this time, unless something later is known.
     fn note(&self, user: &Arc<EndUser>, at: Instant) {
         let mut latest = lock(&self.latest);
-        if latest.1 < at {
-            *latest = (user.clone(), at);
+        if latest.at < at {
+            *latest = Answer { user: user.clone(), at, is_refusal: false };
         }
     }
 
     async fn renew(&self, tenant: &Tenant, called: Instant) -> Result<Instant, Error> {
         let _only = timeout(LOOKUP_TIMEOUT, self.lookup.lock()).await.map_err(|_| unverified())?;
-        if self.trusted_until() <= called {
-            let (user, asked) = look_up(tenant, &self.credential).await?;
+        let is_refused = lock(&self.latest).is_refusal;
+        if is_refused || self.trusted_until() <= called {
+            let (user, asked) = self.look_up(tenant).await?;
             self.note(&user, asked);
         }
         Ok(self.trusted_until())
@@ -182,5 +202,25 @@ async fn look_up(tenant: &Tenant, credential: &str) -> Result<(Arc<EndUser>, Ins
         Err(error) if error.is(&ACCESS_EXPIRED) => Err(ACCESS_EXPIRED.refuse(error.detail).at("v1")),
         Err(error) if error.code >= 500 || error.is(&reasons::OVERLOADED) || error.code == 429 => Err(unverified()),
         _ => Err(unauthorized()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_lookup_that_began_after_a_refusal_restores_trust() {
+        let user = Arc::new(EndUser::default());
+        let session = Session::new("token", user.clone(), Instant::now());
+        let (until, before) = (session.trusted_until(), Instant::now());
+        session.note_refusal(&unverified());
+        assert_eq!(session.trusted_until(), until);
+        session.note_refusal(&unauthorized());
+        session.note(&user, before);
+        assert!(!session.is_trusted());
+        let after = Instant::now() + Duration::from_millis(1);
+        session.note(&user, after);
+        assert_eq!(session.trusted_until(), after + TRUSTED);
     }
 }
