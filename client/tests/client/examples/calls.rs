@@ -1609,6 +1609,11 @@ example!(function_rollback_1, "function", "Rollback", r#"{"name":"hello","versio
         .name("hello".into())).await?;
 });
 
+example!(function_backlog_1, "function", "Backlog", r#"{"name":"hello"}"#, |client| {
+    let reply = client.call(function::BacklogRequest::default()
+        .name("hello".into())).await?;
+});
+
 example!(geocoding_lookup_1, "geocoding", "Lookup", r#"{"address":"Place du Casino","city":"Monaco","postcode":"","country":""}"#, |client| {
     let reply = client.call(geocoding::LookupRequest::default()
         .address("Place du Casino".into())
@@ -3688,6 +3693,11 @@ example!(workflow_workflows_1, "workflow", "Workflows", r#"{"limit":0,"cursor":"
 
 example!(workflow_describe_1, "workflow", "Describe", r#"{"name":"review"}"#, |client| {
     let reply = client.call(workflow::DescribeRequest::default()
+        .name("review".into())).await?;
+});
+
+example!(workflow_backlog_1, "workflow", "Backlog", r#"{"name":"review"}"#, |client| {
+    let reply = client.call(workflow::BacklogRequest::default()
         .name("review".into())).await?;
 });
 

@@ -39,6 +39,13 @@ api_types! {
         pub request_id: String,
     }
 
+    /// Reads a function's topic and its position there.
+    pub struct ReadPositionRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+    }
+
     /// Reads a piece of code.
     pub struct ReadCodeRequest {
         /// The function's name.

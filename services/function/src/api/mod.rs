@@ -37,6 +37,7 @@ endpoints! { function:
         Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
         Handler Rollback(RollbackRequest) -> RollbackResponse;
     }
+    since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
 
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query ReadCode(ReadCodeRequest) -> Piece, key name;
@@ -50,6 +51,7 @@ endpoints! { function:
     internal Command Wake(WakeRequest) -> Done, key name;
     internal Command Advance(AdvanceRequest) -> Done, key name;
     internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
+    internal since(Format::V6) Query ReadPosition(ReadPositionRequest) -> ConsumeRequest, key name;
     internal shared Command Claim(ClaimRequest) -> Claimed, key id;
     internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;
@@ -299,6 +301,21 @@ api_types! {
     pub struct DescribeResponse {
         /// The function.
         pub function: Func,
+    }
+
+    /// Counts the events of a function's topic that it has not finished.
+    pub struct BacklogRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+    }
+
+    /// The events that wait for a function.
+    pub struct BacklogResponse {
+        /// How many there are. Finished events count until their batch ends.
+        pub events: i64,
+        /// When the oldest one was published, if there is any.
+        pub oldest: Option<Rfc3339>,
     }
 
     /// Lists your functions.

@@ -86,6 +86,8 @@ pub fn service() -> Service {
         .command(versions::upload)
         .query(queries::versions)
         .handler(deploy::rollback)
+        .handler(triggers::read_backlog)
+        .query(triggers::read_position)
         .query(queries::load)
         .query(queries::read_code)
         .query(queries::read_log)
@@ -117,6 +119,7 @@ pub fn service() -> Service {
         .refuses::<LogsRequest>(&[MISSING_NAME, BAD_LOGS_TYPE, NOT_FOUND])
         .refuses::<TailRequest>(&[MISSING_NAME, NOT_FOUND])
         .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_SOURCE, WRONG_PLACE])
+        .refuses::<BacklogRequest>(&[MISSING_NAME, NOT_FOUND])
         .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
         .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY, NOT_DEPLOYED]),
     );
@@ -171,6 +174,7 @@ fn examples(service: Service) -> Service {
             VersionsRequest { name: name() },
             VersionsResponse { versions: vec![version(2, true), version(1, false)] },
         )
+        .example("Check that no events wait for it", BacklogRequest { name: name() }, BacklogResponse::default())
         .example("Go back one version", RollbackRequest::default().name(name()), RollbackResponse { version: 1 })
         .example(
             "Upload the first piece of a module",

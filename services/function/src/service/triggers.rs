@@ -14,7 +14,9 @@ use sdk::trace::Subject;
 use sdk::{Format, Retry, is_account_blocked};
 use serde_json::json;
 use service_event::{AfterRequest, CausesRequest, LagRequest, PublishRequest, TRIES_MAX, WatchRequest};
+use service_support_common::inner;
 use service_support_guest::deployments::{Deployed, LOG};
+use service_support_guest::directory::normal;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{Header, HttpRequest};
 use service_support_guest::logs;
@@ -183,6 +185,19 @@ pub fn backlog(view: &View) -> Result<Option<Observation>> {
     let Some(record) = view.get(&FUNCTION)?.filter(|record| !record.shown.topic.is_empty()) else { return Ok(None) };
     let lag = LagRequest::default().topic(record.shown.topic).after(record.position);
     Measure::TriggerBacklog.queried(format!("the function {:?}", view.key()), &lag).map(Some)
+}
+
+pub fn read_position(view: &View, ReadPositionRequest { name }: ReadPositionRequest) -> Result<ConsumeRequest> {
+    Record::read(view).map(|record| ConsumeRequest { name, topic: record.shown.topic, after: record.position })
+}
+
+pub async fn read_backlog(cx: Cx, req: BacklogRequest) -> Result<BacklogResponse> {
+    let ConsumeRequest { topic, after, .. } = inner::call(&cx, ReadPositionRequest { name: normal(&req.name) }).await?;
+    if topic.is_empty() {
+        return Ok(BacklogResponse::default());
+    }
+    let lag = inner::call(&cx, LagRequest::default().topic(topic).after(after)).await?;
+    Ok(BacklogResponse { events: lag.count as i64, oldest: (lag.count > 0).then_some(lag.time) })
 }
 
 /// Renews the watch, unless a retry will do so. That retry may be paused in a restored account, and must not start.

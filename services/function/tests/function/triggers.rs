@@ -220,3 +220,19 @@ fn an_audit_leaves_a_failed_event_to_its_timer_which_may_be_paused() {
     both.run(1);
     assert_eq!(requests(&both.functions).len(), 2);
 }
+
+#[test]
+fn the_backlog_has_the_events_that_are_not_finished() {
+    let mut both = Both::new();
+    both.publish(json!({ "before": "the deploy" }));
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    for _ in 0..2 {
+        both.events.advance(Duration::from_secs(5));
+        both.publish(json!({}));
+    }
+    let request = BacklogRequest::default().name(script("a").name);
+    let waiting = both.functions.call(request.clone()).unwrap();
+    assert_eq!((waiting.events, waiting.oldest), (2, Some(wire::Rfc3339(5_000_000_000))));
+    both.run(0);
+    assert_eq!(both.functions.call(request).unwrap(), BacklogResponse::default());
+}

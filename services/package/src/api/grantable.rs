@@ -46,7 +46,7 @@ const GRANTABLE: &[(&str, &str)] = &[
         Groups Nack Publish PublishBatch Read ReplayDeadLetters Topics"),
     ("file", "Delete Download List Read Save Upload"),
     ("forex", "History Price Quote"),
-    ("function", "Call Describe List Logs Proxy Regions Runtimes Tail Versions"),
+    ("function", "Backlog Call Describe List Logs Proxy Regions Runtimes Tail Versions"),
     ("geocoding", "Lookup Reverse"),
     ("gifs", "Search"),
     ("github", "Authorize Installations ListBranches ListRepos Unlink"),
@@ -104,7 +104,7 @@ const GRANTABLE: &[(&str, &str)] = &[
         Transfer Void"),
     ("weather", "Forecast Now"),
     ("wordle", "Challenge Delete Guess Leaderboard Next State Stats"),
-    ("workflow", "Cancel Delete Describe List Logs Retry RetryAll Signal Start Status Workflows"),
+    ("workflow", "Backlog Cancel Delete Describe List Logs Retry RetryAll Signal Start Status Workflows"),
     ("youtube", "Embed Search"),
 ];
 

@@ -30,6 +30,7 @@ endpoints! { workflow since(Format::V5):
     extends(CancelRequest) since(Format::V6) frees Handler CancelV2(CancelV2Request) -> CancelResponse;
     since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
     since(Format::V6) Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
+    since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
 
     internal Query ReadTriggers(ReadTriggersRequest) -> Triggers, key name;
     internal frees Command SetTriggers(SetTriggersRequest) -> Triggers, key name;
@@ -413,6 +414,21 @@ api_types! {
         pub source: String,
         /// The environment variables.
         pub env_vars: BTreeMap<String, String>,
+    }
+
+    /// Counts the events of a workflow's topic that have not started their runs.
+    pub struct BacklogRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
+        pub name: String,
+    }
+
+    /// The events that wait for a workflow.
+    pub struct BacklogResponse {
+        /// How many there are. Events with a run count until their batch ends.
+        pub events: i64,
+        /// When the oldest one was published, if there is any.
+        pub oldest: Option<Rfc3339>,
     }
 
     /// Reads the last 1,000 lines of a workflow's log.

@@ -92,6 +92,16 @@ pub async fn describe(cx: Cx, DescribeRequest { name }: DescribeRequest) -> Resu
     Ok(DescribeResponse { workflow, source: found.source, env_vars: found.env_vars })
 }
 
+pub async fn backlog(cx: Cx, BacklogRequest { name }: BacklogRequest) -> Result<BacklogResponse> {
+    let Triggers { topic, position, .. } = inner::call(&cx, ReadTriggersRequest { name: name.clone() }).await?;
+    if topic.is_empty() {
+        // A mistyped name must not look like a workflow that has caught up.
+        return describe(cx, DescribeRequest { name }).await.map(|_| BacklogResponse::default());
+    }
+    let lag = inner::call(&cx, service_event::LagRequest::default().topic(topic).after(position)).await?;
+    Ok(BacklogResponse { events: lag.count as i64, oldest: (lag.count > 0).then_some(lag.time) })
+}
+
 pub async fn logs(cx: Cx, LogsRequest { name }: LogsRequest) -> Result<LogsResponse> {
     let found = call_actor(&cx, &name, runs::WorkflowLogsRequest::default().entity(workflow_entity(&name))).await?;
     Ok(LogsResponse { logs: found.logs })

@@ -77,6 +77,7 @@ pub fn add(service: Service) -> Service {
             DescribeRequest { name: name() },
             DescribeResponse::default().workflow(workflow).source(REVIEW.into()),
         )
+        .example("Check that no events wait for it", BacklogRequest { name: name() }, BacklogResponse::default())
         .example(
             "Go back to version 1",
             RollbackRequest::default().name(name()).version(1),

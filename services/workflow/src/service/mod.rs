@@ -28,6 +28,7 @@ pub fn service() -> Service {
         .handler(runs::delete)
         .handler(definitions::list)
         .handler(definitions::describe)
+        .handler(definitions::backlog)
         .handler(definitions::logs)
         .handler(definitions::delete)
         .handler(runs::cancel_v2)
@@ -52,6 +53,7 @@ pub fn service() -> Service {
         .refuses::<RetryRequest>(&[RUN_NOT_FOUND, RUN_NOT_FAILED, UNSAFE_RETRY])
         .refuses::<DeleteRequest>(&[RUN_NOT_FINISHED])
         .refuses::<DescribeRequest>(&[WORKFLOW_NOT_FOUND])
+        .refuses::<BacklogRequest>(&[WORKFLOW_NOT_FOUND])
         .refuses::<LogsRequest>(&[WORKFLOW_NOT_FOUND]);
     examples::add(service)
 }

@@ -42,7 +42,11 @@ fn events_start_runs_within_an_hour_if_the_topic_subscription_was_lost() {
     for runs in 1..=2 {
         test.events.call(PublishRequest { topic: "orders".into(), ..Default::default() }).unwrap();
         assert!(test.events.sent().is_empty());
+        let backlog = |name: &str| test.workflows.call(BacklogRequest::default().name(name.into()));
+        assert!(backlog(NAME).is_ok_and(|backlog| backlog.events == 1 && backlog.oldest.is_some()));
+        assert!(backlog("other").unwrap_err().is(&WORKFLOW_NOT_FOUND));
         test.advance(3600 * SECOND);
+        assert_eq!(backlog(NAME).unwrap(), BacklogResponse::default());
         assert_eq!(ids(&test).len(), runs);
     }
     test.workflows.call(DeleteWorkflowRequest::default().name(NAME.into())).unwrap();
