@@ -4,7 +4,6 @@
 use super::api::Api;
 use super::file::File;
 use super::{Result, notes};
-use crate::failure::Failure;
 use crate::function::text;
 use serde_json::json;
 
@@ -21,14 +20,12 @@ fn other(api: &Api, file: &File) -> Result<Option<String>> {
     Ok(Some(found.map(|found| text(&found, "value")).unwrap_or_default()).filter(|name| *name != file.environment))
 }
 
-/// Refuses a file that was read for another environment than the account's.
-pub fn check(api: &Api, file: &File) -> Result<()> {
-    match other(api, file)?.filter(|name| !name.is_empty()) {
-        None => Ok(()),
-        Some(name) => Err(Failure::Usage(format!(
-            "this account is the environment {name}, so nothing was changed. Pass --env {name}, or --force to change that"
-        ))),
-    }
+/// Objects to a file that was read for another environment than the account's.
+pub fn objection(api: &Api, file: &File) -> Result<Option<String>> {
+    let name = other(api, file)?.filter(|name| !name.is_empty());
+    Ok(name.map(|name| {
+        format!("this account is the environment {name}, which this push changes. Pass --env {name} to keep it")
+    }))
 }
 
 /// Makes the file's environment the account's.

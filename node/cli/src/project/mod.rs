@@ -8,6 +8,7 @@
 //! This module uses only public endpoints. What they cannot return, it remembers in [`notes`].
 
 mod add;
+mod added_fields;
 mod api;
 mod build;
 mod diff;

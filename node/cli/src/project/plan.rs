@@ -116,6 +116,8 @@ pub struct Plan {
     pub project: String,
     pub steps: Vec<Step>,
     pub mistakes: Vec<String>,
+    /// The reasons to refuse the plan that `--force` overrides.
+    pub objections: Vec<String>,
 }
 
 impl Plan {
@@ -139,7 +141,7 @@ impl Planner<'_> {
         let Entries { project, all, mistakes } = Entries::of(file);
         // An entry with a mistake is missing from `all`, and must not look as if it had been removed.
         let is_complete = mistakes.is_empty();
-        let mut plan = Plan { project: project.clone(), steps: vec![], mistakes };
+        let mut plan = Plan { project: project.clone(), mistakes, ..Plan::default() };
         let (own, others): (Vec<_>, Vec<_>) =
             Note::all(self.context.api)?.into_iter().partition(|note| note.project == project);
         let apps: Vec<_> = all.iter().filter(|entry| entry.kind.id == "app").map(|app| &app.name[0]).collect();

@@ -1,6 +1,6 @@
 //! `commons push` makes a [plan](super::plan), and carries it out as a [release](super::release).
 
-use super::api::{Api, detail, strings};
+use super::api::{Api, strings};
 use super::file::File;
 use super::installation::plan::{Installer, Migrations};
 use super::kinds::{ALL, Context};
@@ -116,24 +116,34 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     };
     let pusher = Pusher { context, file, asked, report };
     let lock = if asked.dry_run { None } else { Lock::take(api)? };
-    if !asked.force {
-        environments::check(api, file)?;
-    }
+    let environment = environments::objection(api, file)?;
     let mut history = History::read(api)?;
+    let planned = pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun));
+    // The values of another environment can be the cause of the mistakes.
     let (mut plan, mut pending, inner) =
-        pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun))?;
+        planned.inspect_err(|_| environment.iter().for_each(|why| report.warn(why)))?;
     pending.warnings.iter().for_each(|warning| report.warn(warning));
     if asked.watch {
-        postpone(std::mem::take(&mut pending.migrations), &plan.steps, report)?;
+        postpone(std::mem::take(&mut pending.migrations), &inner, &plan.steps, report)?;
     }
     let has_changes = !pending.migrations.is_empty() || plan.steps.iter().any(Step::is_change);
-    if has_changes {
-        pusher.check_age(&plan, &pending, &history)?;
+    let age = if has_changes { pusher.old_checkout(&plan, &pending, &history) } else { None };
+    plan.objections.splice(..0, environment.into_iter().chain(age));
+    let risks = pusher.risks(api, &plan.steps, &pending.migrations, &inner);
+    // One flag overrides all objections, so a refusal must list them all.
+    let objections = plan.objections.iter().chain(&risks);
+    if !asked.force && (!plan.objections.is_empty() || (!risks.is_empty() && !asked.dry_run)) {
+        let reasons: Vec<String> = objections.map(|why| report.secrets.hide(why)).collect();
+        let reasons = reasons.join(". Also, ");
+        return Err(Failure::Run(format!("{reasons}. Nothing was changed. To push anyway, pass --force")));
     }
+    objections.for_each(|why| report.warn(why));
     if asked.dry_run {
+        if !risks.is_empty() && !asked.force {
+            report.warn("this push would need --force");
+        }
         return pusher.preview(api, plan.steps, &pending.migrations, &inner);
     }
-    pusher.check_data(api, &plan.steps, &pending.migrations, &inner)?;
     if lock.is_some() {
         environments::remember(api, file)?;
     }
@@ -170,15 +180,25 @@ fn waits_for_address(step: &Step) -> bool {
 }
 
 /// Lets `--watch` go on without its migrations, because a file is saved many times before it is finished. It refuses if
-/// they would later convert what the new code has written, or miss the values of a dropped field.
-fn postpone(migrations: Vec<Migration>, steps: &[Step], report: &Report) -> Result<()> {
+/// they would later convert what the new code has written, or miss the values of a dropped field. A package gets no
+/// new code without its migrations, so its callers must not change either.
+fn postpone(migrations: Vec<Migration>, inner: &Migrations, steps: &[Step], report: &Report) -> Result<()> {
+    let waits = "waits for a push without --watch";
+    let refuse = |what: &str| {
+        Err(Failure::Run(format!("{what} {waits}, and so do all other changes, because they may depend on it")))
+    };
+    if let Some((name, _)) = inner.iter().find(|(_, pending)| !pending.is_empty()) {
+        return refuse(&format!("a migration of services.{name}"));
+    }
+    let changed = steps.iter().filter(|step| step.action == Action::Update && !step.entry.kind.has_code);
+    let has_new_rules = changed.flat_map(access::changes).any(|change| change.grants.is_some());
+    let effect = if has_new_rules { ", but the new rules apply now, to records that it has not changed" } else { "" };
     let drops = steps.iter().any(|step| step.is_change() && drops::tables(&step.entry).next().is_some());
     for Migration { path, converter, .. } in migrations {
-        let waits = format!("{path} waits for a push without --watch");
         if drops || converter.is_some() {
-            return Err(Failure::Run(format!("{waits}, and so do all other changes, because they may depend on it")));
+            return refuse(&path);
         }
-        report.warn(&waits);
+        report.warn(&format!("{path} {waits}{effect}"));
     }
     Ok(())
 }
@@ -198,8 +218,8 @@ impl Pusher<'_> {
         let planner = Planner { context, rehearsal: &rehearsal, secrets };
         let mut plan = planner.plan(self.file)?;
         let mut pending = pending(&planner, &plan.project)?;
-        let Push { breaking, force, rerun, watch, .. } = *self.asked;
-        let inner = Installer { host: &planner, file: self.file, breaking, force, rerun, watch }.complete(&mut plan)?;
+        let Push { breaking, rerun, .. } = *self.asked;
+        let inner = Installer { host: &planner, file: self.file, breaking, rerun }.complete(&mut plan)?;
         drop(spinner);
         plan.mistakes.append(&mut pending.mistakes);
         if plan.mistakes.is_empty() {
@@ -214,8 +234,8 @@ impl Pusher<'_> {
         }))
     }
 
-    /// Refuses a checkout that is older than the account's data or rules.
-    fn check_age(&self, plan: &Plan, pending: &Pending, history: &History) -> Result<()> {
+    /// Describes how the checkout is older than the account's data or rules, if it is.
+    fn old_checkout(&self, plan: &Plan, pending: &Pending, history: &History) -> Option<String> {
         let why = if let Some(name) = &pending.missing {
             format!("this checkout lacks the migration {name}, so it may undo a newer release")
         } else if let Some(Release { number, commit, .. }) = history.in_effect(&plan.project)
@@ -227,45 +247,42 @@ impl Pusher<'_> {
             let mut changes = plan.steps.iter().flat_map(access::changes);
             let Some(change) = changes.find(|change| change.grants.as_ref().is_some_and(was_ended)) else {
                 self.report.warn(&why);
-                return Ok(());
+                return None;
             };
             format!("{why}, and would bring back earlier {}", change.line)
         } else {
-            return Ok(());
+            return None;
         };
-        if !self.asked.force {
-            return Err(Failure::Run(format!("{why}. Nothing was changed. Update the checkout, or pass --force")));
-        }
-        self.report.warn(&why);
-        Ok(())
+        Some(format!("{why}. Update the checkout"))
     }
 
-    /// Refuses a push that could lose values, or give new code records that it would misread.
-    fn check_data(&self, api: &Api, steps: &[Step], migrations: &[Migration], inner: &Migrations) -> Result<()> {
-        steps.iter().try_for_each(|Step { entry, inner: steps, .. }| match entry.kind.id {
-            "database" if !self.asked.force => drops::check(api, entry, migrations),
+    /// Returns how the push could lose values, or give new code records that it would misread.
+    fn risks(&self, api: &Api, steps: &[Step], migrations: &[Migration], inner: &Migrations) -> Vec<String> {
+        let of_step = |Step { entry, inner: steps, .. }: &Step| match entry.kind.id {
+            "database" => drops::objections(api, entry, migrations),
             "service" if !steps.is_empty() => {
-                self.check_data(&api.inside(&entry.name[0]), steps, &inner[&entry.name[0]], inner)
+                self.risks(&api.inside(&entry.name[0]), steps, &inner[&entry.name[0]], inner)
             }
-            _ => Ok(()),
-        })?;
+            _ => vec![],
+        };
+        let mut found: Vec<String> = steps.iter().flat_map(of_step).collect();
         let readers = outdated::readers(api, self.report, steps, migrations);
         // The work that waits for a held table cannot finish before this push does.
-        if !readers.is_empty() && !self.asked.force && !migrations.iter().any(|it| it.holds_its_table(api)) {
-            return Err(Failure::Run(format!(
-                "{}. Nothing was changed. Make that code accept both forms, or let such work finish, and then pass \
-                 --force. If you only rename or backfill, you can instead change it in a later push, once that work has finished",
+        if readers.is_empty() || migrations.iter().any(|it| it.holds_its_table(api)) {
+            readers.iter().for_each(|why| self.report.warn(why));
+        } else {
+            found.push(format!(
+                "{}. Push a rename or a backfill first, and such code once the earlier work has finished. --force is safe \
+                 for code that accepts both forms, and for pinned runs",
                 readers.join("; ")
-            )));
+            ));
         }
-        readers.iter().for_each(|why| self.report.warn(why));
-        Ok(())
+        found
     }
 
     /// Prints what a push would do, and what it would find in the real data.
     fn preview(&self, api: &Api, steps: Vec<Step>, migrations: &[Migration], inner: &Migrations) -> Result<()> {
         triggers::warn(api, self.report, &steps);
-        outdated::readers(api, self.report, &steps, migrations).iter().for_each(|why| self.report.warn(why));
         let (report, mut samples) = (self.report, BTreeMap::new());
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
@@ -278,7 +295,6 @@ impl Pusher<'_> {
             let entry = &step.entry;
             let found = match (entry.kind.id, step.action) {
                 ("database", Action::Update | Action::Leave) => {
-                    drops::check(api, entry, migrations).unwrap_or_else(|why| report.warn(&detail(&why)));
                     survey::database(api, &entry.name[0], &entry.canonical, migrations)?
                 }
                 ("table", Action::Update) => survey::table(api, &entry.name[0], entry.get("indexes"))?,

@@ -203,11 +203,77 @@ async fn a_rollback_does_not_expose_a_field_that_came_with_a_stricter_rule() -> 
 }
 
 #[tokio::test]
+async fn a_rollback_does_not_expose_a_field_that_came_with_a_stricter_lookup() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "lookup").await?;
+    for (condition, keys) in [("", ""), (" and admin == true", "schema.properties.note = {}")] {
+        let lookup = format!("[databases.app]\nlookups.own = 'members.team where user == $user{condition}'");
+        let tables = "tables.members = {}\n[databases.app.tables.posts]\nrules.read = 'team in $own'";
+        project.write("commons.toml", format!("{lookup}\n{tables}\n{keys}"))?;
+        project.done("push")?;
+    }
+    project.post(json!({"note": "private"})).await?;
+    assert_has(&project.refused("rollback")?, &["read rule `team in $own`", "newer field note"]);
+    node.check_no_panic()
+}
+
+/// Waits until the function `log` has handled its events.
+async fn handled(project: &Project) -> Result<()> {
+    let is_idle = || async {
+        Ok(project.call("function.Backlog", json!({"name": "log"})).await?["oldest"].is_null().then_some(()))
+    };
+    tests::wait::until("no event waits", std::time::Duration::from_secs(120), is_idle).await
+}
+
+#[tokio::test]
+async fn a_consumer_does_not_start_to_use_a_field_that_its_waiting_events_lack() -> Result<()> {
+    let node = node().await?;
+    let fill = "export const table = 'app/posts', fills = ['fee'], convert = () => ({ fee: 0 })";
+    for (account, keys, is_older) in [
+        ("renamed", "renamed.price = 'fee'", true),
+        ("filled", "", true),
+        ("backfilled", "backfill.fee = 0", true),
+        ("newer", "backfill.fee = 0", false),
+    ] {
+        let project = Project::new(&node, account).await?;
+        let edit = |keys: &str, field: &str| {
+            project.write("f.js", format!("// A fee.\nexport default () => {{ throw new Error('{field}') }}"))?;
+            let consumer = "[functions.log]\nfile = 'f.js'\ntopic = 'posts'";
+            project.write("commons.toml", format!("[databases.app.tables.posts]\ntopic = 'posts'\n{keys}\n{consumer}"))
+        };
+        for keys in ["", if is_older { "" } else { keys }] {
+            edit(keys, "price")?;
+            project.done("push")?;
+        }
+        for _ in 0..5 {
+            project.call("event.Publish", json!({"topic": "posts", "message": {"record": {"price": 1}}})).await?;
+        }
+        if account == "filled" {
+            project.write("migrations/1.js", fill)?;
+        }
+        for keys in [keys, ""] {
+            edit(keys, "price")?;
+            project.done("push")?;
+        }
+        edit("", "fee")?;
+        if is_older {
+            assert_has(
+                &project.refused("push")?,
+                &["functions.log changes a line that may use `fee` of app/posts", "still waits"],
+            );
+        } else {
+            project.done("push")?;
+        }
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_consumer_does_not_change_together_with_the_records_in_its_events() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "waiting").await?;
     let edit = |keys: &str, field: &str| {
-        project.write("f.js", format!("export default async (request) => (await request.json()).record.{field}"))?;
+        project.write("f.js", format!("export default ({{ body }}) => ({{ value: body.record.{field} }})"))?;
         let consumer = "[functions.log]\nfile = 'f.js'\ntopic = 'posts'";
         project.write("commons.toml", format!("[databases.app.tables.posts]\ntopic = 'posts'\n{keys}\n{consumer}"))
     };
@@ -221,6 +287,7 @@ async fn a_consumer_does_not_change_together_with_the_records_in_its_events() ->
             &["keep their old form", "functions.log changes together with app/posts"],
         );
     }
+    handled(&project).await?;
     for (keys, field) in [("renamed.price = 'fee'", "price"), ("", "fee")] {
         edit(keys, field)?;
         project.done("push")?;
@@ -241,8 +308,10 @@ async fn a_consumer_does_not_change_together_with_the_records_in_its_events() ->
         "export const table = 'app/posts', fills = ['cents'], convert = () => ({ cents: 1 })",
     )?;
     assert_has(&project.run("push --dry-run")?.err, &["keep their old form", "was edited after it began"]);
+    edit("dropped = ['fee']", "cents")?;
+    assert_has(&project.refused("push")?, &["would delete the values of fee", "keep their old form"]);
     edit("dropped = ['fee']", "fee")?;
-    for printed in [project.run("push --dry-run")?.err, project.refused("push")?] {
+    for printed in [project.run("push --dry-run")?.err, project.refused("push")?, project.run("push --force")?.err] {
         assert_has(&printed, &["would delete the values of fee", "was edited after it had converted records"]);
     }
     node.check_no_panic()

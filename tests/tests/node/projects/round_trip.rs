@@ -145,7 +145,8 @@ async fn a_pull_writes_references_instead_of_values_that_may_be_secret() -> Resu
 #[tokio::test]
 async fn watch_mode_keeps_pushing_edits_after_an_error_and_runs_no_migration() -> Result<()> {
     let node = node().await?;
-    let project = Project::new(&node, "watched").await?;
+    let mut project = Project::new(&node, "watched").await?;
+    project.http = node.caller().new_token("watched", &["*", "account", "package"]).await?;
     project.done("init")?;
     let log = node.path("watch.log");
     let mut command = tokio::process::Command::new(binary::commons()?);
@@ -177,6 +178,12 @@ async fn watch_mode_keeps_pushing_edits_after_an_error_and_runs_no_migration() -
     project.write("site/index.html", "in cents")?;
     project.write("commons.toml", format!("{text}\n[databases.staff.tables.people]"))?;
     logged("2-cents.js waits for a push without --watch, and so do all other changes").await?;
+    let package = project.with_folder("package");
+    package.write("commons.toml", "[service]\nmain = 'api.js'\n[endpoints.Earn]")?;
+    package.write("api.js", "export function Earn() {}")?;
+    package.write("migrations/1.js", "export function migrate() {}")?;
+    project.done(&format!("add {} --as a-one", package.folder.display()))?;
+    logged("a migration of services.a-one waits for a push without --watch, and so do all other changes").await?;
     assert!(!project.call("db.ListDatabases", json!({})).await?.to_string().contains("staff"));
     assert_eq!(node.caller().get("/apps/watched/").await?.text(), "edited");
     node.check_no_panic()

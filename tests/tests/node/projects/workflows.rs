@@ -128,5 +128,25 @@ async fn a_push_that_renames_a_field_does_not_make_unfinished_runs_use_the_new_n
     assert_has(&project.refused("push")?, &["workflows.greet changes together with app/posts", "unfinished runs"]);
     edit("renamed.price = 'fee'", "price + ' for coffee'")?;
     project.done("push")?;
+
+    edit("", "price")?;
+    assert_has(&project.run("push --dry-run")?.err, &["workflows.greet may still use `price`"]);
+    // The fallback for the old name must stay while the older run is unfinished.
+    edit("renamed.price = 'fee'", "fee\n?? records[0].price\n")?;
+    assert_has(&project.run("push --dry-run")?.err, &["this push would need --force"]);
+    project.done("push --force")?;
+    edit("renamed.price = 'fee'", "fee\n")?;
+    assert_has(
+        &project.refused("push")?,
+        &["workflows.greet changes a line that may use `fee`", "unfinished run a may have"],
+    );
+    project.call("workflow.Cancel", json!({"name": "greet", "id": "a"})).await?;
+    project.call("workflow.Start", json!({"name": "greet", "id": "b"})).await?;
+    let is_replaced = || async {
+        let page = project.call("workflow.List", json!({"name": "greet", "status": "running"})).await?;
+        Ok((page["runs"][0]["id"] == "b" && page["runs"][1].is_null()).then_some(()))
+    };
+    wait::until("only the newer run is listed", Duration::from_secs(60), is_replaced).await?;
+    project.done("push")?;
     node.check_no_panic()
 }

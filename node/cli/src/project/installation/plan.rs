@@ -4,7 +4,7 @@ use super::{Inside, PROJECT, nest, project};
 use crate::describe::{installation_in, not_installed};
 use crate::function::text;
 use crate::project::api::{Api, detail, strings};
-use crate::project::file::{File, SERVICES};
+use crate::project::file::{File, SERVICES, dotted};
 use crate::project::kinds::services::{self, COPY_PREFIX};
 use crate::project::kinds::{Entry, mistake};
 use crate::project::migrations::{self, Migration, Pending};
@@ -24,9 +24,7 @@ pub struct Installer<'a> {
     pub file: &'a File,
     /// The flags of the push.
     pub breaking: bool,
-    pub force: bool,
     pub rerun: bool,
-    pub watch: bool,
 }
 
 impl Installer<'_> {
@@ -36,6 +34,10 @@ impl Installer<'_> {
         for step in plan.steps.iter_mut().filter(|step| step.entry.is_installation() && step.action == Action::Leave) {
             match self.decide(step) {
                 Ok(pending) => {
+                    if let Some(name) = pending.missing.filter(|_| step.is_change()) {
+                        let why = format!("lacks the migration {name}, which has run. Add a newer version");
+                        plan.objections.push(format!("{} {why}", dotted(&step.entry.path)));
+                    }
                     plan.mistakes.extend(pending.mistakes);
                     all.insert(step.entry.name[0].clone(), pending.migrations);
                 }
@@ -113,7 +115,7 @@ impl Installer<'_> {
         if differs || !pending.migrations.is_empty() || step.inner.iter().any(Step::is_change) {
             step.action = if step.entry.live.is_some() { Action::Update } else { Action::Create };
             self.host.check_token(step.entry.kind, step.action)?;
-            self.review_migrations(step, &mut pending, project::env(&package, &Value::Null, &env))?;
+            self.review_migrations(step, &mut pending, project::env(&package, &Value::Null, &env));
         }
         Ok(pending)
     }
@@ -182,26 +184,16 @@ impl Installer<'_> {
         Ok(lines)
     }
 
-    fn review_migrations(&self, step: &mut Step, pending: &mut Pending, mut env: Object) -> Result<()> {
+    fn review_migrations(&self, step: &mut Step, pending: &mut Pending, mut env: Object) {
         step.entry.warnings.append(&mut pending.warnings);
-        if let Some(name) = pending.missing.as_ref().filter(|_| !self.force) {
-            return mistake(format!(
-                "this version lacks the migration {name}, which has run. Add a newer one, or pass --force"
-            ));
-        }
         if pending.migrations.is_empty() {
-            return Ok(());
+            return;
         }
-        if self.watch {
-            let why = "it has new migrations, so it waits for a push without --watch";
-            (step.action, step.details, step.inner) = (Action::Keep, vec![why.into()], vec![]);
-            pending.migrations.clear();
-        } else if step.is_provisional {
+        if step.is_provisional {
             env.retain(|_, value| !value.as_str().is_some_and(|text| text.contains(".invalid")));
             step.entry.warnings.push("its migrations run without the variables that name a new app".into());
         }
         pending.migrations.iter_mut().for_each(|migration| migration.set_env(&env));
-        Ok(())
     }
 }
 

@@ -1,8 +1,9 @@
 //! `[databases.NAME]`, in the shape of `db.SetSchema`. A table that is removed keeps its records.
 
-use super::declared::{check_removal, current_index, use_current_names};
+use super::declared::{added_names, check_removal, current_index, names, use_current_names};
 use super::{BASE, Context, Entry, Files, Kind, Live, each, mistake, simple, words};
 use crate::function::text;
+use crate::project::added_fields::AddedField;
 use crate::project::api::{Api, items, strings};
 use crate::project::{Object, Result, render};
 use serde_json::{Value, json};
@@ -151,12 +152,28 @@ fn check_change(entry: &mut Entry, _: &Context) -> Result<()> {
 }
 
 fn apply(api: &Api, entry: &mut Entry) -> Result<()> {
-    let reply = api.call("db.SetSchema", entry.request("database"))?;
+    let request = entry.request("database");
     if api.is_rehearsal() {
-        entry.warnings.extend(strings(&reply["warnings"]));
+        entry.warnings.extend(strings(&api.call("db.SetSchema", request)?["warnings"]));
         return Ok(());
     }
+    // The first call leaves the notes even if the push is killed, and the second gives them their final time.
+    note_added_fields(api, entry)?;
+    api.call("db.SetSchema", request)?;
+    note_added_fields(api, entry)?;
     until_ready(api, entry, "db.DescribeDatabase", "database").map(drop)
+}
+
+fn note_added_fields(api: &Api, entry: &Entry) -> Result<()> {
+    for (name, new) in entry.canonical.get("tables").and_then(Value::as_object).into_iter().flatten() {
+        let (Some(live), Some(old)) = (&entry.live, entry.old("tables").get(name)) else { continue };
+        for field in added_names(old, new, &live.reply["retired"][name]) {
+            let aliases = names(new, field).into_iter().filter(|name| *name != field).map(String::from).collect();
+            AddedField { table: normal(&format!("{}/{name}", entry.name[0])), field: field.into(), aliases }
+                .save(api)?;
+        }
+    }
+    Ok(())
 }
 
 /// Calls `endpoint`, which describes a database or a table, with the entry's name in `field` until the background work

@@ -5,6 +5,7 @@ use super::Migration;
 use super::conversion::Conversion;
 use crate::failure::Failure;
 use crate::project::Result;
+use crate::project::added_fields::AddedField;
 use crate::project::api::{Api, detail, items};
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -71,6 +72,11 @@ impl<'a> Runner<'a> {
     /// Opens the held tables, and records that the conversions have run.
     pub fn finish(&mut self) -> Result<()> {
         self.open.iter().try_for_each(|open| self.end(open))?;
+        for Conversion { converter, .. } in &self.open {
+            let added =
+                |field: &String| AddedField { table: converter.table.clone(), field: field.clone(), aliases: vec![] };
+            converter.fills.iter().try_for_each(|field| added(field).save(self.api))?;
+        }
         self.open.drain(..).try_for_each(|mut open| open.migration.mark_done(self.api))
     }
 

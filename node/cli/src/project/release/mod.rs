@@ -17,3 +17,4 @@ pub mod rollback;
 pub mod stages;
 mod trial;
 pub mod triggers;
+mod waiting;

@@ -3,6 +3,7 @@
 
 use super::report::Report;
 use super::triggers;
+use super::waiting::{self, may_use};
 use crate::project::api::Api;
 use crate::project::file::dotted;
 use crate::project::kinds::{Entry, databases::normal, declared};
@@ -12,7 +13,6 @@ use serde_json::Value;
 
 /// How a release changes the records of one table.
 struct Change<'a> {
-    name: &'a str,
     /// The topic to which the table has published so far.
     topic: Option<&'a str>,
     /// The fields that earlier copies lack.
@@ -23,18 +23,19 @@ struct Change<'a> {
 /// Describes each changed function or workflow that could misread the copies in events or runs. Nothing tells
 /// whether a retry will come, so that gets only a warning.
 pub fn readers(api: &Api, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
-    let mut found = vec![];
+    let mut found = waiting::readers(api, report, steps);
     for Step { entry: database, .. } in steps.iter().filter(|step| step.entry.kind.id == "database") {
         for (name, new) in database.canonical.get("tables").and_then(Value::as_object).into_iter().flatten() {
             let (Some(live), Some(old)) = (&database.live, database.old("tables").get(name)) else { continue };
             let table = normal(&format!("{}/{name}", database.name[0]));
             let (topic, added) =
                 (triggers::named(&old["topic"]), declared::added_names(old, new, &live.reply["retired"][name]));
-            let mut change = Change { name, topic, added, is_in_place: false };
+            let mut change = Change { topic, added, is_in_place: false };
             for converter in migrations.iter().filter(|it| it.converts(&table)).flat_map(|it| &it.converter) {
                 change.added.extend(converter.fills.iter().map(String::as_str));
                 change.is_in_place |= converter.holds();
             }
+            warn_of_old_names(report, steps, &table, [old, new]);
             let mut retried = vec![];
             for Step { entry, .. } in steps.iter().filter(|step| change.concerns(step)) {
                 let path = dotted(&entry.path);
@@ -54,6 +55,21 @@ pub fn readers(api: &Api, report: &Report, steps: &[Step], migrations: &[Migrati
     found
 }
 
+/// Warns of the code that may still use an old name whose declaration the release deletes.
+fn warn_of_old_names(report: &Report, steps: &[Step], table: &str, [old, new]: [&Value; 2]) {
+    let names = old["renamed"].as_object().into_iter().flat_map(|renamed| renamed.keys());
+    for name in names.filter(|name| declared::names(new, name).len() == 1) {
+        let code = steps.iter().filter(|step| ["function", "workflow", "actor"].contains(&step.entry.kind.id));
+        let users = code.filter(|step| matches!(step.action, Action::Create | Action::Update | Action::Leave));
+        for Step { entry, .. } in users.filter(|step| may_use(&step.entry, name)) {
+            report.warn(&format!(
+                "{} may still use `{name}`, which the records of {table} no longer have",
+                dotted(&entry.path)
+            ));
+        }
+    }
+}
+
 impl Change<'_> {
     fn concerns(&self, Step { action, entry, .. }: &Step) -> bool {
         *action == Action::Update
@@ -63,21 +79,11 @@ impl Change<'_> {
 
     fn copies_for(&self, api: &Api, code: &Entry) -> Option<String> {
         let topic = self.topic.filter(|topic| code.old("topic") == topic && code.get("topic") == topic);
-        // No endpoint tells how many of a topic's events a consumer has yet to handle.
+        // An empty backlog proves nothing, because the table publishes until the release changes it.
         if let Some(topic) = topic.filter(|topic| triggers::is_empty(api, topic) != Some(true)) {
             return Some(format!("events that wait in the topic {topic} keep their old form"));
         }
         let has_runs = code.kind.id == "workflow" && code.live.as_ref()?.in_use.is_some();
-        (has_runs && (topic.is_some() || may_use(code, self.name)))
-            .then(|| "records that its unfinished runs have read keep their old form".into())
+        has_runs.then(|| "records that its unfinished runs have read keep their old form".into())
     }
-}
-
-/// Returns whether a script has a name as a whole word. Other code may use any name.
-fn may_use(code: &Entry, name: &str) -> bool {
-    let is_script = code.get("runtime") == "js" || code.get("runtime") == "ts";
-    let Some(source) = code.get("source").as_str().filter(|it| is_script && !it.is_empty()) else { return true };
-    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
-    let is_word = |at: usize| !source[..at].ends_with(is_letter) && !source[at + name.len()..].starts_with(is_letter);
-    source.match_indices(name).any(|(at, _)| is_word(at))
 }

@@ -98,21 +98,22 @@ pub fn switched(old: &Object, new: &Object) -> Object {
 /// Lets only those read a table whom both releases admit, while it has fields that the new one drops. The new rule was
 /// written for records without them.
 fn hide_dropped_fields(stage: &mut Object, old: &Object, new: &Object) {
-    let changed = pairs(part(old, "lookups")).filter(|(name, text)| part(new, "lookups")[*name] != **text);
-    let changed: Vec<String> = changed.map(|(name, _)| format!("${name}")).collect();
     for (name, table) in tables(stage) {
         let [before, after] = [old, new].map(|database| &part(database, "tables")[name]);
         let [was, is] = [before, after].map(|table| table["rules"]["read"].as_str().unwrap_or_default());
         if is.trim().is_empty() || strings(&after["dropped"]).iter().all(|field| declared::is_dropped(table, field)) {
             continue;
         }
-        let mut words = was.split(|c: char| !c.is_alphanumeric() && !"_$".contains(c));
         let both = if was == is { is.into() } else { format!("({was}) and ({is})") };
-        let is_unusable = was.trim().is_empty()
-            || both.len() > RULE_BYTES_MAX
-            || words.any(|word| changed.iter().any(|lookup| lookup == word));
+        let is_unusable = was.trim().is_empty() || both.len() > RULE_BYTES_MAX || uses_changed_lookup(was, old, new);
         table["rules"]["read"] = if is_unusable { "" } else { &both }.into();
     }
+}
+
+/// Returns whether a rule uses a lookup that differs between two definitions of a database.
+pub fn uses_changed_lookup(rule: &str, old: &Object, new: &Object) -> bool {
+    let words = rule.split(|c: char| !c.is_alphanumeric() && !"_$".contains(c));
+    words.filter_map(|word| word.strip_prefix('$')).any(|name| part(old, "lookups")[name] != part(new, "lookups")[name])
 }
 
 /// Returns the tables whose read rule in a stage of the switch is not yet that of the new release.

@@ -5,7 +5,7 @@ use super::history::{History, Release, Status};
 use super::lock::Lock;
 use super::report::{Report, count};
 use super::stages::Rollout;
-use super::{outdated, triggers};
+use super::{outdated, relax, triggers};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::text;
@@ -68,7 +68,9 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     if !plan.mistakes.is_empty() || (!objections.is_empty() && !asked.force) {
         plan.mistakes.iter().chain(&objections).for_each(|why| report.remark(why));
         let why = match plan.mistakes.is_empty() {
-            true => ". The data no longer fits the previous release: push a correction, or pass --force",
+            true => {
+                ". The data no longer fits the previous release: let any waiting work finish, push a correction, or pass --force"
+            }
             false => "",
         };
         return Err(Failure::Run(format!("release {number} cannot be rolled back, so nothing was changed{why}")));
@@ -159,12 +161,15 @@ fn repeated_backfills(api: &Api, database: &Entry) -> Vec<String> {
     repeated.filter_map(objection).collect()
 }
 
-/// Describes the fields that the release has added together with a read rule, and that the earlier rule could expose.
+/// Describes the fields that the release has added together with a read rule or its lookup, and that the earlier
+/// rule could expose.
 fn exposed_fields(api: &Api, database: &Entry, earlier: &Earlier) -> Vec<String> {
+    let (Some(earlier), Some(now)) = (earlier.value(database), &database.live) else { return vec![] };
     let objection = |(table, before): (&String, &Value)| {
         let live = &database.old("tables")[table];
         let [was, is] = [before, live].map(|table| table["rules"]["read"].as_str().unwrap_or_default().trim());
-        if ["", "false", is].contains(&was) || is == "true" {
+        let is_same = was == is && !relax::uses_changed_lookup(was, earlier, &now.value);
+        if is_same || ["", "false"].contains(&was) || is == "true" {
             return None;
         }
         let mut newer = declared::newer_fields(before, live).into_iter();
@@ -173,7 +178,7 @@ fn exposed_fields(api: &Api, database: &Entry, earlier: &Earlier) -> Vec<String>
             "tables.{table}: the earlier read rule `{was}` would apply to records with the newer field {field}"
         ))
     };
-    let tables = earlier.value(database).and_then(|value| value.get("tables")?.as_object());
+    let tables = earlier.get("tables").and_then(Value::as_object);
     tables.into_iter().flatten().filter_map(objection).collect()
 }
 
