@@ -534,6 +534,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "function.upload",
     "function.versions",
     "function.rollback",
+    "function.backlog",
     "memegen.delete",
     "cache.touch",
     "cache.getdelete",

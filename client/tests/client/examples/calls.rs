@@ -3696,11 +3696,6 @@ example!(workflow_describe_1, "workflow", "Describe", r#"{"name":"review"}"#, |c
         .name("review".into())).await?;
 });
 
-example!(workflow_backlog_1, "workflow", "Backlog", r#"{"name":"review"}"#, |client| {
-    let reply = client.call(workflow::BacklogRequest::default()
-        .name("review".into())).await?;
-});
-
 example!(workflow_logs_1, "workflow", "Logs", r#"{"name":"review"}"#, |client| {
     let reply = client.call(workflow::LogsRequest::default()
         .name("review".into())).await?;
@@ -3721,6 +3716,11 @@ example!(workflow_retryall_1, "workflow", "RetryAll", r#"{"name":"review","versi
     let reply = client.call(workflow::RetryAllRequest::default()
         .name("review".into())
         .version(1)).await?;
+});
+
+example!(workflow_backlog_1, "workflow", "Backlog", r#"{"name":"review"}"#, |client| {
+    let reply = client.call(workflow::BacklogRequest::default()
+        .name("review".into())).await?;
 });
 
 example!(youtube_search_1, "youtube", "Search", r#"{"query":"donuts"}"#, |client| {

@@ -87,7 +87,6 @@ pub fn service() -> Service {
         .query(queries::versions)
         .handler(deploy::rollback)
         .handler(triggers::read_backlog)
-        .query(triggers::read_position)
         .query(queries::load)
         .query(queries::read_code)
         .query(queries::read_log)
@@ -100,6 +99,7 @@ pub fn service() -> Service {
         .command(triggers::wake)
         .command(triggers::advance)
         .command(versions::set_id)
+        .query(triggers::read_position)
         .command(ids::claim)
         .command(ids::bind)
         .command(ids::hold)
@@ -137,7 +137,7 @@ fn examples(service: Service) -> Service {
     let words = |words: &[&str]| words.iter().map(|word| word.to_string()).collect();
     let reservation = Reservation::default().name("shop".into()).owner("local".into());
     let reservation =
-        reservation.token("8f90cc6ef63815c43fe6eda0c9358de2a6d825b1".into()).expires(Time(365 * 86_400_000_000_000));
+        reservation.token("065dc0182c2cf5cf47c5ce6043d7e2b6a19cbc30".into()).expires(Time(365 * 86_400_000_000_000));
     service
         .example(
             "Deploy a script that may call no other service",
