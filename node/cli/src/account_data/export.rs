@@ -67,7 +67,7 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
         suspend(client, account, Duration::from_secs(asked.wait.into())).await?;
     }
     refuse_incomplete(client, account).await?;
-    let manifest = each(client, asked, services).await?;
+    let manifest = Manifest { suspended: asked.suspend, ..each(client, asked, services).await? };
     refuse_incomplete(client, account).await?;
     // A parked message may be a pending refund, which the exported rows would not include.
     for account in installations::ids(&manifest.installations).map(|id| installations::account(account, id)) {

@@ -37,6 +37,9 @@ pub struct Manifest {
     pub services: Vec<Exported>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub installations: Installations,
+    /// Whether the export suspended the account. Releases before 0.1.3 did not record it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub suspended: bool,
 }
 
 /// The manifest's entry for one service.
@@ -102,7 +105,7 @@ pub fn at(path: &Path) -> impl Fn(io::Error) -> Failure {
 impl Manifest {
     pub fn new(account: String, format: Format, services: Vec<Exported>) -> Manifest {
         let version = if format > first_release() { 2 } else { 1 };
-        Manifest { version, format, account, services, installations: Installations::new() }
+        Manifest { version, format, account, services, installations: Installations::new(), suspended: false }
     }
 
     pub fn with_installations(self, installations: Installations) -> Manifest {

@@ -64,7 +64,14 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
     let account = &lock.account;
     asked.refuse_data(lock).await?;
     let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused: false };
-    asked.refuse_taken(&check.all().await?.taken)?;
+    let Imported { taken, timers } = check.all().await?;
+    asked.refuse_taken(&taken)?;
+    if !manifest.suspended && (timers > 0 || manifest.has_rows("actor")) {
+        output::remark(
+            "warning: if the original account has run since the export, this copy repeats its schedules, queued mail \
+             and unfinished work. To move an account, export it with --suspend",
+        );
+    }
     asked.warn_of_older_state(lock, manifest).await?;
     let record = begin(lock).await?;
     if let Err(failure) = asked.refuse_data(lock).await {

@@ -177,7 +177,7 @@ async fn exports_and_cluster_backups_hold_installations() -> Result<()> {
     site.node.caller().new_account("copy").await?;
     site.run(&["import", export, "--account", "copy", "--skip-taken"])?;
     other.node.caller().new_account("moved").await?;
-    other.run(&["import", export, "--account", "moved"])?;
+    assert!(!other.run(&["import", export, "--account", "moved"])?.contains("this copy repeats"));
     let restored = backups::restore(site.store.path(), &site.node.path("secret"), Setup::new(Verb::Start)?).await?;
     succeeded(backups::run_cli(&restored, &["resume"])?)?;
 
