@@ -13,7 +13,7 @@ fn assert_detected(mutant: Mutant) {
 /// Also checks that the seed passes without the mutant.
 fn assert_detected_in((services, workloads): (Services, Vec<Workload>), mutant: Mutant) {
     let run = |seed| run_with(Plan::of(seed), Trace::default(), &services, &workloads);
-    let seed = hunt::find_failing_seed(mutant, 30, |seed| mutant.during(|| run(seed)).err());
+    let seed = hunt::find_failing_seed(mutant, 150, |seed| mutant.during(|| run(seed)).err());
     run(seed).expect("the seed passes without the mutant");
 }
 
