@@ -272,8 +272,8 @@ impl Pusher<'_> {
             readers.iter().for_each(|why| self.report.warn(why));
         } else {
             found.push(format!(
-                "{}. Push a rename or a backfill first, and such code once the earlier work has finished. --force is safe \
-                 for code that accepts both forms, and for pinned runs",
+                "{}. Push a rename or a backfill first, and such code once the earlier work has finished. This risk does \
+                 not apply to pinned runs, or to code that accepts both forms",
                 readers.join("; ")
             ));
         }

@@ -58,7 +58,7 @@ fn changes_use(code: &Entry, added: &AddedField) -> bool {
     let names = |line: &&str| added.aliases.iter().chain([&added.field]).any(|name| has_word(line, name));
     let [old, new] = [code.old("source"), code.get("source")].map(|source| source.as_str().unwrap_or_default());
     let [before, after] = [old, new].map(|source| source.lines().filter(names).map(str::trim));
-    may_use(code, &added.field) && (old.is_empty() || !before.eq(after))
+    may_use(code, &added.field) && (old.is_empty() || new.is_empty() || !before.eq(after))
 }
 
 fn has_older_event(api: &Api, code: &Entry, table: &str, since: Timestamp) -> Result<bool> {
