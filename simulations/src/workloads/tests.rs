@@ -62,7 +62,8 @@ fn a_call_of_an_actor_runs_once_whichever_formats_its_attempts_meet() {
 #[test]
 fn workflows_end_and_their_steps_take_effect_once() {
     let (services, workloads) = super::workflows();
-    for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 3 } {
+    // With seed 6, a node whose clock is a day ahead runs a turn.
+    for seed in if cfg!(feature = "long-tests") { (0..60).collect() } else { vec![0, 1, 2, 6] } {
         if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {
             panic!("seed {seed}: {why}\nreplay: cargo xtask simulate --world workflows --seed {seed} --trace");
         }

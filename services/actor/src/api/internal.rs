@@ -270,6 +270,8 @@ api_types! {
         pub code: String,
         /// The trace context of each message, or nothing before format 6.
         pub traces: Vec<String>,
+        /// The time at the actor's group, if the actor is a workflow run and format 6 is active.
+        pub now: Option<wire::Rfc3339>,
     }
 
     /// Asks what has become of a caller's message.

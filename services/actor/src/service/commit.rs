@@ -63,7 +63,7 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
         None => {
             let run = req.run.take();
             if run.is_some() {
-                workflow::before_commit(tx, &messages, &req.outcomes)?;
+                workflow::before_commit(tx, &messages, &mut req.outcomes)?;
             }
             let cause = messages.last().map(|queued| trace::parse(&queued.trace)).unwrap_or_default();
             succeed(tx, &mut record, req, messages)?;

@@ -197,7 +197,7 @@ pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
         state_version: record.state_version,
         attempt: record.crashes + 1,
     };
-    Ok(NextTurn { turn, code: record.code, traces })
+    Ok(NextTurn { turn, code: record.code, traces, now: None })
 }
 
 pub fn progress(view: &View, req: AwaitRequest) -> Result<Progress> {

@@ -191,7 +191,7 @@ pub async fn run(job: Job, RunRequest { entity }: RunRequest) -> Result<()> {
 /// Runs and commits the actor's next turn. `known` holds the class that a caller has already loaded, and the id of that
 /// caller's message. Returns whether the inbox may hold more messages for this node to run.
 async fn run_turn(cx: &Cx, entity: &str, known: Option<(Arc<Loaded>, String)>, continues: bool) -> Result<bool> {
-    let NextTurn { turn, code, traces } = cx.call(ReadTurnRequest::default().entity(entity.into())).await?;
+    let NextTurn { turn, code, traces, now } = cx.call(ReadTurnRequest::default().entity(entity.into())).await?;
     if turn.messages.is_empty() {
         return Ok(false);
     }
@@ -210,7 +210,9 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Arc<Loaded>, String)>, c
     let ran = match loaded {
         _ if classes::is_workflow(&turn.class) => {
             let span = spans::begin_workflow(cx, &turn, &causes);
-            let result = workflow::turn::run(cx, loaded.as_deref(), &turn).boxed().await;
+            // Any node may run the turn, even one whose clock is wrong (P13).
+            let now = now.unwrap_or_else(|| cx.node_context().now());
+            let result = workflow::turn::run(cx, loaded.as_deref(), &turn, now).boxed().await;
             spans::end_workflow(span, &result);
             let (mut ran, changes) = result?;
             ran.output.iter_mut().for_each(|output| workflow::results::refer(&mut output.outcomes));

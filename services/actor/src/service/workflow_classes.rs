@@ -47,11 +47,12 @@ pub async fn call(cx: Cx, req: CallRunRequest) -> Result<RunReply> {
     journal::decode(reply.result)
 }
 
-/// Like [`inbox::read_turn`], but with the large results that the messages of a run refer to.
+/// Like [`inbox::read_turn`], but gives a run the time, and the large results that its messages refer to.
 pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
     let mut next = inbox::read_turn(view, req)?;
     if is_workflow(&next.turn.class) {
         super::workflow::results::resolve_messages(view, &mut next.turn.messages)?;
+        next.now = view.is_active(sdk::Format::V6).then(|| view.now());
     }
     Ok(next)
 }

@@ -79,7 +79,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
         }
         return Ok(method == START);
     };
-    // This node's clock may be behind the timer's due time or the run's last update, and time must not go backwards.
+    // The clock may be behind the timer's due time or the run's last update, and time must not go backwards.
     let now = context.now.max(journal.state.updated).max(args.due);
     match method {
         START => return Ok(false),

@@ -60,8 +60,15 @@ pub fn list() -> Listing<RunsRequest, Run> {
     Listing::of(&RUN, item).by(&BY_START).prefix(|req| &req.prefix).backwards()
 }
 
-/// Does the part of a run's commit that needs its messages and its old rows.
-pub(super) fn before_commit(tx: &mut Tx, messages: &[Queued], outcomes: &[Outcome]) -> Result<()> {
+/// Does the part of a run's commit that needs its messages, its old rows or the time.
+pub(super) fn before_commit(tx: &mut Tx, messages: &[Queued], outcomes: &mut [Outcome]) -> Result<()> {
+    // The timer's delay was counted from the start of the turn. Before format 6, another clock may have dated it.
+    for timer in outcomes.iter_mut().flat_map(|outcome| &mut outcome.timers) {
+        if timer.method == messages::ALARM && tx.is_active(sdk::Format::V6) {
+            let messages::Args { due, .. } = journal::decode(timer.args.clone())?;
+            timer.seconds = timer.seconds.min(tx.now().until(due).as_secs_f64());
+        }
+    }
     let cancels = ["cancel", "undo", children::CANCEL, children::UNDO];
     if tx.is_active(sdk::Format::V6) && messages.iter().any(|queued| cancels.contains(&queued.message.method.as_str()))
     {

@@ -33,10 +33,10 @@ struct Progress {
 }
 
 /// Handles the messages of a turn. `loaded` is the workflow's class, unless it has been deleted.
-pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, RunChanges)> {
+pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Result<(Ran, RunChanges)> {
     let entity = &actor_id(&turn.class, &turn.key);
     let (mut old, mut run) = cache::take(cx, entity, &turn.state).await?;
-    let (code, now) = (loaded.map_or("", |loaded| &loaded.revision), cx.node_context().now());
+    let code = loaded.map_or("", |loaded| &loaded.revision);
     let context = &TurnContext { entity, code, version: loaded.map_or(0, |loaded| loaded.class.version), now };
     let (mut handled, mut outbox, pin) = (vec![], vec![], versions::needed(&old.state));
     for message in &turn.messages {
@@ -78,7 +78,7 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn) -> Result<(Ran, 
         let nothing = Journal::default();
         let new = run.as_ref().unwrap_or(&nothing);
         outcomes[last].rows = new.write_over(&mut old);
-        outcomes[last].timers = vec![alarm(new.next_due().into_iter().chain(progress.again).min(), cx)];
+        outcomes[last].timers = vec![alarm(new.next_due().into_iter().chain(progress.again).min(), now)];
     }
     let state = Json(json!(run.as_ref().map(|journal| &journal.state)));
     let changes = RunChanges {
@@ -113,11 +113,11 @@ fn handle(
 }
 
 /// Sets the run's timer, or cancels it.
-fn alarm(due: Option<Time>, cx: &Cx) -> Timer {
+fn alarm(due: Option<Time>, now: Time) -> Timer {
     let timer = Timer::default().name(ALARM.into());
     let Some(due) = due else { return timer };
-    // A timer's delay is limited to ten years. The delay could otherwise exceed that if this node's clock is behind.
-    let seconds = cx.node_context().now().until(due).as_secs_f64().min(315_360_000.0);
+    // A timer's delay is limited to ten years. The delay could otherwise exceed that if the run's time is ahead.
+    let seconds = now.until(due).as_secs_f64().min(315_360_000.0);
     timer.seconds(seconds).method(ALARM.into()).args(Json(json!(Args { due, ..Args::default() })))
 }
 
