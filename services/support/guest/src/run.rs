@@ -12,6 +12,7 @@ use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP};
 use crate::resources::engine;
 use crate::settings::{Settings, USUAL_TIME, language};
 use crate::visit::Visitor;
+use crate::visitors;
 use futures::future::{Either, select, try_join_all};
 use sdk::{Cx, Error, Result, Time, trace};
 use service_support_memory::WorkMemory;
@@ -81,11 +82,14 @@ impl<'code> Guest<'code> {
         effects: &Effects,
         visitor: Option<&Visitor>,
     ) -> Ran {
-        let mut logged = vec![];
+        let (mut logged, has_weak_key) = (vec![], visitors::depends_on_credentials(&request));
         let span = crate::spans::of_code(cx, &self.label);
         let inside = span.as_ref().map_or_else(trace::current, trace::Span::context);
         let result =
             trace::within(inside, pin!(self.attempt(cx, context, request, effects, visitor, &mut logged))).await;
+        if has_weak_key && !effects.writes().is_empty() {
+            logged.extend(visitors::warn_of_key(cx, &self.label).map(|warning| ("warn".into(), warning)));
+        }
         // Overload errors are not logged, because each log line is a write that would add to the load.
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));

@@ -13,6 +13,9 @@ use std::time::Duration;
 /// Under a key that can be guessed, a header whose name contains one of these words separates visitors. The server
 /// makes headers such as `authorization` and `cookie` part of the request id.
 const CREDENTIALS: [&str; 7] = ["key", "secret", "jwt", "password", "credential", "user", "email"];
+/// The words in the names of headers that are part of such a request id, and that can change between two attempts.
+const RENEWABLE: [&str; 5] = ["auth", "cookie", "token", "api-key", "session"];
+const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
 /// The starts of the names of headers that browsers, proxies and tracing add, and that do not identify a caller.
 #[rustfmt::skip]
 const INCIDENTAL: &[&str] = &[
@@ -54,6 +57,32 @@ pub fn is_unguessable(id: &str) -> bool {
 pub fn stable_id(request: &HttpRequest) -> Option<String> {
     let key = &request.headers.iter().find(|header| header.name == "idempotency-key")?.value;
     is_unguessable(key).then(|| hex(&digest(&(key, &request.method, request.url.splitn(4, '/').nth(3), &request.body))))
+}
+
+/// Returns whether a retry of the request would be a new call if one of its credentials had been renewed.
+pub fn depends_on_credentials(request: &HttpRequest) -> bool {
+    let is_weak_key = |header: &Header| header.name == "idempotency-key" && !is_unguessable(&header.value);
+    let is_renewable = |header: &Header| RENEWABLE.iter().any(|word| header.name.contains(word));
+    request.headers.iter().any(is_weak_key) && request.headers.iter().any(is_renewable)
+}
+
+/// For each account and guest, when it may be warned of guessable keys again.
+#[derive(Default)]
+struct Warned(Mutex<BTreeMap<(Arc<str>, String), Time>>);
+
+/// Returns a warning for a guest that has written for such a request, unless this node has recently given one.
+pub fn warn_of_key(cx: &Cx, label: &str) -> Option<String> {
+    let (key, now) = ((cx.account(), label.to_string()), cx.node_context().now());
+    let warned = cx.node_context().resources().get_or_default::<Warned>();
+    let mut warned = warned.0.lock().unwrap_or_else(PoisonError::into_inner);
+    if warned.get(&key).is_some_and(|until| *until > now) {
+        return None;
+    }
+    warned.retain(|_, until| *until > now);
+    warned.insert(key, now.plus(WARNING_INTERVAL));
+    let warning = "a request's Idempotency-Key contains no UUID. If its retry has a renewed cookie or token, it counts \
+                   as another visitor's request, and repeats the writes. Send a key such as crypto.randomUUID()";
+    Some(warning.into())
 }
 
 /// Returns the digest of everything by which a guest may recognise its caller.

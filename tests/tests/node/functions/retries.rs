@@ -1,7 +1,7 @@
 //! Tests that every kind of caller can retry safely for the documented period, across restarts that move the clock
 //! forward.
 
-use super::TIMEOUT;
+use super::{TIMEOUT, node};
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use tests::faults::Clock;
@@ -155,5 +155,28 @@ async fn a_response_of_maximum_size_is_stored_and_replayed_only_to_the_same_visi
     let first = visit("ann").await?;
     assert_eq!(visit("bob").await?["who"], "bob");
     assert_eq!(visit("ann").await?, first);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_write_whose_retry_depends_on_a_token_gets_one_warning() -> Result<()> {
+    let node = node().await?;
+    let source = "export default { async fetch(request) {
+        if (request.url.endsWith('/pay')) await commons.call('wallet', 'Credit', { amount: 1, reference: 'r' });
+        return new Response('ok') } }";
+    let (http, uuid) = (node.caller(), "6f1c2a9e-41d7-4b53-9c0e-7a8d5e3b2f10");
+    http.deploy("shop", source, json!({})).await?;
+    for (path, key, header, warnings) in [
+        ("look", "1", "X-Session", 0),
+        ("pay", uuid, "X-Session", 0),
+        ("pay", "2", "X-Colour", 0),
+        ("pay", "3", "X-Session", 1),
+        ("pay", "4", "X-Session", 1),
+    ] {
+        let headers = [("Idempotency-Key", key), (header, "a")];
+        assert_eq!(http.visitor().send("POST", &format!("/fn/shop/{path}"), &headers, b"").await?.text(), "ok");
+        let logs = http.call("/v1/function/Logs", &json!({"name": "shop"})).await?.done()?;
+        assert_eq!(logs["logs"].to_string().matches("contains no UUID").count(), warnings, "{key}: {logs}");
+    }
     node.check_no_panic()
 }
