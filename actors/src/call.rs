@@ -58,6 +58,14 @@ pub trait Dispatch: Send + Sync + 'static {
         self.call(call)
     }
 
+    /// The time that calls see, which can differ from the wall clock in either direction (P13). It fails while
+    /// the node cannot tell whether its clock is right.
+    #[doc(hidden)]
+    fn cluster_time(&self) -> Result<sdk::Time, Error> {
+        use crate::env::{Env, SystemEnv};
+        Ok(sdk::Time(SystemEnv.wall_ns()).plus(self.clock_lead().map(|lead| lead.0).unwrap_or_default()))
+    }
+
     /// How far the time that calls see is ahead of the wall clock, if it is (P13).
     fn clock_lead(&self) -> Option<crate::clock::ClockLead> {
         None

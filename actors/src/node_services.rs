@@ -1,7 +1,7 @@
 //! What a node provides to endpoints that belong to no entity: the clock, randomness, its worker number and outbound
 //! HTTP.
 
-use crate::clock::{Clock, monotonic_now};
+use crate::clock::{Clock, monotonic_now, unconfirmed};
 use crate::env::Env;
 use crate::format::ActiveFormat;
 use crate::groups::lease::WorkerLeases;
@@ -136,9 +136,7 @@ impl NodeServices for LocalNodeServices {
     fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
         // Refuse until the peers have confirmed this node's clock. Timestamps only increase, so one from a clock that
         // is a day ahead would block all later ones for a day.
-        let unset =
-            || reasons::CLOCK_OFF.refuse("no other node has confirmed this node's clock yet").retry_after_ms(100);
-        let now = self.clock.now_after(wire::Rfc3339(0)).ok_or_else(unset)?;
+        let now = self.clock.now_after(wire::Rfc3339(0)).ok_or_else(unconfirmed)?;
         self.stamps.next(counter, unit, per_unit, now, || lock(&self.random).random())
     }
 

@@ -29,6 +29,12 @@ pub trait Peers: Send + Sync + 'static {
         Some(wall_ns)
     }
 
+    /// The peers' time in nanoseconds, if they have rejected this node's wall clock (P13).
+    #[doc(hidden)]
+    fn clock_estimate(&self) -> Option<i64> {
+        None
+    }
+
     /// The error for commands that would use more space, while a disk of a group that this node leads is full.
     fn disk_full(&self, _: GroupId) -> Option<Error> {
         None

@@ -92,6 +92,11 @@ impl Skew {
         self.peers.keys().filter_map(|peer| self.offset_ms(*peer, now)).any(|ms| ms.abs() <= BACK_MS)
     }
 
+    /// Whether our clock was rejected by a majority, and not by half of the nodes, whose own clocks may be wrong.
+    pub(crate) fn is_outvoted(&self) -> bool {
+        self.off
+    }
+
     /// Compares our clock with those of `others`.
     ///
     /// A node that has just started may not serve requests until a peer's clock agrees with its own. A running node

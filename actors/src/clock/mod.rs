@@ -175,9 +175,17 @@ impl Clock {
         Some(wire::Rfc3339(state.slewed.time_ns))
     }
 
-    /// The current time. Until the clock is set this is the plain wall clock, and reading it has no lasting effect.
+    /// The current time. Until the clock is set, this is the peers' time if that is known and otherwise the wall clock,
+    /// and reading it has no lasting effect.
     pub fn now(&self) -> Time {
-        self.now_after(wire::Rfc3339(0)).unwrap_or_else(|| wire::Rfc3339(self.env.wall_ns()))
+        self.known().unwrap_or_else(|| wire::Rfc3339(self.env.wall_ns()))
+    }
+
+    /// The current time, unless this node has only a wall clock that nobody has confirmed.
+    pub(crate) fn known(&self) -> Option<Time> {
+        // The peers report their wall clocks, which are behind the recorded time during a lead.
+        let estimate = || Some(wire::Rfc3339(self.peers.clock_estimate()?.max(lock(&self.state).slewed.time_ns)));
+        self.now_after(wire::Rfc3339(0)).or_else(estimate)
     }
 
     /// How far the clock is ahead of the wall clock, unless the peers show that the wall clock is the wrong one.
@@ -225,6 +233,11 @@ impl Clock {
         };
         slewed.move_to(target_ns, at);
     }
+}
+
+/// The error for a call that needs the time before the node knows it.
+pub(crate) fn unconfirmed() -> wire::Error {
+    wire::error::reasons::CLOCK_OFF.refuse("no other node has confirmed this node's clock yet").retry_after_ms(100)
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

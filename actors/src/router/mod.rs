@@ -226,6 +226,10 @@ impl Dispatch for Router {
         self.enter(call, None, Some(turns))
     }
 
+    fn cluster_time(&self) -> Result<sdk::Time, Error> {
+        self.parts.local.clock.known().ok_or_else(crate::clock::unconfirmed)
+    }
+
     fn clock_lead(&self) -> Option<ClockLead> {
         self.parts.local.clock.lead()
     }

@@ -31,11 +31,14 @@ struct ClockState {
     standing: SkewStatus,
     /// When this node started, according to the first wall clock reading that was accurate enough for serving requests.
     started_ms: Option<i64>,
+    /// When this node started according to its peers' clocks, if they have rejected its own.
+    estimated_start_ms: Option<i64>,
 }
 
 impl Default for ClockMonitor {
     fn default() -> ClockMonitor {
-        ClockMonitor(Mutex::new(ClockState { skew: Skew::default(), standing: SkewStatus::Unknown, started_ms: None }))
+        let (skew, standing) = (Skew::default(), SkewStatus::Unknown);
+        ClockMonitor(Mutex::new(ClockState { skew, standing, started_ms: None, estimated_start_ms: None }))
     }
 }
 
@@ -54,8 +57,17 @@ impl Member {
     /// Returns the current time in nanoseconds: the first wall clock reading that the peers agreed with, plus the
     /// monotonic time that has passed since.
     pub fn clock_agreed(&self) -> Option<i64> {
-        let started_ms = self.inner.clock.lock().started_ms?;
-        Some(started_ms * 1_000_000 + self.inner.started.elapsed().as_nanos() as i64)
+        self.inner.clock.lock().started_ms.map(|started_ms| self.time_ns(started_ms))
+    }
+
+    /// Returns the peers' time in nanoseconds, if they have rejected this node's wall clock.
+    #[doc(hidden)]
+    pub fn clock_estimate(&self) -> Option<i64> {
+        self.inner.clock.lock().estimated_start_ms.map(|started_ms| self.time_ns(started_ms))
+    }
+
+    fn time_ns(&self, started_ms: i64) -> i64 {
+        started_ms * 1_000_000 + self.inner.started.elapsed().as_nanos() as i64
     }
 
     /// Returns how far another node's clock is ahead of this node's, in milliseconds.
@@ -121,6 +133,13 @@ impl MemberState {
         let standing = known.skew.status(others, alone, self.started.elapsed());
         known.standing = standing;
         known.started_ms = known.started_ms.or(standing.serves().then_some(started_ms));
+        // An offset of 0 means that no peer has answered.
+        if let SkewStatus::Off(ahead_ms) = standing
+            && ahead_ms != 0
+            && known.skew.is_outvoted()
+        {
+            known.estimated_start_ms = Some(started_ms - ahead_ms);
+        }
         drop(known);
         self.exclusions.set(Exclusion::Clock, matches!(standing, SkewStatus::Off(_)));
         if std::mem::discriminant(&before) != std::mem::discriminant(&standing) {

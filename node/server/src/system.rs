@@ -231,6 +231,10 @@ pub struct SystemParts {
 pub struct SystemDispatch(pub Arc<SystemParts>);
 
 impl Dispatch for SystemDispatch {
+    fn cluster_time(&self) -> Result<sdk::Time, Error> {
+        self.0.router.cluster_time()
+    }
+
     fn clock_lead(&self) -> Option<ClockLead> {
         self.0.router.clock_lead()
     }

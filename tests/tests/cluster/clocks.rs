@@ -1,11 +1,12 @@
 //! A node with a wrong clock reports it, leads no group, and recovers when the clock is corrected (P13).
 
 use anyhow::{Context, Result, ensure};
-use serde_json::json;
-use std::time::Duration;
+use futures::{SinkExt, StreamExt};
+use serde_json::{Value, json};
+use std::time::{Duration, UNIX_EPOCH};
 use tests::cluster::{Cluster, Size};
 use tests::faults::Clock;
-use tests::{Setup, Verb, wait};
+use tests::{Node, Setup, Verb, wait};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The documented time within which a wrong clock is reported.
@@ -96,5 +97,77 @@ async fn starting_a_node_two_days_ahead_does_not_expire_keys_with_a_one_hour_ttl
         let reply = third.call("/v1/cache/Get", &json!({"key": format!("k{key}")})).await?.done()?;
         ensure!(reply["value"] == "v", "{reply}");
     }
+    cluster.check_no_panic()
+}
+
+fn seconds_until(time: &Value) -> Result<i64> {
+    let time: wire::Rfc3339 = serde_json::from_value(time.clone())?;
+    Ok(time.0 / 1_000_000_000 - UNIX_EPOCH.elapsed()?.as_secs().cast_signed())
+}
+
+/// Opens a stream on a shared WebSocket, and returns the node's answer.
+async fn first_frame(node: &Node) -> Result<Value> {
+    let connection = tokio::net::TcpStream::connect(node.http()).await?;
+    let (mut socket, _) =
+        tokio_tungstenite::client_async(format!("ws://{}/v1/_/streams", node.http()), connection).await?;
+    let opening = json!({"id": 1, "open": "event/Consume", "request": {"topic": "t"}, "token": node.token()});
+    socket.send(opening.to_string().into()).await?;
+    loop {
+        let frame: Value = serde_json::from_str(socket.next().await.context("the socket was closed")??.to_text()?)?;
+        if frame["id"] == 1 {
+            return Ok(frame);
+        }
+    }
+}
+
+/// Such a node leads no group, but it still runs handlers and checks links.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn links_runs_and_streams_use_the_clusters_time_on_a_node_that_starts_a_day_off() -> Result<()> {
+    let (mut cluster, clock) = cluster_with_adjustable_clock().await?;
+    let (first, third) = (cluster.http(0), cluster.http(2));
+    let source = r#"export const nap = workflow(async (flow) => { await flow.sleep("nap", "1h") })"#;
+    first.call_compiled("/v1/workflow/Deploy", json!({ "source": source })).await?.done()?;
+    first.call("/v1/space/Create", &json!({"name": "a", "visibility": "private"})).await?.done()?;
+    for (side, offset_ms) in [("ahead of", 86_400_000), ("behind", -86_400_000)] {
+        cluster.nodes[2].kill()?;
+        clock.set(offset_ms)?;
+        cluster.nodes[2].spawn()?;
+        let report = format!("{side} its peers");
+        let reported = || async { Ok(third.get("/readyz").await.ok().filter(|reply| reply.text().contains(&report))) };
+        wait::until("/readyz to report the wrong clock", TIMEOUT, reported).await?;
+        for (signer, reader) in [(&first, &third), (&third, &first)] {
+            for (expires_in, code) in [(3600, 200), (1, 403)] {
+                let request = json!({"name": "a", "expires_in": expires_in});
+                let signed = || async { Ok(signer.link("space/Download", request.clone()).await.ok()) };
+                let link = wait::until("a link", TIMEOUT, signed).await?;
+                let has_code = || async { Ok((reader.visit(&link, &[]).await?.code == code).then_some(())) };
+                wait::until(&format!("{link} to have the status {code}"), TIMEOUT, has_code).await?;
+            }
+        }
+        let run = json!({"name": "nap", "id": offset_ms.to_string()});
+        let started = || async { Ok(third.call("/v1/workflow/Start", &run).await?.done().ok()) };
+        wait::until("the run to start", TIMEOUT, started).await?;
+        let status = first.call("/v1/workflow/Status", &run).await?.done()?;
+        ensure!((3400..3610).contains(&seconds_until(&status["steps"][0]["due"])?), "{status}");
+        let is_live = || async { Ok(first_frame(&cluster.nodes[2]).await.ok().filter(|frame| frame["live"] == true)) };
+        let frame = wait::until("a stream to open", TIMEOUT, is_live).await?;
+        ensure!((-200..10).contains(&seconds_until(&frame["time"])?), "{frame}");
+    }
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_starting_node_judges_no_link_by_the_clock_of_a_single_peer() -> Result<()> {
+    let (mut cluster, clock) = cluster_with_adjustable_clock().await?;
+    let first = cluster.http(0);
+    let link = first.link("space/Upload", json!({"name": "a"})).await?;
+    cluster.nodes[0].kill()?;
+    cluster.nodes[1].kill()?;
+    clock.set(86_400_000)?;
+    cluster.nodes[0].spawn()?;
+    let reported = || async { Ok(first.get("/readyz").await.ok().filter(|reply| reply.text().contains("behind"))) };
+    wait::until("/readyz to report the difference", TIMEOUT, reported).await?;
+    let reply = first.visitor().send("PUT", &link, &[], b"text").await?;
+    ensure!(reply.code == 503 && reply.text().contains("confirmed this node's clock"), "{}", reply.text());
     cluster.check_no_panic()
 }

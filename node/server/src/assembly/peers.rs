@@ -158,6 +158,10 @@ impl Peers for PeerClient {
         self.member.clock_agreed()
     }
 
+    fn clock_estimate(&self) -> Option<i64> {
+        self.member.clock_estimate()
+    }
+
     fn disk_full(&self, group: GroupId) -> Option<Error> {
         let room = self.member.room();
         if !room.refuses(group) {

@@ -9,7 +9,7 @@ use axum::http::{HeaderValue, header, request::Parts};
 use sdk::runtime::Taker;
 use serde_json::Value;
 use std::sync::Arc;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 use wire::{Error, Kind, Rfc3339, error::reasons};
@@ -87,7 +87,8 @@ async fn forward(
     id: u64,
     events: &mpsc::Sender<(u64, Event)>,
 ) -> Result<(), Error> {
-    let (arrived, since_epoch) = (Instant::now(), SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default());
+    // A client resumes from this time if the stream breaks before its first item.
+    let (arrived, time) = (Instant::now(), ingress.dispatch.cluster_time()?);
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
     let admitted = Admitted::named(ingress, parts, service, endpoint).await?;
     let released = admitted.operation.released().clone();
@@ -103,7 +104,6 @@ async fn forward(
     let IngressResponse::Items(mut items) = call::run(ingress, &resolved, request).await? else {
         return Err(no_stream());
     };
-    let time = Rfc3339(i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX));
     let mut event = Event::Live { taker: items.taker(), time, ignored };
     let window = Arc::new(Semaphore::new(WINDOW_BYTES));
     while events.send((id, event)).await.is_ok() {

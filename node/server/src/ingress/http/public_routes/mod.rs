@@ -13,7 +13,6 @@ use super::{Https, call, files, public, reply};
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
 use crate::request::IngressRequest;
-use actors::env::{Env, SystemEnv};
 use actors::lookup::LookupMap;
 use axum::body::{Body, HttpBody};
 use axum::http::{HeaderValue, Method, header, request::Parts};
@@ -187,16 +186,10 @@ async fn answer(
     let (route, service) = (found.routed.route, found.resolved.endpoint.service);
     let allowed = if route.is_upload() { "PUT, HEAD, OPTIONS" } else { "GET, HEAD, OPTIONS" };
     let answered = async {
-        // Links expire by the cluster's time. They must not stay valid for longer when that time is ahead of the wall
-        // clock.
-        let lead = ingress.dispatch.clock_lead().map(|lead| lead.0).unwrap_or_default();
         let is_form = parts.method == Method::POST && route.name() == form::ROUTE;
         let form = if is_form { Some(form::as_query(&found.rest, std::mem::take(&mut body)).await?) } else { None };
-        let (account, visit) = routes.site.open(
-            &route,
-            form.as_ref().unwrap_or(&found.rest),
-            sdk::Time(SystemEnv.wall_ns()).plus(lead),
-        )?;
+        let now = if route.is_signed() { ingress.dispatch.cluster_time()? } else { sdk::Time::default() };
+        let (account, visit) = routes.site.open(&route, form.as_ref().unwrap_or(&found.rest), now)?;
         // No grant lets a package publish files. Its signed links work, because they expire and cannot be guessed.
         if wire::installation::split(&account).is_some() && !route.is_signed() {
             return Err(NO_SUCH_LINK.refuse("not found"));
