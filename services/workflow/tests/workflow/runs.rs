@@ -62,6 +62,15 @@ fn signals_that_arrive_early_are_stored_and_consumed_once_in_order() {
 }
 
 #[test]
+fn a_wait_finishes_at_the_time_of_its_signal() {
+    let (test, hour) = (Test::started(json!([[wait("go", None)]])), Duration::from_secs(3600));
+    test.advance(hour);
+    test.signal("go", Value::Null).unwrap();
+    let run = test.run();
+    assert_eq!(run.steps[0].finished, Some(run.steps[0].started.unwrap().plus(hour)));
+}
+
+#[test]
 fn stored_signals_are_limited_but_an_awaited_signal_is_always_accepted() {
     let (test, large) = (Test::started(json!([[wait("go", None)]])), json!("x".repeat(50 << 10)));
     for _ in 0..2 {

@@ -83,7 +83,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     let now = context.now.max(journal.state.updated).max(args.due);
     match method {
         START => return Ok(false),
-        "signal" => journal.add_signal(args.signal, args.value)?,
+        "signal" => journal.add_signal(args.signal, args.value, now)?,
         "cancel" | "undo" if journal.state.status == Status::Cancelled => return Ok(false),
         "cancel" | "undo" => {
             journal.check_running()?;
@@ -132,7 +132,7 @@ impl Journal {
         if self.is_running() { Ok(()) } else { Err(finished()) }
     }
 
-    pub fn add_signal(&mut self, name: String, value: Json) -> Result<()> {
+    pub fn add_signal(&mut self, name: String, value: Json, now: Time) -> Result<()> {
         if self.state.status != Status::Failed {
             self.check_running()?;
         }
@@ -148,6 +148,7 @@ impl Journal {
             let kib = SIGNALS_BYTES_MAX >> 10;
             return Err(TOO_MANY_SIGNALS.because(format!("too many unused signals (max {SIGNALS_MAX} or {kib} KiB)")));
         }
+        self.state.updated = now;
         if is_awaited {
             self.end_wait(signal);
         } else {
