@@ -152,6 +152,9 @@ async fn links_runs_and_streams_use_the_clusters_time_on_a_node_that_starts_a_da
         let is_live = || async { Ok(first_frame(&cluster.nodes[2]).await.ok().filter(|frame| frame["live"] == true)) };
         let frame = wait::until("a stream to open", TIMEOUT, is_live).await?;
         ensure!((-200..10).contains(&seconds_until(&frame["time"])?), "{frame}");
+        let stream = third.call("/v1/helloworld/Stream", &json!({"messages": 1})).await?;
+        let date = httpdate::parse_http_date(stream.header("date").context("no Date header")?)?;
+        ensure!((date - Duration::from_secs(10)).elapsed()?.as_secs() < 200, "{date:?}");
     }
     cluster.check_no_panic()
 }

@@ -32,8 +32,9 @@ pub const GENERAL: &[(&str, &str)] = &[
     (
         "request_id_reused",
         "This request id (Idempotency-Key) was already used for a different request. Repeat that request \
-         unchanged to get its reply. Use a new id only for a separate action. If the detail names a restore, no retry \
-         helps: check what remains of the call, and do the rest yourself.",
+         unchanged to get its reply, at a public URL with the same cookies and other headers. Use a new id only for a \
+         separate action. If the detail names a restore, no retry helps: check what remains of the call, and do the \
+         rest yourself.",
     ),
     (
         "request_id_given_up",

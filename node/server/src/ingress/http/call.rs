@@ -17,14 +17,14 @@ use axum::response::Response;
 use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 use tokio::time::timeout_at;
 use wire::coerce::{CoercionError, Origin, merge};
 use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::unknown::Strictness;
-use wire::{Error, Format, error::reasons};
+use wire::{Error, Format, Kind, error::reasons};
 
 /// The HTTP methods with which an endpoint can be called.
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PUT, PATCH, DELETE, OPTIONS");
@@ -127,6 +127,8 @@ pub(super) async fn plain(
     let (caller, operation) = (admitted.caller.clone(), admitted.operation.clone());
     let refused = |error: &Error| ingress.refused(&caller, &operation, error);
     let ignored = admitted.check_fields(&mut parsed).inspect_err(refused)?;
+    let is_stream = operation.newest().endpoint.kind == Kind::Stream;
+    let date = is_stream.then(|| cluster_date(ingress)).transpose().inspect_err(refused)?;
     let prepared = admitted.prepare(parsed, arrived).inspect_err(refused);
     drop(arriving);
     let (response, failed_at) = match prepared {
@@ -140,7 +142,16 @@ pub(super) async fn plain(
     let mut response = response.unwrap_or_else(|error| reply::detailed_error(&error, &failed_at));
     // Error responses list the ignored fields too, because such a field is often the cause.
     headers::set_ignored_fields(response.headers_mut(), &ignored);
+    response.headers_mut().extend(date.map(|date| (header::DATE, date)));
     Ok(response)
+}
+
+/// Returns the `Date` header for a stream that is about to be opened. A client resumes from this time if the stream
+/// breaks before its first item.
+fn cluster_date(ingress: &IngressState) -> Result<HeaderValue, Error> {
+    let since_epoch = sdk::Time::default().until(ingress.dispatch.cluster_time()?);
+    let date = httpdate::fmt_http_date(UNIX_EPOCH + since_epoch);
+    HeaderValue::try_from(date).map_err(|error| reasons::PANICKED.refuse(error.to_string()))
 }
 
 fn respond(
