@@ -83,8 +83,8 @@ pub struct GetResponse {
 /// Store a value, with or without a time to live.
 ///
 /// To take a lock, call Set with `if_absent` and a `ttl`. The caller that gets a version holds the lock, and presents
-/// that version wherever an older holder must be refused. Set with `if_version` extends the lock, and GetDelete
-/// releases it.
+/// that version wherever an older holder must be refused. Set with `if_version` extends the lock, and with a `ttl`
+/// of 1 releases it. A deletion could release the lock of the next holder, if this one has expired.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SetRequest {

@@ -8,8 +8,8 @@ wire::api_types! {
     /// Without a group, every consumer receives every event. Within a group, each event is delivered at least once: it
     /// goes to one consumer, and to another if the first leaves before taking it. Over HTTP and WebSockets an event
     /// counts as taken when it is handed to the connection, so set `manual_ack` if a broken connection must not lose
-    /// events. A group keeps its position while it has no consumers, as long as the topic has events or the group is
-    /// configured.
+    /// events. A group keeps its position for 14 days after its last consumer has left, and after that as long as the
+    /// topic has events or the group is configured.
     pub struct ConsumeV2Request {
         /// The topic to subscribe to.
         #[schemars(transform = TOPIC.on())]

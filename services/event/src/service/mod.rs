@@ -128,4 +128,5 @@ pub fn without_endpoints() -> Service {
         .row(&positions::JUMPS)
         .row(&positions::FLOOR)
         .table(&causes::CAUSES)
+        .table(&retention::RECENT_GROUPS)
 }

@@ -6,7 +6,6 @@ use super::groups::{AWAITED, GIVEN_MAX, GROUPS, GroupTx, HELD, NOBODY, Open, dea
 use super::log::{EVENTS, Event, REPLY_BYTES, TOPIC, id_of, start, to_response};
 use super::offers;
 use super::retry::{Failure, NextAttempt, read_event};
-use super::settings::{QUEUES, Queue};
 use crate::api::*;
 use sdk::prelude::*;
 use std::time::Duration;
@@ -199,6 +198,7 @@ pub fn leave(tx: &mut Tx, req: LeaveRequest) -> Result<LeaveResponse> {
     offers::unregister(tx, &req.group, &req.member)?;
     let Some(mut work) = GroupTx::on(tx, &req.topic, &req.group)? else { return Ok(LeaveResponse {}) };
     work.progress.members = work.progress.members.saturating_sub(is_member.into());
+    super::retention::keep_group(work.tx, &req.group)?;
     work.done_late(&req.done)?;
     for open in work.held(&req.member)?.open.clone() {
         match (req.done.contains(&open.seq), open.ack_wait > 0) {
@@ -309,22 +309,4 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
     }
     work.end()?;
     Ok(LeaveResponse {})
-}
-
-/// Deletes the groups that have no consumers, unfinished events, dead letters or settings. Returns `true` if no group
-/// remains.
-pub fn drop_idle(tx: &mut Tx) -> Result<bool> {
-    let mut others = false;
-    for (name, progress) in tx.scan(&GROUPS).take(usize::MAX)? {
-        let queue = tx.get_at(&QUEUES, &name)?;
-        if progress.members > 0 || progress.free + progress.given > 0 || queue.as_ref().is_some_and(Queue::is_in_use) {
-            others = true;
-            continue;
-        }
-        tx.delete_at(&GROUPS, &name)?;
-        if queue.is_some() {
-            tx.delete_at(&QUEUES, &name)?;
-        }
-    }
-    Ok(!others)
 }

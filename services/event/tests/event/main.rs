@@ -254,3 +254,24 @@ fn a_topic_whose_positions_are_ahead_of_the_clock_repeats_none_after_it_is_delet
     events.sweep().unwrap();
     assert_eq!(events.row_count(), 1, "only the history number is left");
 }
+
+fn read_as_group(events: &Sandbox) -> String {
+    values(&consume(events, ConsumeRequest { group: "nightly".into(), ..Default::default() }).unwrap())
+}
+
+#[test]
+fn a_group_that_connects_daily_keeps_its_position_through_quiet_weeks() {
+    for quiet_days in 0..30 {
+        let events = events();
+        publish(&events, "a");
+        for _ in 0..=quiet_days {
+            assert_eq!(read_as_group(&events), "");
+            events.advance(DAY);
+        }
+        publish(&events, "b");
+        assert_eq!(read_as_group(&events), "b", "after {quiet_days} days");
+        (0..30).for_each(|_| events.advance(DAY));
+        events.sweep().unwrap();
+        assert_eq!(events.row_count(), 0);
+    }
+}
