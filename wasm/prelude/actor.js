@@ -90,7 +90,8 @@ class Actor {
   after(seconds, method, args, { name } = {}) {
     const { message, effects } = scopeOf(this);
     if (!Number.isFinite(seconds)) throw new TypeError("after: the delay must be a number of seconds");
-    name = text(name ?? `${message.id}-${effects.timers.length}`, "a timer's name");
+    // Timers that are due together fire in the order of their names.
+    name = text(name ?? `${message.id}-${String(effects.timers.length).padStart(4, "0")}`, "a timer's name");
     const timer = { name, seconds: Math.max(seconds, 0), method: ownMethod(this, method), args };
     effects.timers.push(toJson(timer, "a timer"));
     return name;

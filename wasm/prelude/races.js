@@ -12,20 +12,37 @@ let lateLosers = [];
 /** What the function has done with one promise. */
 export class Uses {
   isAwaited = false;
-  /** @type {{ isOver: boolean }[]} */
-  races = [];
+  /** Whether it is the result of `race`, `any`, `all` or `allSettled`, or was derived from one. */
+  isCombined = false;
+  /** Whether it is the result of `then`, `catch` or `finally`. */
+  isDerived = false;
+  /** The calls of those functions that it is a member of. @type {{ isRace: boolean, isOver: boolean, result: Uses }[]} */
+  groups = [];
   /** The promises that `then`, `catch` and `finally` have made of it. @type {Uses[]} */
   derived = [];
 
   /** @returns {boolean} */
   hasRaced() {
-    return this.races.length > 0 || this.derived.some((uses) => uses.hasRaced());
+    return this.groups.some((group) => group.isRace) || this.derived.some((uses) => uses.hasRaced());
+  }
+
+  /** @returns {boolean} Whether it is awaited by itself, or with `all` or `allSettled`. */
+  isRequired() {
+    return this.isAwaited || this.groups.some((group) => !group.isRace);
   }
 
   /** @returns {boolean} False if the promise was used only in races that are over. A further use makes it true again. */
   isWanted() {
-    if (this.isAwaited || this.races.length + this.derived.length === 0) return true;
-    return this.races.some((race) => !race.isOver) || this.derived.some((uses) => uses.isWanted());
+    /** @type {Set<Uses>} */
+    const reached = new Set([this]);
+    for (const { isAwaited, isCombined, isDerived, groups, derived } of reached) {
+      const open = groups.filter((group) => !group.isOver);
+      if (isAwaited || groups.length + derived.length === 0) return true;
+      // A handler in or after a combination may have effects, as an async function may, so it goes on.
+      if ((isDerived && open.length) || (isCombined && derived.length)) return true;
+      for (const uses of [...derived, ...open.map((group) => group.result)]) reached.add(uses);
+    }
+    return false;
   }
 }
 
@@ -93,7 +110,7 @@ const followed = {
 /** @param {any} promise @param {Function} method @param {unknown[]} handlers */
 function derive(promise, method, handlers) {
   const derived = unnoticed(() => method.apply(promise, handlers));
-  if (!isOwnUse) promise[USES].derived.push(follow(derived));
+  if (!isOwnUse) promise[USES].derived.push(Object.assign(follow(derived), { isDerived: true, isCombined: promise[USES].isCombined }));
   return derived;
 }
 
@@ -104,32 +121,46 @@ export function follow(promise) {
   return uses;
 }
 
+/** @type {(value: unknown) => boolean} */
+const isPlain = (value) => Object.isExtensible(value) && Object.getPrototypeOf(value) === Promise.prototype;
+
 /** Follows a member of a race that `flow` has not made. @param {any} member */
 function followOwn(member) {
-  if (!Object.isExtensible(member) || Object.getPrototypeOf(member) !== Promise.prototype) return;
+  if (!isPlain(member) && !member?.[USES]?.isCombined) return;
+  const uses = member[USES] ?? follow(member);
   const note = () => void (uses.isWanted() || lateLosers.push(uses));
-  then.call(member, note, note);
-  const uses = follow(member);
+  unnoticed(() => then.call(member, note, note));
 }
 
-/** Makes `Promise.race` and `Promise.any` record their races. Returns a function that undoes this. @param {() => void} onEnd */
+/**
+ * Makes the functions that combine promises record their members. Returns a function that undoes this.
+ * @param {() => void} onEnd It is called at the end of each race.
+ */
 export function followRaces(onEnd) {
-  const real = { race: Promise.race, any: Promise.any };
-  /** @param {Function} method @returns {(this: unknown, promises: any) => unknown} */
-  const recording = (method) =>
+  const real = { race: Promise.race, any: Promise.any, all: Promise.all, allSettled: Promise.allSettled };
+  /** @param {Function} method @param {boolean} isRace @returns {(this: unknown, promises: any) => unknown} */
+  const recording = (method, isRace) =>
     function (promises) {
       if (!promises?.[Symbol.iterator]) return method.call(this, promises);
-      const [all, race] = [[...promises], { isOver: false }];
-      all.forEach(followOwn);
-      for (const promise of all) promise?.[USES]?.races.push(race);
-      const result = unnoticed(() => method.call(this, all));
+      /** @type {any[]} */
+      let members;
+      try {
+        members = [...promises];
+      } catch (error) {
+        return Promise.reject(error);
+      }
+      if (isRace) members.forEach(followOwn);
+      const result = unnoticed(() => method.call(this, members));
       const end = () => {
-        race.isOver = true;
+        group.isOver = true;
         onEnd();
       };
-      then.call(result, end, end);
+      if (isRace) then.call(result, end, end);
+      const group = { isRace, isOver: false, result: isPlain(result) ? follow(result) : new Uses() };
+      group.result.isCombined = true;
+      for (const member of members) member?.[USES]?.groups.push(group);
       return result;
     };
-  Object.assign(Promise, { race: recording(real.race), any: recording(real.any) });
+  for (const [name, method] of Object.entries(real)) Reflect.set(Promise, name, recording(method, !name.startsWith("all")));
   return () => void Object.assign(Promise, real);
 }

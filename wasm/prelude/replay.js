@@ -49,11 +49,14 @@ export function confine(seed, onMistake, onReading) {
   const real = { Date, setTimeout, setInterval };
   const [realHost, realNow, realRandom] = [host, Date.now, Math.random];
   const releaseRaces = followRaces(() => onReading("winner"));
+  // A step may call a function that the workflow took before, as in `const { now } = Date`.
+  let isReleased = false;
   const environment = {
     now: 0,
     random: new Random(seed),
     isSilent: false,
     release() {
+      isReleased = true;
       Object.assign(globalThis, real);
       [Date.now, Math.random] = [realNow, realRandom];
       replaceHost(realHost);
@@ -73,6 +76,7 @@ export function confine(seed, onMistake, onReading) {
   });
   const timer = () => refuse("a workflow can use timers only inside a step: use flow.sleep");
   const now = () => {
+    if (isReleased) return realNow();
     onReading("time");
     return environment.now;
   };

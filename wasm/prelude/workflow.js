@@ -32,6 +32,9 @@ const LOOK_AHEAD_MAX = 200;
 /** The stack of each error that is made after a pretended result, and so may be due to it. */
 const AFTER_PRETENCE = "after a pretended result";
 const WARNINGS_MAX = 5;
+const UNREPEATABLE =
+  "the script's top level uses the time, random values or a call, or the workflow measures real time outside a step. " +
+  "Each replay gets other values, so steps can run twice if their names or conditions depend on them. If so, move that code into a step";
 const RETRIES_MAX = 20;
 const CONCURRENCY_MAX = 1000;
 const TIMEOUT_SECONDS_MAX = 900;
@@ -291,14 +294,16 @@ class Replay {
       const isKnownStep = row && kind === "step" && !this.end;
       if (isKnownStep && (row.status !== "pending" || ++pending > PARALLEL_STEPS_MAX)) continue;
       const checkpoint = kind === "step" ? this.#steps.get(name)?.checkpoint : undefined;
-      open.push({ kind, name, after, ...fields, ...omitted, is_added: Boolean(isAdded), is_lost: !uses.isWanted(), checkpoint });
+      const loss = kind === "signal" && !uses.isWanted() ? { is_lost: true, has_handler: uses.derived.length > 0 } : {};
+      open.push({ kind, name, after, ...fields, ...omitted, ...loss, is_added: Boolean(isAdded), checkpoint });
     }
     const isCancellation = (/** @type {unknown} */ error) => error instanceof StepError && error.reason === "run_cancelled";
     const unawaited = errors.filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
     const needed = new Set([this.#checkpoint, ...[...this.#steps.values()].map((step) => step.checkpoint)]);
+    const unrepeatable = host("is_unrepeatable") ? [UNREPEATABLE] : [];
     host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
     const { isPaused } = this.history;
-    const warnings = isPaused ? [] : [...this.#lostSignals.warnings(), ...this.changes.doubts()].slice(0, WARNINGS_MAX);
+    const warnings = isPaused ? [] : [...this.#lostSignals.warnings(), ...this.changes.doubts(), ...unrepeatable].slice(0, WARNINGS_MAX);
     return { open, unawaited, warnings, draws: this.#draws, readings: this.#readings, is_paused: isPaused, checkpoint: this.#checkpoint };
   }
 

@@ -64,6 +64,11 @@ fn code_that_takes_no_care_of_retries_takes_effect_once() -> Result<()> {
 }
 
 #[test]
+fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
+    check_passes(&path("tests/tests/node/applications/timing"), 2)
+}
+
+#[test]
 fn the_examples_pass_their_tests() -> Result<()> {
     check_examples_pass(1)
 }

@@ -20,7 +20,8 @@ const load = new Function(...Object.keys(imports), source);
 /** Returns a function that answers requests in a new instance of the prelude. */
 function instance(body) {
   const prelude = load(...Object.values(imports));
-  const replaced = [[globalThis, "Date"], [globalThis, "setTimeout"], [globalThis, "setInterval"], [Date, "now"], [Math, "random"], [Promise, "race"], [Promise, "any"]];
+  const replaced = [[globalThis, "Date"], [globalThis, "setTimeout"], [globalThis, "setInterval"], [Date, "now"], [Math, "random"]];
+  for (const name of ["race", "any", "all", "allSettled"]) replaced.push([Promise, name]);
   const others = replaced.map(([owner, name]) => owner[name]);
   const swap = () => replaced.forEach(([owner, name], n) => ([owner[name], others[n]] = [others[n], owner[name]]));
   const { pretend } = prelude.History.prototype;

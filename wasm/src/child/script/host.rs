@@ -18,7 +18,7 @@ use wasmtime::{AsContextMut, Caller, Linker, Result, bail, format_err};
 const REPEATABLE: [&str; 9] = ["env", "log", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
 /// The further operations that a workflow's replay may use. After any other it gets no checkpoint, because a replay
 /// from the top could reach a different state.
-const REPLAYABLE: [&str; 2] = ["map_trace", "checkpoint"];
+const REPLAYABLE: [&str; 3] = ["map_trace", "checkpoint", "is_unrepeatable"];
 /// The maximum number of random bytes in one call, as in the Web Crypto standard.
 const RANDOM_BYTES_MAX: usize = 65_536;
 
@@ -49,6 +49,8 @@ pub struct Session {
     pub source_map: Option<Arc<SourceMap>>,
     pub has_read_env: bool,
     pub has_logged: bool,
+    /// Whether the call replays a workflow.
+    pub is_replay: bool,
     /// This is `None` unless the call is a replay that may have checkpoints.
     pub checkpoints: Option<Orders>,
     pub next: Next,
@@ -146,8 +148,7 @@ fn import(vm: &mut Vm, name: &str) -> Result<Returned> {
 
 fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Result<Returned> {
     let text = |data: Vec<u8>| String::from_utf8_lossy(&data).into_owned();
-    state.is_repeatable &=
-        REPEATABLE.contains(&operation) || state.extra.checkpoints.is_some() && REPLAYABLE.contains(&operation);
+    state.is_repeatable &= REPEATABLE.contains(&operation) || state.extra.is_replay && REPLAYABLE.contains(&operation);
     let session = &mut state.extra;
     match operation {
         "env" => {
@@ -189,6 +190,11 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
         "checkpoint" => {
             if let Some(orders) = session.checkpoints.as_mut().filter(|_| state.is_repeatable) {
                 return Ok(Returned::Text(orders.take.insert(format!("{:032x}", rand::random::<u128>())).clone()));
+            }
+        }
+        "is_unrepeatable" => {
+            if session.is_replay && !state.is_repeatable {
+                return Ok(Returned::Text("true".into()));
             }
         }
         "retain_checkpoints" => {

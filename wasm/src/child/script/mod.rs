@@ -182,8 +182,9 @@ impl Script {
         delivery: Option<Delivery>,
     ) -> Result<HttpResponse> {
         call.engine_bytes = self.quickjs.prelude.bytes() + ROOM_BYTES;
+        let run = RunRequest::of(&invocation);
         // What a test's seed does must not depend on the content of a cache.
-        let run = RunRequest::of(&invocation).filter(|_| call.simulated.is_none());
+        let (is_replay, run) = (run.is_some(), run.filter(|_| call.simulated.is_none()));
         let (base, checkpoint) =
             run.as_ref().and_then(|run| self.quickjs.checkpoints.get(self.id, run, &invocation.env)).unzip();
         let top_level = base.or_else(|| self.quickjs.top_levels.get(self.id, &invocation.env));
@@ -204,6 +205,7 @@ impl Script {
             if top_level.is_none() {
                 self.run_top_level(vm)?;
             }
+            vm.store.data_mut().extra.is_replay = is_replay;
             vm.store.data_mut().extra.checkpoints = run.as_ref().map(|_| Orders::default());
             let (head, buffer) = (vm.new_text(&head)?, if body.is_empty() { UNDEFINED } else { vm.new_buffer(&body)? });
             vm.call(self.quickjs.entries.start, head, buffer)?;

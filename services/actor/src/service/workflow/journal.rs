@@ -4,6 +4,7 @@
 use super::cancel::Undo;
 use super::children::{self, Child, Parent};
 use super::name_and_id;
+use super::signals::Signal;
 use super::versions::Pin;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Entry};
@@ -87,7 +88,7 @@ pub struct State {
     pub expires: Option<Time>,
     pub keep_seconds: Option<u32>,
     /// The signals that no wait has used yet, oldest first.
-    pub signals: Vec<(String, Json)>,
+    pub signals: Vec<Signal>,
     /// `finished` is the [`StoredStep::order`] of the last step that has finished. `replayed` is the value that
     /// `finished` had at the last replay.
     pub finished: u32,
@@ -159,6 +160,9 @@ pub struct StoredStep {
     /// Whether a wait takes no signal for now, because it has lost a race.
     #[serde(skip_serializing_if = "is_default")]
     pub is_lost: bool,
+    /// Whether such a wait has a `then` handler. Other code may depend on that, so its timeout is never put off.
+    #[serde(skip_serializing_if = "is_default")]
+    pub has_handler: bool,
     /// How many random numbers the function had used when it first got the result.
     #[serde(skip_serializing_if = "is_default")]
     pub draws: Option<u64>,
@@ -394,7 +398,8 @@ impl Journal {
 
     /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
     pub fn next_due(&self) -> Option<Time> {
-        self.state.expires.or_else(|| self.steps.values().filter_map(|step| step.due).min())
+        let due = self.steps.values().filter_map(|step| step.due_unless_signalled(&self.state.signals));
+        self.state.expires.or_else(|| due.min())
     }
 
     pub fn summary(&self, entity: &str) -> Run {

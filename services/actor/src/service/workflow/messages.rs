@@ -3,10 +3,8 @@
 use super::journal::*;
 use super::not_found;
 use crate::api::runs::*;
-use crate::api::{LIMIT_EXCEEDED, METHOD_NOT_FOUND, Message};
+use crate::api::{METHOD_NOT_FOUND, Message};
 use sdk::prelude::*;
-use serde_json::json;
-use std::cmp::Reverse;
 use std::time::Duration;
 
 pub const START: &str = "start";
@@ -15,9 +13,6 @@ pub const ALARM: &str = "alarm";
 /// The message that reports the result of an attempt.
 pub const REPORT: &str = "report";
 
-/// The limits on stored signals that no `waitFor` has consumed yet.
-const SIGNALS_MAX: usize = 1000;
-const SIGNALS_BYTES_MAX: usize = 128 << 10;
 pub const RETRIES_MAX: u32 = 20;
 /// A back-off doubles up to this value or its first one, whichever is greater.
 const BACKOFF_SECONDS_MAX: f64 = 3600.0;
@@ -64,6 +59,7 @@ pub struct TurnContext<'a> {
     /// The version in use.
     pub version: i32,
     pub now: Time,
+    pub is_format_6: bool,
 }
 
 /// Handles a message, and returns whether it started the run.
@@ -83,7 +79,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     let now = context.now.max(journal.state.updated).max(args.due);
     match method {
         START => return Ok(false),
-        "signal" => journal.add_signal(args.signal, args.value, now)?,
+        "signal" => journal.add_signal(args.signal, args.value, now, context.is_format_6)?,
         "cancel" | "undo" if journal.state.status == Status::Cancelled => return Ok(false),
         "cancel" | "undo" => {
             journal.check_running()?;
@@ -127,81 +123,9 @@ impl Policy {
 }
 
 impl Journal {
-    fn check_running(&self) -> Result<()> {
+    pub(super) fn check_running(&self) -> Result<()> {
         let finished = || RUN_FINISHED.because(format!("the run has the status {}", word(self.state.status)));
         if self.is_running() { Ok(()) } else { Err(finished()) }
-    }
-
-    pub fn add_signal(&mut self, name: String, value: Json, now: Time) -> Result<()> {
-        if self.state.status != Status::Failed {
-            self.check_running()?;
-        }
-        // A wait returns null when it times out, so a signal without a value is delivered as `true`.
-        let signal = (name, if value.0.is_null() { Json(json!(true)) } else { value });
-        let signals = &self.state.signals;
-        let is_full = signals.len() >= SIGNALS_MAX || bytes(&Json(json!([signals, signal]))) > SIGNALS_BYTES_MAX;
-        // A signal that the run is waiting for is accepted even if unused signals have reached the limit.
-        let is_awaited = self.next_wait(&signal.0).is_some() && signals.iter().all(|(name, _)| *name != signal.0);
-        // A failed run only stores it, because the code of its retry may wait elsewhere.
-        let is_awaited = is_awaited && self.is_running();
-        if is_full && !is_awaited {
-            let kib = SIGNALS_BYTES_MAX >> 10;
-            return Err(TOO_MANY_SIGNALS.because(format!("too many unused signals (max {SIGNALS_MAX} or {kib} KiB)")));
-        }
-        self.state.updated = now;
-        if is_awaited {
-            self.end_wait(signal);
-        } else {
-            self.state.signals.push(signal);
-        }
-        Ok(())
-    }
-
-    /// Returns the key of the `waitFor` step that receives a signal. Later waits take precedence, because an earlier
-    /// wait that is still open is usually in a branch that has lost a race.
-    fn next_wait(&self, signal: &str) -> Option<String> {
-        let is_open = |step: &StoredStep| step.takes_signal() && step.signal == signal;
-        let waits = self.steps.iter().filter(|(_, step)| is_open(step));
-        waits.min_by_key(|(_, step)| (Reverse(step.after), step.position)).map(|(key, _)| key.clone())
-    }
-
-    fn end_wait(&mut self, (name, value): (String, Json)) {
-        let room = self.check_room(&value);
-        let Some(wait) = self.next_wait(&name).and_then(|key| self.steps.get_mut(&key)) else { return };
-        match room {
-            Ok(()) => {
-                wait.result = value;
-                wait.finish(&mut self.state, StepStatus::Completed);
-            }
-            Err(why) => wait.fail(&mut self.state, StepError::of(LIMIT_EXCEEDED, why)),
-        }
-    }
-
-    /// Delivers the oldest stored signal that the run is now waiting for, and returns whether there was such a signal.
-    pub fn use_signal(&mut self) -> bool {
-        let open = self.steps.values().filter(|step| step.takes_signal());
-        let awaited: Vec<&String> = open.map(|step| &step.signal).collect();
-        let Some(at) = self.state.signals.iter().position(|(name, _)| awaited.contains(&name)) else { return false };
-        let signal = self.state.signals.remove(at);
-        self.end_wait(signal);
-        true
-    }
-
-    /// Ends the sleeps, waits and retry delays that are due at `time`, which is the time for which the timer was set.
-    /// If the current time were used, a wait could time out although its signal is already in the inbox.
-    fn pass_time(&mut self, time: Time) {
-        if !self.is_running() {
-            return;
-        }
-        let mut due: Vec<_> = self.steps.values_mut().filter(|step| step.due.is_some_and(|due| due <= time)).collect();
-        due.sort_by_key(|step| (step.due, step.position));
-        for step in due {
-            match step.kind {
-                Kind::Step | Kind::Child => (step.status, step.due) = (StepStatus::Pending, None),
-                Kind::Sleep => step.finish(&mut self.state, StepStatus::Completed),
-                Kind::Signal => step.finish(&mut self.state, StepStatus::TimedOut),
-            }
-        }
     }
 
     /// Records how an attempt has ended, even if the run has been cancelled meanwhile.

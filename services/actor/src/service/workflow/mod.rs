@@ -20,6 +20,7 @@ pub mod messages;
 mod replay;
 pub mod restored;
 pub(super) mod results;
+mod signals;
 pub mod step;
 pub mod turn;
 mod versions;

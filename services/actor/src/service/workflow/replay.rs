@@ -58,6 +58,7 @@ pub struct Wanted {
     until: Option<f64>,
     is_added: bool,
     is_lost: bool,
+    has_handler: bool,
     checkpoint: String,
     is_protected: bool,
     /// It is left out if there are too many children for one turn.
@@ -142,13 +143,13 @@ impl Journal {
         let (mut in_flight, mut has_more, restarts) = (self.in_flight(), false, replayed.restarts());
         for mut wanted in replayed.open.into_iter().filter(|_| !has_thrown) {
             let (position, policy, state) = (self.steps.len() as u32, wanted.policy.clone(), &mut self.state);
-            let (checkpoint, is_lost) = (wanted.checkpoint.clone(), wanted.is_lost);
+            let (checkpoint, is_lost, has_handler) = (wanted.checkpoint.clone(), wanted.is_lost, wanted.has_handler);
             let (child, is_protected) = (wanted.child.take(), wanted.is_protected);
             let step = self.steps.entry(key(wanted.kind, &wanted.name));
             let step = step.or_insert_with(|| wanted.into_step(position, state.updated));
             // A paused replay has not got as far as the races of the older steps.
             if step.kind == Kind::Signal && (step.is_added || !replayed.is_paused) {
-                step.is_lost = is_lost || restarts;
+                (step.is_lost, step.has_handler) = (is_lost || restarts, is_lost && has_handler);
             }
             step.is_protected = is_protected;
             // If the function has returned without awaiting a step, that step still gets one attempt.

@@ -37,7 +37,8 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
     let entity = &actor_id(&turn.class, &turn.key);
     let (mut old, mut run) = cache::take(cx, entity, &turn.state).await?;
     let code = loaded.map_or("", |loaded| &loaded.revision);
-    let context = &TurnContext { entity, code, version: loaded.map_or(0, |loaded| loaded.class.version), now };
+    let version = loaded.map_or(0, |loaded| loaded.class.version);
+    let context = &TurnContext { entity, code, version, now, is_format_6: cx.is_active(Format::V6) };
     let (mut handled, mut outbox, pin) = (vec![], vec![], versions::needed(&old.state));
     for message in &turn.messages {
         // An earlier message of this turn may have made a wait lose its race, which only a replay can tell.

@@ -1,0 +1,119 @@
+//! Ends a run's waits, by a signal or by their timeout, whichever came first.
+
+use super::journal::*;
+use crate::api::LIMIT_EXCEEDED;
+use crate::api::runs::TOO_MANY_SIGNALS;
+use sdk::prelude::*;
+use serde_json::json;
+use std::cmp::Reverse;
+
+/// The limits on stored signals that no `waitFor` has consumed yet.
+const SIGNALS_MAX: usize = 1000;
+const SIGNALS_BYTES_MAX: usize = 128 << 10;
+
+/// A signal's name and value. From format 6 on, it also has its time of arrival if a row was overdue by then, as
+/// happens in a failed run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Signal(pub String, Json, #[serde(default, skip_serializing_if = "Option::is_none")] Option<Time>);
+
+impl StoredStep {
+    /// Returns when the row is due. A wait does not time out while a signal is stored that came in time for it, because
+    /// one that has lost a race takes that signal if it is awaited again.
+    pub fn due_unless_signalled(&self, signals: &[Signal]) -> Option<Time> {
+        let is_in_time = |Signal(name, _, arrived): &Signal| *name == self.signal && *arrived < self.due;
+        self.due.filter(|_| self.kind != Kind::Signal || self.has_handler || !signals.iter().any(is_in_time))
+    }
+
+    fn is_due(&self, signals: &[Signal], time: Time) -> bool {
+        self.due_unless_signalled(signals).is_some_and(|due| due <= time)
+    }
+}
+
+impl Journal {
+    pub fn add_signal(&mut self, name: String, value: Json, now: Time, is_format_6: bool) -> Result<()> {
+        if self.state.status != Status::Failed {
+            self.check_running()?;
+        }
+        // For any other row, the order of the signal and the alarm in the inbox decides.
+        let lacks_alarm =
+            |step: &&StoredStep| !self.is_running() || step.signal == name && !step.is_due(&self.state.signals, now);
+        let is_late =
+            is_format_6 && self.steps.values().filter(lacks_alarm).any(|step| step.due.is_some_and(|due| due <= now));
+        // A wait returns null when it times out, so a signal without a value is delivered as `true`.
+        let signal = Signal(name, if value.0.is_null() { Json(json!(true)) } else { value }, is_late.then_some(now));
+        let signals = &self.state.signals;
+        let is_full = signals.len() >= SIGNALS_MAX || bytes(&Json(json!([signals, signal]))) > SIGNALS_BYTES_MAX;
+        // A signal that the run is waiting for is accepted even if unused signals have reached the limit.
+        let is_awaited =
+            self.next_wait(&signal.0).is_some() && signals.iter().all(|Signal(name, ..)| *name != signal.0);
+        // A failed run only stores it, because the code of its retry may wait elsewhere.
+        let is_awaited = is_awaited && self.is_running();
+        if is_full && !is_awaited {
+            let kib = SIGNALS_BYTES_MAX >> 10;
+            return Err(TOO_MANY_SIGNALS.because(format!("too many unused signals (max {SIGNALS_MAX} or {kib} KiB)")));
+        }
+        self.state.updated = now;
+        if is_awaited {
+            self.end_wait(signal);
+        } else {
+            self.state.signals.push(signal);
+        }
+        Ok(())
+    }
+
+    /// Returns the key of the `waitFor` step that receives a signal. Later waits take precedence, because an earlier
+    /// wait that is still open is usually in a branch that has lost a race.
+    fn next_wait(&self, signal: &str) -> Option<String> {
+        let is_open = |step: &StoredStep| step.takes_signal() && step.signal == signal;
+        let waits = self.steps.iter().filter(|(_, step)| is_open(step));
+        waits.min_by_key(|(_, step)| (Reverse(step.after), step.position)).map(|(key, _)| key.clone())
+    }
+
+    fn end_wait(&mut self, Signal(name, value, _): Signal) {
+        let room = self.check_room(&value);
+        let Some(wait) = self.next_wait(&name).and_then(|key| self.steps.get_mut(&key)) else { return };
+        match room {
+            Ok(()) => {
+                wait.result = value;
+                wait.finish(&mut self.state, StepStatus::Completed);
+            }
+            Err(why) => wait.fail(&mut self.state, StepError::of(LIMIT_EXCEEDED, why)),
+        }
+    }
+
+    /// Delivers the oldest stored signal that the run is now waiting for, or first ends what was due before it came.
+    /// Returns whether there was such a signal.
+    pub fn use_signal(&mut self) -> bool {
+        let open = self.steps.values().filter(|step| step.takes_signal());
+        let awaited: Vec<&String> = open.map(|step| &step.signal).collect();
+        let Some(at) = self.state.signals.iter().position(|Signal(name, ..)| awaited.contains(&name)) else {
+            return false;
+        };
+        let signals = &self.state.signals;
+        let Signal(_, _, arrived) = signals[at];
+        if let Some(time) = arrived.filter(|time| self.steps.values().any(|step| step.is_due(signals, *time))) {
+            self.pass_time(time);
+        } else {
+            let signal = self.state.signals.remove(at);
+            self.end_wait(signal);
+        }
+        true
+    }
+
+    /// Ends the sleeps, waits and retry delays that are due at `time`, which is the time for which the timer was set.
+    /// If the current time were used, a wait could time out although its signal is already in the inbox.
+    pub(super) fn pass_time(&mut self, time: Time) {
+        if !self.is_running() {
+            return;
+        }
+        let mut due: Vec<_> = self.steps.values_mut().filter(|step| step.is_due(&self.state.signals, time)).collect();
+        due.sort_by_key(|step| (step.due, step.position));
+        for step in due {
+            match step.kind {
+                Kind::Step | Kind::Child => (step.status, step.due) = (StepStatus::Pending, None),
+                Kind::Sleep => step.finish(&mut self.state, StepStatus::Completed),
+                Kind::Signal => step.finish(&mut self.state, StepStatus::TimedOut),
+            }
+        }
+    }
+}
