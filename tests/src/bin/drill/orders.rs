@@ -44,7 +44,10 @@ impl Orders {
         let scopes = ["cache:Increment", "cache:Get", "db:Create"];
         node.deploy("pay", include_str!("pay.js"), json!({"scopes": scopes})).await?;
         let workflow = json!({"source": include_str!("ship.js"), "scopes": scopes});
-        node.call_compiled("/v1/workflow/Deploy", workflow).await?.done()?;
+        // A deploy makes its node load the script engine. On a busy machine, that could outlast an order's deadline.
+        for at in 0..cluster.nodes.len() {
+            cluster.http(at).call_compiled("/v1/workflow/Deploy", workflow.clone()).await?.done()?;
+        }
         let shop = Arc::new(Shop { nodes, ..Shop::default() });
         Ok(Orders { task: tokio::spawn(shop.clone().run(random)), shop })
     }
