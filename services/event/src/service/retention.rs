@@ -12,7 +12,7 @@ use std::time::Duration;
 /// The groups that a consumer has left within [`GROUP_KEPT_FOR`]. A worker that connects now and then would otherwise
 /// lose its position in a quiet week, and skip the events that are published before it returns.
 pub static RECENT_GROUPS: Table<String, ()> = Table::new("recent_groups").expiring();
-/// It is longer than events are kept, so a consumer that stays away for this long would miss events anyway.
+/// It is longer than events are kept, so a consumer that stays away for this long can miss events anyway.
 const GROUP_KEPT_FOR: Duration = Duration::from_secs(14 * 86_400);
 
 /// Runs when the oldest event has passed the retention period.

@@ -70,7 +70,7 @@ pub fn depends_on_credentials(request: &HttpRequest) -> bool {
 #[derive(Default)]
 struct Warned(Mutex<BTreeMap<(Arc<str>, String), Time>>);
 
-/// Returns a warning for a guest that has written for such a request, unless this node has recently given one.
+/// Returns the warning for a guest that has written under a guessable key, unless this node has recently given it.
 pub fn warn_of_key(cx: &Cx, label: &str) -> Option<String> {
     let (key, now) = ((cx.account(), label.to_string()), cx.node_context().now());
     let warned = cx.node_context().resources().get_or_default::<Warned>();

@@ -63,7 +63,8 @@ pub fn list() -> Listing<RunsRequest, Run> {
 
 /// Does the part of a run's commit that needs its messages, its old rows or the time.
 pub(super) fn before_commit(tx: &mut Tx, messages: &[Queued], outcomes: &mut [Outcome]) -> Result<()> {
-    // The timer's delay was counted from the start of the turn. Before format 6, another clock may have dated it.
+    // The timer's delay was counted from the start of the turn, so it is shortened by the time that the turn took.
+    // Before format 6, `due` may come from a wrong clock, and cannot be compared with this one.
     for timer in outcomes.iter_mut().flat_map(|outcome| &mut outcome.timers) {
         if timer.method == messages::ALARM && tx.is_active(sdk::Format::V6) {
             let messages::Args { due, .. } = journal::decode(timer.args.clone())?;

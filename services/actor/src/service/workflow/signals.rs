@@ -34,7 +34,8 @@ impl Journal {
         if self.state.status != Status::Failed {
             self.check_running()?;
         }
-        // For any other row, the order of the signal and the alarm in the inbox decides.
+        // The inbox usually orders a signal and a timeout. But no alarm is sent for the rows of a failed run, or for a
+        // wait whose timeout is put off, so there the signal needs its time of arrival.
         let lacks_alarm =
             |step: &&StoredStep| !self.is_running() || step.signal == name && !step.is_due(&self.state.signals, now);
         let is_late =
