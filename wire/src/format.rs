@@ -8,6 +8,7 @@
 //! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. Idempotency records hash requests with XXH3. |
 //! | 5 | The stored replies of functions, request ids with a prefix for the kind of invoker, the meta group's record of each group's voters, clock heartbeats, audits, databases, actors, workflows, reusable rows for sessions' idempotency records, and the word counts of search. |
 //! | 6 | The journals of invocations, the causes of errors, and the rows and messages that `docs/internals/compatibility.md` lists. |
+//! | 7 | The rows and messages that `docs/internals/compatibility.md` lists for it. |
 //!
 //! A binary *knows* a range of formats ([`Formats::KNOWN`]). A cluster writes only its *active* format, which is a row
 //! of the meta group and is raised once every node knows a newer one. Until then each node can go back to its previous
@@ -40,6 +41,8 @@ impl Format {
     pub const V5: Format = Format(5);
     /// The format of release 0.1.3.
     pub const V6: Format = Format(6);
+    /// The format of release 0.1.4.
+    pub const V7: Format = Format(7);
 }
 
 /// An inclusive range of formats that a binary can read and write.
@@ -51,7 +54,7 @@ pub struct Formats {
 
 impl Formats {
     /// The formats of this binary.
-    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V6 };
+    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V7 };
 
     /// Returns the range that contains only `format`.
     pub const fn only(format: Format) -> Formats {
