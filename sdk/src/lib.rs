@@ -28,6 +28,8 @@ mod read;
 mod reconcile;
 mod renamed;
 mod resources;
+#[doc(hidden)]
+pub mod restore;
 pub mod runtime;
 mod sandbox;
 mod scan;

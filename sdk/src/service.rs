@@ -47,6 +47,7 @@ pub struct Service {
     pub(crate) shortcuts: Vec<crate::shortcut::Shortcut>,
     pub(crate) audited: Vec<crate::audit::Audited>,
     pub(crate) reconciliation: Vec<crate::reconcile::Step>,
+    pub(crate) restore: crate::restore::Hooks,
     pub(crate) probes: Vec<crate::survey::Probe>,
 }
 
@@ -85,6 +86,7 @@ impl Service {
             shortcuts: vec![],
             audited: vec![],
             reconciliation: vec![],
+            restore: Default::default(),
             probes: vec![],
         }
     }
