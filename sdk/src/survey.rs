@@ -20,6 +20,8 @@ pub enum Measure {
     DeadEvents,
     /// The events that wait for a function or a workflow.
     TriggerBacklog,
+    /// The tables that an interrupted migration keeps closed to writes. They are counted since format 7.
+    ClosedTables,
 }
 
 /// A number of items.
