@@ -3,10 +3,10 @@
 use crate::public::{Links, Site};
 use crate::runtime::keys::RowKey;
 use crate::runtime::seal::{derive, frame};
-use crate::runtime::{Order, Rows, value::Value};
+use crate::runtime::{Order, Rows, grace, value::Value};
 use crate::scan::Scan;
 use crate::section;
-use crate::table::{Stored, key_bytes};
+use crate::table::{Layout, Stored, key_bytes};
 use crate::tx::Scope;
 use crate::{Format, Index, Limit, Owner, Reason, Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
@@ -92,6 +92,13 @@ pub trait Read {
         self.scope().now
     }
 
+    /// Returns the [retention time](grace). Use it instead of [`Read::now`] to decide whether unfinished work is old
+    /// enough to be deleted.
+    #[doc(hidden)]
+    fn retention_time(&self) -> Result<Time> {
+        Ok(grace::subtract(self.now(), self.raw_get(&RowKey::raw(grace::SKIPPED_ROW))?))
+    }
+
     /// Returns a number that identifies the entity's current history of changes. It is 0 until the data is restored,
     /// rebuilt or imported, which can lose changes that callers have seen. After such an event, the number is the time
     /// of the event in microseconds since 1970.
@@ -108,7 +115,7 @@ pub trait Read {
     where
         Self: Sized,
     {
-        self.live(row.name(), &[])?.map(|stored| row.layout.decode(&stored)).transpose()
+        find(self, &row.layout, &[])?.map(|stored| row.layout.decode(&stored)).transpose()
     }
 
     /// Returns the row, or an error with the reason `absent` if it does not exist.
@@ -132,7 +139,7 @@ pub trait Read {
     where
         Self: Sized,
     {
-        Ok(self.live(row.name(), &[])?.filter(|v| v.due_ns != 0).map(|v| wire::Rfc3339(v.due_ns)))
+        Ok(find(self, &row.layout, &[])?.filter(|v| v.due_ns != 0).map(|v| wire::Rfc3339(v.due_ns)))
     }
 
     /// Returns the table's row under `key`, if it exists.
@@ -149,7 +156,7 @@ pub trait Read {
     where
         Self: Sized,
     {
-        self.live(table.name(), key)?.map(|stored| table.layout.decode(&stored)).transpose()
+        find(self, &table.layout, key)?.map(|stored| table.layout.decode(&stored)).transpose()
     }
 
     /// Returns when the table's row under `key` expires. See [`Read::due`].
@@ -157,7 +164,7 @@ pub trait Read {
     where
         Self: Sized,
     {
-        Ok(self.live(table.name(), &key_bytes(key))?.filter(|v| v.due_ns != 0).map(|v| wire::Rfc3339(v.due_ns)))
+        Ok(find(self, &table.layout, &key_bytes(key))?.filter(|v| v.due_ns != 0).map(|v| wire::Rfc3339(v.due_ns)))
     }
 
     /// Decrypts what [`Tx::seal`](crate::Tx::seal) encrypted for this entity under `label`. A value that was moved or
@@ -195,6 +202,20 @@ pub trait Read {
     fn live(&self, table: &'static str, row_key: &[u8]) -> Result<Option<Value>> {
         unexpired(self, table, &section::row_key(self, table).row(row_key))
     }
+}
+
+/// Returns a row of the entity, unless it is missing or has expired.
+fn find<V>(read: &impl Read, layout: &Layout<V>, row_key: &[u8]) -> Result<Option<Value>> {
+    if !layout.has_grace {
+        return read.live(layout.name, row_key);
+    }
+    let Some(bytes) = read.raw_get(&section::row_key(read, layout.name).row(row_key))? else { return Ok(None) };
+    let stored = Value::decode(layout.name, bytes)?;
+    Ok((!has_expired(read, layout, &stored)?).then_some(stored))
+}
+
+pub(crate) fn has_expired<V>(read: &dyn Read, layout: &Layout<V>, stored: &Value) -> Result<bool> {
+    Ok(stored.is_due(read.now().0) && (!layout.has_grace || stored.is_due(read.retention_time()?.0)))
 }
 
 fn unexpired(read: &(impl Read + ?Sized), table: &str, key: &RowKey) -> Result<Option<Value>> {

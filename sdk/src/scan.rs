@@ -1,7 +1,7 @@
 //! Range scans of a table, by key or by index.
 
 use crate::index::{Sorts, is_live};
-use crate::read::page_limit;
+use crate::read::{has_expired, page_limit};
 use crate::runtime::keys::{RowKey, successor};
 use crate::runtime::{Order, broken_row, cursor, value::Value};
 use crate::section;
@@ -190,7 +190,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
                 None => return Ok(None),
             },
         };
-        if stored.is_due(now) {
+        if has_expired(self.reader, &self.table.layout, &stored)? {
             return Ok(None);
         }
         let (size, value) = (stored.payload.len(), self.table.layout.decode(&stored)?);

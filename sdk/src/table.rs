@@ -17,6 +17,8 @@ pub struct Layout<V: 'static> {
     pub(crate) name: &'static str,
     pub(crate) version: u8,
     pub(crate) expiring: bool,
+    /// Whether rows expire by the [retention time](crate::runtime::grace).
+    pub(crate) has_grace: bool,
     /// Whether each entity has a single value.
     pub(crate) single: bool,
     large: bool,
@@ -29,7 +31,7 @@ type ReadOlder<V> = fn(&[u8]) -> Result<V, codec::CodecError>;
 
 impl<V: Stored> Layout<V> {
     const fn new(name: &'static str, single: bool) -> Self {
-        Layout { name, version: 1, expiring: false, single, large: false, older: [None; 4], indexes: [None; 4] }
+        Layout { name, version: 1, expiring: false, has_grace: false, single, large: false, older: [None; 4], indexes: [None; 4] }
     }
 
     pub(crate) fn indexes(&self) -> impl Iterator<Item = &'static dyn Sorts<V>> + use<V> {
@@ -98,6 +100,14 @@ macro_rules! versions {
         pub const fn expiring(mut self) -> Self {
             self.layout.expiring = true;
             self
+        }
+
+        /// Works like `expiring`, for rows that protect unfinished work. They expire by the
+        /// [retention time](crate::runtime::grace), except in indexes, listings of entities and exports.
+        #[doc(hidden)]
+        pub const fn expiring_with_grace(mut self) -> Self {
+            self.layout.has_grace = true;
+            self.expiring()
         }
 
         /// Allows rows of up to 1 MiB instead of 64 KiB. Scans then read fewer rows in each batch.

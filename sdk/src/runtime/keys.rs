@@ -33,7 +33,7 @@ pub struct RowKey(Vec<u8>);
 
 impl RowKey {
     /// Returns the key of one of the runtime's own rows.
-    pub(super) fn raw(key: &[u8]) -> RowKey {
+    pub(crate) fn raw(key: &[u8]) -> RowKey {
         RowKey(key.to_vec())
     }
 

@@ -8,6 +8,8 @@ pub mod account_key;
 pub mod cursor;
 pub mod delta;
 pub mod expiry;
+#[doc(hidden)]
+pub mod grace;
 pub mod history;
 pub mod keys;
 mod layered;

@@ -15,7 +15,7 @@ mod streams;
 
 use crate::public::Links;
 use crate::runtime::{
-    Caller, CommandFn, Delta, Effects, GatherScope, Outgoing, Run, Scope, Stamps, Subscription, expiry, merge,
+    Caller, CommandFn, Delta, Effects, GatherScope, Outgoing, Run, Scope, Stamps, Subscription, expiry, grace, merge,
 };
 use crate::{Cx, Example, Format, Key, NodeContext, Request, Result, Service, Time, Tx, View, hex};
 use bytes::Bytes;
@@ -103,6 +103,14 @@ impl Sandbox {
         self.lock().rows.apply(vec![crate::runtime::Op::Put { key, value }]);
     }
 
+    /// Keeps the [retention time](grace) behind the clock by `skipped`, as a node does for ten minutes after its time
+    /// has stepped by that much. Zero ends the grace.
+    #[doc(hidden)]
+    pub fn set_grace(&self, skipped: Duration) {
+        let (key, value) = (grace::SKIPPED_ROW.into(), (skipped.as_nanos() as i64).to_be_bytes().to_vec().into());
+        self.lock().rows.apply(vec![crate::runtime::Op::Put { key, value }]);
+    }
+
     /// Advances the clock, then fires the timers that are due and runs their jobs.
     pub fn advance(&self, by: Duration) {
         {
@@ -127,7 +135,8 @@ impl Sandbox {
     /// Deletes expired rows, as a node does periodically. This must have no visible effect.
     pub fn sweep(&self) -> Result<()> {
         let mut inner = self.lock();
-        let ops = expiry::sweep(&inner.rows, inner.service.name(), inner.now.0, usize::MAX)?;
+        let due = grace::retention_time(&inner.rows, inner.now)?;
+        let ops = expiry::sweep(&inner.rows, inner.service.name(), due.0, usize::MAX)?;
         inner.rows.apply(ops);
         Ok(())
     }
