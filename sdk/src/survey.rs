@@ -22,6 +22,8 @@ pub enum Measure {
     TriggerBacklog,
     /// The tables that an interrupted migration keeps closed to writes. They are counted since format 7.
     ClosedTables,
+    /// The events that were deleted before a trigger or a configured group had handled them. It exists since format 7.
+    LostEvents,
 }
 
 /// A number of items.
