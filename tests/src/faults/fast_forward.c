@@ -1,7 +1,7 @@
 /* Moves all clocks of a process forward, as if it had been paused. It is preloaded into nodes.
  *
- * FAST_FORWARD_FILE names a file that the test and its nodes share, so that they all jump at the same moment. Its layout
- * is `struct jumps`. The kernel's clocks do not move, so absolute deadlines are converted back to them. A file's
+ * FAST_FORWARD_FILE names a file that the test and its nodes share, so that they all jump at the same moment. It is an
+ * array of `struct jump`. The kernel's clocks do not move, so absolute deadlines are converted back to them. A file's
  * modification time is reported as the shifted time at which it was written, so files age too.
  */
 #define _GNU_SOURCE
@@ -25,23 +25,30 @@
     __typeof__(&name) next = found; \
     if (!next) found = next = dlsym(RTLD_NEXT, #name)
 
-static struct jumps {
-    /* The real time of each jump, and how far the clocks are ahead after it. */
-    struct { int64_t at_ms, ahead_secs; } list[255];
-    /* This is written last, and is a single byte, so that no reader sees half of a jump. */
-    _Atomic uint8_t count;
+/* The mapping reaches far beyond the end of the file, which grows with each jump. */
+#define MAPPED_BYTES (1L << 30)
+
+/* The first entry stands for the time before any jump. */
+static struct jump {
+    /* The real time of the jump, and how far the clocks are ahead after it. */
+    int64_t at_ms, ahead_secs;
+    /* This is written after the next entry, and is a single byte, so that no reader sees half of a jump. */
+    _Atomic uint8_t has_next;
 } *jumps;
 
 __attribute__((constructor)) static void map_file(void) {
     int fd = open(getenv("FAST_FORWARD_FILE"), O_RDONLY | O_CLOEXEC);
-    jumps = mmap(NULL, sizeof *jumps, PROT_READ, MAP_SHARED, fd, 0);
+    jumps = mmap(NULL, MAPPED_BYTES, PROT_READ, MAP_SHARED, fd, 0);
     if (jumps == MAP_FAILED) abort();
     close(fd);
 }
 
 static int64_t ahead(void) {
-    int count = jumps ? jumps->count : 0;
-    return count ? jumps->list[count - 1].ahead_secs : 0;
+    static _Atomic long last_seen;
+    if (!jumps) return 0;
+    long last = last_seen;
+    while (jumps[last].has_next) last_seen = ++last;
+    return jumps[last].ahead_secs;
 }
 
 static struct timespec real_deadline(const struct timespec *shifted) {
@@ -101,8 +108,9 @@ int statx(int directory, const char *path, int flags, unsigned mask, struct stat
     NEXT(statx);
     int result = next(directory, path, flags, mask, file);
     if (result || !jumps) return result;
-    int64_t written_ms = file->stx_mtime.tv_sec * 1000 + file->stx_mtime.tv_nsec / 1000000, ahead_secs = 0;
-    for (int i = 0; i < jumps->count && jumps->list[i].at_ms <= written_ms; i++) ahead_secs = jumps->list[i].ahead_secs;
-    file->stx_mtime.tv_sec += ahead_secs;
+    int64_t written_ms = file->stx_mtime.tv_sec * 1000 + file->stx_mtime.tv_nsec / 1000000;
+    struct jump *jump = jumps;
+    while (jump->has_next && jump[1].at_ms <= written_ms) jump++;
+    file->stx_mtime.tv_sec += jump->ahead_secs;
     return 0;
 }
