@@ -5,6 +5,7 @@ use service_support_guest::engine::lockstep::{Pause, Start};
 use service_support_guest::engine::{Delivery, HostCall, Invocation, Replay, Report, StreamCall, StreamReply};
 use std::path::PathBuf;
 use std::time::Duration;
+use wire::Rfc3339;
 
 /// The first argument of the worker process.
 pub const WORKER: &str = "--wasm-worker";
@@ -37,6 +38,8 @@ pub enum ToWorker {
         lockstep: Option<Start>,
         replay: Option<Replay>,
         is_step: bool,
+        /// The cluster's time when the message was sent.
+        now: Option<Rfc3339>,
     },
     /// Says how long a step has waited for connections so far.
     Waited {
@@ -47,6 +50,7 @@ pub enum ToWorker {
         id: u64,
         call: u32,
         reply: Reply,
+        now: Option<Rfc3339>,
     },
     Cancel {
         id: u64,

@@ -10,7 +10,7 @@ use rand::RngCore;
 use service_support_guest::engine::{Failure, Limits, MEMORY_IN_USE, STEP_WAIT_MAX};
 use service_support_guest::http::{HEADERS_MAX, Header};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 use wasmtime::{Engine, Error, ResourceLimiter, Result, Store, Trap, UpdateDeadline};
 
 /// How often a waiting guest checks whether it was cancelled.
@@ -73,7 +73,7 @@ impl Call {
 
     /// Returns the time since 1970, as the guest sees it.
     pub fn now(&self) -> Duration {
-        let real = self.simulated.as_ref().map_or_else(|| UNIX_EPOCH.elapsed().unwrap_or_default(), Simulated::now);
+        let real = self.simulated.as_ref().map_or_else(|| self.link.wall_time(), Simulated::now);
         // A script sees only milliseconds, and equal readings take no room on the tape.
         self.link.tape().map_or(real, |mut tape| tape.read(Clock::Wall, Duration::from_millis(real.as_millis() as u64)))
     }

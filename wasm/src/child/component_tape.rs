@@ -7,20 +7,21 @@ use rand::RngCore;
 use rsa::rand_core::TryRng;
 use std::convert::Infallible;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 use wasmtime_wasi::{HostWallClock, WasiCtxBuilder};
 
 #[derive(Clone)]
 struct Recorded(Arc<Link>);
 
 pub fn connect(wasi: &mut WasiCtxBuilder, link: &Arc<Link>) {
+    let recorded = Recorded(link.clone());
+    wasi.wall_clock(recorded.clone());
     if link.tape().is_none() {
         return;
     }
-    let recorded = Recorded(link.clone());
     // This seed decides the order of a guest's hash maps.
     wasi.insecure_random_seed(u128::from_le_bytes(recorded.random()));
-    wasi.secure_random(recorded.clone()).insecure_random(recorded.clone()).wall_clock(recorded);
+    wasi.secure_random(recorded.clone()).insecure_random(recorded);
 }
 
 impl Recorded {
@@ -41,7 +42,7 @@ impl HostWallClock for Recorded {
     }
 
     fn now(&self) -> Duration {
-        self.0.read_clock(Clock::Wall, UNIX_EPOCH.elapsed().unwrap_or_default())
+        self.0.read_clock(Clock::Wall, self.0.wall_time())
     }
 }
 

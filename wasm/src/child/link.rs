@@ -9,7 +9,8 @@ use std::fs::File;
 use std::io::Write;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, Instant, UNIX_EPOCH};
+use wire::Rfc3339;
 
 type OnReply = Box<dyn FnOnce(Reply) + Send>;
 
@@ -21,6 +22,8 @@ pub struct Link {
     cancelled: AtomicBool,
     tape: OnceLock<Mutex<Tape>>,
     has_idled: AtomicBool,
+    /// A reading of the cluster's time, and when it was received.
+    time: Mutex<Option<(Rfc3339, Instant)>>,
     pub waits: Mutex<Waits>,
 }
 
@@ -34,7 +37,22 @@ pub struct Waits {
 impl Link {
     pub fn new(id: u64, output: Arc<Mutex<File>>) -> Link {
         let (calls, waiting, cancelled, tape, has_idled, waits) = Default::default();
-        Link { id, output, calls, waiting, cancelled, tape, has_idled, waits }
+        Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits }
+    }
+
+    /// Raises the guest's wall clock to a time that the node has sent.
+    pub fn set_time(&self, sent: Option<Rfc3339>, received: Instant) {
+        let mut time = lock(&self.time);
+        let current = time.map(|(time, at)| time.plus(received - at));
+        *time = sent.max(current).map(|time| (time, received));
+    }
+
+    /// Returns the time since 1970, without recording or replaying it.
+    pub fn wall_time(&self) -> Duration {
+        match *lock(&self.time) {
+            Some((time, at)) => Rfc3339(0).until(time) + at.elapsed(),
+            None => UNIX_EPOCH.elapsed().unwrap_or_default(),
+        }
     }
 
     pub fn time_waited(&self) -> Duration {

@@ -20,7 +20,7 @@ use std::os::fd::AsFd;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use wasmtime::component::Component;
 use wasmtime::{Engine, Module, Precompiled, Result, ensure};
 
@@ -109,12 +109,14 @@ impl Worker {
                 })
             }
             ToWorker::Unload { program } => drop(lock(&self.programs).remove(&program)),
-            ToWorker::Run { id, account, program, invocation, delivery, lockstep, replay, is_step } => {
+            ToWorker::Run { id, account, program, invocation, delivery, lockstep, replay, is_step, now } => {
+                let received = Instant::now();
                 let program = lock(&self.programs).get(&program).cloned();
                 let limits = Limits { wall: invocation.time, ..invocation.limits };
                 self.start(id, account, limits, move |_, mut call| async move {
                     let program = program.ok_or_else(|| Failure::Unavailable("the program is not loaded".into()))?;
                     call.is_step = is_step;
+                    call.link.set_time(now, received);
                     call.simulated = lockstep.map(Simulated::new);
                     // A WASI command can make no calls, so its retries need no tape.
                     if let Some(replay) = replay.filter(|_| !matches!(*program, Program::Command(_))) {
@@ -123,8 +125,9 @@ impl Worker {
                     program.run(call, invocation, delivery).await.or_else(upload::refuse_too_large)
                 });
             }
-            ToWorker::Reply { id, call, reply } => {
+            ToWorker::Reply { id, call, reply, now } => {
                 if let Some(link) = link(id) {
+                    link.set_time(now, Instant::now());
                     link.reply(call, reply);
                 }
             }

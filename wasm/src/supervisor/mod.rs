@@ -87,6 +87,7 @@ impl Supervisor {
             lockstep,
             replay: host.replay(),
             is_step: host.lane() == Lane::Step,
+            now: host.now(),
         };
         Ok(session.worker.request(id, message, slot, time, host).await)
     }

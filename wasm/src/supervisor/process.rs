@@ -105,7 +105,7 @@ impl Worker {
             tokio::select! {
                 biased;
                 () = &mut reporting, if is_step => {}
-                Some((call, reply)) = requests.next() => self.send(&ToWorker::Reply { id, call, reply }),
+                Some((call, reply)) = requests.next() => self.send(&ToWorker::Reply { id, call, reply, now: host.now() }),
                 message = inbox.recv() => match message {
                     Some(FromWorker::Call { call, request, observed, .. }) => {
                         observed.into_iter().for_each(|piece| host.record(piece));

@@ -139,6 +139,10 @@ impl Host for TurnHost<'_, '_> {
         (self.code)()
     }
 
+    fn now(&self) -> Option<sdk::Time> {
+        Some(self.cx.node_context().now())
+    }
+
     fn lane(&self) -> Lane {
         if self.cx.is_background() { Lane::Background } else { Lane::Caller }
     }

@@ -110,6 +110,10 @@ impl Host for GuestHost<'_, '_> {
         }
     }
 
+    fn now(&self) -> Option<Time> {
+        Some(self.cx.node_context().now())
+    }
+
     fn time_waited(&self) -> Duration {
         self.fetches.connections.time_waited(self.cx.node_context().now()).min(self.pauses_max())
     }

@@ -76,6 +76,11 @@ pub trait Host: Send + Sync {
     fn time_waited(&self) -> Duration {
         Duration::ZERO
     }
+    /// Returns the cluster's time, which the guest's clock shows. With `None` it shows the system's time.
+    #[doc(hidden)]
+    fn now(&self) -> Option<sdk::Time> {
+        None
+    }
     /// Returns the virtual clock of a script that is being tested. The script's requests then go to [`Lockstep::pause`]
     /// instead of this trait's methods.
     fn lockstep(&self) -> Option<&dyn Lockstep> {
