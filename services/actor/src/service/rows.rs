@@ -13,7 +13,7 @@ pub static ROWS: Table<String, Json> = Table::new("rows");
 /// The waiting messages by position.
 pub static INBOX: Table<u64, Queued> = Table::new("inbox").large();
 /// The outcomes of callers' messages by message id, without their effects. They outlive the actor.
-pub static RESULTS: Table<String, Outcome> = Table::new("results").large().expiring();
+pub static RESULTS: Table<String, Outcome> = Table::new("results").large().expiring_with_grace();
 pub static TIMERS: Table<String, StoredTimer> = Table::new("timers").large();
 /// The unfinished calls to services, in order. Only the first call is in progress.
 pub static CALLS: Table<u64, PendingCall> = Table::new("calls").large();

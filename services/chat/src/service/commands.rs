@@ -20,7 +20,7 @@ static BY_CREATED: Index<StoredGroup, i64> = Index::new("by_created", |group: &S
 pub static LOG: Row<Log> = Row::new("log");
 pub static MESSAGES: Table<u64, StoredMessage> = Table::new("messages");
 /// The sequence number of the message that was sent with each user id and `client` id.
-pub static CLIENTS: Table<(String, String), u64> = Table::new("clients").expiring();
+pub static CLIENTS: Table<(String, String), u64> = Table::new("clients").expiring_with_grace();
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredGroup {

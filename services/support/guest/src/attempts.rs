@@ -8,10 +8,10 @@ use wire::api_types;
 use wire::endpoint::{decode, encode};
 
 /// The encrypted [`Attempts`] of an invocation.
-pub static ATTEMPTS: Row<Bytes> = Row::new("attempts").large().expiring();
+pub static ATTEMPTS: Row<Bytes> = Row::new("attempts").large().expiring_with_grace();
 /// The part of the encrypted value beyond the first [`ROW_BYTES`]. A response with the largest allowed body and its
 /// headers does not fit into one row.
-pub static OVERFLOW: Row<Bytes> = Row::new("attempts_overflow").large().expiring();
+pub static OVERFLOW: Row<Bytes> = Row::new("attempts_overflow").large().expiring_with_grace();
 const ROW_BYTES: usize = 1 << 20;
 const SEAL_LABEL: &str = "attempts";
 /// How long the router may repeat a command that stores a part of an attempt.

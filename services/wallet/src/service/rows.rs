@@ -18,7 +18,7 @@ pub static HOLDS: Table<String, Held> = Table::new("holds").expiring();
 /// Transfers from this wallet that are not known to have arrived, by id.
 pub static SENT: Table<String, Sent> = Table::new("sent");
 /// Stored replies, by operation and the caller's idempotency key.
-pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring();
+pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring_with_grace();
 /// When a wallet with this id was last deleted. It is written since format 5, for wallets that may have had transfers.
 pub static DELETED: Row<Time> = Row::new("deleted").expiring();
 /// What audits have done about transfers, by transfer id. It exists since format 5.

@@ -29,7 +29,7 @@ use service_support_common::test_limits::Limit;
 /// The path from the root to the record that is being visited, by the id of the cascade and the depth.
 pub static STACK: Table<(String, i64), Visit> = Table::new("cascade_stack");
 /// How the cascade of each `Delete` has ended. It is kept for as long as the call may be retried.
-pub static OUTCOMES: Table<String, CascadeOutcome> = Table::new("cascade_outcomes").expiring();
+pub static OUTCOMES: Table<String, CascadeOutcome> = Table::new("cascade_outcomes").expiring_with_grace();
 
 /// The most records that one step changes. Tests use few, so that small deletions take many steps.
 pub const STEP_RECORDS: Limit<usize> = Limit { normal: 200, in_tests: 8 };

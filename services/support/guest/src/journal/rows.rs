@@ -16,9 +16,9 @@ use std::time::Duration;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::STORAGE;
 
-static JOURNAL: Table<u64, Piece> = Table::new("journal").expiring();
+static JOURNAL: Table<u64, Piece> = Table::new("journal").expiring_with_grace();
 /// The journals and responses of visitors and end users. The runtime leaves this table out of the account's size.
-static VISITOR_JOURNAL: Table<u64, Piece> = Table::new("visitor_journal").expiring();
+static VISITOR_JOURNAL: Table<u64, Piece> = Table::new("visitor_journal").expiring_with_grace();
 const PIECE_BYTES: usize = 32 << 10;
 const SEAL_LABEL: &str = "journal";
 /// The key of the row that lists each [`Restore`] which found the journal without a response.
