@@ -30,6 +30,8 @@ mod renamed;
 mod resources;
 #[doc(hidden)]
 pub mod restore;
+#[doc(hidden)]
+pub mod retain;
 pub mod runtime;
 mod sandbox;
 mod scan;

@@ -49,6 +49,7 @@ pub struct Service {
     pub(crate) reconciliation: Vec<crate::reconcile::Step>,
     pub(crate) restore: crate::restore::Hooks,
     pub(crate) probes: Vec<crate::survey::Probe>,
+    pub(crate) retain_hooks: Vec<crate::retain::Hook>,
 }
 
 /// A request and its reply, which serve as a test and are shown in the docs.
@@ -88,6 +89,7 @@ impl Service {
             reconciliation: vec![],
             restore: Default::default(),
             probes: vec![],
+            retain_hooks: vec![],
         }
     }
 

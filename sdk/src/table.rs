@@ -31,7 +31,16 @@ type ReadOlder<V> = fn(&[u8]) -> Result<V, codec::CodecError>;
 
 impl<V: Stored> Layout<V> {
     const fn new(name: &'static str, single: bool) -> Self {
-        Layout { name, version: 1, expiring: false, has_grace: false, single, large: false, older: [None; 4], indexes: [None; 4] }
+        Layout {
+            name,
+            version: 1,
+            expiring: false,
+            has_grace: false,
+            single,
+            large: false,
+            older: [None; 4],
+            indexes: [None; 4],
+        }
     }
 
     pub(crate) fn indexes(&self) -> impl Iterator<Item = &'static dyn Sorts<V>> + use<V> {

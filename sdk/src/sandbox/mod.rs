@@ -14,6 +14,7 @@ mod retries;
 mod streams;
 
 use crate::public::Links;
+use crate::retain::RetainRequest;
 use crate::runtime::{
     Caller, CommandFn, Delta, Effects, GatherScope, Outgoing, Run, Scope, Stamps, Subscription, expiry, grace, merge,
 };
@@ -181,6 +182,9 @@ impl Sandbox {
 
     /// Calls an endpoint. If it is a handler, it makes its own calls through `cx`.
     fn call_in(&self, cx: Cx, endpoint: &str, body: Bytes) -> Result<Bytes> {
+        if endpoint == RetainRequest::ENDPOINT {
+            return encode(&self.retain(decode(&body)?)?).map(Bytes::from);
+        }
         let (endpoint, run) = self.find(endpoint)?;
         endpoint.check(&body).map_err(|e| e.at(&endpoint.id()))?;
         let reply = match run {

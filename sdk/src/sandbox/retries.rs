@@ -3,8 +3,9 @@
 
 use super::{Sandbox, later};
 use crate::public::Links;
+use crate::retain::{RetainRequest, Retained};
 use crate::runtime::{Caller, Subscription};
-use crate::{Key, Kind, Result};
+use crate::{Key, Kind, Result, Tx};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::sync::Arc;
@@ -22,6 +23,27 @@ pub(super) struct Record {
     /// The version of the endpoint and the body, which a retry must repeat.
     request: (&'static str, Bytes),
     reply: Result<Bytes>,
+}
+
+impl Sandbox {
+    /// Answers a [`RetainRequest`]. A sandbox's records never expire, so this only runs the hooks on the entities that
+    /// the request names.
+    pub(super) fn retain(&self, RetainRequest { mut prefixes, entities, until }: RetainRequest) -> Result<Vec<String>> {
+        for (service, entity) in entities {
+            let target = self.neighbour(&service).unwrap_or_else(|| self.clone());
+            let mut inner = target.lock();
+            let (service, seed) = (inner.service.clone(), inner.seed());
+            let scope = inner.scope(&self.account, &self.account, &entity);
+            let run = move |tx: &mut Tx, _: &[u8]| {
+                service.retain(tx, &Retained { endpoint: "", reply: &[], until }).map(|_| vec![])
+            };
+            inner.command(scope, &run, &[], seed, |_| {})?;
+        }
+        let kept = &self.lock().kept;
+        prefixes
+            .retain(|prefix| kept.keys().any(|[account, id, ..]| **account == *self.account && id.starts_with(prefix)));
+        Ok(prefixes)
+    }
 }
 
 /// A caller whose calls are deduplicated under a request id.
