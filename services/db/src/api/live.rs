@@ -24,7 +24,8 @@ api_types! {
         /// Whether `create` and `update` items include the record.
         pub records: bool,
         /// Whether to start with `truncate`, a `create` for each matching record, and `sync`. This happens if `after`
-        /// is 0, and again whenever the stream would otherwise fail with `changes_gone`. It implies `records`.
+        /// is 0, whenever the stream would otherwise fail with `changes_gone`, and whenever a field of the table is
+        /// renamed, backfilled or dropped. It implies `records`.
         pub existing: bool,
         /// The `table_id` of the item whose version is passed as `after`. It lets the service detect that the table was
         /// dropped and created again.

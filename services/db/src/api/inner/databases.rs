@@ -94,6 +94,8 @@ api_types! {
         /// The values of the query's parameters.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
+        /// Whether the digest also covers the form of the records, after a [`FORM_MARK`]. This needs format 7.
+        pub with_form: bool,
     }
 
     /// A table's version, and a digest with which a watcher detects that its access to the table has changed.
@@ -184,6 +186,9 @@ addressed! {
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }
+
+/// Begins the part of [`Access::digest`] that changes whenever a field is renamed, backfilled or dropped.
+pub const FORM_MARK: &str = ".~";
 
 /// Returns the form in which names are compared, so that `My-Table` and `my_table` are the same.
 pub fn normalized(name: &str) -> String {

@@ -11,6 +11,7 @@ use crate::api::{inner::*, *};
 use crate::service::access::rules::hide_table;
 use crate::service::live::feed;
 use crate::service::query::{self, NEVER, step};
+use crate::service::record::upgrades;
 use crate::service::table::head::TableState;
 use sdk::Format;
 use sdk::prelude::*;
@@ -66,6 +67,13 @@ fn access_digest(
     Ok(format!("{access}.{}", sdk::hex(&Sha256::digest(serde_json::json!([filled, dropped]).to_string())[..8])))
 }
 
+/// Returns the end of [`Access::digest`] for a watcher whose client keeps the records.
+fn form_digest(view: &View, schema: &Schema, table: &str) -> Result<String> {
+    let upgrades = upgrades::of(&view.read_section(table))?;
+    let form = serde_json::json!([upgrades.len(), upgrades.last().map(|last| last.at), schema.declared(table).renamed]);
+    Ok(format!("{FORM_MARK}{}", sdk::hex(&Sha256::digest(form.to_string())[..6])))
+}
+
 /// Returns [`Access::related`].
 fn related_digest(view: &View, seen: &Visibility) -> Result<String> {
     let second = if seen.uses_time { view.now().0 / 1_000_000_000 } else { 0 };
@@ -89,16 +97,25 @@ pub fn resolve(
     seen: &mut Visibility,
 ) -> Result<Asked> {
     let Bindings { access, reader, .. } = bindings;
-    if !access.is_empty() && *access != access_digest(view, table, &req.query, reader.as_ref(), seen)? {
-        return Err(access_changed());
+    if !access.is_empty() {
+        let mut current = access_digest(view, table, &req.query, reader.as_ref(), seen)?;
+        if access.contains(FORM_MARK) {
+            current += &form_digest(view, seen.schema, table)?;
+        }
+        if *access != current {
+            return Err(access_changed());
+        }
     }
     conditions::of_read(view, table, req, bindings, seen)
 }
 
-pub fn access(view: &View, AccessRequest { table, reader, query, params }: AccessRequest) -> Result<Access> {
+pub fn access(view: &View, AccessRequest { table, reader, query, params, with_form }: AccessRequest) -> Result<Access> {
     let (schema, table) = open(view, &table, reader.as_ref())?;
     let mut seen = Visibility::new(&schema, reader.as_ref());
-    let digest = access_digest(view, &table, &query, reader.as_ref(), &mut seen)?;
+    let mut digest = access_digest(view, &table, &query, reader.as_ref(), &mut seen)?;
+    if with_form {
+        digest += &form_digest(view, &schema, &table)?;
+    }
     let (req, bindings) = (StepRequest { query, ..Default::default() }, Bindings::default().params(params));
     let warnings = resolve(view, &table, &req, &bindings.reader(reader), &mut seen)?.warnings;
     let related = if seen.is_indirect() { related_digest(view, &seen)? } else { String::new() };

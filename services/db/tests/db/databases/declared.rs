@@ -217,3 +217,29 @@ fn a_mistaken_declaration_is_refused_and_changes_nothing() {
     refused(set(&s, json!({"dropped": []})), wire::error::reasons::UPGRADE_PENDING, "format 6");
     assert_eq!(exported(&s), json!([{"a": 1}, {"a": 2}]));
 }
+
+#[test]
+fn a_watch_with_existing_records_sends_them_again_in_their_new_form() {
+    let changes = [
+        json!({"renamed": {"a": "b"}}),
+        json!({"backfill": {"b": 2}}),
+        json!({"dropped": ["a"]}),
+    ];
+    // A query with `$now` is run again instead of following the change log.
+    for (change, query) in changes.iter().flat_map(|change| ["", "instant(at) < $now"].map(|query| (change, query))) {
+        let s = with_posts(json!({}), json!([{"a": 1, "at": "1971-01-01T00:00:00Z"}]));
+        let request = WatchV2Request::default().table("app/posts".into()).query(query.into()).existing(true);
+        let definition = change.clone();
+        s.meanwhile(move |s| assert!(set(s, definition).unwrap().changed));
+        let items = s.first_items(request.clone(), 6).unwrap();
+        assert_eq!(ops(&items), "truncate create0 sync truncate create0 sync", "{change} {query}");
+        assert_eq!(json!([items[4].record]), json!(records(&s, None, "posts")));
+
+        let resumed = request.after(items[2].version).table_id(items[2].table_id.clone());
+        assert_eq!(ops(&s.first_items(resumed.clone(), 3).unwrap()), "truncate create0 sync");
+        write(&s, [delete("posts", "0")]);
+        if query.is_empty() {
+            assert_eq!(ops(&s.items(resumed.existing(false)).unwrap()), "delete0");
+        }
+    }
+}

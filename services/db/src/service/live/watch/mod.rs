@@ -11,7 +11,8 @@
 //!   `delete`. Any other watcher has to start again.
 //!
 //! In a database, what a watcher may read also depends on lookups. Its `table_id` is therefore the digest of its
-//! [`Access`]. When that changes, the stream starts again with `truncate` and the records that are visible now.
+//! [`Access`]. When that changes, the stream starts again with `truncate` and the records that are visible now. With
+//! `existing` the digest also covers the form of the records, so a renamed, backfilled or dropped field does the same.
 //!
 //! A watcher sleeps in a [`Subscription`], and reads only the changes that may concern it. Before format 6 it reads all.
 
@@ -180,6 +181,7 @@ impl Watcher {
             reader: self.user.as_ref().map(rules::database_reader),
             query,
             params,
+            with_form: self.req.existing && self.cx.is_active(Format::V7),
         }
     }
 
@@ -209,7 +211,10 @@ impl Watcher {
         if self.table_id.is_empty() {
             // If an end user resumes without `table_id`, their earlier access is unknown, and they may hold records
             // that are now hidden.
-            let is_same = self.req.table_id == digest || (self.req.table_id.is_empty() && self.user.is_none());
+            let given = self.req.table_id.as_str();
+            // A watch that began with `existing` can be resumed without it.
+            let without_form = given.split_once(FORM_MARK).map_or(given, |(access, _)| access);
+            let is_same = [given, without_form].contains(&digest) || (given.is_empty() && self.user.is_none());
             if !is_same && self.position.take().is_some() && !self.req.existing {
                 return Err(CHANGES_GONE.because("after: the table or the caller's access to it has changed"));
             }
