@@ -5,7 +5,7 @@ use super::declared::{self, Declared};
 use super::schema::{Schema, TableSchema, bad};
 use super::{deletion, marks, names, review};
 use crate::api::*;
-use crate::service::index::{FieldIndex, State, definition, postings};
+use crate::service::index::{State, definition, postings};
 use crate::service::query;
 use crate::service::record::field;
 use crate::service::record::stored::{RECORDS, Record, place};
@@ -131,8 +131,8 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     for change in changes {
         for name in with_other_values(&change) {
             check_unused(tx, table, name)?;
-            erase_indexes(&mut tx.section(&table.name), table, &mut state, name)?;
         }
+        replace_indexes(&mut tx.section(&table.name), table, &mut state, &change)?;
         if let FieldChange::Rename { to, sources, .. } = &change {
             let renamed = sources.iter().map(|source| (source.clone(), to.clone())).collect();
             let only_this = Declared { renamed, ..Default::default() };
@@ -196,18 +196,38 @@ fn check_unused(tx: &Tx, table: &TableSchema, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// Erases the indexes of a field whose values change. Those that the definition still lists are then built again.
-fn erase_indexes(tx: &mut Tx, table: &TableSchema, state: &mut TableState, name: &String) -> Result<()> {
-    let is_outdated = |index: &mut FieldIndex| indexed_names(&index.field).contains(name);
-    for index in state.own.indexes.extract_if(.., is_outdated) {
+/// Erases or outdates the indexes of the fields whose values change. Those that the definition still lists are then
+/// built again.
+fn replace_indexes(tx: &mut Tx, table: &TableSchema, state: &mut TableState, change: &FieldChange) -> Result<()> {
+    let changed = with_other_values(change);
+    for mut index in std::mem::take(&mut state.own.indexes) {
+        let Some(name) = indexed_names(&index.field).into_iter().find(|name| changed.contains(&name)) else {
+            state.own.indexes.push(index);
+            continue;
+        };
         let is_enforced = index.unique && index.state == State::Ready && state.head.count > 0;
         if is_enforced && table.indexes.contains(&(table.declared.keys(&index.field), true)) {
             let why = format!("new values of {name} could break the unique index {}. Use a migration", index.field);
             return Err(bad(&format!("tables.{}", table.name), why));
         }
-        index.erase(tx)?;
+        if let FieldChange::Fill(fields) = change
+            && index.outdate(tx, fields)?
+        {
+            state.own.indexes.push(index);
+        } else {
+            index.erase(tx)?;
+        }
     }
     Ok(())
+}
+
+/// Returns how many rows a query may read. While the index of a backfilled or renamed field is being built, a query
+/// that would use it may have to read the whole table instead.
+pub fn scan_rows(declared: &Declared, state: &TableState) -> i64 {
+    let is_changed = |name: String| declared.backfill.contains_key(&name) || declared.targets().contains(&name);
+    let building = state.own.indexes.iter().filter(|index| matches!(index.state, State::Building(_)));
+    let is_rebuilding = building.flat_map(|index| indexed_names(&index.field)).any(is_changed);
+    state.head.scan_rows + if is_rebuilding { state.head.count } else { 0 }
 }
 
 /// Stores the next batch of a pass over the table in this section, in the form in which it was loaded.

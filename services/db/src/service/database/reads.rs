@@ -4,9 +4,9 @@
 use super::catalog::{self, DATABASE, INCARNATION};
 use super::conditions::{self, Asked};
 use super::declared::mentions;
-use super::expand;
 use super::permissions::Visibility;
 use super::schema::Schema;
+use super::{alteration, expand};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::hide_table;
 use crate::service::live::feed;
@@ -171,7 +171,7 @@ pub fn checked_step(
         section.expect_rows(state.own.count.min(req.want.into()) as usize * (5 + 3 * expansions.len()))?;
     }
     let mut stepped = step::execute(&section, &state.own, &req, (&query, &derived), &bindings.text)?;
-    stepped.scan_rows = state.head.scan_rows;
+    stepped.scan_rows = alteration::scan_rows(declared, &state);
     if req.want > 0 && !declared.renamed.is_empty() {
         declared.show_hits(&mut stepped.hits, &fields)?;
     }

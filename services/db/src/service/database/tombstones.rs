@@ -96,7 +96,7 @@ fn is_in_left_out_table(tx: &Tx, schema: &Schema, id: &str) -> Result<bool> {
     for name in &schema.source.left_out {
         let section = tx.read_section(name);
         for index in Part::load(&section)?.indexes {
-            if index.state != State::Ready || index.has_first_value(&section, id)? {
+            if !index.is_usable() || index.has_first_value(&section, id)? {
                 return Ok(true);
             }
         }

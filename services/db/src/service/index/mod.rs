@@ -14,6 +14,7 @@
 pub mod arrays;
 pub mod definition;
 pub mod instants;
+mod outdated;
 pub mod postings;
 pub mod replacement;
 
@@ -58,6 +59,9 @@ pub enum State {
     Building(i64),
     Ready,
     Failed(String),
+    /// The index is [`outdated`]. Each of its keys has the value that a backfill has given it, if any. Written since
+    /// format 7.
+    Outdated(Vec<Option<SortKey>>),
 }
 
 pub fn entry_of_id(id: &str) -> SortKey {
@@ -125,6 +129,10 @@ impl FieldIndex {
             _ => {}
         }
         let (mut was, mut is) = (was.unwrap_or_default(), is.unwrap_or_default());
+        if let Some(old) = old.filter(|_| self.is_outdated() && was != is) {
+            self.possible_values(old).iter().try_for_each(|value| self.remove(tx, value, id, created))?;
+            was.clear();
+        }
         let [was_missing, is_missing] = [old, new].map(|of| of.is_some_and(|of| instants::was_missing(self, of)));
         if instants::files_as_released(tx, self)? {
             for (values, _) in [(&mut was, was_missing), (&mut is, is_missing)].into_iter().filter(|(_, is)| *is) {

@@ -11,8 +11,11 @@ use sdk::prelude::*;
 type Listed = [(String, bool)];
 
 pub fn is_listed(index: &FieldIndex, listed: &Listed) -> bool {
-    field::is_search(&index.field)
-        || listed.iter().any(|(name, unique)| *name == index.field && *unique == index.unique)
+    field::is_search(&index.field) || listed.iter().any(|(name, unique)| implements(index, name, *unique))
+}
+
+fn implements(index: &FieldIndex, name: &str, unique: bool) -> bool {
+    index.field == name && index.unique == unique && !index.is_outdated()
 }
 
 /// Changes the indexes from those listed `before` to those that are `wanted`. The search index is left alone. New and
@@ -33,12 +36,12 @@ pub fn reconcile(
     };
     let stays = |index: &FieldIndex| match is_listed(index, wanted) {
         true => !index.has_failed(),
-        false => index.state == State::Ready && (replaces || is_succeeded(index) || !is_listed(index, before)),
+        false => index.is_usable() && (replaces || is_succeeded(index) || !is_listed(index, before)),
     };
     indexes.extract_if(.., |index| !stays(index)).try_for_each(|index| index.erase(tx))?;
     let is_empty = tx.scan(&RECORDS).first()?.is_none();
     for (name, unique) in wanted {
-        if name != "id" && !indexes.iter().any(|index| index.field == *name && index.unique == *unique) {
+        if name != "id" && !indexes.iter().any(|index| implements(index, name, *unique)) {
             *made += 1;
             let mut index = FieldIndex { unique: *unique, ..FieldIndex::new(*made, name.clone()) };
             if is_empty { index.build(tx) } else { build_later(tx) }?;

@@ -11,7 +11,7 @@ use super::related::Related;
 use super::{Comparison, Query, Test, values};
 use crate::api::INDEX_DROPPED;
 use crate::service::index::arrays::{self, Extra};
-use crate::service::index::{ENTRIES, FieldIndex, State, entry_of_id_key, postings};
+use crate::service::index::{ENTRIES, FieldIndex, entry_of_id_key, postings};
 use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
 use crate::service::record::stored::place;
@@ -37,6 +37,8 @@ const KIND_SHIFT: u32 = 40;
 const MERGE: i64 = 1 << KIND_SHIFT;
 const UNION: i64 = 2 << KIND_SHIFT;
 const MERGED_UNION: i64 = 3 << KIND_SHIFT;
+/// An index that becomes outdated is read in other ranges, so a query that has begun must not continue with it.
+const OUTDATED: i64 = 4 << KIND_SHIFT;
 
 /// The planner compares the postings of this many of a search's words.
 const TERMS_MAX: usize = 8;
@@ -195,7 +197,7 @@ pub fn split_id(id: i64) -> (i64, Extra) {
 /// `resumed`.
 fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<Plan>> {
     let (ids, is_first_step) = (FieldIndex::of_ids(), resumed == 0);
-    let ready = [&ids].into_iter().chain(&part.indexes).filter(|index| index.state == State::Ready);
+    let ready = [&ids].into_iter().chain(&part.indexes).filter(|index| index.is_usable());
     let (mut plans, mut indexes) = (vec![], vec![]);
     for index in ready {
         if field::is_search(&index.field) {
@@ -203,7 +205,10 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
             plans.extend(search.into_iter().flat_map(|(_, wanted)| by_words(index, wanted)));
             continue;
         }
-        indexes.push(index);
+        // A union recognises a repeated record by its real values.
+        if !index.is_outdated() {
+            indexes.push(index);
+        }
         if !is_first_step && index.number + 2 != resumed % MERGE {
             continue;
         }
@@ -257,10 +262,12 @@ fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
         None => (ranges.spans(), Sequence::Unordered),
     };
     let may_repeat = ranges.has_items() && ranges.points() != Some(1);
+    let has_real_values = !ranges.has_items() && !index.is_outdated();
+    let id = index.number + 2 + if index.is_outdated() { OUTDATED } else { 0 };
     Plan {
         repeats: if may_repeat { vec![index.clone()] } else { vec![] },
-        is_exact: goal.order.is_none() && !ranges.has_items() && values::are_decided_by(goal.query, &ranges.limited()),
-        ..Plan::new(index.number + 2, Some(index.field.clone()), spans, sequence, ranges.reach())
+        is_exact: goal.order.is_none() && has_real_values && values::are_decided_by(goal.query, &ranges.limited()),
+        ..Plan::new(id, Some(index.field.clone()), spans, sequence, ranges.reach())
     }
 }
 

@@ -43,10 +43,10 @@ impl<'a> Ranges<'a> {
     pub fn of(index: &'a FieldIndex, query: &Query) -> Option<Ranges<'a>> {
         let layout = definition::layout(&index.field);
         let (mut starts, mut fixed, mut next) = (vec![Vec::<SortKey>::new()], 0, None);
-        for key in layout.iter() {
+        for (position, key) in layout.iter().enumerate() {
             let values = match key.has_items {
                 true => values::of_items(query, &key.field).map(Values::Points),
-                false => values::of_field(query, &key.field),
+                false => values::of_field(query, &key.field).map(|values| values.or_missing(index.backfilled(position))),
             };
             let fits = |count: usize| starts.len() <= 1 || starts.len() * count <= RANGES_MAX;
             match values {
@@ -113,7 +113,7 @@ impl<'a> Ranges<'a> {
 
     /// Whether [`spans`](Self::spans) are in this order already.
     pub fn is_sorted_by(&self, order: &[Key]) -> bool {
-        *self.layout == *order
+        *self.layout == *order && !self.index.is_outdated()
     }
 
     /// Splits the ranges into runs that are each sorted in `order`, or returns `None` if the index cannot provide that
@@ -121,7 +121,8 @@ impl<'a> Ranges<'a> {
     pub fn runs(&self, order: &[Key]) -> Option<Vec<Run>> {
         if !order.is_empty() {
             let before = self.layout.len().checked_sub(order.len())?;
-            return (before <= self.fixed && self.layout[before..] == *order).then(|| self.by_value(before));
+            let has_real_values = (before..self.layout.len()).all(|position| self.index.backfilled(position).is_none());
+            return (before <= self.fixed && self.layout[before..] == *order && has_real_values).then(|| self.by_value(before));
         }
         let run = |start: &Vec<SortKey>| {
             let prefix = concatenated(self.index.by_creation(), start);

@@ -121,6 +121,15 @@ impl Values {
         }
     }
 
+    /// Adds "missing" if these values include `backfilled`, which an outdated index may have filed there.
+    pub fn or_missing(self, backfilled: Option<&SortKey>) -> Values {
+        let is_included = backfilled.is_some_and(|value| match &self {
+            Values::Points(points) => points.contains(value),
+            Values::Ranges(spans) => covers(spans, value),
+        });
+        if is_included { self.either(Values::Points(BTreeSet::from([SortKey::of(None)]))) } else { self }
+    }
+
     fn with(self, spans: Vec<Span>) -> Values {
         if spans.is_empty() { self } else { self.either(Values::Ranges(spans)) }
     }

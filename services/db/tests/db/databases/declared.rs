@@ -243,3 +243,51 @@ fn a_watch_with_existing_records_sends_them_again_in_their_new_form() {
         }
     }
 }
+
+#[test]
+fn queries_give_the_same_results_while_a_backfill_rebuilds_their_indexes() {
+    let indexes = json!([{"fields": ["tag"]}, {"fields": ["team", "tag desc", "n"]}, {"fields": ["items(all)"]}]);
+    let post = |n: usize| match n % 3 {
+        0 => json!({"n": n, "team": n % 4}),
+        tag => json!({"n": n, "team": n % 4, "tag": tag, "all": [n]}),
+    };
+    let posts = Value::from_iter((0..24).map(post));
+    let indexed = with_posts(json!({"indexes": indexes}), posts.clone());
+    let plain = with_posts(json!({}), posts);
+    indexed.ask::<ConfigureTableRequest>(json!({"table": "app/posts", "scan_rows": 22})).unwrap();
+    let backfill = json!({"tag": 1, "all": [1]});
+    set(&indexed, json!({"indexes": indexes, "backfill": backfill})).unwrap();
+    set(&plain, json!({"backfill": backfill})).unwrap();
+    // The last column says whether an index must serve the query throughout, as lookups and transactions need it to.
+    let queries = [
+        ("tag == 1", "", true),
+        ("tag == 2", "", true),
+        ("tag < 2", "tag", true),
+        ("team == 0 and tag == 1", "n", true),
+        ("team == 1 and tag >= 1", "tag desc, n", true),
+        ("tag == 2 or team == 3", "n", false),
+        ("all contains 1", "", false),
+    ];
+    for round in 0..20 {
+        for (query, order, needs_index) in queries {
+            let request = json!({"table": "app/posts", "query": query, "orderBy": order});
+            assert_eq!(read(&indexed, request.clone()), read(&plain, request.clone()), "{round}: {query}");
+            let counts = [&indexed, &plain].map(|s| s.ask::<CountRequest>(request.clone()).unwrap().count);
+            assert_eq!(counts[0], counts[1], "{round}: {query}");
+            let sorted = json!({"table": "app/posts", "query": query, "orderBy": "other"});
+            assert!(!needs_index || !indexed.ask::<ExplainRequest>(sorted).unwrap().index.is_empty(), "{query}");
+        }
+        let id = (round * 3 % 23).to_string();
+        let change = match round % 4 {
+            0 => json!({"op": "update", "table": "posts", "id": id, "unset": ["tag"]}),
+            1 => update("posts", &id, json!({"other": 1})),
+            2 => update("posts", &id, json!({"tag": 2})),
+            _ => delete("posts", &id),
+        };
+        write(&indexed, [change.clone()]);
+        write(&plain, [change]);
+        indexed.advance(index::BUILD_PAUSE);
+    }
+    let described = describe(&indexed);
+    assert!(described.ready && described.states[0].indexes.len() == 3, "{described:?}");
+}
