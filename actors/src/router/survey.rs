@@ -133,7 +133,9 @@ impl Survey {
                 Source::Counted(tally) => tally,
                 Source::Query(endpoint, body) => self.query(account.clone(), *endpoint, body).await.unwrap_or_default(),
             };
-            if tally.count > 0 {
+            // An older node could not decode a report with this measure.
+            let is_known = measure != Measure::ClosedTables || self.router.meta().active >= sdk::Format::V7;
+            if tally.count > 0 && is_known {
                 found.push((measure, tally, format!("{subject} of the account {account}")));
             }
         }

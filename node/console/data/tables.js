@@ -147,9 +147,11 @@ async function one(context, table, part, rest) {
     await call("db/DropTable", { table: name });
     location.assign(href("tables"));
   });
+  const closed = table.described?.states.find((/** @type {Row} */ state) => state.name === table.short)?.closed;
   /** @type {(current: string, content: unknown, ...actions: unknown[]) => unknown[]} */
   const page = (current, content, ...actions) => [
     itemHeading("tables", "Tables", name, button("Delete table", drop), actions),
+    closed ? notice("warn", "This table is closed to writes.", closed) : [],
     tabs(current, ["Records", "Schema", "Indexes", "Rules"].map((label) => [label, "tables", name, label.toLowerCase()])),
     content,
   ];

@@ -3,8 +3,6 @@
 
 use super::api::Api;
 use super::{Result, notes};
-use crate::failure::Failure;
-use crate::function::text;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -37,7 +35,6 @@ impl AddedField {
 
     /// Returns when the note was last saved.
     pub fn time(&self, api: &Api) -> Result<Timestamp> {
-        let time = text(&api.call("secret.Get", json!({ "key": self.key() }))?, "updated");
-        time.parse().map_err(|why| Failure::Run(format!("the secret {} has no valid time: {why}", self.key())))
+        notes::time(api, &self.key())
     }
 }

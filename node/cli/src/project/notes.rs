@@ -75,6 +75,12 @@ pub fn load<T: DeserializeOwned>(api: &Api, folder: &str) -> Result<Vec<(T, Valu
     Ok(notes)
 }
 
+/// Returns when a note was last saved, by the cluster's clock.
+pub fn time(api: &Api, key: &str) -> Result<jiff::Timestamp> {
+    let time = text(&api.call("secret.Get", json!({ "key": key }))?, "updated");
+    time.parse().map_err(|why| Failure::Run(format!("the secret {key} has no valid time: {why}")))
+}
+
 pub fn digest(content: impl AsRef<[u8]>) -> String {
     sdk::hex(&Sha256::digest(content))
 }

@@ -118,7 +118,7 @@ fn push_as(api: &Api, file: &File, asked: &Push, me: &Value, report: &Report) ->
     let lock = if asked.dry_run { None } else { Lock::take(api)? };
     let environment = environments::objection(api, file)?;
     let mut history = History::read(api)?;
-    let planned = pusher.plan(|planner, project| migrations::pending(planner, project, asked.rerun));
+    let planned = pusher.plan(|planner, plan| migrations::pending(planner, plan, asked.rerun));
     // The values of another environment can be the cause of the mistakes.
     let (mut plan, mut pending, inner) =
         planned.inspect_err(|_| environment.iter().for_each(|why| report.warn(why)))?;
@@ -212,12 +212,12 @@ struct Pusher<'a> {
 
 impl Pusher<'_> {
     /// Plans the push with the migrations that `pending` finds, and fails if the project has mistakes.
-    fn plan(&self, pending: impl FnOnce(&Planner, &str) -> Result<Pending>) -> Result<(Plan, Pending, Migrations)> {
+    fn plan(&self, pending: impl FnOnce(&Planner, &Plan) -> Result<Pending>) -> Result<(Plan, Pending, Migrations)> {
         let (context, secrets, spinner) = (self.context, &self.report.secrets, Spinner::start("checking"));
         let rehearsal = rehearsal::start(&context.api.runtime, context.scopes, secrets);
         let planner = Planner { context, rehearsal: &rehearsal, secrets };
         let mut plan = planner.plan(self.file)?;
-        let mut pending = pending(&planner, &plan.project)?;
+        let mut pending = pending(&planner, &plan)?;
         let Push { breaking, rerun, .. } = *self.asked;
         let inner = Installer { host: &planner, file: self.file, breaking, rerun }.complete(&mut plan)?;
         drop(spinner);
@@ -236,24 +236,28 @@ impl Pusher<'_> {
 
     /// Describes how the checkout is older than the account's data or rules, if it is.
     fn old_checkout(&self, plan: &Plan, pending: &Pending, history: &History) -> Option<String> {
-        let why = if let Some(name) = &pending.missing {
-            format!("this checkout lacks the migration {name}, so it may undo a newer release")
-        } else if let Some(Release { number, commit, .. }) = history.in_effect(&plan.project)
-            && checkout::lacks_commit(&self.file.folder, commit)
-        {
-            let why = format!("this checkout lacks the commit {commit:.8} of release {number}");
+        if let Some(name) = &pending.missing {
+            return Some(format!(
+                "this checkout lacks the migration {name}, so it may undo a newer release. Update the checkout"
+            ));
+        }
+        let Release { number, commit, .. } = history.in_effect(&plan.project)?;
+        let was_ended = |id: &String| history.0.iter().any(|release| release.ended_access.contains(id));
+        let mut changes = plan.steps.iter().flat_map(access::changes);
+        let returning = changes.find(|change| change.grants.as_ref().is_some_and(was_ended)).map(|change| change.line);
+        let lacks = format!("this checkout lacks the commit {commit:.8} of release {number}");
+        match (checkout::has_commit(&self.file.folder, commit), returning) {
+            (Some(false), Some(line)) => {
+                return Some(format!("{lacks}, and would bring back earlier {line}. Update the checkout"));
+            }
             // A rebased or squashed branch lacks the commit too, so that alone is no reason to refuse.
-            let was_ended = |id: &String| history.0.iter().any(|release| release.ended_access.contains(id));
-            let mut changes = plan.steps.iter().flat_map(access::changes);
-            let Some(change) = changes.find(|change| change.grants.as_ref().is_some_and(was_ended)) else {
-                self.report.warn(&why);
-                return None;
-            };
-            format!("{why}, and would bring back earlier {}", change.line)
-        } else {
-            return None;
-        };
-        Some(format!("{why}. Update the checkout"))
+            (Some(false), None) => self.report.warn(&lacks),
+            (None, Some(line)) => self.report.warn(&format!(
+                "this checkout may be older than release {number}, because it brings back earlier {line}"
+            )),
+            _ => {}
+        }
+        None
     }
 
     /// Returns how the push could lose values, or give new code records that it would misread.

@@ -35,6 +35,7 @@ pub fn doctor(seen: &Overview, health: &Health, services: &[&str], parked: Optio
     );
     findings.extend(parked.and_then(dead_letters));
     findings.extend(health.work().problems().into_iter().map(|(what, mend)| finding(WARNING, what, mend)));
+    findings.extend(health.work().closed_tables().map(|(what, mend)| finding(ERROR, what, mend)));
     findings.sort_by_key(|finding| finding.severity != ERROR);
     DoctorResponse { findings }
 }

@@ -73,6 +73,16 @@ impl Work {
         self.find(measure).map(|total| total.1).unwrap_or_default()
     }
 
+    /// Returns the tables that refuse writes until somebody acts, and what to do.
+    pub(crate) fn closed_tables(&self) -> Option<(String, &'static str)> {
+        let (_, total, subject) = self.find(Measure::ClosedTables)?;
+        let what =
+            format!("tables that an interrupted migration has closed to writes: {}, the latest {subject}", total.count);
+        let remedy = "in that account, run commons push again to finish the migration; to open a table half converted, \
+                      run commons call db Convert --table TABLE --step cancel";
+        Some((what, remedy))
+    }
+
     /// Returns what is wrong, and how to fix it.
     pub(crate) fn problems(&self) -> Vec<(String, &'static str)> {
         let failures = FAILURES.into_iter().filter_map(|(measure, name, remedy)| {

@@ -18,6 +18,7 @@ pub const EXPANSION_TOO_LARGE: Reason = Reason::too_large("expansion_too_large")
 
 pub(super) const DATABASE: Bound = Bound::bytes(1, 62);
 pub(super) const SCHEMA: Bound = Bound::bytes(0, SCHEMA_BYTES_MAX);
+const MIGRATION: Bound = Bound::bytes(1, 512);
 pub(super) const EXPAND: Bound = Bound::items(0, 8).each(&FIELD);
 
 api_types! {
@@ -81,7 +82,34 @@ api_types! {
         pub strict: bool,
         /// By table, the old names that `renamed` no longer lists, each with the current name of its field.
         pub retired: JsonObject,
+        /// The names that `RecordMigration` has recorded. It is null until the cluster has format 7.
+        pub migrations: Option<Vec<String>>,
+        /// The last restore of the database under its own name, if any.
+        pub restored: Option<DatabaseRestore>,
     }
+
+    /// A restore, which has undone what happened to a database between two times.
+    pub struct DatabaseRestore {
+        /// The time to which the database went back.
+        pub point: wire::Rfc3339,
+        /// The time of the restore.
+        pub time: wire::Rfc3339,
+    }
+
+    /// Record in a database that it has been through a migration. `commons push` calls this for each script.
+    ///
+    /// Call it yourself if a restore has undone a migration that the database does not need again.
+    pub struct RecordMigrationRequest {
+        /// The name of the database.
+        #[schemars(transform = DATABASE.on())]
+        pub database: String,
+        /// The name of the migration, as `PROJECT/FILE` without the file's extension.
+        #[schemars(transform = MIGRATION.on())]
+        pub name: String,
+    }
+
+    /// `DescribeDatabase` now lists the migration.
+    pub struct RecordMigrationResponse {}
 
     /// The state of a table in a database.
     pub struct TableStatus {
@@ -102,6 +130,10 @@ api_types! {
         pub misfit_count: i64,
         /// The first 20 of those records.
         pub misfits: Vec<Misfit>,
+        /// If a migration keeps the table closed to writes, this names it and says what to do.
+        pub closed: String,
+        /// Whether the database has been restored, and only conversions have written to the table since.
+        pub as_restored: bool,
     }
 
     /// A stored record that does not fit its table's schema or references.
@@ -276,6 +308,8 @@ api_types! {
         pub database: String,
         /// Whether an existing database may be replaced.
         pub replace: bool,
+        /// The time of the backup, if it is a backup of this very database.
+        pub point: Option<wire::Rfc3339>,
     }
 
     /// Opens a database whose rows have been imported. Only the node can send it.

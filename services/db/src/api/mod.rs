@@ -164,6 +164,10 @@ endpoints! { db:
         internal Query Fingerprints(FingerprintsRequest)       -> Fingerprints, key(of_table, "table");
     }
 
+    since(Format::V7) {
+        Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
+    }
+
     since(Format::V6) {
         body(2 << 20) Command Convert(ConvertRequest) -> ConvertResponse, key(of_table, "the table's database");
         Query ReadConversion(ReadConversionRequest)   -> ReadConversionResponse, key(of_table, "the table's database");

@@ -35,8 +35,8 @@ const GRANTABLE: &[(&str, &str)] = &[
     ("currency", "Codes Convert History Rates"),
     ("db", "Aggregate Batch ConfigureSearch ConfigureTable Convert Count Create CreateIndex Delete DeleteWhere \
         DescribeDatabase DescribeTable DropDatabase DropIndex DropTable Explain ExportDatabase \
-        ListDatabases ListTables Read ReadConversion ReadRules RenameTable Search Sql Transact Truncate \
-        TryRule Update ValidateRecords Watch WatchPage"),
+        ListDatabases ListTables Read ReadConversion ReadRules RecordMigration RenameTable Search Sql Transact \
+        Truncate TryRule Update ValidateRecords Watch WatchPage"),
     ("dns", "Query Whois"),
     ("email", "Messages Outbox Parse Send Status Unsuppress Validate"),
     ("emoji", "Demojize Describe Find Flag List Print Random Search Strip"),

@@ -320,3 +320,48 @@ async fn a_field_is_not_dropped_if_its_conversion_leaves_records_that_do_not_fit
     assert_eq!(records(&project, "shop/items").await?, json!([{"id": "1", "cost": 1}]));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn the_doctor_reports_an_interrupted_conversion_and_a_push_warns_if_it_was_cancelled() -> Result<()> {
+    let mut clock = tests::faults::FastForward::new()?;
+    let node = clock.install(Setup::new(Verb::Start)?.arg("--groups").arg("2")).start().await?;
+    let project = shop(&node, "interrupted", 2).await?;
+    project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
+    project.write("migrations/2-fails.js", conversion("", "record.price = NaN"))?;
+    project.refused("push")?;
+    clock.advance(Duration::from_secs(60))?;
+    let finding = || async {
+        let report = node.caller().call("/v1/_/Doctor", &json!({})).await?.done()?;
+        Ok(report["findings"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .map(Value::to_string)
+            .find(|it| it.contains("shop/items")))
+    };
+    let found = wait::until("the doctor reports the table", WAIT, finding).await?;
+    assert_has(&found, &["\"error\"", "shop/1-cents", "account interrupted", "commons push"]);
+    let refusal = set_price(&project, "1", 1).await?.to_string();
+    assert_has(&refusal, &["shop/items", "shop/1-cents was interrupted. Run `commons push` again"]);
+
+    project.call("db.Convert", json!({"table": "shop/items", "step": "cancel"})).await?;
+    std::fs::remove_file(project.folder.join("migrations/2-fails.js"))?;
+    assert_has(&project.run("push")?.err, &["1-cents was cancelled", "misses any edits", "made 1 change"]);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_table_that_waits_for_a_long_script_of_its_push_is_not_reported_as_interrupted() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "patient", 1).await?;
+    project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
+    let endless = "export async function migrate(step = 0) {
+        await commons.call('db', 'Update', { table: 'shop/items', id: '1', record: { step } });
+        await new Promise((wake) => setTimeout(wake, 8000));
+        return { resume: step + 1 };
+    }";
+    project.write("migrations/2-endless.js", endless)?;
+    let _push = push_until(&project, "step >= 4").await?;
+    assert_has(&set_price(&project, "1", 1).await?.to_string(), &["shop/1-cents is changing it"]);
+    node.check_no_panic()
+}

@@ -74,3 +74,26 @@ async fn migrations_run_once_in_order_and_a_failed_one_continues_without_repeati
     assert_eq!((project.done("push")?, credits(&project).await?), (String::new(), json!("1213")));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_push_warns_of_a_script_whose_secret_was_deleted_and_of_one_that_runs_out_of_order() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "forgetful").await?;
+    project.write("commons.toml", "[databases.app.tables.items]")?;
+    project.write("migrations/2-credit.js", credit(1, ""))?;
+    project.done("push")?;
+    let key = project.call("secret.List", json!({ "prefix": "commons-project/migrations/" })).await?["keys"][0].take();
+    let key = key.get("name").unwrap_or(&key);
+    let stored = project.call("secret.Get", json!({ "key": key })).await?;
+    project.call("secret.Delete", json!({ "key": key })).await?;
+    assert_has(&project.run("push --dry-run")?.err, &["2-credit has already run", "would make 1 change"]);
+
+    // The notes of 0.1.2 do not say which migrations came before.
+    let mut note: Value = serde_json::from_str(stored["value"].as_str().context("no note")?)?;
+    note["follows"] = Value::Null;
+    project.call("secret.Set", json!({ "key": key, "value": note.to_string() })).await?;
+    project.write("migrations/1-inserted.js", credit(10, ""))?;
+    assert_has(&project.run("push --rerun")?.err, &["1-inserted runs after 2-credit"]);
+    assert_eq!(credits(&project).await?, "11");
+    node.check_no_panic()
+}

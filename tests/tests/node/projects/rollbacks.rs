@@ -122,5 +122,15 @@ async fn releases_name_their_token_and_commit_and_take_bounded_room() -> Result<
     assert_has(&project.refused("push")?, &["t.fax loses its values", "--force"]);
     project.write("commons.toml", "[tables.logs]\nrules.read = 'level == 10'")?;
     project.done("push")?;
+
+    // A shallow clone cannot show that it has the newest commit, so it gets a warning.
+    git("-c user.name=a -c user.email=a@example.com commit --no-gpg-sign -am third")?;
+    git("clone --no-local --depth 1 . ../shallow")?;
+    let shallow = project.with_folder("shallow");
+    for (level, is_earlier) in [(11, false), (0, true)] {
+        shallow.write("commons.toml", format!("[tables.logs]\nrules.read = 'level == {level}'"))?;
+        let pushed = shallow.run("push --dry-run")?;
+        assert_eq!((pushed.code, pushed.err.contains("brings back earlier access")), (Some(0), is_earlier));
+    }
     node.check_no_panic()
 }

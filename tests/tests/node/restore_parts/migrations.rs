@@ -14,7 +14,7 @@ async fn delete_the_secret_in(site: &Site, advice: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_push_reports_a_migration_that_a_restore_has_reopened_and_its_advice_finishes_it() -> Result<()> {
+async fn a_push_finishes_a_conversion_that_a_restore_has_reopened_and_reports_an_undone_script() -> Result<()> {
     let (site, project) = (Site::start().await?, TempDir::new()?);
     let (shop, folder) = (&site.shop, project.path());
     let push = |flags: &[&str]| push(&site, &project, flags);
@@ -33,12 +33,14 @@ async fn a_push_reports_a_migration_that_a_restore_has_reopened_and_its_advice_f
     succeeded(push(&[])?)?;
 
     site.restore("--account shop --database app --replace")?;
+    fs::remove_file(folder.join("migrations/1-cents.js"))?;
     let warning = succeeded(push(&[])?)?;
     ensure!(warning.contains("during the migration 1-cents") && create().await?.code == 503, "{warning}");
-    delete_the_secret_in(&site, &warning).await?;
-    ensure!(push(&[])?.err.contains("pass --rerun"));
-    succeeded(push(&["--rerun"])?)?;
-    ensure!(!succeeded(push(&[])?)?.contains("1-cents"));
+    fs::write(folder.join("migrations/1-cents.js"), cents)?;
+    let printed = succeeded(push(&[])?)?;
+    ensure!(printed.contains("1-cents runs again") && printed.contains("2-waits, which does not run"), "{printed}");
+    call(shop, "db/RecordMigration", json!({"database": "app", "name": "shop/2-waits"})).await?;
+    ensure!(!succeeded(push(&[])?)?.contains("migration"));
     create().await?.done()?;
     let totals = call(shop, "db/Aggregate", json!({"table": "app/items", "field": "price"})).await?;
     ensure!(totals["sum"] == 101.0, "{totals}");
@@ -54,15 +56,24 @@ async fn a_push_drops_no_field_whose_conversion_a_restore_has_undone() -> Result
     call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"id": "a", "price": 1}})).await?;
     site.back_up()?;
     fs::create_dir(folder.join("migrations"))?;
-    let fill = "export const table = 'app/items', fills = ['cents'], convert = ({ price }) => ({ cents: 100 * price })";
-    fs::write(folder.join("migrations/1-cents.js"), fill)?;
+    let fill = "export const table = 'app/items', fills = ['cents'], convert = ({ price }) => ({ cents: price })";
+    fs::write(folder.join("migrations/1-copy.js"), fill)?;
+    let scale = "export const table = 'app/items', convert = ({ cents }) => ({ cents: 100 * cents })";
+    fs::write(folder.join("migrations/2-scale.js"), scale)?;
     succeeded(push(&site, &project, &[])?)?;
     fs::write(folder.join("commons.toml"), format!("{file}\ndropped = ['price']"))?;
     succeeded(push(&site, &project, &[])?)?;
 
     ensure!(site.restore("--account shop --database app --replace")?.contains("Push the project"));
+    succeeded(push(&site, &project, &[])?)?;
+    let read = call(&site.shop, "db/Read", json!({"table": "app/items"})).await?;
+    ensure!(read["records"] == json!([{"id": "a", "cents": 100}]), "{read}");
+
+    // After a write, nobody can tell which values have the new form.
+    site.restore("--account shop --database app --replace")?;
+    call(&site.shop, "db/Update", json!({"table": "app/items", "id": "a", "record": {"price": 1}})).await?;
     let refusal = push(&site, &project, &[])?.err;
-    ensure!(refusal.contains("would delete the values of price"), "{refusal}");
+    ensure!(refusal.contains("would delete the values of price") && refusal.contains("written since"), "{refusal}");
     delete_the_secret_in(&site, &refusal).await?;
     succeeded(push(&site, &project, &["--rerun"])?)?;
     let read = call(&site.shop, "db/Read", json!({"table": "app/items"})).await?;

@@ -48,7 +48,12 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
 
     let warning = format!("database {name} may refuse all calls");
     let mut writing = restorer.begin(backup.record(account, format!("database {normal}")), warning).await?;
-    let begun = match live("db.BeginDatabaseRestore", json!({ "database": name, "replace": replace })).await {
+    let mut begin = json!({ "database": name, "replace": replace });
+    // Only the database's own past tells a push which migrations the restore has undone.
+    if normalized(source)? == normal && backup.source == restorer.lock.account {
+        begin["point"] = json!(backup.point);
+    }
+    let begun = match live("db.BeginDatabaseRestore", begin).await {
         // Someone has created the database since the check above.
         Err(client::Error::Answered(error)) if error.reason == "already_exists" => {
             writing.finish(false).await?;
@@ -79,8 +84,9 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         ));
     }
     if !migrations.is_empty() {
-        let advice = "Migrations have run since then. A push drops fields even if a script has yet to copy their values again. \
-             To repeat a migration, delete the secret that names it, and push with --rerun:";
+        let advice = "Migrations have run since then. `commons push --dry-run` shows those that the next push repeats. \
+             A push drops fields even if a script has yet to copy their values again. \
+             To repeat another migration, delete the secret that names it, and push with --rerun:";
         report.lines.extend([advice.to_string()].into_iter().chain(migrations));
     }
     Ok(report)

@@ -1,6 +1,6 @@
 //! Plans the installations of a push. Every mistake and breaking change is found before anything is changed.
 
-use super::{Inside, PROJECT, nest, project};
+use super::{Inside, nest, project};
 use crate::describe::{installation_in, not_installed};
 use crate::function::text;
 use crate::project::api::{Api, detail, strings};
@@ -99,7 +99,8 @@ impl Installer<'_> {
         let mut planner = inside.planner(self.host.context);
         planner.context.interface = Some(&interface);
         (planner.context.folder, planner.context.code) = (project.folder.as_path(), Some(&package.code));
-        let (mut plan, mut pending) = (planner.plan(&project)?, migrations::pending(&planner, PROJECT, self.rerun)?);
+        let mut plan = planner.plan(&project)?;
+        let mut pending = migrations::pending(&planner, &plan, self.rerun)?;
         plan.mistakes.append(&mut pending.mistakes);
         pending.mistakes = plan.mistakes.iter().map(|why| for_installer(why, &name, &inside)).collect();
         // An entry without a note comes from a killed push. Applying it again lets a later version remove it.

@@ -1,30 +1,140 @@
-//! Finds the conversions that a restore has undone. Their notes are outside the database, and still say that they are done.
+//! Finds the migrations that the restore of a database has undone, although their notes still say that they are done.
+//!
+//! A conversion changes only its database, so a push repeats it where that is safe. A script may have changed anything,
+//! so it gets a warning. The note stays as it is until the conversion has ended again, and each push decides anew.
 
-use super::{FOLDER, Progress};
+use super::databases::{Database, database_of};
+use super::{FOLDER, Migration, Pending, Progress, conversion_scopes, number};
 use crate::project::api::Api;
+use crate::project::plan::Planner;
 use crate::project::{Result, notes};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+pub const WRITTEN_SINCE: &str = "its table has been written since the restore, and it would convert those values too";
+
+pub struct Review<'a> {
+    pub planner: &'a Planner<'a>,
+    pub databases: &'a [Database],
+    /// The project's notes. A renamed project has one under each name, and a database knows only one of them.
+    pub notes: &'a [&'a Progress],
+    /// The databases that lack an earlier migration which is not repeated.
+    pub incomplete: BTreeSet<&'a str>,
+}
+
+impl Review<'_> {
+    /// Returns the note under which a finished migration must run again. Call it in the order of the migrations.
+    pub fn repetition(&mut self, done: &Progress, pending: &mut Pending) -> Result<Option<Progress>> {
+        let api = self.planner.context.api;
+        let may_convert = self.planner.need(&conversion_scopes()).is_ok();
+        let (note, state) = self.as_in_table(done);
+        match state.as_deref() {
+            // The table has held or followed every write since.
+            Some("running") => return Ok(may_convert.then_some(note)),
+            Some("finished") => return Ok(None),
+            None if !note.table.is_empty() => return Ok(None),
+            _ => {}
+        }
+        for database in self.databases {
+            if !self.was_undone(&note, database)? {
+                continue;
+            }
+            let why = if note.table.is_empty() {
+                "a script may also have changed other data"
+            } else if !may_convert {
+                "this token lacks the scope db:Convert"
+            } else if note.is_in_place && !database.is_as_restored(&note.table) {
+                WRITTEN_SINCE
+            } else if self.incomplete.contains(database.name.as_str()) || self.is_overtaken(&note, database)? {
+                "it would run out of order"
+            } else {
+                return Ok(Some(note));
+            };
+            self.incomplete.insert(&database.name);
+            pending.warnings.push(format!(
+                "the database {database} was restored to before the migration {}, which does not run again, because {why}. \
+                 {}. Otherwise run `commons call {} RecordMigration --database {database} --name {:?}`",
+                note.name,
+                advice(done),
+                api.route("db").1,
+                done.full_name(),
+                database = database.name,
+            ));
+        }
+        Ok(None)
+    }
+
+    fn notes_of(&self, migration: &Progress) -> impl Iterator<Item = &Progress> {
+        self.notes.iter().copied().filter(move |note| note.name == migration.name)
+    }
+
+    /// Returns the note under which the table knows a conversion, and its state there.
+    fn as_in_table(&self, done: &Progress) -> (Progress, Option<String>) {
+        let mut found = (done.clone(), None);
+        for note in self.notes_of(done) {
+            match state(self.planner.context.api, note) {
+                Some(state) if !state.is_empty() => return (note.clone(), Some(state)),
+                state => found.1 = state,
+            }
+        }
+        found
+    }
+
+    /// A missing record proves nothing by itself, because a table or a database may be newer than the migration.
+    fn was_undone(&self, migration: &Progress, database: &Database) -> Result<bool> {
+        let is_affected = migration.table.is_empty() || database_of(&migration.table) == database.name;
+        let is_missing = is_affected && !self.notes_of(migration).any(|note| database.has_recorded(note));
+        let Some(undone) = database.undone_time().filter(|_| is_missing) else { return Ok(false) };
+        Ok(self.time_of(migration)?.is_some_and(|time| undone.contains(&time)))
+    }
+
+    /// Returns whether a later migration has run on the database since its restore.
+    fn is_overtaken(&self, migration: &Progress, database: &Database) -> Result<bool> {
+        for later in self.notes.iter().filter(|note| note.is_done && number(&note.name) > number(&migration.name)) {
+            let is_affected = later.table.is_empty() || database_of(&later.table) == database.name;
+            if is_affected && self.time_of(later)? > database.undone_time().map(|undone| undone.end) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns when a migration has finished.
+    fn time_of(&self, migration: &Progress) -> Result<Option<jiff::Timestamp>> {
+        let times = self.notes_of(migration).map(|note| notes::time(self.planner.context.api, &note.key()));
+        Ok(times.collect::<Result<Vec<_>>>()?.into_iter().min())
+    }
+}
+
+/// Returns the state of a conversion in its table. A push without pending conversions does not need the scope for this.
+fn state(api: &Api, note: &Progress) -> Option<String> {
+    if note.table.is_empty() {
+        return None;
+    }
+    api.call("db.ReadConversion", note.address()).ok()?["status"]["state"].as_str().map(String::from)
+}
 
 /// Warns of a finished conversion that is running again, because its database was restored to that moment.
 pub fn half_converted(api: &Api, note: &Progress) -> Option<String> {
-    if !note.is_done || note.table.is_empty() {
-        return None;
-    }
-    // A push without pending conversions does not need the scope for this call.
-    let page = api.call("db.ReadConversion", note.address()).ok()?;
-    let (name, table, advice) = (&note.name, &note.table, advice(note));
+    let (name, table) = (&note.name, &note.table);
     let effect = if note.is_in_place { " and takes no writes" } else { "" };
-    (page["status"]["state"] == "running").then(|| {
-        format!("{table} was restored to a moment during the migration {name}, so it may be half converted{effect}. {advice}")
+    (note.is_done && state(api, note)? == "running").then(|| {
+        format!(
+            "{table} was restored to a moment during the migration {name}, so it may be half converted{effect}. A push \
+             with that file and the scope db:Convert finishes it"
+        )
     })
 }
 
-/// Describes a finished conversion that a table has not been through.
-pub fn lost(api: &Api, table: &str) -> Result<Option<String>> {
+/// Describes a finished conversion that a table has not been through, and that is not `pending` again.
+pub fn lost(api: &Api, table: &str, pending: &[Migration]) -> Result<Option<String>> {
     let (notes, mut lost, mut finished) = (notes::load::<Progress>(api, FOLDER)?, BTreeMap::new(), vec![]);
+    finished.extend(pending.iter().filter(|it| it.converts(table)).map(|it| &it.progress.name));
+    let database = Database::read(api, database_of(table))?;
     for (note, _) in notes.iter().filter(|(note, _)| note.is_done && note.table == table) {
         match api.find("db.ReadConversion", note.address())? {
-            Some(page) if page["status"]["state"] != "finished" => _ = lost.insert(&note.name, note),
+            Some(page) if page["status"]["state"] != "finished" && !database.has_recorded(note) => {
+                _ = lost.insert(&note.name, note)
+            }
             _ => finished.push(&note.name),
         }
     }

@@ -3,6 +3,9 @@
 
 use super::Migration;
 use super::conversion::Conversion;
+use super::databases::{Database, database_of};
+use super::heartbeat::Heartbeat;
+use super::restored::WRITTEN_SINCE;
 use crate::failure::Failure;
 use crate::project::Result;
 use crate::project::added_fields::AddedField;
@@ -18,13 +21,14 @@ const GRACE: Duration = Duration::from_secs(3);
 pub struct Runner<'a> {
     api: &'a Api,
     open: Vec<Conversion>,
+    heartbeats: Vec<Heartbeat>,
     /// Whether a script or a fill has begun while a table was held. It relies on the new form of that table's values.
     is_hold_relied_on: bool,
 }
 
 impl<'a> Runner<'a> {
     pub fn new(api: &'a Api) -> Runner<'a> {
-        Runner { api, open: vec![], is_hold_relied_on: false }
+        Runner { api, open: vec![], heartbeats: vec![], is_hold_relied_on: false }
     }
 
     pub fn run(&mut self, mut migration: Migration) -> Result<()> {
@@ -44,10 +48,22 @@ impl<'a> Runner<'a> {
             }
             return migration.mark_done(api);
         };
-        migration.save(api)?;
+        if !migration.is_repeated {
+            migration.save(api)?;
+        }
+        if converter.holds() {
+            self.heartbeats.extend(Heartbeat::start(api, migration.progress.address()));
+        }
+        let needs_restored_table = migration.is_repeated && converter.holds() && page["status"]["state"] != "running";
+        let table = converter.table.clone();
         let earlier = self.open.len();
         self.open.push(Conversion { migration, converter, is_new: page["status"]["state"] == "" });
         self.open[earlier].step(api, "begin")?;
+        // The live code may have written the new form between the plan and the hold.
+        if needs_restored_table && !Database::read(api, database_of(&table))?.is_as_restored(&table) {
+            self.open.remove(earlier).step(api, "cancel")?;
+            return Err(Failure::Run(format!("it does not run again, because {WRITTEN_SINCE}")));
+        }
         // Every record that the new conversion scans must have been through the earlier ones.
         self.open[..earlier].iter().try_for_each(|open| named(open, open.catch_up(api)))?;
         self.open[earlier].catch_up(api)
@@ -72,6 +88,7 @@ impl<'a> Runner<'a> {
     /// Opens the held tables, and records that the conversions have run.
     pub fn finish(&mut self) -> Result<()> {
         self.open.iter().try_for_each(|open| self.end(open))?;
+        self.heartbeats.clear();
         for Conversion { converter, .. } in &self.open {
             let added =
                 |field: &String| AddedField { table: converter.table.clone(), field: field.clone(), aliases: vec![] };
@@ -105,10 +122,6 @@ impl<'a> Runner<'a> {
         (!tables.is_empty())
             .then(|| Vec::from_iter(tables.into_iter().map(|table| super::advice(self.api, table))).join("\n"))
     }
-}
-
-fn database_of(table: &str) -> &str {
-    table.split('/').next().unwrap_or_default()
 }
 
 fn named(open: &Conversion, result: Result<()>) -> Result<()> {

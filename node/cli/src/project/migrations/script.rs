@@ -3,6 +3,7 @@
 //! The script is deployed as a temporary private function. It can run in several *steps*, and each step has a request id
 //! that is stored before the step begins. A push that continues after a crash therefore repeats no write.
 
+use super::databases::Database;
 use super::{Migration, now};
 use crate::failure::Failure;
 use crate::function::deploy::Prepared;
@@ -64,7 +65,11 @@ impl Migration {
             self.progress.resume = resume;
             self.progress.request_id.clear();
             if self.progress.resume.is_null() {
-                return self.mark_done(api);
+                self.mark_done(api)?;
+                return self
+                    .databases
+                    .iter()
+                    .try_for_each(|name| Database::read(api, name)?.record(api, &self.progress));
             }
             self.begin_step(api)?;
         }

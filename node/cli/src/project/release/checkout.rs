@@ -18,11 +18,13 @@ pub fn commit(folder: &Path) -> String {
     commit + if edits.is_some_and(|edits| !edits.is_empty()) { DIRTY } else { "" }
 }
 
-/// Returns whether the folder has a complete git history that does not include `commit`.
-pub fn lacks_commit(folder: &Path, commit: &str) -> bool {
+/// Returns whether the folder's git history includes `commit`. It returns `None` if there is no commit to look for, or
+/// no complete history in which to miss it.
+pub fn has_commit(folder: &Path, commit: &str) -> Option<bool> {
     let commit = commit.trim_end_matches(DIRTY);
-    !commit.is_empty()
-        && commit.bytes().all(|byte| byte.is_ascii_hexdigit())
-        && git(folder, &["rev-parse", "--is-shallow-repository"]).is_some_and(|answer| answer == "false")
-        && git(folder, &["merge-base", "--is-ancestor", commit, "HEAD"]).is_none()
+    if commit.is_empty() || !commit.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        return None;
+    }
+    let is_included = git(folder, &["merge-base", "--is-ancestor", commit, "HEAD"]).is_some();
+    (is_included || git(folder, &["rev-parse", "--is-shallow-repository"])? == "false").then_some(is_included)
 }

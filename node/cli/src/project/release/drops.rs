@@ -29,7 +29,7 @@ pub fn objections(api: &Api, database: &Entry, pending: &[Migration]) -> Vec<Str
 
 fn reason(api: &Api, database: &Entry, (name, path): (&str, &str), pending: &[Migration]) -> Result<Option<String>> {
     let Some(live) = &database.live else { return Ok(None) };
-    if let Some(why) = migrations::lost(api, path)? {
+    if let Some(why) = migrations::lost(api, path, pending)? {
         return Ok(Some(why));
     }
     if let Some(edited) = pending.iter().find(|it| it.converts(path) && it.has_earlier_results(api)) {

@@ -182,7 +182,7 @@ addressed! {
     step.part: BoundStepRequest CheckedStepRequest;
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
-    database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest;
+    database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

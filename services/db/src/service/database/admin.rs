@@ -1,8 +1,9 @@
 //! The endpoints that describe, list, export, drop and restore databases.
 
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
+use super::conversion::hold::Hold;
 use super::tombstones::{self, Replaced};
-use super::{deletion, misfits};
+use super::{deletion, migrations, misfits};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
@@ -27,6 +28,8 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
             unchecked: progress.unchecked,
             misfit_count: progress.misfit_count,
             misfits: progress.misfits,
+            closed: Hold::of(view, name)?.map(|hold| hold.explain(view)).unwrap_or_default(),
+            as_restored: migrations::is_as_restored(&section, &state)?,
         });
     }
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
@@ -40,6 +43,8 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         deletions,
         strict,
         retired: JsonObject(retired.collect()),
+        migrations: view.is_active(sdk::Format::V7).then_some(view.get_or_default(&migrations::RECORDED)?),
+        restored: view.get(&migrations::RESTORED)?,
     })
 }
 
@@ -98,6 +103,9 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
         tx.put(&tombstones::REPLACED, &replaced)?;
         warnings.extend(replaced.warning());
     }
+    if let Some(point) = req.point.filter(|_| tx.is_active(sdk::Format::V7)) {
+        tx.put(&migrations::RESTORING_TO, &point)?;
+    }
     tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into(), warnings })
 }
 
@@ -114,6 +122,7 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
             catalog::retire_indexes(&mut tx.section(&table.name), table)?;
         }
         tombstones::after_restore(tx)?;
+        migrations::after_restore(tx, &schema)?;
         deletion::resume(tx)?;
         tx.delete(&RESTORE)?;
     }

@@ -32,7 +32,7 @@ pub fn of_databases(mut service: Service) -> Service {
         {"name": "orders", "count": 1, "version": 1, "in_schema": true, "indexes": [index]},
         {"name": "stock", "count": 1, "version": 2, "in_schema": true},
     ]);
-    let response = json!({"tables": tables, "ready": true, "states": states});
+    let response = json!({"tables": tables, "ready": true, "states": states, "migrations": []});
     service = example::<DescribeDatabaseRequest>(service, "Describe the database", shop.clone(), response);
     service =
         example::<ListDatabasesRequest>(service, "List your databases", json!({}), json!({"databases": ["shop"]}));
@@ -45,6 +45,9 @@ pub fn of_databases(mut service: Service) -> Service {
     let records = json!([{"buyer": "ann"}, {"buyer": "bob"}]);
     let request = json!({"table": "shop/orders", "rule": "buyer == $user", "user": "ann", "records": records});
     service = example::<TryRuleRequest>(service, "Try a rule as a user", request, json!({"allowed": [true, false]}));
+
+    let request = json!({"database": "shop", "name": "shop/0001-seed"});
+    service = example::<RecordMigrationRequest>(service, "Record that a migration has run", request, json!({}));
 
     let status = json!({"state": "running", "total": 1});
     let request = json!({"table": "shop/stock", "name": "labels", "step": "begin", "fills": ["label"]});

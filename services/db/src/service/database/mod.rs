@@ -18,6 +18,7 @@
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
+//! | [`migrations`] | Records migrations, and the restore that may have undone some. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
 
 pub mod address_use;
@@ -37,6 +38,7 @@ pub mod expand;
 pub mod expanded;
 pub mod fields;
 mod marks;
+mod migrations;
 pub mod misfits;
 mod names;
 mod old_names;
@@ -108,6 +110,10 @@ pub fn register(service: Service) -> Service {
         .table(&tombstones::TOMBSTONES)
         .row(&tombstones::OPENS_FILES)
         .row(&tombstones::REPLACED)
+        .row(&migrations::RECORDED)
+        .row(&migrations::RESTORING_TO)
+        .row(&migrations::RESTORED)
+        .row(&migrations::RESTORED_VERSION)
         .command(catalog::set_schema)
         .command(transaction::transact)
         .query(admin::describe)
@@ -139,10 +145,12 @@ pub fn register(service: Service) -> Service {
         .command(tombstones::note_files)
         .query(|view, req| routing::by_kind(view, req, interests::interests, watchers::interests))
         .query(|view, req| routing::by_kind(view, req, interests::fingerprints, watchers::fingerprints))
+        .command(migrations::record)
         .user_handler(Audience::Anybody, submit::user_transact)
         .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)
         .refuses::<DescribeDatabaseRequest>(MISSING)
+        .refuses::<RecordMigrationRequest>(MISSING)
         .refuses::<ExportDatabaseRequest>(&[BAD_CURSOR, NO_DATABASE, RESTORING])
         .refuses::<ValidateRecordsRequest>(&[BAD_CURSOR, BAD_TABLE, NO_DATABASE, NO_TABLE, RESTORING])
         .refuses::<TryRuleRequest>(&[

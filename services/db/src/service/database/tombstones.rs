@@ -10,7 +10,7 @@
 use super::schema::{Schema, Setter, TableSchema};
 use super::{catalog, marks, references};
 use crate::api::{inner::*, *};
-use crate::service::index::{State, definition};
+use crate::service::index::definition;
 use crate::service::query::lookup::Lookup;
 use crate::service::query::rule::User;
 use crate::service::record::stored::{RECORDS, Record};

@@ -46,7 +46,9 @@ impl<'a> Ranges<'a> {
         for (position, key) in layout.iter().enumerate() {
             let values = match key.has_items {
                 true => values::of_items(query, &key.field).map(Values::Points),
-                false => values::of_field(query, &key.field).map(|values| values.or_missing(index.backfilled(position))),
+                false => {
+                    values::of_field(query, &key.field).map(|values| values.or_missing(index.backfilled(position)))
+                }
             };
             let fits = |count: usize| starts.len() <= 1 || starts.len() * count <= RANGES_MAX;
             match values {
@@ -122,7 +124,8 @@ impl<'a> Ranges<'a> {
         if !order.is_empty() {
             let before = self.layout.len().checked_sub(order.len())?;
             let has_real_values = (before..self.layout.len()).all(|position| self.index.backfilled(position).is_none());
-            return (before <= self.fixed && self.layout[before..] == *order && has_real_values).then(|| self.by_value(before));
+            return (before <= self.fixed && self.layout[before..] == *order && has_real_values)
+                .then(|| self.by_value(before));
         }
         let run = |start: &Vec<SortKey>| {
             let prefix = concatenated(self.index.by_creation(), start);

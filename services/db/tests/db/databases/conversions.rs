@@ -191,3 +191,27 @@ fn a_rule_is_not_applied_to_values_that_are_changing_in_place() {
         assert_eq!(visible(&s, Some("ann"), "items"), "a");
     }
 }
+
+#[test]
+fn a_held_table_counts_as_closed_only_once_its_conversion_has_stopped_taking_steps() {
+    let s = items(3, json!({}));
+    let reported = || s.view("app/", database::conversion::hold::closed_tables).unwrap().unwrap().subject;
+    let wait = |seconds| s.advance(std::time::Duration::from_secs(seconds));
+    let refusal = || transact(&s, None, &[delete("items", "0")]).unwrap_err().detail;
+    step(&s, "double", "begin", &["double"]);
+    wait(60);
+    assert_eq!(reported(), "");
+    step(&s, "cents", "begin", &[]);
+    for _ in 0..3 {
+        step(&s, "cents", "store", &[]);
+        wait(29);
+        assert_eq!(reported(), "");
+        assert!(refusal().contains("app/items takes no writes, because the migration cents is changing it"));
+    }
+    wait(1);
+    assert_eq!(reported(), "app/items (migration \"cents\")");
+    assert!(refusal().contains("the migration cents was interrupted. Run `commons push` again"));
+    assert!(refusal().ends_with(&describe(&s).states[0].closed) && !describe(&s).states[0].closed.is_empty());
+    step(&s, "cents", "cancel", &[]);
+    assert_eq!([reported(), describe(&s).states.remove(0).closed], ["", ""]);
+}

@@ -5,7 +5,7 @@ use super::state::{self, Conversion, QUEUE};
 use crate::api::*;
 use crate::service::database::fields::{self, Data};
 use crate::service::database::schema::{Schema, TableSchema};
-use crate::service::database::{catalog, deletion, marks, references, tombstones};
+use crate::service::database::{catalog, deletion, marks, migrations, references, tombstones};
 use crate::service::index::definition;
 use crate::service::record::stored::{self, Record};
 use crate::service::table::head::{CHANGES_KEPT, TableState};
@@ -203,9 +203,12 @@ impl<'a> Batch<'a, '_> {
         self.conversion
             .fields_of_rules
             .extend(changed.keys().filter(|it| guard::is_mentioned(self.schema, it)).cloned());
-        for (name, Target { state, recorder, .. }) in self.writer.tables {
+        for (name, Target { state, recorder, is_as_restored, .. }) in self.writer.tables {
             let mut section = tx.section(name);
             recorder.map_or(Ok(()), |recorder| recorder.finish(&mut section))?;
+            if is_as_restored {
+                section.put(&migrations::RESTORED_VERSION, &state.head.version)?;
+            }
             state.save(&mut section)?;
         }
         Ok(())
@@ -252,6 +255,7 @@ struct Target {
     recorder: Option<Recorder>,
     /// The most bytes of index entries that replacing one record deletes and writes.
     entries_bytes: usize,
+    is_as_restored: bool,
 }
 
 impl Target {
@@ -260,7 +264,8 @@ impl Target {
         // The watchers of a large table fall behind the change log and read their records again, whatever is kept.
         let recorder = Recorder::if_wanted(section)?.filter(|_| state.head.count <= CHANGES_KEPT.get());
         let entries_bytes = state.own.indexes.iter().map(|index| 2 * definition::entries_bytes_max(&index.field)).sum();
-        Ok(Target { state, recorder, entries_bytes })
+        let is_as_restored = migrations::is_as_restored(section, &state)?;
+        Ok(Target { state, recorder, entries_bytes, is_as_restored })
     }
 }
 
@@ -286,7 +291,7 @@ impl<'a> Writer<'a> {
             return Err(BAD_RECORD.because(format!("must be an object of at most {RECORD_BYTES_MAX} bytes")));
         }
         let mut section = tx.section(&table.name);
-        let Target { state, recorder, entries_bytes } = match self.tables.entry(&table.name) {
+        let Target { state, recorder, entries_bytes, .. } = match self.tables.entry(&table.name) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(free) => free.insert(Target::load(&section)?),
         };

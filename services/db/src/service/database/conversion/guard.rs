@@ -1,5 +1,6 @@
 //! What conversions mean for other calls: their writes are held back or followed, and some of their rules are suspended.
 
+use super::hold::Hold;
 use super::state::{self, Conversion, EARLIER, KEPT, QUEUE};
 use crate::api::*;
 use crate::service::database::declared::mentions;
@@ -19,9 +20,11 @@ pub static CHANGING: Row<BTreeSet<(String, String)>> = Row::new("conversion_fiel
 /// clients repeat the errors of the cluster by themselves, which would deliver values of the old form after the switch.
 pub fn check_write(rows: &impl Read, table: &str, is_of_migration: bool) -> Result<bool> {
     let running = state::running(&rows.read_section(table))?;
-    if !is_of_migration && running.iter().any(Conversion::holds) {
-        let detail = format!("a migration is changing table {table}, which takes no writes until the release is live");
-        return Err(MIGRATING.because(detail).with_outcome(Outcome::NotRun));
+    if !is_of_migration
+        && !running.is_empty()
+        && let Some(hold) = Hold::of(rows, table)?
+    {
+        return Err(MIGRATING.because(hold.explain(rows)).with_outcome(Outcome::NotRun));
     }
     Ok(!running.is_empty())
 }
@@ -123,7 +126,9 @@ pub fn check_rule(rows: &impl Read, schema: &Schema, table: &str, rule: &str) ->
         let mut lookups = schema.source.lookups.iter().filter(|(name, _)| rule.contains(&format!("${name}")));
         let is_looked_up = lookups.any(|(_, text)| reads(text.as_str().unwrap_or_default(), &field));
         if is_looked_up || (can_reach && reads(rule, &field)) {
-            return Err(MIGRATING.refuse("a migration is changing values that the rule reads").retry_after_ms(1000));
+            let hold = Hold::of(rows, &changing)?.map(|hold| hold.explain(rows)).unwrap_or_default();
+            let detail = format!("a migration is changing values that the rule reads: {hold}");
+            return Err(MIGRATING.refuse(detail).retry_after_ms(1000));
         }
     }
     Ok(())

@@ -9,11 +9,13 @@
 //! |---|---|
 //! | [`state`] | Stores the conversions of a table and their queues. |
 //! | [`guard`] | Holds back or follows the calls of everybody else. |
+//! | [`hold`] | Explains a held table, and notices that its push was interrupted. |
 //! | [`batch`] | Writes converted records. |
 //! | [`survey`] | Tests records against a schema for a dry run. |
 
 mod batch;
 pub mod guard;
+pub mod hold;
 mod state;
 mod survey;
 
@@ -49,6 +51,8 @@ pub fn register(service: sdk::Service) -> sdk::Service {
         .table(&state::REPLACED)
         .row(&SWITCHED)
         .row(&guard::CHANGING)
+        .row(&hold::LAST_STEP)
+        .surveyed(state::RUNNING.name(), hold::closed_tables)
         .command(convert)
         .query(read)
         .query(survey::try_records)
@@ -102,6 +106,7 @@ fn convert(tx: &mut Tx, req: ConvertRequest) -> Result<ConvertResponse> {
     guard::note_changed_fields(tx, &table, &running)?;
     let mut section = tx.section(&table);
     state::save(&mut section, &running)?;
+    hold::note_step(&mut section, &running)?;
     Ok(ConvertResponse { taken, status: state::status(&section, &running, &req.name)? })
 }
 
