@@ -2,6 +2,8 @@
 
 #[path = "ac7b04c/rust_api.rs"]
 mod ac7b04c;
+#[path = "c7dd7f7/rust_api.rs"]
+mod c7dd7f7;
 #[path = "cedd9a7/rust_api.rs"]
 mod cedd9a7;
 #[path = "db3261c/rust_api.rs"]

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 /// The latest release.
-pub const RELEASED: &str = "cedd9a7";
+pub const RELEASED: &str = "c7dd7f7";
 
 pub fn run(args: &[String]) -> Result<()> {
     process::run(&mut command(args)?)
