@@ -5,7 +5,7 @@
 use crate::mutants::{Mutant, Mutants};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The most messages that are delivered locally after one command. Long work that continues by sending messages to
 /// itself therefore still lets other calls run in between.
@@ -15,6 +15,16 @@ pub const LOCAL_MESSAGES_MAX: usize = 8;
 pub trait Env: Send + Sync + 'static {
     /// Nanoseconds since 1970 by this machine's wall clock.
     fn wall_ns(&self) -> i64;
+
+    /// How long the machine has been suspended since it booted. The monotonic clock does not count that time.
+    fn time_slept(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    /// Whether the kernel says that a time server keeps the wall clock right.
+    fn is_clock_synchronised(&self) -> bool {
+        false
+    }
 
     /// A new, independently seeded generator.
     fn random(&self) -> StdRng;
@@ -53,11 +63,52 @@ impl Env for SystemEnv {
         i64::try_from(since.as_nanos()).unwrap_or(i64::MAX)
     }
 
+    #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+    fn time_slept(&self) -> Duration {
+        linux::read_clock(linux::CLOCK_BOOTTIME).saturating_sub(linux::read_clock(linux::CLOCK_MONOTONIC))
+    }
+
+    #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+    fn is_clock_synchronised(&self) -> bool {
+        linux::is_clock_synchronised()
+    }
+
     fn random(&self) -> StdRng {
         StdRng::from_os_rng()
     }
 
     fn cores(&self) -> Option<usize> {
         Some(std::thread::available_parallelism().map_or(1, usize::from))
+    }
+}
+
+/// These calls go through the C library, as those of `std::time` do, so that a preloaded library can shift all clocks.
+#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+#[allow(unsafe_code)]
+mod linux {
+    use std::time::Duration;
+
+    pub const CLOCK_MONOTONIC: i32 = 1;
+    pub const CLOCK_BOOTTIME: i32 = 7;
+    /// The state of a clock that is not synchronised. The lower states differ only in their leap seconds.
+    const TIME_ERROR: i32 = 5;
+
+    unsafe extern "C" {
+        fn clock_gettime(clock: i32, time: *mut u64) -> i32;
+        fn adjtimex(state: *mut u64) -> i32;
+    }
+
+    pub fn read_clock(clock: i32) -> Duration {
+        let mut time = [0; 2];
+        // SAFETY: `struct timespec` consists of two longs here.
+        unsafe { clock_gettime(clock, time.as_mut_ptr()) };
+        Duration::from_secs(time[0]) + Duration::from_nanos(time[1])
+    }
+
+    /// Also returns false if a sandbox forbids the call.
+    pub fn is_clock_synchronised() -> bool {
+        let mut state = [0; 26];
+        // SAFETY: `struct timex` has 208 bytes here. Its field `modes` is zero, so the call changes nothing.
+        (0..TIME_ERROR).contains(&unsafe { adjtimex(state.as_mut_ptr()) })
     }
 }

@@ -60,6 +60,8 @@ pub(crate) enum PeerRequest {
     Claim(CallRequest),
     /// Asks for the latest recorded time, if it is ahead of the receiver's wall clock. This variant exists since format 6.
     RecordedTime,
+    /// Asks for the receiver's wall clock, because the sender's has jumped. This variant exists since format 7.
+    ClockVote,
 }
 
 /// A publish-subscribe topic. Topics are separate for each account and bus.

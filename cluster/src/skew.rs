@@ -71,7 +71,10 @@ impl Skew {
         let ours = asked.saturating_add(i64::try_from(away.as_nanos()).unwrap_or(i64::MAX) / 2);
         let offset = (received / 2 + answered / 2).saturating_sub(ours);
         let samples = self.peers.entry(peer).or_default();
-        samples.push_back(Sample { at: now, offset, within: round_trip / 2 });
+        let within = round_trip / 2;
+        // A sample that the new one contradicts was taken before the peer's clock jumped.
+        samples.retain(|old| old.offset.abs_diff(offset) <= (old.within + within + OFF_MS * 1_000_000).unsigned_abs());
+        samples.push_back(Sample { at: now, offset, within });
         if samples.len() > SAMPLES_MAX {
             samples.pop_front();
         }
@@ -100,7 +103,7 @@ impl Skew {
     /// Compares our clock with those of `others`.
     ///
     /// A node that has just started may not serve requests until a peer's clock agrees with its own. A running node
-    /// adjusts only gradually to a jump of the system clock. But a node that starts a day ahead would expire request
+    /// steps to a new time only if a majority agrees. But a node that starts a day ahead would expire request
     /// ids and fire timers at once, and a node that starts a day behind would write expiry times that have already
     /// passed for the others. If `alone` is set, the node is a group's only voter, and then waits for no peer but still
     /// uses the samples that it has.
@@ -248,6 +251,14 @@ mod tests {
             skew.heard(peer, exchange(-2_000, 0, 3_000), s(3));
         }
         assert!(matches!(skew.compare_with_median(&others, s(3)), SkewStatus::Off(1_900..=2_000)));
+    }
+
+    #[test]
+    fn a_precise_sample_from_before_a_peers_jump_is_discarded() {
+        let mut skew = Skew::default();
+        skew.heard(NodeId(1), exchange(-60_000, 1, 1), s(1));
+        skew.heard(NodeId(1), exchange(0, 20, 20), s(2));
+        assert_eq!(skew.offset_ms(NodeId(1), s(2)), Some(0));
     }
 
     #[test]

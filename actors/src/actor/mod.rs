@@ -95,6 +95,7 @@ impl Actor for ShardActor {
             driver: ShardDriver::new(shard, on_event, random)
                 .with_mutants(mutants)
                 .with_holds(holds)
+                .with_steps_of(clock.clone())
                 .with_local_messages_max(env.local_messages_max()),
             mailbox,
             clock,

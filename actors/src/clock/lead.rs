@@ -40,17 +40,17 @@ impl ClockLead {
     /// Describes how to end the lead.
     pub fn remedy(self) -> String {
         format!(
-            "if the system clock is wrong, set it (chrony, ntpd) and restart the node. Otherwise the cluster's time \
+            "if the system clock is wrong, set it (chrony, ntpd). Otherwise the cluster's time \
              runs 5% slow and is right again in {}, or after all nodes have been stopped for {}. If that is too long, \
              move each account to a new cluster with commons export and commons import (see \"A clock that was ahead\" \
              in docs/operations/recover.md)",
-            rounded(self.0.saturating_mul(super::SLEW)),
+            rounded(self.0.saturating_mul(super::slewed::SLEW)),
             rounded(self.0)
         )
     }
 }
 
-fn rounded(time: Duration) -> String {
+pub(super) fn rounded(time: Duration) -> String {
     let units = [("years", 31_557_600.0), ("days", 86_400.0), ("hours", 3600.0), ("minutes", 60.0)];
     let seconds = time.as_secs_f64();
     let (unit, length) = units.into_iter().find(|(_, length)| seconds >= 1.5 * length).unwrap_or(("seconds", 1.0));

@@ -1,98 +1,38 @@
 //! The node's clock, which commands, queries and expiry use (P13).
 
+pub(crate) mod grace;
+pub(crate) mod lag;
 pub(crate) mod lead;
 pub(crate) mod recorded;
+#[cfg(test)]
+mod simulation;
+mod slewed;
 
+pub use lag::ClockLag;
 pub use lead::ClockLead;
+pub use recorded::differed_from_wall_clock;
+pub use slewed::SlewedClock;
 
 use crate::env::Env;
 use crate::peers::Peers;
+use grace::Step;
+use lag::{Evidence, LAG_MIN, Reading, Stepper, Verdict, Vote};
 use recorded::RecordedTimes;
 use sdk::Time;
+use slewed::UNRECORDED_MAX_NS;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+use tokio::sync::Notify;
+use wire::error::reasons::CLOCK_OFF;
 
-/// How far the clock may jump beyond the time that has really passed.
-const JUMP_MAX_NS: i64 = 500_000_000;
-/// While the clock differs from the wall clock, it runs fast or slow by a fraction of `1 / SLEW`.
-const SLEW: u32 = 20;
-/// How far a clock that is ahead of the wall clock may run beyond the latest recorded time. A node that restarts
-/// continues from that time, so this bounds the difference between it and the nodes that kept running.
-const UNRECORDED_MAX_NS: i64 = 3_000_000_000;
 /// A group's leader writes heartbeat entries only while its clock is ahead of the wall clock. If one was seen within
 /// this time, the cluster's time is considered to be ahead.
 const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(3);
 /// How long a node that has a lead may serve after it has asked its peers for their time.
 const CONFIRMED_FOR: Duration = Duration::from_secs(3);
-
-/// A clock that follows a wall clock, but never goes back and limits forward jumps.
-///
-/// In any interval it advances by at most that interval, plus a twentieth of it, plus 500 ms, however often it is read.
-/// Setting the machine's clock forward by a day therefore expires nothing at once. While the wall clock is behind, it
-/// runs slow by a twentieth, for as long as its time is being recorded. It is pure: both clocks are passed in, so that
-/// simulations can control them.
-#[derive(Clone, Debug)]
-pub struct SlewedClock {
-    time_ns: i64,
-    /// The monotonic time of the last reading.
-    at: Duration,
-    /// The upper limit for `time_ns`. The limit advances with real elapsed time.
-    ceiling_ns: i64,
-    /// The latest time that a group has recorded or the wall clock has confirmed.
-    anchor_ns: i64,
-    is_catching_up: bool,
-}
-
-impl SlewedClock {
-    pub fn new(wall_ns: i64, at: Duration) -> SlewedClock {
-        let ceiling_ns = wall_ns.saturating_add(JUMP_MAX_NS);
-        SlewedClock { time_ns: wall_ns, at, ceiling_ns, anchor_ns: wall_ns, is_catching_up: false }
-    }
-
-    /// Raises the clock to `time`, which a group has recorded. Call this right after reading the clock. Otherwise the
-    /// next reading adds the time that passed before this call to `time`.
-    pub fn not_before(&mut self, time: Time) {
-        self.anchor_ns = self.anchor_ns.max(time.0);
-        self.raise(time.0);
-    }
-
-    fn raise(&mut self, time_ns: i64) {
-        self.time_ns = self.time_ns.max(time_ns);
-        self.ceiling_ns = self.ceiling_ns.max(self.time_ns);
-    }
-
-    /// The time that the clock would show at `at` if it ran at the real rate.
-    fn extrapolated_ns(&self, at: Duration) -> i64 {
-        after(self.time_ns, at.saturating_sub(self.at))
-    }
-
-    /// Returns the current time, given the wall clock and the monotonic time since any fixed instant.
-    pub fn move_to(&mut self, wall_ns: i64, at: Duration) -> Time {
-        let passed = at.saturating_sub(self.at);
-        self.at = self.at.max(at);
-        self.ceiling_ns = after(self.ceiling_ns, passed + passed / SLEW);
-        let is_ahead = wall_ns > self.ceiling_ns;
-        if is_ahead && !self.is_catching_up {
-            let ahead_ms = (wall_ns - self.ceiling_ns) / 1_000_000;
-            tracing::warn!(ahead_ms, "the wall clock jumped forward; the node's clock will catch up gradually");
-        }
-        self.is_catching_up = is_ahead;
-        let slow_ns = after(self.time_ns, passed - passed / SLEW);
-        let floor_ns = slow_ns.min(self.anchor_ns.saturating_add(UNRECORDED_MAX_NS)).max(self.time_ns);
-        self.time_ns = wall_ns.clamp(floor_ns, self.ceiling_ns);
-        if wall_ns >= self.time_ns {
-            self.anchor_ns = self.time_ns;
-        }
-        // Lower the ceiling, so that elapsed time does not accumulate and allow a larger jump later.
-        self.ceiling_ns = self.ceiling_ns.min(self.time_ns.saturating_add(JUMP_MAX_NS));
-        wire::Rfc3339(self.time_ns)
-    }
-}
-
-fn after(time_ns: i64, passed: Duration) -> i64 {
-    time_ns.saturating_add(i64::try_from(passed.as_nanos()).unwrap_or(i64::MAX))
-}
+/// How often a call that waits for the time is tried again.
+const WAIT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The monotonic time. It comes from tokio, so that simulations can pause it.
 pub(crate) fn monotonic_now() -> Instant {
@@ -100,13 +40,15 @@ pub(crate) fn monotonic_now() -> Instant {
 }
 
 /// A node's clock: a [`SlewedClock`] over the machine's clocks. It is *set* once the node's peers agree with its wall
-/// clock.
+/// clock, and it *steps* forward when its `Stepper` says so.
 pub struct Clock {
     started: Instant,
     /// Until when the clock is trusted not to be behind the cluster's time, counted from `started`.
     confirmed_until_ns: AtomicU64,
     state: Mutex<State>,
     recorded: Mutex<RecordedTimes>,
+    /// Notified when the wall clock has jumped ahead, and when the clock has stepped.
+    pub(crate) changed: Notify,
     env: Arc<dyn Env>,
     peers: Arc<dyn Peers>,
 }
@@ -114,6 +56,8 @@ pub struct Clock {
 struct State {
     slewed: SlewedClock,
     is_set: bool,
+    stepper: Stepper,
+    last_step: Option<Step>,
     /// When a new heartbeat was last seen.
     heartbeat_at: Option<Instant>,
 }
@@ -121,19 +65,26 @@ struct State {
 impl Clock {
     pub(crate) fn new(env: Arc<dyn Env>, peers: Arc<dyn Peers>, recorded: RecordedTimes) -> Clock {
         let slewed = SlewedClock::new(0, Duration::ZERO);
-        let state = State { slewed, is_set: false, heartbeat_at: None };
+        let state = State {
+            slewed,
+            is_set: false,
+            stepper: Stepper::new(env.time_slept()),
+            last_step: None,
+            heartbeat_at: None,
+        };
         Clock {
             started: monotonic_now(),
             confirmed_until_ns: AtomicU64::new(0),
             state: Mutex::new(state),
             recorded: Mutex::new(recorded),
+            changed: Notify::new(),
             env,
             peers,
         }
     }
 
     /// Raises the clock to the latest time that any replica on this node has recorded. This reads from storage.
-    pub(crate) fn follow_replicas(&self) -> Result<(), storage::replica::Error> {
+    pub fn follow_replicas(&self) -> Result<(), storage::replica::Error> {
         self.follow(RecordedTimes::update)
     }
 
@@ -152,7 +103,8 @@ impl Clock {
         if state.is_set {
             self.advance(state);
         }
-        state.slewed.not_before(wire::Rfc3339(recorded.latest_ns));
+        self.raise(state, Time(recorded.latest_ns));
+        state.slewed.not_before(Time(recorded.latest_ns));
         if recorded.heartbeat_ns > heartbeat_ns {
             state.heartbeat_at = Some(monotonic_now());
         }
@@ -162,17 +114,11 @@ impl Clock {
     /// Returns the time for a write to a shard whose latest known time is `seen`. Returns `None` until the clock is
     /// set.
     pub fn now_after(&self, seen: Time) -> Option<Time> {
-        let state = &mut *lock(&self.state);
-        if !state.is_set {
-            let agreed_ns = self.peers.clock_agreed(self.env.wall_ns())?;
-            let recorded = wire::Rfc3339(state.slewed.time_ns);
-            (state.slewed, state.is_set) = (SlewedClock::new(agreed_ns, monotonic_now() - self.started), true);
-            state.slewed.not_before(recorded);
-        }
-        // Advance the clock first. Otherwise the time since the last reading would later be added to `seen`.
-        self.advance(state);
-        state.slewed.raise(seen.0);
-        Some(wire::Rfc3339(state.slewed.time_ns))
+        // The clock is advanced first. Otherwise the time since the last reading would later be added to `seen`.
+        self.read(|state, now| {
+            self.raise(state, seen);
+            now.time.max(seen)
+        })
     }
 
     /// The current time. Until the clock is set, this is the peers' time if that is known and otherwise the wall clock,
@@ -182,7 +128,7 @@ impl Clock {
     }
 
     /// The current time, unless this node has only a wall clock that nobody has confirmed.
-    pub(crate) fn known(&self) -> Option<Time> {
+    pub fn known(&self) -> Option<Time> {
         // The peers report their wall clocks, which are behind the recorded time during a lead.
         let estimate = || Some(wire::Rfc3339(self.peers.clock_estimate()?.max(lock(&self.state).slewed.time_ns)));
         self.now_after(wire::Rfc3339(0)).or_else(estimate)
@@ -192,6 +138,51 @@ impl Clock {
     pub(crate) fn lead(&self) -> Option<ClockLead> {
         let time = self.now();
         ClockLead::between(wire::Rfc3339(self.env.wall_ns()), time).filter(|_| self.peers.clock_off().is_none())
+    }
+
+    /// How far the clock is behind the wall clock, unless the peers show that the wall clock is the wrong one.
+    pub fn lag(&self) -> Option<ClockLag> {
+        self.read(|state, now| state.stepper.lag(now))?.filter(|_| self.peers.clock_off().is_none())
+    }
+
+    /// Fails while calls must wait because the clock may be about to step.
+    pub(crate) fn check_step(&self) -> Result<(), wire::Error> {
+        if self.read(|state, now| state.stepper.holds_calls(now)) == Some(true) {
+            let detail = "this node's system clock has jumped forward, and the new time is not confirmed yet";
+            return Err(CLOCK_OFF.refuse(detail).retry_after_ms(500));
+        }
+        Ok(())
+    }
+
+    /// Returns a reading for [`Clock::end_round`] if the peers must be asked for their votes. Call this regularly.
+    pub(crate) fn begin_round(&self, can_step: bool) -> Option<Reading> {
+        // This is read first, so that it includes no sleep that the clocks do not show yet.
+        let slept = self.env.time_slept();
+        lock(&self.state).stepper.can_step = can_step;
+        self.read(|state, now| state.stepper.needs_votes(slept).then_some(now))?
+    }
+
+    /// This node's answer to a peer whose wall clock has jumped.
+    pub(crate) fn vote(&self) -> Vote {
+        let vote = self.read(|_, now| Vote { wall: now.wall, is_followed: now.lag() < LAG_MIN });
+        vote.unwrap_or_else(|| Vote { wall: Time(self.env.wall_ns()), is_followed: false })
+    }
+
+    /// Steps to the wall clock if `votes`, which has an item for each other node, allows that.
+    pub(crate) fn end_round(&self, began: Reading, votes: &[Option<Vote>], by_operator: bool) {
+        let (slept, is_synchronised) = (self.env.time_slept(), self.env.is_clock_synchronised());
+        let evidence = Evidence { began, votes, slept, is_synchronised, by_operator };
+        self.read(|state, now| {
+            if state.stepper.decide(now, &evidence) == Verdict::Step {
+                self.raise(state, now.wall);
+                self.advance(state);
+            }
+        });
+    }
+
+    /// The latest step since this process started.
+    pub fn last_step(&self) -> Option<Step> {
+        lock(&self.state).last_step
     }
 
     /// The latest time that this node knows to be recorded, if that is ahead of its wall clock.
@@ -222,8 +213,33 @@ impl Clock {
         now - self.started < Duration::from_nanos(self.confirmed_until_ns.load(SeqCst))
     }
 
-    fn advance(&self, State { slewed, heartbeat_at, .. }: &mut State) {
-        let (wall_ns, at) = (self.env.wall_ns(), monotonic_now() - self.started);
+    /// Advances the clock and passes the reading to `then`. Returns `None` until the clock is set.
+    fn read<T>(&self, then: impl FnOnce(&mut State, Reading) -> T) -> Option<T> {
+        let state = &mut *lock(&self.state);
+        if !state.is_set {
+            let agreed_ns = self.peers.clock_agreed(self.env.wall_ns())?;
+            let recorded = wire::Rfc3339(state.slewed.time_ns);
+            (state.slewed, state.is_set) = (SlewedClock::new(agreed_ns, monotonic_now() - self.started), true);
+            state.slewed.not_before(recorded);
+        }
+        let now = self.advance(state);
+        Some(then(state, now))
+    }
+
+    /// Raises the clock. During a lag that is a step, whether this node or another one has decided on it.
+    fn raise(&self, state: &mut State, to: Time) {
+        let from = Time(state.slewed.time_ns);
+        state.slewed.raise(to.0);
+        if state.stepper.has_lag() && from.until(to) >= LAG_MIN {
+            tracing::info!(%from, %to, "the cluster's time has stepped forward");
+            state.last_step = Some(Step::after(state.last_step, from, to));
+            self.changed.notify_one();
+        }
+    }
+
+    fn advance(&self, State { slewed, heartbeat_at, stepper, .. }: &mut State) -> Reading {
+        // In the other order, a pause between the two readings would leave the clock behind by its length.
+        let (at, wall_ns) = (monotonic_now() - self.started, self.env.wall_ns());
         // If the peers reject this node's wall clock, it is ignored and the clock runs at the same rate as the peers'
         // clocks. If it ran faster, it would pull their time forward once this node became a leader again.
         let target_ns = match self.peers.clock_off() {
@@ -231,13 +247,29 @@ impl Clock {
             Some(_) if heartbeat_at.is_some_and(|seen| monotonic_now() - seen < HEARTBEAT_AGE_MAX) => i64::MIN,
             Some(_) => slewed.extrapolated_ns(at),
         };
-        slewed.move_to(target_ns, at);
+        let now = Reading { at, wall: Time(wall_ns), time: slewed.move_to(target_ns, at) };
+        if stepper.observe(now) {
+            self.changed.notify_one();
+        }
+        now
     }
 }
 
 /// The error for a call that needs the time before the node knows it.
 pub(crate) fn unconfirmed() -> wire::Error {
-    wire::error::reasons::CLOCK_OFF.refuse("no other node has confirmed this node's clock yet").retry_after_ms(100)
+    CLOCK_OFF.refuse("no other node has confirmed this node's clock yet").retry_after_ms(100)
+}
+
+/// Repeats `attempt` for as long as it fails because the node does not know the time, but not beyond `deadline`.
+pub async fn wait_for_time<T>(deadline: Instant, attempt: impl Fn() -> sdk::Result<T>) -> sdk::Result<T> {
+    loop {
+        match attempt() {
+            Err(error) if error.is(&CLOCK_OFF) && monotonic_now() + 2 * WAIT_INTERVAL < deadline => {}
+            result => return result,
+        }
+        // tidy: sleep because there is no notification when the peers agree with the clock
+        tokio::time::sleep(WAIT_INTERVAL).await;
+    }
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -257,82 +289,12 @@ mod tests {
     const START: i64 = 1_000_000_000_000;
     const SECOND: i64 = 1_000_000_000;
 
-    #[test]
-    fn the_clock_follows_the_wall_clock_but_never_goes_back_and_limits_jumps() {
-        let after =
-            |wall: i64| SlewedClock::new(START, Duration::ZERO).move_to(START + wall, Duration::from_secs(1)).0 - START;
-        assert_eq!(after(SECOND), SECOND);
-        assert_eq!(after(-5 * SECOND), SECOND - SECOND / 20);
-        assert_eq!(after(86_400 * SECOND), SECOND + SECOND / 20 + SECOND / 2);
-    }
-
-    #[test]
-    fn the_clock_catches_up_at_once_with_a_recorded_time() {
-        let mut slewed = SlewedClock::new(START - 86_400 * SECOND, Duration::ZERO);
-        slewed.not_before(wire::Rfc3339(START));
-        assert_eq!(slewed.move_to(START + 86_400 * SECOND, Duration::ZERO).0, START);
-    }
-
-    #[test]
-    fn p13_a_clock_that_is_ahead_runs_slow_until_the_wall_clock_catches_up() {
-        let mut slewed = SlewedClock::new(START, Duration::ZERO);
-        slewed.not_before(wire::Rfc3339(START + 7200 * SECOND));
-        for secs in 1..=41 * 3600 {
-            let wall = START + secs * SECOND;
-            let time = slewed.move_to(wall, Duration::from_secs(secs as u64));
-            assert_eq!(time.0, wall.max(START + 7200 * SECOND + secs * (SECOND - SECOND / 20)));
-            slewed.not_before(time);
-        }
-        assert_eq!(slewed.time_ns, START + 41 * 3600 * SECOND);
-    }
-
-    #[test]
-    fn p13_a_clock_that_is_ahead_stays_near_the_recorded_time_and_still_limits_jumps() {
-        let mut slewed = SlewedClock::new(START, Duration::ZERO);
-        let (recorded, hour) = (START + 7200 * SECOND, Duration::from_secs(3600));
-        slewed.not_before(wire::Rfc3339(recorded));
-        assert_eq!(slewed.move_to(START + 3600 * SECOND, hour).0, recorded + 3 * SECOND);
-        assert_eq!(slewed.move_to(START + 86_400 * SECOND, hour).0, recorded + 3 * SECOND + SECOND / 2);
-    }
-
-    #[test]
-    fn p13_frequent_reads_do_not_let_the_clock_jump_further() {
-        let mut slewed = SlewedClock::new(START, Duration::ZERO);
-        let tomorrow = START + 86_400 * SECOND;
-        let last = (1..=100_000).map(|n| slewed.move_to(tomorrow, Duration::from_micros(n * 10))).max().unwrap().0;
-        assert!(last - START <= SECOND + SECOND / 20 + SECOND / 2, "the clock moved {} ns in 1 s", last - START);
-    }
-
-    #[test]
-    fn the_clock_catches_up_slowly_and_may_jump_again_afterwards() {
-        let mut slewed = SlewedClock::new(START, Duration::ZERO);
-        // The wall clock jumps 10 s ahead. After its own 0.5 s jump, the clock needs 190 s to gain the other 9.5 s.
-        let at = |secs: u64| (START + (secs as i64 + 10) * SECOND, Duration::from_secs(secs));
-        for secs in 1..=180 {
-            slewed.move_to(at(secs).0, at(secs).1);
-        }
-        assert!(slewed.time_ns < at(180).0);
-        for secs in 181..=400 {
-            slewed.move_to(at(secs).0, at(secs).1);
-        }
-        assert_eq!(slewed.time_ns, at(400).0);
-        assert_eq!(slewed.move_to(at(400).0 + SECOND / 2, at(400).1).0, at(400).0 + SECOND / 2);
-    }
-
-    #[test]
-    fn the_clock_runs_slow_while_the_wall_clock_is_set_back_and_then_follows_it_again() {
-        let mut slewed = SlewedClock::new(START, Duration::ZERO);
-        assert_eq!(slewed.move_to(START - 60 * SECOND, Duration::from_secs(1)).0, START + SECOND - SECOND / 20);
-        // The wall clock is corrected a minute later, and that minute really passed.
-        assert_eq!(slewed.move_to(START + 61 * SECOND, Duration::from_secs(61)).0, START + 61 * SECOND);
-    }
-
     /// A machine whose wall clock is wrong by a given number of seconds. Unless that is 0, its peers reject its clock.
     struct Machine(Instant, AtomicI64);
 
     impl Env for Machine {
         fn wall_ns(&self) -> i64 {
-            after(START + self.1.load(Ordering::Relaxed) * SECOND, monotonic_now() - self.0)
+            slewed::after(START + self.1.load(Ordering::Relaxed) * SECOND, monotonic_now() - self.0)
         }
 
         fn random(&self) -> rand::rngs::StdRng {

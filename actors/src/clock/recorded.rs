@@ -1,18 +1,28 @@
 //! Reads the times that the groups on this node have recorded. The node's clock is never behind them (P13).
 
+use super::grace::{LAG, STEP};
 use super::lead::HEARTBEAT;
 use cluster::runtime::{ReplicaCell, marks_in};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use storage::replica::Error;
+use storage::replica::{Error, ReplicaStore};
 use wire::ids::Index;
+
+/// A lead or a lag is recorded every second. One that has not been recorded for this long has ended.
+const RECORD_AGE_MAX_NS: i64 = 5_000_000_000;
+
+/// Whether a group whose rows are those of the time `at_ns` had a lead or a lag then.
+pub fn differed_from_wall_clock(store: &ReplicaStore, at_ns: i64) -> Result<bool, Error> {
+    let mut recent = store.view(marks_in)?.into_iter().filter(|(_, mark)| at_ns - mark.now_ns < RECORD_AGE_MAX_NS);
+    Ok(recent.any(|(writer, _)| writer == HEARTBEAT || writer == LAG))
+}
 
 /// The latest times that the applied log entries of this node's replicas carry.
 pub(crate) struct RecordedTimes {
     /// Each data group, with the applied index at which it was last read.
     replicas: Vec<(Arc<ReplicaCell>, Option<Index>)>,
     services: BTreeSet<&'static str>,
-    /// The time of the latest log entry, whether a service or a heartbeat wrote it.
+    /// The time of the latest log entry, whether a service, a heartbeat or a step wrote it.
     pub(super) latest_ns: i64,
     /// The time of the latest heartbeat.
     pub(super) heartbeat_ns: i64,
@@ -43,7 +53,7 @@ impl RecordedTimes {
                 if writer == HEARTBEAT {
                     self.heartbeat_ns = self.heartbeat_ns.max(mark.now_ns);
                 }
-                if writer == HEARTBEAT || self.services.contains(writer.as_str()) {
+                if writer == HEARTBEAT || writer == STEP || self.services.contains(writer.as_str()) {
                     self.latest_ns = self.latest_ns.max(mark.now_ns);
                 }
             }

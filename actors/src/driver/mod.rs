@@ -3,6 +3,8 @@
 //! It has no task, clock or thread of its own. In production a shard's actor calls it, and simulations call it
 //! directly.
 
+use crate::clock::Clock;
+use crate::clock::grace::RowsWithGrace;
 use crate::holds::Holds;
 use crate::messaging::{Ack, IncomingBatch, OutboxRelay, ShardAddress, TimerBlockers};
 use crate::rows::{CachedRows, engine_error};
@@ -96,6 +98,7 @@ pub struct ShardDriver {
     on_event: EventCallback,
     random: StdRng,
     holds: Holds,
+    clock: Option<Arc<Clock>>,
 }
 
 impl ShardDriver {
@@ -103,7 +106,7 @@ impl ShardDriver {
     pub fn new(config: ShardConfig, on_event: EventCallback, random: StdRng) -> ShardDriver {
         let shard =
             Shard::new(config.service.clone(), config.group.id(), config.groups, config.key, config.public_url.clone());
-        ShardDriver { config, shard, on_event, random, holds: Holds::default() }
+        ShardDriver { config, shard, on_event, random, holds: Holds::default(), clock: None }
     }
 
     /// Enables deliberate faults. Only simulations use it.
@@ -115,6 +118,12 @@ impl ShardDriver {
     /// Sets the source that says whose timers must wait.
     pub(crate) fn with_holds(mut self, holds: Holds) -> ShardDriver {
         self.holds = holds;
+        self
+    }
+
+    /// Sets the clock whose steps have a grace even before the group has recorded them.
+    pub(crate) fn with_steps_of(mut self, clock: Arc<Clock>) -> ShardDriver {
+        self.clock = Some(clock);
         self
     }
 
@@ -232,8 +241,10 @@ impl ShardDriver {
             return;
         }
         let (shard, random) = (&mut self.shard, &mut self.random);
-        let fired = store.view(|rows| {
-            Ok(shard.fire_unless_held(&Committed(rows), now, disk_full.as_ref(), &self.holds, &mut || random.random()))
+        let fired = store.view(|snapshot| {
+            let rows =
+                RowsWithGrace { rows: Committed(snapshot), snapshot, clock: self.clock.as_deref(), now: now.time };
+            Ok(shard.fire_unless_held(&rows, now, disk_full.as_ref(), &self.holds, &mut || random.random()))
         });
         match fired {
             Ok(Ok(steps)) => steps.into_iter().for_each(|step| self.perform(step)),
@@ -269,7 +280,12 @@ impl ShardDriver {
     fn sweep(&mut self, now: Now) -> bool {
         let Some(store) = self.config.rows.get() else { return false };
         let shard = &mut self.shard;
-        match store.view(|rows| Ok(shard.sweep(&Committed(rows), now))) {
+        let swept = store.view(|snapshot| {
+            let rows =
+                RowsWithGrace { rows: Committed(snapshot), snapshot, clock: self.clock.as_deref(), now: now.time };
+            Ok(shard.sweep(&rows, now))
+        });
+        match swept {
             Ok(Ok(Some(step))) => {
                 self.perform(step);
                 return true;
@@ -321,9 +337,11 @@ impl ShardDriver {
         };
         let mut waiting = Some((self.config.inbox.drain(), self.config.inbox.take_batches()));
         let (shard, random) = (&mut self.shard, &mut self.random);
-        let steps = store.view(|rows| {
+        let steps = store.view(|snapshot| {
             let (commands, batches) = waiting.take().unwrap_or_default();
-            Ok(shard.run(commands, batches, &CachedRows::of(Committed(rows)), now, &mut || random.random()))
+            let rows = CachedRows::of(Committed(snapshot));
+            let rows = RowsWithGrace { rows, snapshot, clock: self.clock.as_deref(), now: now.time };
+            Ok(shard.run(commands, batches, &rows, now, &mut || random.random()))
         });
         match steps {
             Ok(steps) => steps.into_iter().for_each(|step| self.perform(step)),

@@ -10,6 +10,7 @@ use crate::blocking::reads::{Budgeted, Mode, ReadPool};
 use crate::blocking::{SlowRuns, block_in_place};
 use crate::call::{Call, boxed, catch_panic};
 use crate::clock::Clock;
+use crate::clock::grace::RowsWithGrace;
 use crate::format::ActiveFormat;
 use crate::holds::Holds;
 use crate::in_flight::InFlight;
@@ -164,25 +165,27 @@ impl LocalGroups {
     {
         let new_reader = &new_reader;
         let read = |store: ReplicaStore, now| async move {
-            let Some(pool) = &self.pool else { return read_snapshot(&store, call, now, new_reader()) };
+            let Some(pool) = &self.pool else { return read_snapshot(&store, &self.clock, call, now, new_reader()) };
             if mode == Mode::Short {
                 let (reader, runs) = (new_reader(), self.slow_reads.clone());
                 let short =
                     move |rows: &dyn Rows, now| Budgeted::run(rows, &runs, |rows| reader(rows, now)).transpose();
                 let found = if self.slow_reads.begin() {
-                    let (store, owned) = (store.clone(), call.clone());
-                    let read = move || read_snapshot(&store, &owned, now, short);
+                    let (store, clock, owned) = (store.clone(), self.clock.clone(), call.clone());
+                    let read = move || read_snapshot(&store, &clock, &owned, now, short);
                     boxed(|| pool.slow_read(call.deadline, read)).await?
                 } else {
-                    read_snapshot(&store, call, now, short)
+                    read_snapshot(&store, &self.clock, call, now, short)
                 };
                 if let Some(found) = found? {
                     return Ok(found);
                 }
             }
-            let (reader, owned) = (new_reader(), call.clone());
-            boxed(|| pool.scan(&call.account, call.deadline, move || read_snapshot(&store, &owned, now, reader)))
-                .await?
+            let (reader, clock, owned) = (new_reader(), self.clock.clone(), call.clone());
+            boxed(|| {
+                pool.scan(&call.account, call.deadline, move || read_snapshot(&store, &clock, &owned, now, reader))
+            })
+            .await?
         };
         self.confirm(group, call, until, read).await
     }
@@ -196,7 +199,8 @@ impl LocalGroups {
         until: Instant,
         reader: impl Fn(&dyn Rows, Time) -> Result<T, Error>,
     ) -> Result<(T, bool), Error> {
-        let read = |store, now| std::future::ready(block_in_place(|| read_snapshot(&store, call, now, &reader)));
+        let read =
+            |store, now| std::future::ready(block_in_place(|| read_snapshot(&store, &self.clock, call, now, &reader)));
         let result = self.confirm(group, call, until, read).await;
         if self.pool.is_some() {
             // Yield, so that the task continues on a worker thread. The runtime may have stopped during the blocking
@@ -259,13 +263,18 @@ impl LocalGroups {
 
 fn read_snapshot<T>(
     store: &ReplicaStore,
+    clock: &Clock,
     call: &Call,
     now: Time,
     reader: impl FnOnce(&dyn Rows, Time) -> Result<T, Error>,
 ) -> Result<T, Error> {
     catch_panic(call, || {
         let service = call.endpoint.service;
-        let found = store.view(|rows| Ok(group_time(rows, service, now).and_then(|now| reader(&Committed(rows), now))));
+        let found = store.view(|snapshot| {
+            let read =
+                |now| reader(&RowsWithGrace { rows: Committed(snapshot), snapshot, clock: Some(clock), now }, now);
+            Ok(group_time(snapshot, service, now).and_then(read))
+        });
         found.unwrap_or_else(|error| Err(engine_error(error)))
     })
 }

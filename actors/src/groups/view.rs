@@ -128,6 +128,7 @@ impl ClusterView {
     /// Like [`ClusterView::check_clock`], for a caller that has just read the monotonic time.
     pub(crate) fn check_clock_at(&self, now: Instant) -> Result<(), Error> {
         self.peers.clock_off().map_or(Ok(()), Err)?;
+        self.clock.check_step()?;
         if !self.clock.is_confirmed(now) && self.needs_peer_times() {
             let detail = "this node has not learned the cluster's time from the other nodes yet";
             return Err(reasons::NO_LEADER.refuse(detail).retry_after_ms(200));

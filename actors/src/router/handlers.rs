@@ -6,7 +6,7 @@ use super::live_query::TrustedReplicas;
 use crate::blocking::compute::ComputePool;
 use crate::call::{Answer, Call, catch_panic, limited_as, log_panic};
 use crate::call_id::CallId;
-use crate::clock::monotonic_now;
+use crate::clock::{monotonic_now, wait_for_time};
 use crate::fairness::Turns;
 use crate::mutants::Mutant;
 use crate::protocol::Topic;
@@ -56,9 +56,15 @@ impl Handlers {
         call: Call,
         turns: Option<Arc<Turns>>,
     ) -> Result<Answer, Error> {
-        match &service.endpoint(call.endpoint.name)?.1 {
+        let run = &service.endpoint(call.endpoint.name)?.1;
+        // Any other stream needs the time only in the calls that it makes, which wait by themselves.
+        if !call.stale_ok && (!matches!(run, Run::Stream(_)) || is_invocation(&call.endpoint)) {
+            wait_for_time(call.deadline, || router.clock().check_step()).await?;
+        }
+        match run {
             Run::Local(run) => {
-                catch_panic(&call, || run(&self.context, &call.body)).map(|reply| Answer::Reply(reply.into()))
+                let attempt = || catch_panic(&call, || run(&self.context, &call.body));
+                wait_for_time(call.deadline, attempt).await.map(|reply| Answer::Reply(reply.into()))
             }
             Run::Handler(run) if is_invocation(&call.endpoint) => {
                 let (owner, run, running) = (router.clone(), run.clone(), self.begin_invocation(&call));

@@ -15,6 +15,7 @@
 mod admission;
 mod auditor;
 mod claim;
+mod clock_steps;
 mod entity;
 mod entity_id;
 mod entity_watch;
@@ -44,7 +45,7 @@ pub use survey::Survey;
 
 use crate::actor::supervisor::StartService;
 use crate::call::{Answer, Call, Dispatch, EntityWatch, Pending, boxed};
-use crate::clock::{ClockLead, monotonic_now};
+use crate::clock::{Clock, ClockLead, monotonic_now};
 use crate::delivery::Delivery;
 use crate::fairness::Turns;
 use crate::groups::lease::WorkerLeases;
@@ -152,6 +153,11 @@ impl Router {
         shards.collect()
     }
 
+    /// The node's clock.
+    pub fn clock(&self) -> &Arc<Clock> {
+        &self.parts.local.clock
+    }
+
     /// Stops every actor once it has handled its current message.
     pub fn stop(&self) {
         self.parts.supervisor.stop_children(Some("the node is stopping".into()));
@@ -227,7 +233,8 @@ impl Dispatch for Router {
     }
 
     fn cluster_time(&self) -> Result<sdk::Time, Error> {
-        self.parts.local.clock.known().ok_or_else(crate::clock::unconfirmed)
+        self.clock().check_step()?;
+        self.clock().known().ok_or_else(crate::clock::unconfirmed)
     }
 
     fn clock_lead(&self) -> Option<ClockLead> {

@@ -88,6 +88,7 @@ impl Router {
                 protocol::encode(&cluster.response(GroupId::META, leases.grant(from, incarnation).await))
             }
             PeerRequest::RecordedTime => protocol::encode(&cluster.clock.recorded_lead_ns()),
+            PeerRequest::ClockVote => protocol::encode(&cluster.clock.vote()),
             PeerRequest::Fence(request) => outcome::serve_fence(system, request, deadline).await,
             PeerRequest::Records(request) => outcome::serve_records(system, request, deadline).await,
             PeerRequest::Parked(request) => parked::serve_list(system, request, deadline).await,

@@ -159,6 +159,7 @@ impl Router {
         }
         super::auditor::start(&router);
         sweeper::start(&router, idle_config.sweep_interval);
+        super::clock_steps::start(&router);
         super::peer_times::start(&router);
         Ok(router)
     }

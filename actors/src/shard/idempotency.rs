@@ -8,7 +8,7 @@ use super::cipher::ReplyCipher;
 use super::sessions::Place;
 use crate::call_id::CallId;
 use bytes::Bytes;
-use sdk::runtime::{Op, Order, Rows, keys, value::Value};
+use sdk::runtime::{Op, Order, Rows, grace, keys, value::Value};
 use sdk::{Error, Time};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -237,7 +237,7 @@ pub(super) fn parse_session_key(service: &str, key: &[u8]) -> Option<(String, u1
 pub(super) fn find(rows: &dyn Rows, key: &[u8], now: Time) -> Result<Option<IdempotencyRecord>, Error> {
     let Some(bytes) = rows.get(key)? else { return Ok(None) };
     let stored = Value::decode("~once", bytes)?;
-    if stored.is_due(now.0) {
+    if stored.is_due(now.0) && stored.is_due(grace::retention_time(rows, now)?.0) {
         return Ok(None);
     }
     decode(&stored).map(Some)

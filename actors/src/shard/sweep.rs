@@ -8,8 +8,8 @@ use super::batch::Batch;
 use super::{Now, Shard, SpeculativeState, Step};
 use crate::mutants::Mutant;
 use bytes::Bytes;
-use sdk::Error;
-use sdk::runtime::{Layered, Op, Order, Rows, expiry, keys};
+use sdk::runtime::{Layered, Op, Order, Rows, expiry, grace, keys};
+use sdk::{Error, Time};
 
 /// The most expired rows that one sweep deletes. The same limit applies separately to session records.
 const ROWS_MAX: usize = 256;
@@ -69,8 +69,10 @@ impl Shard {
             other => Backlog { after: proposed + 1, written: other.map_or(0, |backlog| backlog.written) },
         };
         let now = self.tick(now);
-        let (mut ops, has_more) = self.find_expired(rows, now)?;
-        let sessions = self.sessions.sweep(self.shard_id.service, now.time, ROWS_MAX);
+        // The expiry index does not say which rows have a grace, so all of them stay on disk until it ends.
+        let due = grace::retention_time(rows, now.time)?;
+        let (mut ops, has_more) = self.find_expired(rows, due)?;
+        let sessions = self.sessions.sweep(self.shard_id.service, due, ROWS_MAX);
         self.sweeps.backlog = (has_more || sessions.len() == ROWS_MAX).then_some(backlog);
         ops.extend(sessions);
         ops.extend(self.outbox.acks(self.shard_id.service));
@@ -83,9 +85,9 @@ impl Shard {
     }
 
     /// Returns the deletions of the next expired rows, and whether more may have expired.
-    fn find_expired(&mut self, rows: &dyn Rows, now: Now) -> Result<(Vec<Op>, bool), Error> {
+    fn find_expired(&mut self, rows: &dyn Rows, due: Time) -> Result<(Vec<Op>, bool), Error> {
         let service = self.shard_id.service;
-        let due_ns = now.time.0 + if self.mutants.has(Mutant::SweepEarly) { 1_000_000_000 } else { 0 };
+        let due_ns = due.0 + if self.mutants.has(Mutant::SweepEarly) { 1_000_000_000 } else { 0 };
         let rest = RowsFrom { rows: &Layered { base: rows, delta: &self.staged }, first: &self.sweeps.resume_at };
         let ops = expiry::sweep(&rest, service, due_ns, ROWS_MAX)?;
         let mut entries = ops.iter().filter_map(|op| match op {

@@ -28,7 +28,12 @@ impl World {
         let Some(tasks) = host.life.as_mut().filter(|_| !host.paused).and_then(|life| life.tasks.as_mut()) else {
             return Ok(());
         };
-        tasks.run(now, wall_ns);
+        tasks.run(now, wall_ns, host.wall.slept_ns);
+        // A sole node follows a wrong clock that lasts (P13).
+        let is_sole = host.meta.as_ref().is_some_and(|meta| meta.nodes.len() == 1);
+        if is_sole && tasks.router().is_some_and(|router| router.clock().last_step().is_some()) {
+            self.runner.iter().for_each(|runner| runner.record_clock_jump());
+        }
         while let Some(out) = self.machines[machine].life.as_ref().and_then(|life| life.tasks.as_ref()?.out.take()) {
             match out {
                 TaskOutput::Call { to, body, left, reply } => self.call_peer(machine, to, body, left, reply),

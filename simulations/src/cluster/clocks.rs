@@ -30,11 +30,13 @@ pub struct Wall {
     /// How far the clock was set back after all clocks had been ahead by that amount. This correction does not count as
     /// clock skew.
     pub corrected_ns: i64,
+    /// How long the machine has slept. Its monotonic clock, which is the time of the world, stood still meanwhile.
+    pub slept_ns: i64,
 }
 
 impl Wall {
     pub fn ns(&self, now_us: u64) -> i64 {
-        true_ns(now_us) - self.corrected_ns + self.ahead_ns + now_us as i64 * self.drift_ppm / 1_000
+        true_ns(now_us) + self.slept_ns - self.corrected_ns + self.ahead_ns + now_us as i64 * self.drift_ppm / 1_000
     }
 
     fn is_off(&self) -> bool {
@@ -84,7 +86,7 @@ impl World {
         let slewed = self.process_mut(machine).hand.move_to(wall, at).0;
         // A starting node trusts its wall clock. In all other cases the slewed clock must not exceed this limit.
         let limit = true_ns(0) + now * 1_050 + (500 + self.plan.clock_ms_max as i64) * MS_NS + now;
-        if slewed > limit && !self.started_ahead {
+        if slewed > limit + self.machines[machine].wall.slept_ns && !self.started_ahead {
             return Err(format!("the clock of machine {machine} jumped {} ms", (slewed - true_ns(self.now)) / MS_NS));
         }
         Ok(slewed)

@@ -84,6 +84,7 @@ pub struct ClusterView {
 /// A machine's simulated wall clock and randomness.
 struct VirtualEnv {
     wall_ns: AtomicI64,
+    slept_ns: AtomicI64,
     seeds: Mutex<Rng>,
     mutants: Mutants,
     local_messages_max: usize,
@@ -92,6 +93,10 @@ struct VirtualEnv {
 impl Env for VirtualEnv {
     fn wall_ns(&self) -> i64 {
         self.wall_ns.load(Ordering::Relaxed)
+    }
+
+    fn time_slept(&self) -> Duration {
+        Duration::from_nanos(self.slept_ns.load(Ordering::Relaxed).unsigned_abs())
     }
 
     fn random(&self) -> StdRng {
@@ -134,7 +139,13 @@ impl Tasks {
         Tasks {
             runtime: runtime(),
             at: now,
-            env: Arc::new(VirtualEnv { wall_ns: wall_ns.into(), seeds, mutants, local_messages_max }),
+            env: Arc::new(VirtualEnv {
+                wall_ns: wall_ns.into(),
+                slept_ns: 0.into(),
+                seeds,
+                mutants,
+                local_messages_max,
+            }),
             router: Arc::default(),
             meta: None,
             out: Arc::default(),
@@ -154,12 +165,17 @@ impl Tasks {
         self.runtime.handle().clone()
     }
 
+    pub fn router(&self) -> Option<&Router> {
+        self.router.get()
+    }
+
     pub fn has_router(&self) -> bool {
         self.meta.is_some()
     }
 
     /// Advances the clock to `now`, and runs the tasks that are ready.
-    pub fn run(&mut self, now: u64, wall_ns: i64) {
+    pub fn run(&mut self, now: u64, wall_ns: i64, slept_ns: i64) {
+        self.env.slept_ns.store(slept_ns, Ordering::Relaxed);
         self.env.wall_ns.store(wall_ns, Ordering::Relaxed);
         drive(&self.runtime, Duration::from_micros(now - self.at));
         self.at = now;

@@ -242,7 +242,7 @@ impl World {
             let (ms, ppm) = (self.plan.clock_ms_max as i64, self.plan.drift_ppm_max as i64);
             let mut random_offset = |most: i64| self.rng.below(2 * most as u64 + 1) as i64 - most;
             self.machines[machine].wall =
-                Wall { ahead_ns: random_offset(ms) * 1_000_000, drift_ppm: random_offset(ppm), corrected_ns: 0 };
+                Wall { ahead_ns: random_offset(ms) * 1_000_000, drift_ppm: random_offset(ppm), ..Wall::default() };
         }
         self.start_clients();
         self.start_faults();

@@ -53,7 +53,6 @@ fn two_nodes_cannot_tell_whose_clock_is_wrong_and_keep_serving() {
     for seed in 0..3 {
         let mut world = settled(Plan::calm(seed, 2));
         world.machines[0].wall.ahead_ns += 60_000_000_000;
-        // The other node can keep its best sample from before the jump for eight seconds.
         world.run_until(world.now + 10_000 * MS, |_| false).expect("no checker fails");
         assert!((0..2).all(|at| matches!(skew_status(&world, at), SkewStatus::Unclear(_))));
         assert!(world.leader(GROUP).is_some_and(|(_, view)| view.serving), "the group must keep serving");

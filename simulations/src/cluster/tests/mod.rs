@@ -4,6 +4,7 @@
 mod archive;
 mod backups;
 mod clock_lead;
+mod clock_steps;
 mod clocks;
 #[cfg(feature = "long-tests")]
 mod counts;
