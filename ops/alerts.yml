@@ -145,7 +145,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clocks of {{ $labels.job }} drift apart"
-          description: "Check NTP. A node whose clock is off by 500 ms stops leading groups."
+          description: "Check NTP. A node whose clock is off by 500 ms stops leading groups. `commons doctor` says if a jump needs confirmation."
 
       - alert: CommonsMessagesWait
         expr: max by (job, service) (commons_outbox_age_seconds) > 60

@@ -23,6 +23,8 @@ pub struct Options {
     pub incomplete: bool,
     /// The current time, in nanoseconds since 1970.
     pub now_ns: i64,
+    /// How far `now_ns` is ahead of the wall clock, by which the store dates its files.
+    pub lead_ns: i64,
 }
 
 /// What was removed.
@@ -52,7 +54,9 @@ pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error
     spare(store, read::complete(store).await?.iter(), &mut unused).await?;
     for marker in store.list(RUNNING).await? {
         let Some(name) = marker.path.rsplit('/').next().filter(|name| is_name(name)) else { continue };
-        if options.incomplete || options.now_ns.saturating_sub(marker.modified_ns) > INTERRUPTED_AFTER_NS {
+        if options.incomplete
+            || (options.now_ns - options.lead_ns).saturating_sub(marker.modified_ns) > INTERRUPTED_AFTER_NS
+        {
             store.delete(&marker.path).await?;
             pruned.removed.extend((!names.contains(name)).then(|| name.to_string()));
         } else {

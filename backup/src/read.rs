@@ -2,7 +2,7 @@
 
 use crate::chunk::{self, Row};
 use crate::keys::{Content, Keys, hash};
-use crate::manifest::{Chunk, Header, MANIFESTS, Manifest, RUNNING, is_future, is_name};
+use crate::manifest::{Chunk, Header, LogPosition, MANIFESTS, Manifest, RUNNING, is_future, is_name};
 use crate::store::Store;
 use crate::{Error, Progress, transfer};
 use bytes::Bytes;
@@ -60,15 +60,17 @@ fn manifests(store: &dyn Store, names: Vec<String>) -> BoxStream<'_, (String, Re
 /// Reads the manifest of the newest complete backup of the cluster whose id begins with `cluster`.
 ///
 /// It fails instead of guessing if several clusters match, if a damaged manifest may be the newest, or if the newest
-/// is dated in the future.
+/// is dated in the future and its log position does not show that it is the newest.
 pub async fn newest(store: &dyn Store, cluster: &str, now_ns: i64) -> Result<Manifest, Error> {
     let mut by_cluster: BTreeMap<String, Manifest> = BTreeMap::new();
+    let mut positions = Vec::new();
     let second = |name: &str| name.split('-').next().map(String::from);
     let names = complete(store).await?;
     let mut manifests = manifests(store, names.iter().rev().cloned().collect());
     while let Some((name, read)) = manifests.next().await {
         match read {
             Ok(found) if found.cluster.starts_with(cluster) => {
+                positions.push(found.log);
                 if by_cluster.get(&found.cluster).is_none_or(|newest| found.taken_ns > newest.taken_ns) {
                     by_cluster.insert(found.cluster.clone(), found);
                 }
@@ -87,8 +89,15 @@ pub async fn newest(store: &dyn Store, cluster: &str, now_ns: i64) -> Result<Man
         let clusters = listed.collect::<Vec<_>>().join(", ");
         return Err(Error::SeveralClusters { store: store.to_string(), clusters });
     }
+    // A cluster whose time is ahead of the wall clock dates all its backups in the future.
+    let is_furthest = |newest: LogPosition| {
+        let is_before = |other: &&LogPosition| (other.rebuilds, other.entries) < (newest.rebuilds, newest.entries);
+        positions.iter().flatten().filter(is_before).count() + 1 == positions.len()
+    };
     match by_cluster.into_values().next() {
-        Some(newest) if is_future(newest.taken_ns, now_ns) => Err(Error::Future(newest.name)),
+        Some(newest) if is_future(newest.taken_ns, now_ns) && !newest.log.is_some_and(is_furthest) => {
+            Err(Error::Future(newest.name))
+        }
         Some(newest) => Ok(newest),
         None if !names.is_empty() => Err(Error::UnknownCluster { store: store.to_string(), cluster: cluster.into() }),
         None => Err(all(store).await?.pop_last().map_or_else(|| Error::Empty(store.to_string()), Error::Incomplete)),

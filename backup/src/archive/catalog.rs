@@ -238,9 +238,6 @@ impl Range {
 /// or one has replaced the others.
 pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<Route, Error> {
     let refused = |why: String| Error::NoPoint { at: Rfc3339(whole_ms(wanted.at_ns.unwrap_or(now_ns))), why };
-    if wanted.at_ns.is_some_and(|at_ns| is_future(at_ns, now_ns)) {
-        return Err(refused(format!("the current time is only {}. Check the time zone", Rfc3339(whole_ms(now_ns)))));
-    }
     let mut is_successor = false;
     let newest = match &wanted.name {
         Some(name) => read::manifest(store, name).await?,
@@ -263,6 +260,11 @@ pub async fn choose(store: &dyn Store, wanted: &Wanted, now_ns: i64) -> Result<R
     };
     let (catalog, at_ns) = (Catalog::list(store, &newest.cluster).await?, wanted.at_ns.unwrap_or(i64::MAX));
     let ranges = catalog.ranges(&backups);
+    // The cluster's time, by which points are dated, can be ahead of this machine's clock.
+    let latest_ns = ranges.iter().map(Range::end_ns).fold(now_ns, i64::max);
+    if wanted.at_ns.is_some_and(|at_ns| is_future(at_ns, latest_ns)) {
+        return Err(refused(format!("the current time is only {}. Check the time zone", Rfc3339(whole_ms(now_ns)))));
+    }
     let next = ranges.iter().map(Range::start_ns).find(|start_ns| *start_ns > at_ns).map(Rfc3339);
     let Some(mut route) = catalog.route(&backups, at_ns) else {
         return Err(refused(format!("the earliest is {}", next.unwrap_or(Rfc3339(newest.taken_ns)))));

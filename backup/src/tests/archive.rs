@@ -149,7 +149,7 @@ async fn a_chain_has_a_hole_only_if_its_newest_backup_does_not_lead_to_its_end()
 async fn pruning_keeps_the_log_from_the_oldest_backup_on() {
     let store = archive();
     store.put("log/notes.txt", "not ours".into()).await.unwrap();
-    let options = Options { keep: 1.try_into().unwrap(), cluster: None, incomplete: false, now_ns: NOW };
+    let options = Options { keep: 1.try_into().unwrap(), cluster: None, incomplete: false, lead_ns: 0, now_ns: NOW };
     assert_eq!(prune(&store, &options).await.unwrap().removed, ["a"], "`keep` should not count c-gap");
     assert_eq!(ranges(&store).await, [(155, 200), (505, 550)]);
     assert!(!store.files().contains_key(&part(100, 150, 0, true)));

@@ -45,7 +45,8 @@ async fn a_cluster_must_be_chosen_if_the_store_holds_backups_of_several() {
 async fn a_backup_dated_in_the_future_does_not_count_as_the_newest() {
     let store = store_with(&[("1", "a", 1), ("2", "a", 2), ("9", "a", 9)]).await;
     assert!(matches!(read::newest(&store, "", 3 * HOUR_NS).await, Err(Error::Future(name)) if name == "9"));
-    let options = Options { keep: NonZeroUsize::MIN, cluster: None, incomplete: false, now_ns: 3 * HOUR_NS };
+    let options =
+        Options { keep: NonZeroUsize::MIN, cluster: None, incomplete: false, lead_ns: 0, now_ns: 3 * HOUR_NS };
     let pruned = prune(&store, &options).await.unwrap();
     assert!(pruned.removed == ["1"] && pruned.future == ["9"], "{pruned:?}");
     assert_eq!(Vec::from_iter(read::complete(&store).await.unwrap()), ["2", "9"]);

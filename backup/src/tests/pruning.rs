@@ -10,7 +10,7 @@ use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 fn keep_one(incomplete: bool) -> Options {
-    Options { keep: NonZeroUsize::MIN, cluster: None, incomplete, now_ns: 0 }
+    Options { keep: NonZeroUsize::MIN, cluster: None, incomplete, lead_ns: 0, now_ns: 0 }
 }
 
 /// An event that the test injects just before a chosen write to the store.

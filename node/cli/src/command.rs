@@ -99,6 +99,9 @@ pub enum Command {
     /// Compare the replicas of each group, and replace one that differs
     #[command(subcommand)]
     Replicas(crate::operate::ReplicasVerb),
+    /// Confirm a large jump of the system clock
+    #[command(subcommand)]
+    Clock(crate::operate::ClockVerb),
     /// List the transfers and messages that were damaged by lost writes
     Losses(crate::operate::LossesArgs),
     /// List, retry or drop messages that their receiver refused

@@ -17,7 +17,10 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("For account administrators", &["account", "token", "db", "user", "export", "import"]),
     (
         "For operators, to run a cluster",
-        &["start", "config", "data", "secret", "plan", "drain", "undrain", "remove", "replicas", "repair", "recover"],
+        &[
+            "start", "config", "data", "secret", "plan", "drain", "undrain", "remove", "replicas", "clock", "repair",
+            "recover",
+        ],
     ),
     (
         "For operators, to inspect a cluster",

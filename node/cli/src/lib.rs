@@ -116,6 +116,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Undrain { node } => on_runtime(operate::undrain(&target, node, format)),
         Command::Remove(asked) => on_runtime(operate::remove(&target, &asked, format)),
         Command::Replicas(verb) => on_runtime(operate::replicas(&target, verb, format)),
+        Command::Clock(verb) => on_runtime(operate::clock(&target, verb, format)),
         Command::Losses(asked) => on_runtime(operate::losses(&target, &asked, format)),
         Command::Watch(asked) => on_runtime(watch::run(&target, asked, format)),
         Command::Tree => on_runtime(operate::tree(&target, format)),

@@ -38,6 +38,7 @@ extern crate self as node_server;
 pub mod accounts;
 pub mod admin;
 pub mod assembly;
+mod backup_clock;
 pub mod backups;
 pub mod bootstrap;
 pub mod deadline;

@@ -1,8 +1,8 @@
 //! A node's report on itself and its cluster, for `GET /status` and `GET /readyz`.
 
 use crate::VERSION;
+use crate::backup_clock::BackupClock;
 use crate::health::{Health, NetworkHealth, Report};
-use actors::env::{Env, SystemEnv};
 use actors::system::hot::HotEntities;
 use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
@@ -18,9 +18,9 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use storage::log::Counters;
 use storage::state::Engine;
+use wire::Format;
 use wire::format::Formats;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
-use wire::{Format, Rfc3339};
 
 /// A node's report on itself.
 pub trait Status: Send + Sync + 'static {
@@ -53,6 +53,7 @@ pub struct NodeStatus {
     pub network: Network,
     pub gossip: Arc<OnceLock<Gossip>>,
     pub hot: Arc<HotEntities>,
+    pub(crate) backup_clock: BackupClock,
     /// The latest health reports of this node and the others.
     pub(crate) reports: tokio::sync::watch::Sender<Vec<Report>>,
 }
@@ -101,7 +102,7 @@ impl Status for NodeStatus {
             "clock": self.member.clock().describe(),
             "stopping": self.member.is_stopping(),
             "paused": meta.backups.paused,
-            "last_backup": meta.backups.last.as_ref().and_then(|last| Some(json!({ "name": last.name, "age_seconds": backup_age(last.taken_ns)?.as_secs() }))),
+            "last_backup": meta.backups.last.as_ref().and_then(|last| Some(json!({ "name": last.name, "age_seconds": self.backup_clock.age(last.taken_ns)?.as_secs() }))),
             "backup_problem": backup::health::problems(&meta.backup_health).first().map(|problem| problem.title),
             "rows": engine.rows,
             "hottest": self.hot.busiest(Instant::now()),
@@ -308,10 +309,4 @@ impl NodeStatus {
             _ => None,
         }
     }
-}
-
-/// Returns the age of a backup that was taken at `taken_ns`, or `None` if that time is in the future.
-pub(crate) fn backup_age(taken_ns: i64) -> Option<Duration> {
-    let now_ns = SystemEnv.wall_ns();
-    (!backup::manifest::is_future(taken_ns, now_ns)).then(|| Rfc3339(taken_ns).until(Rfc3339(now_ns)))
 }

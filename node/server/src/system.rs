@@ -10,8 +10,8 @@ use crate::accounts::restores::api::{
 };
 use crate::accounts::restores::{self, audit_step};
 use crate::admin::api::{
-    DoctorRequest, DoctorResponse, DrainRequest, Finding, GroupsRequest, MovesRequest, NodesRequest, PlanRequest,
-    RemoveRequest, UndrainRequest,
+    ConfirmClockRequest, ConfirmClockResponse, DoctorRequest, DoctorResponse, DrainRequest, Finding, GroupsRequest,
+    MovesRequest, NodesRequest, PlanRequest, RemoveRequest, UndrainRequest,
 };
 use crate::admin::force_remove::{ForceRemoveRequest, force_remove};
 use crate::admin::{self, groups::groups, look, look_or_survey, moves::moves, nodes::nodes, set_state};
@@ -105,6 +105,7 @@ table! { |node, call|
     GroupsRequest => reply(groups(&look_or_survey(&node.member, &call).await?, &node.status.health().network));
     MovesRequest => reply(moves(&look(&node.member, &call).await?, &node.status.health().network));
     DoctorRequest => reply(doctor(&node, &call).await?);
+    ConfirmClockRequest[whole] => reply(ConfirmClockResponse::default().time(node.router.confirm_clock().await?));
     PlanRequest => reply(admin::preview(&node.member, &call, decode(&call.body)?).await?);
     DrainRequest[whole] => {
         let request: DrainRequest = decode(&call.body)?;
@@ -140,7 +141,7 @@ fn reply(response: impl Serialize) -> Result<Answer, Error> {
 
 /// Collects the findings of all parts of the node, with errors first.
 async fn doctor(node: &SystemParts, call: &Call) -> Result<DoctorResponse, Error> {
-    let cluster = admin::examine(&node.status, &*node.router, &node.services, call);
+    let cluster = admin::examine(&node.status, &node.router, &node.services, call);
     let archive = node.backups.archive_findings(call.deadline.into());
     let (response, archive, certificates, restores) =
         futures::join!(cluster, archive, node.observer.certificate_findings(), restores::problems(&*node.router, call));
@@ -215,7 +216,7 @@ fn first_import(call: &Call) -> Result<Option<Value>, Error> {
 pub struct SystemParts {
     pub member: Member,
     pub status: Arc<crate::status::NodeStatus>,
-    pub router: Arc<dyn Dispatch>,
+    pub router: Arc<actors::router::Router>,
     pub observer: Arc<Observer>,
     pub settings: Arc<SettingsAdmin>,
     pub backups: Arc<Backups>,

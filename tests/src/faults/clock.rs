@@ -21,11 +21,25 @@ impl Clock {
         Ok((setup.env("LD_PRELOAD", library).env("CLOCK_FILE", &clock.file), clock))
     }
 
-    /// Sets how many milliseconds the clock is ahead from now on.
+    /// Sets how many milliseconds the clock is ahead from now on. The kernel then calls it unsynchronised.
     pub fn set(&self, ahead_ms: i64) -> Result<()> {
+        self.write(&format!("{ahead_ms} 0 0"))
+    }
+
+    /// Like [`Clock::set`], as if the machine had slept for that long in total.
+    pub fn set_by_sleep(&self, ahead_ms: i64) -> Result<()> {
+        self.write(&format!("{ahead_ms} {ahead_ms} 0"))
+    }
+
+    /// Like [`Clock::set`], as if a time server had set the clock.
+    pub fn set_synchronised(&self, ahead_ms: i64) -> Result<()> {
+        self.write(&format!("{ahead_ms} 0 1"))
+    }
+
+    fn write(&self, numbers: &str) -> Result<()> {
         // Replace the file atomically, so that a concurrent reader sees either the old or the new offset.
         let next = self.file.with_extension("next");
-        fs::write(&next, ahead_ms.to_string())?;
+        fs::write(&next, numbers)?;
         Ok(fs::rename(next, &self.file)?)
     }
 }

@@ -170,7 +170,66 @@ async fn a_starting_node_judges_no_link_by_the_clock_of_a_single_peer() -> Resul
     cluster.nodes[0].spawn()?;
     let reported = || async { Ok(first.get("/readyz").await.ok().filter(|reply| reply.text().contains("behind"))) };
     wait::until("/readyz to report the difference", TIMEOUT, reported).await?;
+    let stream = first.call("/v1/helloworld/Stream", &json!({"messages": 1})).await?;
+    ensure!(!stream.text().contains("clock_off"), "{}", stream.text());
     let reply = first.visitor().send("PUT", &link, &[], b"text").await?;
     ensure!(reply.code == 503 && reply.text().contains("confirmed this node's clock"), "{}", reply.text());
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn three_nodes_follow_a_sleep_and_a_confirmed_jump_and_a_failover_repeats_no_call() -> Result<()> {
+    const WEEKEND_MS: i64 = 60 * 3_600_000;
+    let mut clocks = vec![];
+    let with_clock = |_, setup| {
+        let (setup, clock) = Clock::on(setup, 0)?;
+        clocks.push(clock);
+        Ok(setup)
+    };
+    let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 3 }, None, with_clock).await?;
+    cluster.settled(TIMEOUT).await?;
+    let nodes = cluster.http_clients(0);
+    let all_show = async |ahead_ms: i64| {
+        for http in &nodes {
+            wait::until("the node to have the right time", Duration::from_secs(10), || async {
+                let now = http.call("/v1/time/Now", &json!({})).await?.done()?;
+                Ok(((seconds_until(&now["timestamp"])? - ahead_ms / 1000).abs() < 10).then_some(()))
+            })
+            .await?;
+        }
+        anyhow::Ok(())
+    };
+    let count_once = async || {
+        for key in ["a", "b", "c", "d", "e", "f"] {
+            let request = json!({"key": key, "value": 1});
+            let counted =
+                || async { Ok(nodes[1].call_with_id("/v1/cache/Increment", &request, key).await?.done().ok()) };
+            let reply = wait::until("a reply", TIMEOUT, counted).await?;
+            ensure!(reply["value"] == "1", "{reply}");
+        }
+        Ok(())
+    };
+    count_once().await?;
+    clocks.iter().try_for_each(|clock| clock.set_by_sleep(WEEKEND_MS))?;
+    all_show(WEEKEND_MS).await?;
+    count_once().await?;
+
+    // Not even an operator can make the cluster follow one clock of three.
+    clocks[0].set(2 * WEEKEND_MS)?;
+    let confirm = || async { nodes[0].call("/v1/_/ConfirmClock", &json!({})).await };
+    let refused = || async { Ok(confirm().await?.text().contains("clock_off").then_some(())) };
+    wait::until("the confirmation to be refused", TIMEOUT, refused).await?;
+    clocks.iter().try_for_each(|clock| clock.set(2 * WEEKEND_MS))?;
+    wait::until("the doctor to ask for a confirmation", TIMEOUT, || async {
+        Ok(nodes[0].call("/v1/_/Doctor", &json!({})).await?.text().contains("commons clock confirm").then_some(()))
+    })
+    .await?;
+    all_show(WEEKEND_MS).await?;
+    let (token, address) = (cluster.nodes[0].token().unwrap_or_default(), cluster.nodes[0].listen().to_string());
+    let confirmed = tests::cli::commons(["--node", &address, "--token", &token, "clock", "confirm"])?;
+    ensure!(confirmed.code == Some(0), "{confirmed:?}");
+    all_show(2 * WEEKEND_MS).await?;
+    cluster.nodes[0].kill()?;
+    count_once().await?;
     cluster.check_no_panic()
 }

@@ -125,7 +125,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         Verb::Drill(asked) => drill::drill(target, &asked, format).await,
         Verb::Confirm(asked) => confirm::confirm(target, asked, format).await,
         Verb::Prune { source, keep, incomplete } => {
-            let options = prune::Options { keep, cluster: None, incomplete, now_ns: SystemEnv.wall_ns() };
+            let options = prune::Options { keep, cluster: None, incomplete, lead_ns: 0, now_ns: SystemEnv.wall_ns() };
             prune(&*source.open()?, &options, format).await
         }
     }

@@ -1,7 +1,8 @@
 //! This module implements the operator commands `nodes`, `groups`, `plan`, `moves`, `drain`, `undrain` and
-//! `doctor`. Its submodules implement `remove`, `replicas`, `losses`, `account`, `token`, `parked` and `tree`.
+//! `doctor`. Its submodules implement `remove`, `replicas`, `clock`, `losses`, `account`, `token`, `parked` and `tree`.
 
 mod account;
+mod clock;
 mod follow;
 mod losses;
 mod parked;
@@ -13,6 +14,7 @@ mod token;
 mod tree;
 
 pub use account::{AccountVerb, account};
+pub use clock::{ClockVerb, clock};
 pub use losses::{LossesArgs, losses};
 pub use parked::parked;
 pub use remove::{RemoveArgs, remove};

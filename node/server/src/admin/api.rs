@@ -12,6 +12,19 @@ actors::system_endpoints! {
     "Undrain": UndrainRequest => DutyResponse;
     "Remove": RemoveRequest => DutyResponse;
     "Doctor": DoctorRequest => DoctorResponse;
+    "ConfirmClock": ConfirmClockRequest => ConfirmClockResponse { const SINCE: wire::Format = wire::Format::V7; };
+}
+
+wire::api_types! {
+    /// Moves the cluster's time forward to the system clock of a majority of the nodes. Whatever is due by then expires,
+    /// and this cannot be undone. It does nothing if the cluster's time is not behind.
+    pub struct ConfirmClockRequest {}
+
+    /// The cluster's time is no longer behind the system clock.
+    pub struct ConfirmClockResponse {
+        /// The cluster's time.
+        pub time: wire::Rfc3339,
+    }
 }
 
 /// Lists the nodes of the cluster.

@@ -18,6 +18,7 @@ mod tests;
 
 use crate::status::NodeStatus;
 use actors::call::{Answer, Call, Dispatch};
+use actors::router::Router;
 use actors::system::parked::{ParkedRequest, ParkedResponse};
 use api::{DoctorResponse, DutyResponse, PlanRequest, PlanResponse};
 use cluster::member::Member;
@@ -45,7 +46,7 @@ const PARKED_WITHIN: Duration = Duration::from_secs(1);
 /// are built into this binary.
 pub(crate) async fn examine(
     status: &NodeStatus,
-    router: &dyn Dispatch,
+    router: &Router,
     services: &[&'static str],
     call: &Call,
 ) -> Result<DoctorResponse, Error> {
@@ -53,7 +54,7 @@ pub(crate) async fn examine(
         futures::join!(look_or_survey(&status.member, call), parked(router, call), losses::findings(router, call));
     let mut response = doctor::doctor(&seen?, &status.health(), services, parked.as_ref());
     response.findings.extend(losses);
-    response.findings.extend(router.clock_lead().map(clock::finding));
+    response.findings.extend(clock::finding(router));
     Ok(response)
 }
 

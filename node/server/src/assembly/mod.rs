@@ -11,6 +11,7 @@ pub(crate) use read_damage::RESTORE;
 use crate::VERSION;
 use crate::accounts::pause::Pauses;
 use crate::accounts::tenant::Tenants;
+use crate::backup_clock::BackupClock;
 use crate::backups::{self, Backups};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::{formats, removed_nodes};
@@ -237,13 +238,14 @@ impl Opened {
         }
         let NodeParts { node, cluster, token, keyring, incarnation, outbound, public_url, .. } = node_parts;
         let identity = backups::Identity { node, cluster, token, keyring, data_key: key };
-        let (agent, groups) = backups::agent(identity, seats(&running), &member, &network);
+        let backup_clock = BackupClock::new(member.meta());
+        let (agent, groups) = backups::agent(identity, seats(&running), &member, &network, backup_clock.clone());
         let _ = incoming.backup.set(agent.clone());
         let hasher = incoming.hasher.get_or_init(|| row_hashes::Hasher::new(groups.clone(), member.yields())).clone();
         let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
         let resources = sdk::Resources::default();
         let settings = Replica::new(&resources, &services, &member.meta().borrow());
-        let backups = Backups::start(agent, &member, &running, node_parts.cluster, &resources);
+        let backups = Backups::start(agent, backup_clock.clone(), &member, &running, node_parts.cluster, &resources);
         replacement::follow(&member, resources.get_or_default());
         let meta = member.meta();
         let outbound = node_egress::Client::for_node(
@@ -265,6 +267,7 @@ impl Opened {
         };
         let pauses = Pauses::install(&resources);
         let router = Router::start(services, groups, member.meta(), key, Arc::new(others), me).await?;
+        backup_clock.connect(router.clock());
         let _ = incoming.router.set(router.clone());
         let reading_settings = tokio::spawn(settings.clone().run(router.clone(), member.meta()));
         let status = NodeStatus {
@@ -278,6 +281,7 @@ impl Opened {
             network: network.clone(),
             gossip,
             hot: router.hot(),
+            backup_clock,
             reports: Default::default(),
         };
         let status = Arc::new(status);

@@ -2,7 +2,7 @@
 
 use super::schedule;
 use crate::admin::api::Finding;
-use actors::env::{Env, SystemEnv};
+use crate::backup_clock::BackupClock;
 use backup::archive::LostWrites;
 use backup::cut::{Agent, Archiver, Gap, OpenStore, Report};
 use cluster::group::Group;
@@ -46,6 +46,7 @@ const RECOUNT_WAIT: Duration = Duration::from_secs(20);
 
 pub(super) struct Archive {
     agent: Agent,
+    clock: BackupClock,
     meta: watch::Receiver<Arc<Meta>>,
     meta_group: GroupHandle,
     settings: Arc<Settings>,
@@ -73,11 +74,20 @@ fn age(ns: i64, now_ns: i64) -> Duration {
 impl Archive {
     pub(super) fn new(
         agent: Agent,
+        clock: BackupClock,
         meta: watch::Receiver<Arc<Meta>>,
         meta_group: GroupHandle,
         settings: Arc<Settings>,
     ) -> Arc<Archive> {
-        Arc::new(Archive { agent, meta, meta_group, settings, begun: watch::channel(None).0, state: Mutex::default() })
+        Arc::new(Archive {
+            agent,
+            clock,
+            meta,
+            meta_group,
+            settings,
+            begun: watch::channel(None).0,
+            state: Mutex::default(),
+        })
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -95,8 +105,8 @@ impl Archive {
 
     /// Returns [`Self::target`] if this node leads the meta group, and records whether archiving is on.
     fn duty(&self) -> Option<(String, Duration)> {
-        let (target, mut state) = (self.target(), self.state());
-        state.on_since_ns = target.as_ref().map(|_| state.on_since_ns.unwrap_or_else(|| SystemEnv.wall_ns()));
+        let (target, mut state) = (self.target().filter(|_| self.clock.is_known()), self.state());
+        state.on_since_ns = target.as_ref().map(|_| state.on_since_ns.unwrap_or_else(|| self.clock.now_ns()));
         if target.is_none() {
             self.agent.forget_archive();
         }
@@ -178,7 +188,7 @@ impl Archive {
     /// Notes that the schedule has completed a backup.
     pub(super) fn backed_up(&self, for_gap: bool) {
         let mut state = self.state();
-        state.backed_up_ns = SystemEnv.wall_ns();
+        state.backed_up_ns = self.clock.now_ns();
         if for_gap {
             let recent = state.gap_backup.filter(|(at, wait)| at.elapsed() < *wait + GAP_WAIT_MAX);
             let wait = recent.map_or(GAP_WAIT_MIN, |(_, wait)| GAP_WAIT_MAX.min(2 * wait));
@@ -190,13 +200,13 @@ impl Archive {
     /// all nodes were lost. Without any restore point, it returns how long archiving has been on.
     pub(super) fn point_age(&self) -> Option<Duration> {
         let on_since_ns = self.state().on_since_ns?;
-        Some(age(self.agent.archive_report().restorable_ns.unwrap_or(on_since_ns), SystemEnv.wall_ns()))
+        Some(age(self.agent.archive_report().restorable_ns.unwrap_or(on_since_ns), self.clock.now_ns()))
     }
 
     pub(super) fn finding(&self, report: Report) -> Option<Finding> {
         let (_, every) = self.target()?;
         let is_damaged = report.gap.as_ref().is_some_and(|gap| gap.is_damage() && gap.to_ns.is_none());
-        let (what, remedy) = finding(report, self.point_age()?, every, SystemEnv.wall_ns())?;
+        let (what, remedy) = finding(report, self.point_age()?, every, self.clock.now_ns())?;
         Some(Finding { severity: if is_damaged { "error" } else { "warning" }.into(), what, mend: remedy.into() })
     }
 }

@@ -1,7 +1,6 @@
 //! `commons config check backup`, which tests the `backup.to` location from the node that receives the call.
 
 use super::{Backups, schedule};
-use actors::env::{Env, SystemEnv};
 use backup::{Error, health};
 use bytes::Bytes;
 use std::time::Instant;
@@ -31,7 +30,7 @@ impl Backups {
         }
         let store = schedule::open(&self.settings, location).await?;
         if let Some(last) = meta.backup_health.scheduled.as_ref().filter(|last| last.location == location)
-            && health::has_lost(&*store, &self.cluster.to_string(), last, SystemEnv.wall_ns()).await?
+            && health::has_lost(&*store, &self.cluster.to_string(), last, self.clock.now_ns()).await?
         {
             let (name, node) = (&last.name, last.node);
             return Err(Error::Store(format!("this node cannot find {name} in {location}, where {node} wrote it")));

@@ -2,7 +2,6 @@
 
 use super::{Backups, schedule};
 use crate::admin::api::Finding;
-use crate::status::backup_age;
 use backup::health::Problem;
 use std::time::Duration;
 
@@ -23,7 +22,7 @@ impl Backups {
 
     fn age_finding(&self) -> Option<Finding> {
         let state = self.meta.borrow().backups.clone();
-        let age = state.last.as_ref().and_then(|last| backup_age(last.taken_ns));
+        let age = state.last.as_ref().and_then(|last| self.clock.age(last.taken_ns));
         let (what, remedy) = match state.last {
             Some(last) if age.is_none() && !state.paused => (
                 format!("the last backup, {}, is dated in the future, so its age is unknown", last.name),

@@ -11,8 +11,8 @@ mod timetable;
 pub(crate) use check::NAME as CHECK;
 pub use schedule::SETTINGS;
 
+use crate::backup_clock::BackupClock;
 use actors::call::Call;
-use actors::env::{Env, SystemEnv};
 use actors::router::GroupEntry;
 use backup::cut::{Agent, Gate, Host, Parts, Snapshots};
 use bytes::Bytes;
@@ -35,6 +35,7 @@ use wire::ids::{ClusterId, GroupId, NodeId};
 /// The backup component of a node.
 pub struct Backups {
     agent: Agent,
+    clock: BackupClock,
     cluster: ClusterId,
     meta: watch::Receiver<Arc<Meta>>,
     settings: Arc<Settings>,
@@ -60,6 +61,7 @@ pub(crate) fn agent(
     mut groups: BTreeMap<GroupId, GroupEntry>,
     member: &Member,
     network: &Network,
+    clock: BackupClock,
 ) -> (Agent, BTreeMap<GroupId, GroupEntry>) {
     let gate = |(group, entry): (&GroupId, &mut GroupEntry)| {
         let gate = Gate::new(entry.handle.clone());
@@ -73,7 +75,7 @@ pub(crate) fn agent(
         data_key,
         groups: groups.iter_mut().map(gate).collect(),
         meta: member.meta(),
-        host: Arc::new(NodeHost { network: network.clone(), keyring }),
+        host: Arc::new(NodeHost { network: network.clone(), keyring, clock }),
         snapshots: Snapshots::OnThreads,
         mutant: None,
     });
@@ -85,6 +87,7 @@ impl Backups {
     /// [`Backups::stop`].
     pub(crate) fn start(
         agent: Agent,
+        clock: BackupClock,
         member: &Member,
         running: &Running,
         cluster: ClusterId,
@@ -92,9 +95,11 @@ impl Backups {
     ) -> Arc<Backups> {
         let settings: Arc<Settings> = resources.get_or_default();
         let meta_group = running.handles[&GroupId::META].clone();
-        let archive = archive::Archive::new(agent.clone(), member.meta(), meta_group.clone(), settings.clone());
+        let archive =
+            archive::Archive::new(agent.clone(), clock.clone(), member.meta(), meta_group.clone(), settings.clone());
         let schedule = schedule::Schedule {
             agent: agent.clone(),
+            clock: clock.clone(),
             cluster,
             meta: member.meta(),
             meta_group,
@@ -117,7 +122,7 @@ impl Backups {
         ];
         let tasks = tasks.map(|task| task.abort_handle());
         let (checked, started) = (watch::Sender::new(None), Instant::now());
-        Arc::new(Backups { agent, cluster, meta: member.meta(), settings, archive, checked, started, tasks })
+        Arc::new(Backups { agent, clock, cluster, meta: member.meta(), settings, archive, checked, started, tasks })
     }
 
     /// Answers a call of one of [`backup::api::endpoints`].
@@ -148,6 +153,7 @@ impl Backups {
 struct NodeHost {
     network: Network,
     keyring: Keyring,
+    clock: BackupClock,
 }
 
 impl Host for NodeHost {
@@ -162,7 +168,7 @@ impl Host for NodeHost {
     }
 
     fn now_ns(&self) -> i64 {
-        SystemEnv.wall_ns()
+        self.clock.after_writes_ns()
     }
 
     fn random(&self) -> u64 {

@@ -2,7 +2,7 @@
 
 use super::archive::{ARCHIVE_EVERY, Archive};
 use super::timetable::{Timetable, time_of_day};
-use actors::env::{Env, SystemEnv};
+use crate::backup_clock::BackupClock;
 use backup::cut::Agent;
 use backup::health::{self, Report};
 use backup::store::{S3Options, Store};
@@ -82,6 +82,7 @@ const PRUNE_WHY_CHARS_MAX: usize = 400;
 
 pub(super) struct Schedule {
     pub agent: Agent,
+    pub clock: BackupClock,
     pub cluster: ClusterId,
     pub meta: watch::Receiver<Arc<Meta>>,
     pub meta_group: GroupHandle,
@@ -133,7 +134,7 @@ impl Schedule {
             // A restored cluster has the original cluster's settings, and a test restore must not write to the
             // original's backup store.
             let is_paused = self.meta.borrow().backups.paused;
-            if is_paused || self.meta_group.leading().is_none() {
+            if is_paused || self.meta_group.leading().is_none() || !self.clock.is_known() {
                 target.has_backup = None;
                 continue;
             }
@@ -170,7 +171,7 @@ impl Schedule {
     }
 
     async fn back_up_if_due(&self, target: &mut Target, timetable: Timetable) -> Result<(), backup::Error> {
-        let is_current = |taken_ns| timetable.is_current(taken_ns, SystemEnv.wall_ns());
+        let is_current = |taken_ns| timetable.is_current(taken_ns, self.clock.now_ns());
         let scheduled_ns = self.meta.borrow().backups.scheduled_ns;
         let is_on_time = is_current(scheduled_ns) || is_current(target.taken_ns);
         let is_wanted = self.archive.wants_backup();
@@ -180,7 +181,7 @@ impl Schedule {
         let store = open(&self.settings, &target.location).await?;
         self.look_for_last(&*store, target).await?;
         if is_on_time && target.has_backup.is_none() {
-            let newest = read::newest(&*store, &self.cluster.to_string(), SystemEnv.wall_ns()).await;
+            let newest = read::newest(&*store, &self.cluster.to_string(), self.clock.now_ns()).await;
             target.has_backup = Some(newest.is_ok_and(|newest| is_current(newest.taken_ns)));
         }
         // A backup for a gap in the log archive is an extra one, and does not move the schedule.
@@ -194,7 +195,7 @@ impl Schedule {
         }
         self.archive.begun(&target.location).await;
         let name =
-            manifest::new_name(SystemEnv.wall_ns(), rand::random()) + if is_extra { manifest::AFTER_GAP } else { "" };
+            manifest::new_name(self.clock.now_ns(), rand::random()) + if is_extra { manifest::AFTER_GAP } else { "" };
         let options = create::Options { name, full: false, scheduled: !is_extra };
         let created = create::create(&self.agent, &*store, &options, &|_, _| ()).await;
         if created.is_err() {
@@ -216,7 +217,8 @@ impl Schedule {
 
     async fn prune(&self, store: &dyn Store, keep: NonZeroUsize, target: &mut Target) {
         let cluster = Some(self.cluster.to_string());
-        let options = prune::Options { keep, cluster, incomplete: false, now_ns: SystemEnv.wall_ns() };
+        let (now_ns, lead_ns) = (self.clock.now_ns(), self.clock.lead_ns());
+        let options = prune::Options { keep, cluster, incomplete: false, now_ns, lead_ns };
         target.prune_failure = prune::prune(store, &options).await.err().map(|error| {
             tracing::warn!(%error, "could not prune old backups");
             let why = format!("old backups cannot be pruned: {error}");
@@ -233,7 +235,7 @@ impl Schedule {
         let is_here = |backup: &ScheduledBackup| backup.location == target.location;
         let mut lost = None;
         if let Some(last) = known.scheduled.filter(is_here)
-            && health::has_lost(store, &self.cluster.to_string(), &last, SystemEnv.wall_ns()).await?
+            && health::has_lost(store, &self.cluster.to_string(), &last, self.clock.now_ns()).await?
         {
             lost = Some(last);
         }

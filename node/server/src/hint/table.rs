@@ -83,8 +83,8 @@ pub const GENERAL: &[(&str, &str)] = &[
     ("not_run", "No reachable node runs this service. Start a node whose --services includes it."),
     (
         "clock_off",
-        "This node's clock differs too much from the other nodes' clocks. Synchronise it with NTP, and use another \
-         node meanwhile.",
+        "This node's clock differs too much from the other nodes' clocks, or has just jumped. Synchronise it with NTP, \
+         and use another node meanwhile.",
     ),
     (
         "leader_lost",

@@ -10,6 +10,7 @@
 use super::regroup::Regroup;
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::{formats, token};
+use actors::clock::differed_from_wall_clock;
 use actors::env::{Env, SystemEnv};
 use backup::Progress;
 use backup::archive::{self, Route, Wanted};
@@ -81,7 +82,7 @@ pub async fn restore(
     regroup: Option<Regroup<'_>>,
     progress: Progress<'_>,
 ) -> Result<Restored, RestoreError> {
-    let route = archive::choose(store, wanted, SystemEnv.wall_ns()).await?;
+    let mut route = archive::choose(store, wanted, SystemEnv.wall_ns()).await?;
     let backup = Unlocked::new(route.manifest.clone(), secrets)?;
     check_empty(data)?;
     let meta = meta_of_backup(store, &backup).await?;
@@ -93,7 +94,7 @@ pub async fn restore(
             None => Ok(folder),
             Some(_) => Err(RestoreError::NotEmpty(data.into())),
         })?;
-    let (cluster, node) = build(store, &backup, &route, meta, regroup, &draft, progress)
+    let (cluster, node) = build(store, &backup, &mut route, meta, regroup, &draft, progress)
         .await
         .inspect_err(|_| discard(data, &created))?;
     publish(&draft, data).map_err(unwritable)?;
@@ -200,11 +201,11 @@ fn renew(meta: &mut Meta, backup: &Unlocked) -> NodeId {
 }
 
 /// Writes a complete data directory at `draft`. `base` is the metadata as of the backup. Everything is on disk and
-/// closed when this returns.
+/// closed when this returns. What the rows say about the point is added to the warnings of `route`.
 async fn build(
     store: &dyn Store,
     backup: &Unlocked,
-    route: &Route,
+    route: &mut Route,
     base: Meta,
     regroup: Option<Regroup<'_>>,
     draft: &Path,
@@ -229,6 +230,12 @@ async fn build(
     };
     copy(store, backup, &replicas, &mut copied).await?;
     route.replay(store, backup, &mut replicas, &|replayed, _| progress(done + replayed, total)).await?;
+    let differed = |replica: &CopiedReplica| differed_from_wall_clock(&replica.store, route.point_ns).unwrap_or(false);
+    if replicas.iter().any(differed) {
+        let warning = "the cluster's time differed from the system clock at this point. Points have the cluster's \
+                       time, so take the time for --at from the audit log or from a record";
+        route.warnings.push(warning.into());
+    }
 
     let mut meta = read_meta(backup, &replicas[0])?;
     if meta.topology.next_replica > floor {

@@ -6,7 +6,7 @@
 use super::{Observer, process};
 use crate::health::{Health, NetworkHealth, Work};
 use crate::limiter::Counted;
-use crate::status::{Status, backup_age};
+use crate::status::Status;
 use crate::{VERSION, admin};
 use actors::system::backlog::Backlog;
 use cluster::group::Group;
@@ -120,10 +120,11 @@ impl Observer {
         sheet.gauge("replicas", "Replicas on this node", replicas.count() as u64);
         let offsets = self.nodes().into_iter().filter_map(|node| status.member.clock_offset_ms(node));
         let offset = offsets.map(i64::unsigned_abs).max().unwrap_or(0) as f64 / 1000.0;
+        let lag = self.router.clock().lag().map_or(0.0, |lag| lag.behind.as_secs_f64());
         sheet.0.register(
             "clock_offset_seconds",
-            "The largest difference to another node's clock",
-            ConstGauge::new(offset),
+            "The largest difference to another node's clock, or how far the cluster's time is behind the system clock",
+            ConstGauge::new(offset.max(lag)),
         );
         sheet.counter("spans_exported", "Spans that the OTLP collector accepted", self.exported.sent.get());
         sheet.counter(
@@ -188,7 +189,7 @@ impl Observer {
         sheet.gauge("paused", "1 after a restore, until `commons resume` is run", state.paused.into());
         let problems = backup::health::problems(&self.status.member.meta().borrow().backup_health).len() as u64;
         sheet.gauge("backup_problems", "Backup problems: failures, missing backups or an unsaved secret", problems);
-        if let Some(age) = state.last.and_then(|last| backup_age(last.taken_ns)) {
+        if let Some(age) = state.last.and_then(|last| self.status.backup_clock.age(last.taken_ns)) {
             sheet.gauge("backup_age_seconds", "The age of the last complete backup", age.as_secs());
         }
     }

@@ -93,8 +93,8 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
         async || anyhow::Ok(owner.call_with_id("/v1/avatar/Generate", &upload, "face").await?.done()?["url"].take());
     let first_avatar = avatar().await?;
 
-    clock.set(DAY_MS - 20 * MINUTE_MS)?;
     node.kill()?;
+    clock.set(DAY_MS - 20 * MINUTE_MS)?;
     node.restart().await?;
     assert_eq!(write_as_everybody(&owner, &page).await?, first);
     assert_eq!(balance(&owner, "").await?, "97");
@@ -104,8 +104,8 @@ async fn retries_get_the_first_reply_for_a_day_and_a_redelivered_event_pays_only
     })
     .await?;
 
-    clock.set(3 * DAY_MS)?;
     node.kill()?;
+    clock.set(3 * DAY_MS)?;
     node.restart().await?;
     call(&owner, "cache/Set", json!({"key": "open", "value": "yes"})).await?;
     wait::until("the event's retry", TIMEOUT, || async {

@@ -132,7 +132,9 @@ impl Session {
     /// This method is cancel-safe.
     pub async fn extend(&self, tenant: &Tenant, watch: &mut SessionWatch) -> Result<(), Error> {
         let now = Instant::now();
-        if watch.restart_at.is_none_or(|at| at <= now) {
+        // The cluster's time can step past the token's expiry while the monotonic clock stands still.
+        let is_expiring = watch.answer.is_some() && self.time_left(tenant).is_none();
+        if is_expiring || watch.restart_at.is_none_or(|at| at <= now) {
             *watch = Box::pin(self.watch(tenant, now)).await?;
         }
         if let Some((user, entity)) = &mut watch.answer
@@ -147,13 +149,17 @@ impl Session {
         Ok(())
     }
 
+    /// Returns how much longer an answer may be extended before the token is about to expire.
+    fn time_left(&self, tenant: &Tenant) -> Option<Duration> {
+        // A credential begins with the key of the user's entity, the session's handle and the expiry.
+        let expires = self.credential.split('.').nth(2)?.parse::<i64>().ok()?;
+        let left = expires - EXPIRY_MARGIN_SECS - tenant.latest().now().0 / 1_000_000_000;
+        u64::try_from(left).ok().filter(|left| *left > 0).map(Duration::from_secs)
+    }
+
     async fn watch(&self, tenant: &Tenant, now: Instant) -> Result<SessionWatch, Error> {
         let begin = || {
-            // A credential begins with the key of the user's entity, the session's handle and the expiry.
-            let mut claims = self.credential.split('.');
-            let (entity, expires) = (claims.next()?, claims.nth(1)?.parse::<i64>().ok()?);
-            let left = expires - EXPIRY_MARGIN_SECS - tenant.latest().now().0 / 1_000_000_000;
-            let left = Duration::from_secs(u64::try_from(left).ok().filter(|left| *left > 0)?);
+            let (entity, left) = (self.credential.split('.').next()?, self.time_left(tenant)?);
             Some((tenant.inside.watch_entity(&tenant.name, "user", entity)?, left.min(EXTENDED_MAX)))
         };
         let Some((entity, time)) = begin() else {

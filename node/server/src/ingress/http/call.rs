@@ -128,7 +128,7 @@ pub(super) async fn plain(
     let refused = |error: &Error| ingress.refused(&caller, &operation, error);
     let ignored = admitted.check_fields(&mut parsed).inspect_err(refused)?;
     let is_stream = operation.newest().endpoint.kind == Kind::Stream;
-    let date = is_stream.then(|| cluster_date(ingress)).transpose().inspect_err(refused)?;
+    let opening = is_stream.then(|| OpeningTime::now(ingress));
     let prepared = admitted.prepare(parsed, arrived).inspect_err(refused);
     drop(arriving);
     let (response, failed_at) = match prepared {
@@ -142,16 +142,32 @@ pub(super) async fn plain(
     let mut response = response.unwrap_or_else(|error| reply::detailed_error(&error, &failed_at));
     // Error responses list the ignored fields too, because such a field is often the cause.
     headers::set_ignored_fields(response.headers_mut(), &ignored);
+    let date = opening.and_then(|opening| http_date(opening.get(ingress)?));
     response.headers_mut().extend(date.map(|date| (header::DATE, date)));
     Ok(response)
 }
 
-/// Returns the `Date` header for a stream that is about to be opened. A client resumes from this time if the stream
-/// breaks before its first item.
-fn cluster_date(ingress: &IngressState) -> Result<HeaderValue, Error> {
-    let since_epoch = sdk::Time::default().until(ingress.dispatch.cluster_time()?);
-    let date = httpdate::fmt_http_date(UNIX_EPOCH + since_epoch);
-    HeaderValue::try_from(date).map_err(|error| reasons::PANICKED.refuse(error.to_string()))
+/// The cluster's time just before a stream is opened. A client resumes from it if the stream breaks before its first
+/// item.
+pub(super) struct OpeningTime {
+    at: Instant,
+    time: Option<sdk::Time>,
+}
+
+impl OpeningTime {
+    pub fn now(ingress: &IngressState) -> OpeningTime {
+        OpeningTime { at: Instant::now(), time: ingress.dispatch.cluster_time().ok() }
+    }
+
+    /// Call this once the stream is open. A node that did not know the time may have learned it meanwhile.
+    pub fn get(self, ingress: &IngressState) -> Option<sdk::Time> {
+        let counted_back = |now: sdk::Time| sdk::Time(now.0 - self.at.elapsed().as_nanos() as i64);
+        self.time.or_else(|| ingress.dispatch.cluster_time().ok().map(counted_back))
+    }
+}
+
+fn http_date(time: sdk::Time) -> Option<HeaderValue> {
+    httpdate::fmt_http_date(UNIX_EPOCH + sdk::Time::default().until(time)).try_into().ok()
 }
 
 fn respond(

@@ -5,6 +5,7 @@ use crate::ingress::http::call::{self, Admitted};
 use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::http::{headers, origin, reply};
 use crate::ingress::{IngressResponse, IngressState, TOO_SLOW};
+use actors::env::{Env, SystemEnv};
 use axum::http::{HeaderValue, header, request::Parts};
 use sdk::runtime::Taker;
 use serde_json::Value;
@@ -87,8 +88,7 @@ async fn forward(
     id: u64,
     events: &mpsc::Sender<(u64, Event)>,
 ) -> Result<(), Error> {
-    // A client resumes from this time if the stream breaks before its first item.
-    let (arrived, time) = (Instant::now(), ingress.dispatch.cluster_time()?);
+    let (arrived, opening) = (Instant::now(), call::OpeningTime::now(ingress));
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
     let admitted = Admitted::named(ingress, parts, service, endpoint).await?;
     let released = admitted.operation.released().clone();
@@ -104,6 +104,7 @@ async fn forward(
     let IngressResponse::Items(mut items) = call::run(ingress, &resolved, request).await? else {
         return Err(no_stream());
     };
+    let time = opening.get(ingress).unwrap_or_else(|| Rfc3339(SystemEnv.wall_ns()));
     let mut event = Event::Live { taker: items.taker(), time, ignored };
     let window = Arc::new(Semaphore::new(WINDOW_BYTES));
     while events.send((id, event)).await.is_ok() {

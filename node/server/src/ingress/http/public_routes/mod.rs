@@ -13,6 +13,7 @@ use super::{Https, call, files, public, reply};
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
 use crate::request::IngressRequest;
+use actors::clock::wait_for_time;
 use actors::lookup::LookupMap;
 use axum::body::{Body, HttpBody};
 use axum::http::{HeaderValue, Method, header, request::Parts};
@@ -188,7 +189,10 @@ async fn answer(
     let answered = async {
         let is_form = parts.method == Method::POST && route.name() == form::ROUTE;
         let form = if is_form { Some(form::as_query(&found.rest, std::mem::take(&mut body)).await?) } else { None };
-        let now = if route.is_signed() { ingress.dispatch.cluster_time()? } else { sdk::Time::default() };
+        let now = match route.is_signed() {
+            true => wait_for_time(Instant::now() + DEADLINE_DEFAULT, || ingress.dispatch.cluster_time()).await?,
+            false => sdk::Time::default(),
+        };
         let (account, visit) = routes.site.open(&route, form.as_ref().unwrap_or(&found.rest), now)?;
         // No grant lets a package publish files. Its signed links work, because they expire and cannot be guessed.
         if wire::installation::split(&account).is_some() && !route.is_signed() {
