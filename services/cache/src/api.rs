@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{Reason, endpoints};
+use wire::{Format, Reason, endpoints};
 
 pub use service_support_common::versions::{CONTRADICTION, NOT_ABSENT, OTHER_VERSION};
 
@@ -18,6 +18,7 @@ endpoints! { cache:
     frees Command GetDelete(GetDeleteRequest) -> GetDeleteResponse, key key;
     reads Handler GetMany(GetManyRequest)     -> GetManyResponse;
     Handler SetMany(SetManyRequest)     -> SetManyResponse;
+    extends(DeleteRequest) since(Format::V7) frees Command DeleteV2(DeleteV2Request) -> DeleteResponse, key key;
 }
 
 /// The longest key, in bytes of UTF-8.
@@ -83,8 +84,8 @@ pub struct GetResponse {
 /// Store a value, with or without a time to live.
 ///
 /// To take a lock, call Set with `if_absent` and a `ttl`. The caller that gets a version holds the lock, and presents
-/// that version wherever an older holder must be refused. Set with `if_version` extends the lock, and with a `ttl`
-/// of 1 releases it. A deletion could release the lock of the next holder, if this one has expired.
+/// that version wherever an older holder must be refused. Set with `if_version` extends the lock and returns its
+/// next version. Delete with `if_version` releases it, and fails if the lock has expired or has another holder.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SetRequest {
@@ -113,13 +114,23 @@ pub struct SetResponse {
     pub version: i64,
 }
 
-/// Delete a value.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct DeleteRequest {
-    /// The key to delete. It need not exist.
-    #[schemars(transform = KEY.on())]
-    pub key: String,
+wire::extended_types! {
+    /// Delete a value.
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(default)]
+    pub struct DeleteRequest {
+        /// The key to delete. It need not exist.
+        #[schemars(transform = KEY.on())]
+        pub key: String,
+    }
+
+    /// Delete a value.
+    pub struct DeleteV2Request {
+        ..,
+        /// The version that the key must have, as returned by Get or Set. 0 accepts any version, and a missing key.
+        #[schemars(transform = VERSION.on())]
+        pub if_version: i64,
+    }
 }
 
 /// The value is deleted.

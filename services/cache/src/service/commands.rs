@@ -39,6 +39,11 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     Ok(DeleteResponse { status: "ok".into() })
 }
 
+pub fn delete_if(tx: &mut Tx, req: DeleteV2Request) -> Result<DeleteResponse> {
+    versions::check(tx.get(&ENTRY)?.map(|held| held.version), false, req.if_version)?;
+    delete(tx, DeleteRequest { key: req.key })
+}
+
 pub fn increment(tx: &mut Tx, req: IncrementRequest) -> Result<IncrementResponse> {
     let value = count(tx, req.value, i64::checked_add)?;
     Ok(IncrementResponse { key: req.key, value })

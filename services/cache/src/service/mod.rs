@@ -4,7 +4,7 @@ mod commands;
 mod many;
 
 use crate::api::*;
-use commands::{ENTRY, FLOOR, decrement, delete, get, get_delete, increment, list_keys, set, touch};
+use commands::{ENTRY, FLOOR, decrement, delete, delete_if, get, get_delete, increment, list_keys, set, touch};
 use many::{get_many, set_many};
 use sdk::Service;
 
@@ -27,9 +27,11 @@ pub fn service() -> Service {
         .command(get_delete)
         .handler(get_many)
         .handler(set_many)
+        .command(delete_if)
         .refuses::<GetRequest>(&[MISSING_KEY])
         .refuses::<SetRequest>(&[MISSING_KEY, VALUE_TOO_BIG, CONTRADICTION, NOT_ABSENT, OTHER_VERSION])
         .refuses::<DeleteRequest>(&[MISSING_KEY])
+        .refuses::<DeleteV2Request>(&[MISSING_KEY, OTHER_VERSION])
         .refuses::<IncrementRequest>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
         .refuses::<DecrementRequest>(&[MISSING_KEY, NOT_AN_INTEGER, OUT_OF_RANGE])
         .refuses::<TouchRequest>(&[MISSING_KEY])
@@ -95,6 +97,11 @@ pub fn service() -> Service {
             "Read and delete a value",
             GetDeleteRequest { key: "a".into() },
             GetDeleteResponse { key: "a".into(), value: "1".into(), version: 1 },
+        )
+        .example(
+            "Delete a key only if it is unchanged",
+            DeleteV2Request { key: counter(), if_version: 2 },
+            DeleteResponse { status: ok() },
         )
         .example("Delete a key", DeleteRequest { key: name() }, DeleteResponse { status: ok() })
 }
