@@ -66,6 +66,12 @@ pub async fn bind(
     Ok(addresses)
 }
 
+/// Returns the cluster's public URL, which is a part of the address of each app.
+pub async fn public_url(lock: &Lock) -> Result<Option<String>, Failure> {
+    let apps = list(lock, "app").await?;
+    Ok(apps.iter().find_map(|app| text(&app["backend"]).rsplit_once("/apps/")).map(|(url, _)| url.into()))
+}
+
 async fn list(lock: &Lock, service: &str) -> Result<Vec<Value>, Failure> {
     let (mut all, mut cursor) = (vec![], String::new());
     loop {

@@ -32,13 +32,27 @@ pub async fn read_rows(
     service: &str,
     mut visit: impl FnMut(Portable),
 ) -> Result<(), Failure> {
+    let visit = |row| {
+        visit(row);
+        Ok(())
+    };
+    try_read_rows(client, account, service, visit).await
+}
+
+/// Works like [`read_rows`], but stops at the first error of `visit`.
+pub async fn try_read_rows(
+    client: &Client,
+    account: &str,
+    service: &str,
+    mut visit: impl FnMut(Portable) -> Result<(), Failure>,
+) -> Result<(), Failure> {
     let mut request = ExportRequest { account: account.into(), service: service.into(), cursor: String::new() };
     loop {
         let page = match client.call(request.clone()).await {
             Err(error) if error.is(&NO_SUCH_SERVICE) => return Ok(()),
             page => page?,
         };
-        page.rows.into_iter().for_each(&mut visit);
+        page.rows.into_iter().try_for_each(&mut visit)?;
         if page.cursor.is_empty() {
             return Ok(());
         }

@@ -6,6 +6,7 @@
 
 use super::folder::{self, Exported, Manifest, Writer, at};
 use super::installations;
+use super::page_tokens::PageTokens;
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
@@ -67,7 +68,10 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
         suspend(client, account, Duration::from_secs(asked.wait.into())).await?;
     }
     refuse_incomplete(client, account).await?;
-    let manifest = Manifest { suspended: asked.suspend, ..each(client, asked, services).await? };
+    let mut manifest = Manifest { suspended: asked.suspend, ..each(client, asked, services).await? };
+    if manifest.has_rows("app") {
+        manifest.page_tokens = Some(PageTokens::read(client, account).await?);
+    }
     refuse_incomplete(client, account).await?;
     // A parked message may be a pending refund, which the exported rows would not include.
     for account in installations::ids(&manifest.installations).map(|id| installations::account(account, id)) {

@@ -8,6 +8,7 @@
 //! | `installations/ID/SERVICE/` | The same for each service of an installed package. |
 
 use super::installations::Installations;
+use super::page_tokens::PageTokens;
 use crate::failure::Failure;
 use actors::system::account_data::Portable;
 use serde::{Deserialize, Serialize};
@@ -40,6 +41,9 @@ pub struct Manifest {
     /// Whether the export suspended the account. Releases before 0.1.3 did not record it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub suspended: bool,
+    /// Releases before 0.1.4 did not record this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub page_tokens: Option<PageTokens>,
 }
 
 /// The manifest's entry for one service.
@@ -105,7 +109,15 @@ pub fn at(path: &Path) -> impl Fn(io::Error) -> Failure {
 impl Manifest {
     pub fn new(account: String, format: Format, services: Vec<Exported>) -> Manifest {
         let version = if format > first_release() { 2 } else { 1 };
-        Manifest { version, format, account, services, installations: Installations::new(), suspended: false }
+        Manifest {
+            version,
+            format,
+            account,
+            services,
+            installations: Installations::new(),
+            suspended: false,
+            page_tokens: None,
+        }
     }
 
     pub fn with_installations(self, installations: Installations) -> Manifest {

@@ -5,10 +5,10 @@
 //! interrupted import serves no partial data.
 
 use super::folder::{self, Exported, Manifest, at};
-use super::later::Present;
 use super::notes::Notes;
+use super::present::Present;
 use super::suspension::{put_into_service, suspend};
-use super::{Lock, addresses, installations};
+use super::{Lock, addresses, installations, pages};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
@@ -88,11 +88,14 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
         }
         let taken = Pass { dry_run: false, ..check }.all().await?.taken;
         asked.refuse_taken(&taken)?;
-        addresses::bind(lock, |service| manifest.has_rows(service), false, &[])
-            .await
-            .map(|addresses| (taken, addresses))
+        let addresses = addresses::bind(lock, |service| manifest.has_rows(service), false, &[]).await?;
+        let mut lines: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+        if manifest.has_rows("app") {
+            lines.extend(pages::redirect(lock, &manifest.account, manifest.page_tokens.as_ref()).await?);
+        }
+        Ok::<_, Failure>((taken, lines))
     };
-    let (taken, addresses) = written.await.inspect_err(|_| {
+    let (taken, lines) = written.await.inspect_err(|_| {
         output::remark(&format!("the import is incomplete; run it again with --account {account} --replace"));
     })?;
     finish(lock, record).await?;
@@ -104,11 +107,7 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
             _ => format!("skipped, because it belongs to another account: {service} {name:?}"),
         });
     }
-    addresses.iter().for_each(|address| output::remark(&address.to_string()));
-    if *account != manifest.account && manifest.has_rows("app") {
-        let original = &manifest.account;
-        output::remark(&format!("warning: pages keep the publishable token of {original} until you push to {account}"));
-    }
+    lines.iter().for_each(|line| output::remark(line));
     Ok(())
 }
 

@@ -22,6 +22,8 @@ pub struct Lock {
     pub(super) client: Client,
     pub account: String,
     holder: String,
+    /// The format that the cluster used when the lock was taken.
+    pub format: Format,
     /// Whether format 6 is active. An older cluster has no locks, and lacks some steps of a restore.
     pub is_upgraded: bool,
 }
@@ -29,9 +31,9 @@ pub struct Lock {
 impl Lock {
     /// Takes the lock. It waits for that of a killed command to end, and fails if a running command has it.
     pub async fn take(client: &Client, account: &str, part: &str) -> Result<Lock, Failure> {
-        let (holder, is_upgraded) =
-            (format!("{:016x}", rand::random::<u64>()), super::active_format(client).await? >= Format::V6);
-        let lock = Lock { client: client.clone(), account: account.into(), holder, is_upgraded };
+        let format = super::active_format(client).await?;
+        let (holder, is_upgraded) = (format!("{:016x}", rand::random::<u64>()), format >= Format::V6);
+        let lock = Lock { client: client.clone(), account: account.into(), holder, format, is_upgraded };
         let (request, mut leases) = (lock.renewal().account(account.into()).part(part.into()), BTreeSet::new());
         while is_upgraded && let Some(until) = client.call(request.clone()).await?.busy_until {
             leases.insert(until);

@@ -7,9 +7,11 @@ mod export;
 mod folder;
 mod import;
 pub mod installations;
-pub mod later;
 mod lock;
 pub mod notes;
+pub mod page_tokens;
+pub mod pages;
+pub mod present;
 pub mod suspension;
 
 pub use export::{Export, export, export_quiet, read_replies, refuse_own_account, wait_for_jobs, wait_for_suspension};

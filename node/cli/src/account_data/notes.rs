@@ -4,7 +4,7 @@
 //! has removed or revived, so that it does not take that for the work of the application.
 
 use super::Lock;
-use super::later::{self, Access, Present};
+use super::present::{self, Access, Present};
 use crate::failure::Failure;
 use crate::output;
 use node_server::accounts::restores::api::{IMPORT, RecordRestoreRequest};
@@ -93,7 +93,7 @@ impl Notes {
         let mut notes = Notes::load(lock).await?;
         let Some(Present { access: mut removed, .. }) = notes.present.take() else { return Ok(()) };
         let mut revived = BTreeSet::new();
-        for (entity, digests) in later::read_access(&lock.client, &lock.account).await? {
+        for (entity, digests) in present::read_access(&lock.client, &lock.account).await? {
             let before = removed.remove(&entity).unwrap_or_default();
             // An export may be newer than the data that it replaces, or be of another account.
             revived.extend(digests.difference(&before).filter(|_| record.command != IMPORT).cloned());

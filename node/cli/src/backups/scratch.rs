@@ -5,7 +5,7 @@
 //! Like any restored cluster the node is paused, so it fires no timer, makes no outbound call and writes no backup. It
 //! has a cluster id of its own, and knows no other node's address.
 
-use crate::account_data::at;
+use crate::account_data::{active_format, at};
 use crate::failure::Failure;
 use crate::output;
 use crate::spinner::Spinner;
@@ -89,8 +89,9 @@ impl Scratch {
             if client.is_none() {
                 client = self.connect().await;
             }
-            // If the backup is from an earlier release, the node refuses `Restores` until it has upgraded its format.
+            // If the backup is from an earlier release, the node must first upgrade its format.
             if let Some(client) = &client
+                && active_format(client).await.is_ok_and(|active| active >= self.format)
                 && client.call(RestoresRequest::default()).await.is_ok()
                 && let Ok(outbox) = client.call(OutboxRequest::default()).await
             {

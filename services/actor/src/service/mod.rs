@@ -136,6 +136,7 @@ pub fn service() -> Service {
         .command(workflow::concurrency::wake)
         .command(workflow::results::store)
         .command(classes::pin)
+        .restore_keeps_effects::<workflow::restored::Begun>()
         .command(workflow::restored::mark)
         .query(workflow::restored::check)
         .user_handler(Audience::SignedIn, end_users::call)

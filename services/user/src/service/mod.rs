@@ -24,6 +24,7 @@ mod proof_state;
 pub mod provider;
 mod redemption;
 mod reservations;
+mod restores;
 mod second_factor;
 mod session_length;
 mod sessions;
@@ -150,6 +151,7 @@ fn internal(service: Service) -> Service {
     changes::add::<Account>(service)
         .names::<reservations::UserNames>()
         .reconcile(users::ACCOUNT.name(), reservations::report_shared_names)
+        .restore_keeps_access(restores::access)
         .command(passwords::draw)
         .command(accounts::insert)
         .query(accounts::find)

@@ -1,5 +1,6 @@
 //! `commons restore --account` and `commons backup drill`, against a running node.
 
+mod formats;
 mod installations;
 mod migrations;
 mod teams;

@@ -235,9 +235,9 @@ async fn parked_messages_are_restored_with_their_account() -> Result<()> {
 }
 
 #[tokio::test]
-async fn pushed_pages_call_the_account_that_they_are_restored_into() -> Result<()> {
+async fn pushed_pages_call_the_account_that_they_are_restored_or_imported_into() -> Result<()> {
     let (site, project) = (Site::start().await?, TempDir::new()?);
-    let (operator, visitor) = (site.node.caller(), Http::new(site.node.http(), None));
+    let operator = site.node.caller();
     let (folder, node) = (project.path().join("project"), site.node.listen().to_string());
     std::fs::create_dir_all(folder.join("site"))?;
     std::fs::write(folder.join("commons.toml"), "[apps.site]\nfolder = 'site'\npublishable = ['user']\n")?;
@@ -248,17 +248,33 @@ async fn pushed_pages_call_the_account_that_they_are_restored_into() -> Result<(
     let folder = folder.display().to_string();
     succeeded(cli::commons(["push", folder.as_str(), "--node", node.as_str(), "--token", owner.as_str()])?)?;
     site.back_up()?;
-    let check = async |app: &str, account: &str| {
+    let check_at = async |node: &Node, app: &str, account: &str| {
+        let visitor = Http::new(node.http(), None);
         let config = visitor.get(&format!("/apps/{app}/commons.json")).await?.json()?;
         let token = config["token"].as_str().context("no token")?;
         ensure!(token.starts_with(&format!("cmn_{account}_pub_")), "{config}");
+        ensure!(
+            config["nodes"][0].as_str().is_some_and(|url| url.ends_with(&format!(":{}", node.http().port()))),
+            "{config}"
+        );
         let module = visitor.get(&format!("/apps/{app}/commons.js")).await?;
         ensure!(module.text().contains(token) && module.text().trim_end().ends_with("token });"), "{module:?}");
         ensure!(visitor.get(&format!("/apps/{app}/")).await?.text() == "welcome");
         // The address is free only once in each account.
         let credentials = json!({"email": "ann@example.com", "password": "correct horse battery"});
-        call(&Http::new(site.node.http(), Some(token.to_string())), "user/SignUp", credentials).await
+        call(&Http::new(node.http(), Some(token.to_string())), "user/SignUp", credentials).await
     };
+    let check = async |app: &str, account: &str| check_at(&site.node, app, account).await;
+    let export = project.path().join("export").display().to_string();
+    site.run(&["export", "--account", "shop", &export])?;
+    let copy = operator.new_account("copy").await?;
+    site.run(&["import", "--account", "copy", "--skip-taken", &export])?;
+    let listed = call(&copy, "app/List", json!({})).await?;
+    check(listed["services"][0]["id"].as_str().context("the copy has no app")?, "copy").await?;
+    let elsewhere = Site::start().await?;
+    elsewhere.run(&["import", &export])?;
+    check_at(&elsewhere.node, "site", "shop").await?;
+
     site.restore("--account shop --as longer-name")?;
     check("site-longer-name", "longer-name").await?;
     check("site", "shop").await?;

@@ -1,11 +1,12 @@
 //! Restores a whole account: it is exported from the scratch node, and imported into the suspended account.
 
-use super::{Backup, Report, Restorer, pages};
+use super::{Backup, Report, Restorer};
 use crate::account_data::calls::{concurrently, find_account, items, read_rows, step, text};
-use crate::account_data::later::Present;
 use crate::account_data::notes::Notes;
+use crate::account_data::page_tokens::PageTokens;
+use crate::account_data::present::{Ended, Present};
 use crate::account_data::suspension::{put_into_service, suspend};
-use crate::account_data::{self, Pass, addresses};
+use crate::account_data::{self, Pass, addresses, pages};
 use crate::failure::Failure;
 use crate::output;
 use crate::spinner::Spinner;
@@ -117,16 +118,19 @@ async fn write(
     let (lock, source, name, manifest) =
         (restorer.lock, restorer.account, restorer.name(restorer.account), pass.manifest);
     let is_copy = owner.as_ref().is_some_and(|owner| owner.account != name);
+    let ended = match &present {
+        Some(present) => present.ended(&backup.client, source).await?,
+        None => Ended::default(),
+    };
     let keeps = |service: &str, row: &Portable| match row.shared {
         true => !is_copy || !addresses::SERVICES.contains(&service),
-        false => !present.as_ref().is_some_and(|present| present.has_ended(service, row)),
+        false => !ended.has_credential(service, row),
     };
     lock.call(EraseRequest { account: name.into() }).await?;
     let imported = Pass { dry_run: false, keeps: &keeps, ..pass }.all().await?;
-    let mut revived_users = vec![];
+    let revived_users = Vec::from_iter(ended.users);
     if let Some(present) = &present {
-        present.mark_steps(lock, &backup.client, source).await?;
-        revived_users = present.revived_users(&backup.client, source).await?;
+        present.mark_effects(lock, &backup.client, source).await?;
         if restorer.asked.suspend_revived {
             concurrently(revived_users.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
         }
@@ -180,8 +184,9 @@ async fn write(
                 .into(),
         );
     }
-    if name != source && manifest.has_rows("app") {
-        report.lines.extend(pages::replace_tokens(restorer, backup).await?);
+    if manifest.has_rows("app") {
+        let tokens = PageTokens::read(&backup.client, source).await?.of_cluster(&backup.cluster);
+        report.lines.extend(pages::redirect(lock, source, Some(&tokens)).await?);
     }
     Ok(Report { addresses, revived_users, ..report })
 }

@@ -7,7 +7,6 @@
 mod account;
 mod database;
 mod files;
-mod pages;
 mod replies;
 mod table;
 
@@ -120,6 +119,8 @@ struct Restorer<'a> {
 struct Backup {
     client: Client,
     point: Rfc3339,
+    /// The id of the cluster that made the backup.
+    cluster: String,
     account: Account,
     /// The account name under which the rows to restore are stored, which may be that of an installation.
     source: String,
@@ -232,12 +233,11 @@ impl Restorer<'_> {
         expiring: Option<Expiring<'_>>,
     ) -> Result<Backup, Failure> {
         let mut scratch = Scratch::create(self.asked.scratch.as_deref())?;
-        if !self.lock.is_upgraded {
-            // The scratch node must not write rows that this cluster would misread.
-            scratch.format = wire::Format::V5;
-        }
+        // The scratch node must not write rows that this cluster would misread.
+        scratch.format = scratch.format.min(self.lock.format);
         let fixed = continues.map(|earlier| self.origin.fixed_to(earlier.point));
-        let point_ns = fixed.as_ref().unwrap_or(self.origin).restore_into(&scratch.data()).await?.point_ns;
+        let restored = fixed.as_ref().unwrap_or(self.origin).restore_into(&scratch.data()).await?;
+        let (point_ns, cluster) = (restored.point_ns, restored.manifest.cluster);
         let (mut counts, lapsed) = (BTreeMap::<(String, String), u64>::new(), point_ns + 1..=SystemEnv.wall_ns());
         if let Some(is_wanted) = expiring {
             // Count the expired rows before the scratch node starts, because it deletes them as soon as it runs.
@@ -270,7 +270,7 @@ impl Restorer<'_> {
                 *expired.entry(service).or_default() += rows;
             }
         }
-        let backup = Backup { client, point: Rfc3339(point_ns), account, source, expired, scratch };
+        let backup = Backup { client, point: Rfc3339(point_ns), cluster, account, source, expired, scratch };
         backup.check_complete().await?;
         Ok(backup)
     }

@@ -1,19 +1,17 @@
-//! Gives the pages of an account that is restored under another name a publishable token of that account.
+//! Makes the pages of an account that has been copied to another name or cluster call the copy.
 //!
 //! `commons push` puts the token into `commons.js` and `commons.json`. The account cannot deploy yet, and a rollback
 //! must not bring the old token back, so the stored content of every version is changed in place. A version's files are
 //! ranges of one blob. The module keeps its length, because its comment makes room for a longer token, and
 //! `commons.json` becomes the range of the module that holds the same JSON.
 
-use super::{Backup, Restorer};
-use crate::account_data::calls::{found, read_rows, text, value_of};
-use crate::account_data::{send, sha256};
+use super::calls::{read_rows, text, value_of};
+use super::page_tokens::PageTokens;
+use super::{Lock, addresses, send, sha256};
 use crate::failure::Failure;
-use actors::env::{Env, SystemEnv};
 use actors::system::account_data::{ImportRequest, Portable};
-use node_server::accounts::api::{CreatePublishableTokenRequest, ListTokensRequest, RevokeTokenRequest};
 use sdk::blob::PIECE_BYTES;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -30,10 +28,17 @@ struct File {
     range: Range<usize>,
 }
 
-/// Replaces the token in the imported apps, and returns the lines for the report.
-pub async fn replace_tokens(restorer: &Restorer<'_>, backup: &Backup) -> Result<Vec<String>, Failure> {
-    let (lock, mut files, mut pieces) = (restorer.lock, Vec::<File>::new(), Vec::<Portable>::new());
-    read_rows(&backup.client, restorer.account, SERVICE, |row| files.extend(File::of_client(row))).await?;
+/// Changes the apps that have been imported from the account `source`, and returns the lines for the report. An export
+/// that has not recorded its tokens is taken to be from this cluster.
+pub async fn redirect(lock: &Lock, source: &str, recorded: Option<&PageTokens>) -> Result<Vec<String>, Failure> {
+    let here = PageTokens::read(&lock.client, source).await?;
+    let recorded = recorded.unwrap_or(&here);
+    let has_moved = !recorded.is_of_same_cluster(&here);
+    if !has_moved && lock.account == source {
+        return Ok(vec![]);
+    }
+    let (mut files, mut pieces) = (Vec::<File>::new(), Vec::<Portable>::new());
+    read_rows(&lock.client, &lock.account, SERVICE, |row| files.extend(File::of_client(row))).await?;
     if files.is_empty() {
         return Ok(vec![]);
     }
@@ -42,39 +47,42 @@ pub async fn replace_tokens(restorer: &Restorer<'_>, backup: &Backup) -> Result<
             pieces.push(row);
         }
     };
-    read_rows(&backup.client, restorer.account, SERVICE, keep).await?;
+    read_rows(&lock.client, &lock.account, SERVICE, keep).await?;
+    let public_url = if has_moved && lock.is_upgraded { addresses::public_url(lock).await? } else { None };
 
     let (mut tokens, mut rows) = (BTreeMap::<&str, String>::new(), vec![]);
     for module in files.iter().filter(|file| file.path.ends_with(".js")) {
         let old: Vec<u8> = module.bytes(&mut pieces).into_iter().map(|byte| *byte).collect();
         let Some((mut config, rest)) = parse(&old) else { continue };
-        let (app, length) = (module.row.entity.as_str(), old.len());
+        let app = module.row.entity.as_str();
         let token = match tokens.get(app) {
             Some(token) => token.clone(),
-            None => create_token(restorer, backup, app).await?,
+            None => recorded.create_like(lock, app, &here).await?.unwrap_or_else(|| REVOKED.into()),
         };
         config["token"] = token.as_str().into();
-        tokens.insert(app, token);
-        let config = config.to_string();
-        let mut new = format!("{DECLARATION}{config};\n{rest}").into_bytes();
-        if new.len() > length {
-            return Err(Failure::Run(format!(
-                "app {app}: {} has no room for a token: use a shorter name",
-                module.path
-            )));
+        if let Some(url) = &public_url {
+            config["nodes"] = json!([url]);
         }
-        new.resize(length, b' ');
+        tokens.insert(app, token);
+        let module_with = |config: &Value| format!("{DECLARATION}{config};\n{rest}").into_bytes();
+        // A very long name and URL may not fit, and the page must not call the original then either.
+        if module_with(&config).len() > old.len() {
+            config = json!({ "nodes": [], "token": REVOKED });
+            tokens.insert(app, REVOKED.into());
+        }
+        let mut new = module_with(&config);
+        new.resize(old.len(), b' ');
         module.bytes(&mut pieces).into_iter().zip(&new).for_each(|(stored, byte)| *stored = *byte);
         rows.push(module.row_for(module.range.start, &new)?);
         let path = format!("{}.json", module.path.trim_end_matches(".js"));
         if let Some(json) = files.iter().find(|file| file.path == path && file.has_version_of(&module.row)) {
-            rows.push(json.row_for(module.range.start + DECLARATION.len(), config.as_bytes())?);
+            rows.push(json.row_for(module.range.start + DECLARATION.len(), config.to_string().as_bytes())?);
         }
     }
     let template = ImportRequest { account: lock.account.clone(), service: SERVICE.into(), ..Default::default() };
     send(lock, &template, pieces.into_iter().chain(rows).map(Ok), false).await?;
     let line = |(app, token): (&str, String)| match token.as_str() {
-        REVOKED => format!("The token of the pages of app {app} has ended, so their calls fail until you push."),
+        REVOKED => format!("The pages of app {app} have no valid token, so their calls fail until you push."),
         _ => format!("The pages of app {app} have a new publishable token, of account {}.", lock.account),
     };
     Ok(tokens.into_iter().map(line).collect())
@@ -87,27 +95,6 @@ fn parse(module: &[u8]) -> Option<(Value, &str)> {
     let config: Value = serde_json::from_str(config).ok()?;
     let is_generated = comment.lines().all(|line| line.starts_with("//")) && config["token"].is_string();
     is_generated.then_some((config, rest.trim_end_matches(' ')))
-}
-
-/// Creates a token with the scopes and the expiry of the one that the app's pages had, unless that has ended.
-async fn create_token(restorer: &Restorer<'_>, backup: &Backup, app: &str) -> Result<String, Failure> {
-    let (lock, live, purpose) = (restorer.lock, &restorer.live, format!("pages of the app {app}"));
-    let (list, description) =
-        (|account: &str| ListTokensRequest { account: account.into() }, format!("the restored {purpose}"));
-    // The pages that an earlier restore has given a token are erased.
-    for left in live.call(list(&lock.account)).await?.tokens {
-        if left.description == description {
-            lock.call(RevokeTokenRequest { account: lock.account.clone(), id: left.id, by: None }).await?;
-        }
-    }
-    let then = backup.client.call(list(restorer.account)).await?.tokens;
-    let now = found(live.call(list(restorer.account)).await)?;
-    let old = then.into_iter().filter(|old| old.description.ends_with(&purpose)).max_by_key(|old| old.created.0);
-    let old = old.filter(|old| now.is_none_or(|now| now.tokens.iter().any(|token| token.id == old.id)));
-    let Some(old) = old else { return Ok(REVOKED.into()) };
-    let ttl = old.expires.map_or(0, |expires| ((expires.0 - SystemEnv.wall_ns()) / 1_000_000_000).max(1));
-    let request = CreatePublishableTokenRequest::default().account(lock.account.clone()).description(description);
-    Ok(lock.call(request.scopes(old.scopes).ttl(ttl)).await?.secret)
 }
 
 impl File {
