@@ -5,7 +5,7 @@ use super::journal::*;
 use sdk::prelude::*;
 
 /// How the function has ended.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, PartialEq, Deserialize)]
 #[serde(default)]
 pub struct End {
     /// What it has returned, or the input of its restart.

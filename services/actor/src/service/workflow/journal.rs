@@ -160,7 +160,7 @@ pub struct StoredStep {
     /// Whether a wait takes no signal for now, because it has lost a race.
     #[serde(skip_serializing_if = "is_default")]
     pub is_lost: bool,
-    /// Whether such a wait has a `then` handler. Other code may depend on that, so its timeout is never put off.
+    /// Whether such a wait has a `then` handler. See [`Journal::with_overdue_signals`].
     #[serde(skip_serializing_if = "is_default")]
     pub has_handler: bool,
     /// How many random numbers the function had used when it first got the result.
@@ -398,7 +398,7 @@ impl Journal {
 
     /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
     pub fn next_due(&self) -> Option<Time> {
-        let due = self.steps.values().filter_map(|step| step.due_unless_signalled(&self.state.signals));
+        let due = self.steps.values().filter_map(|step| step.alarm(&self.state));
         self.state.expires.or_else(|| due.min())
     }
 

@@ -81,6 +81,15 @@ impl Replayed {
         self.open.iter().any(|wanted| wanted.kind == Kind::Child)
     }
 
+    /// Returns whether the function has asked for the same rows in both replays, and has ended in the same way.
+    pub fn acts_like(&self, other: &Replayed) -> bool {
+        let [own, others] = [self, other].map(|replayed| {
+            let wanted = replayed.open.iter().filter(|wanted| !wanted.is_lost);
+            wanted.map(|wanted| (wanted.kind, &wanted.name, wanted.seconds, wanted.until))
+        });
+        self.end == other.end && own.eq(others)
+    }
+
     fn restarts(&self) -> bool {
         self.end.as_ref().is_some_and(|end| end.is_restart)
     }
@@ -241,8 +250,9 @@ impl Wanted {
             return step;
         }
         let delay = seconds.map(|seconds| Duration::try_from_secs_f64(seconds).unwrap_or_default());
-        let delay = delay.or(until.map(|ms| now.until(Time((ms as i64).saturating_mul(1_000_000)))));
-        let due = delay.map(|delay| now.plus(delay.min(WAIT_MAX)));
+        // A date in the past is kept, so that the earlier of two such sleeps ends first.
+        let date = until.map(|ms| Time((ms as i64).max(1).saturating_mul(1_000_000)).min(now.plus(WAIT_MAX)));
+        let due = delay.map(|delay| now.plus(delay.min(WAIT_MAX))).or(date);
         StoredStep { status: StepStatus::Waiting, started: Some(now), due, ..step }
     }
 }

@@ -19,9 +19,19 @@ pub struct Signal(pub String, Json, #[serde(default, skip_serializing_if = "Opti
 impl StoredStep {
     /// Returns when the row is due. A wait does not time out while a signal is stored that came in time for it, because
     /// one that has lost a race takes that signal if it is awaited again.
-    pub fn due_unless_signalled(&self, signals: &[Signal]) -> Option<Time> {
+    fn due_unless_signalled(&self, signals: &[Signal]) -> Option<Time> {
+        self.due.filter(|_| self.timely_signal(signals).is_none())
+    }
+
+    fn timely_signal(&self, signals: &[Signal]) -> Option<usize> {
         let is_in_time = |Signal(name, _, arrived): &Signal| *name == self.signal && *arrived < self.due;
-        self.due.filter(|_| self.kind != Kind::Signal || self.has_handler || !signals.iter().any(is_in_time))
+        if self.kind == Kind::Signal { signals.iter().position(is_in_time) } else { None }
+    }
+
+    /// Returns when the run must wake for this row.
+    pub fn alarm(&self, state: &State) -> Option<Time> {
+        let deadline_of_handler = self.due.filter(|due| self.has_handler && *due > state.updated);
+        self.due_unless_signalled(&state.signals).or(deadline_of_handler)
     }
 
     fn is_due(&self, signals: &[Signal], time: Time) -> bool {
@@ -70,9 +80,15 @@ impl Journal {
         waits.min_by_key(|(_, step)| (Reverse(step.after), step.position)).map(|(key, _)| key.clone())
     }
 
-    fn end_wait(&mut self, Signal(name, value, _): Signal) {
+    fn end_wait(&mut self, signal: Signal) {
+        if let Some(key) = self.next_wait(&signal.0) {
+            self.deliver(&key, signal);
+        }
+    }
+
+    fn deliver(&mut self, key: &str, Signal(_, value, _): Signal) {
         let room = self.check_room(&value);
-        let Some(wait) = self.next_wait(&name).and_then(|key| self.steps.get_mut(&key)) else { return };
+        let Some(wait) = self.steps.get_mut(key) else { return };
         match room {
             Ok(()) => {
                 wait.result = value;
@@ -80,6 +96,38 @@ impl Journal {
             }
             Err(why) => wait.fail(&mut self.state, StepError::of(LIMIT_EXCEEDED, why)),
         }
+    }
+
+    /// Returns a copy in which the overdue waits with handlers have got their signals, if there are such waits.
+    ///
+    /// They have lost a race, so their signals are kept for later waits. But other code may rely on a handler to run by
+    /// its timeout. The copy therefore replaces the journal as soon as the function acts differently in it.
+    pub fn with_overdue_signals(&self) -> Option<Journal> {
+        let mut overdue = self.next_overdue()?;
+        let mut copy = self.clone();
+        copy.state.checkpoint.clear();
+        // The signals come before the results that the function has yet to act on, which may read what a handler sets.
+        let used = self.steps.values().map(|row| if row.draws.is_some() { row.order } else { row.after });
+        let mut order = used.chain(self.state.replayed).max().unwrap_or_default();
+        loop {
+            let (key, at) = overdue;
+            let (signal, due) = (copy.state.signals.remove(at), copy.steps[&key].due);
+            order += 1;
+            copy.steps.values_mut().filter(|row| row.order >= order).for_each(|row| row.order += 1);
+            copy.deliver(&key, signal);
+            copy.steps.entry(key).and_modify(|wait| (wait.order, wait.finished) = (order, due));
+            let Some(next) = copy.next_overdue() else { return Some(copy) };
+            overdue = next;
+        }
+    }
+
+    /// Returns the key of the first overdue wait with a handler for which a signal is stored, and that signal's index.
+    fn next_overdue(&self) -> Option<(String, usize)> {
+        let State { signals, updated, .. } = &self.state;
+        let overdue =
+            self.steps.iter().filter(|(_, row)| row.has_handler && row.due.is_some_and(|due| due <= *updated));
+        let signalled = overdue.filter_map(|(key, row)| Some((row.position, key, row.timely_signal(signals)?)));
+        signalled.min().map(|(_, key, at)| (key.clone(), at))
     }
 
     /// Delivers the oldest stored signal that the run is now waiting for, or first ends what was due before it came.

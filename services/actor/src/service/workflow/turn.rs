@@ -148,6 +148,16 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
             progress.logs.truncate(logged);
             continue;
         }
+        if !replayed.is_paused
+            && let Some(mut signalled) = journal.with_overdue_signals()
+        {
+            let other = replay(cx, loaded, entity, &mut signalled, &mut vec![]).await?;
+            if other.is_none_or(|other| !other.acts_like(&replayed)) {
+                *journal = signalled;
+                progress.logs.truncate(logged);
+                continue;
+            }
+        }
         let is_format_6 = cx.is_active(Format::V6);
         if !is_format_6 {
             replayed.limit_to_format_5();
