@@ -67,8 +67,9 @@ pub struct Counts {
     replayed: u32,
     /// When the first read of `db` that the journal has answered was really made.
     replayed_read: Option<Time>,
-    /// The error of a write that can succeed once a migration has ended.
+    /// The error of a call that can succeed once a migration has ended.
     pub held: Option<Error>,
+    pub has_fetched: bool,
     /// Is cancelled when the latest write has its reply.
     latest_write: Option<oneshot::Receiver<()>>,
     by_endpoint: BTreeMap<String, u32>,
@@ -323,7 +324,7 @@ impl GuestHost<'_, '_> {
                 let outcome = if policy.can_wait { Outcome::NotRun } else { Outcome::Unknown };
                 self.effects.stop(Stop::Blocked(error.with_outcome(outcome))).await
             }
-            Err(error) if outdated::is_held(&error) => Err(self.counts().held.insert(error).clone()),
+            Err(error) if error.is(&outdated::MIGRATING) => Err(self.counts().held.insert(error).clone()),
             reply => Ok(whole(HttpResponse::json(200, reply?))),
         }
     }
@@ -410,6 +411,7 @@ impl GuestHost<'_, '_> {
 
     fn fetch_of(&self, request: HttpRequest, follows_redirects: bool) -> (Fetch, FetchOptions) {
         let (mut fetch, options) = outbound::fetch_of(request, follows_redirects);
+        self.counts().has_fetched = true;
         self.effects.lock().changed.has_other_effects |=
             !matches!(fetch.method, Method::Get | Method::Head | Method::Options);
         (fetch.timeout, fetch.max_body) = (self.fetch_time(), STREAM_BYTES_MAX);

@@ -14,7 +14,7 @@ use wire::{Outcome, Reason};
 
 const GRACE: Duration = Duration::from_secs(2);
 /// The reason with which `db` refuses a write to a table that it holds.
-const MIGRATING: Reason = Reason::unavailable("migrating");
+pub const MIGRATING: Reason = Reason::unavailable("migrating");
 const WRITES: [&str; 5] = ["Create", "Update", "Batch", "Transact", "DeleteWhere"];
 
 /// Returns whether `db` has left a write undone because of a migration.

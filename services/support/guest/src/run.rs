@@ -8,6 +8,7 @@ use crate::gateway::Context;
 use crate::host::GuestHost;
 use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
+use crate::outdated::MIGRATING;
 use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP};
 use crate::resources::engine;
 use crate::settings::{Settings, USUAL_TIME, language};
@@ -137,7 +138,7 @@ impl<'code> Guest<'code> {
             return self.pass(&host(), request, logged).await.unwrap_or_else(|stop| Err(effects.error_of(stop)));
         }
         let can_repeat = || visitor.is_none_or(Visitor::can_repeat) && cx.node_context().now().plus(REPLY_TIME) < until;
-        let (mut has_sent, mut has_recovered) = (false, false);
+        let (mut has_sent, mut has_recovered, mut has_fetched) = (false, false, false);
         loop {
             let host = host();
             let ended = match self.pass(&host, request.clone(), logged).await {
@@ -153,6 +154,7 @@ impl<'code> Guest<'code> {
                 }
                 Err(stop) => Err(stop),
             };
+            has_fetched |= host.counts().has_fetched;
             if matches!(ended, Err(Stop::Diverged)) {
                 let stopped = &effects.lock().pass;
                 has_sent |= stopped.has_accepted_fetch;
@@ -164,9 +166,12 @@ impl<'code> Guest<'code> {
                     return result;
                 }
                 (Ok(result), _) => {
-                    // A trigger or a step waits for the end of a migration, and uses up no retry.
-                    if let Some(held) = host.counts().held.take().filter(|_| effects.policy.can_wait) {
-                        return Err(held);
+                    // A trigger or a step waits for the end of a migration, and uses up no retry. One that may run only
+                    // once can wait if it has done nothing yet.
+                    let can_wait = effects.policy.can_wait
+                        || effects.policy.runs_once && !has_fetched && !effects.lock().pass.has_acted();
+                    if let Some(held) = host.counts().held.take().filter(|_| can_wait) {
+                        return Err(held.with_outcome(Outcome::NotRun));
                     }
                     let is_explained = effects.lock().pass.has_own_failure();
                     if !can_repeat() || !effects.begin_following_pass() {
@@ -221,10 +226,14 @@ impl<'code> Guest<'code> {
             let can_wait = if effects.is_step() { host.counts().total == 0 } else { effects.policy.can_wait };
             result.map_err(|failure| if can_wait { failure.busy_if_memory_in_use() } else { failure }.into())
         });
-        // Clients retry an endpoint that a migration has held up, and so finish what it may have begun.
-        let held = host.counts().held.clone().filter(|_| effects.contract.is_some());
-        let result =
-            result.map_err(|error| held.map_or(error, |held| held.by_cluster().with_outcome(Outcome::Unknown)));
+        let held = host.counts().held.clone();
+        let result = result.map_err(|error| match held {
+            // Clients retry an endpoint that a migration has held up, and so finish what it may have begun.
+            Some(held) if effects.contract.is_some() => held.by_cluster().with_outcome(Outcome::Unknown),
+            // They do not retry other code by themselves, because its request may have values of the old form.
+            Some(_) if error.is(&FAILED) => MIGRATING.because(error.detail).with_outcome(error.outcome),
+            _ => error,
+        });
         let result = result.and_then(|response| effects.check(response));
         logged.extend(host.counts().warnings.iter().map(|warning| ("warn".into(), warning.clone())));
         let unfinished = host.counts().unfinished.join(", ");
@@ -300,6 +309,9 @@ fn explained(mut result: Result<HttpResponse>, explanation: String, logged: &mut
 
 /// Replaces the detail of an error that only the guest's owner may read, such as an exception or the key of a secret.
 pub fn hide_details(error: Error, detail: &str) -> Error {
+    if error.is(&MIGRATING) {
+        return Error { detail: "a migration is changing data that this call needs: try again later".into(), ..error };
+    }
     let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
     if is_private { FAILED.because(detail).with_outcome(error.outcome) } else { error }
 }

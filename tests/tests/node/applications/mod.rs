@@ -69,6 +69,11 @@ fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
 }
 
 #[test]
+fn code_waits_for_a_closed_table_or_answers_503() -> Result<()> {
+    check_passes(&path("tests/tests/node/applications/closed_table"), 1)
+}
+
+#[test]
 fn the_examples_pass_their_tests() -> Result<()> {
     check_examples_pass(1)
 }

@@ -13,6 +13,7 @@
 mod cache;
 mod cancel;
 mod children;
+mod closed_tables;
 pub(super) mod concurrency;
 mod ending;
 pub mod journal;

@@ -6,7 +6,7 @@
 use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, key};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
 use super::replay::WOULD_REPEAT;
-use super::{cache, concurrency, restored, results, versions};
+use super::{cache, closed_tables, concurrency, restored, results, versions};
 use crate::api::runs::*;
 use crate::api::steps::StoreResultRequest;
 use crate::api::*;
@@ -86,9 +86,12 @@ pub fn end(tx: &mut Tx, req: EndStepRequest) -> Result<Done> {
 pub async fn run(job: Job, req: RunStepRequest) -> Result<()> {
     // The job's errors do not come from the step's code.
     job.retry_any_error();
-    let postpone = || job.postpone((FIRST_WAIT * job.attempt()).min(BUSY_WAIT_MAX));
-    let _place = load::enter_step(&job).await.ok_or_else(postpone)?;
-    attempt(&job, req).await.map_err(|error| if error.is(&TOO_BUSY) { postpone() } else { error })
+    let _place = load::enter_step(&job).await.ok_or_else(|| postpone(&job))?;
+    attempt(&job, req).await.map_err(|error| if error.is(&TOO_BUSY) { postpone(&job) } else { error })
+}
+
+fn postpone(job: &Job) -> Error {
+    job.postpone((FIRST_WAIT * job.attempt()).min(BUSY_WAIT_MAX))
 }
 
 /// Makes a call that stores the attempt's outcome. It outlasts an overload, because the step would otherwise run again.
@@ -118,9 +121,16 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     if loaded.as_ref().is_some_and(|loaded| loaded.concurrency > 0) {
         concurrency::enter(job, &req).await?;
     }
-    if step.policy.once && loaded.is_some() {
+    if let Some(loaded) = loaded.as_ref().filter(|_| step.policy.once) {
         // Such a step cannot wait halfway, and it may write to any service.
         load::gateway(cx)?.check_room(cx.account()).await.inspect_err(|_| job.declare_no_effect())?;
+        if let Some(why) = closed_tables::find(cx, loaded).await? {
+            if job.attempt() == 1 {
+                classes::log(cx, class, id, vec![("warn".into(), format!("the step {:?} waits: {why}", step.name))])
+                    .await;
+            }
+            return Err(postpone(job));
+        }
     }
     let uncertain = restored::error_of(cx, &req.entity, journal.state.restarts, step).await?;
     let mut output = Output::default();
