@@ -1,7 +1,6 @@
 /* global commons, workflow */
 
-import save from "./save.js";
-
+const save = () => commons.db.create({ table: "shop/orders", record: { paid: true } });
 const charge = () => fetch("https://bank.example/", { method: "POST" });
 const pause = () => new Promise((resolve) => setTimeout(resolve, 20_000));
 
