@@ -48,6 +48,7 @@ mod settings;
 mod signals;
 mod spinner;
 mod status;
+mod stops;
 mod table;
 #[cfg(test)]
 mod testing;

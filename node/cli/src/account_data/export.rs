@@ -147,7 +147,7 @@ async fn suspend(client: &Client, account: &str, wait: Duration) -> Result<(), F
     refuse_own_account(client, account, "--suspend").await?;
     if super::active_format(client).await? >= wire::Format::V6 {
         let update = UpdateV2Request::default().account(account.into());
-        client.call(update.suspended(Some(true)).stop_timers(true)).await?;
+        crate::stops::after_request(client, update.suspended(Some(true)).stop_timers(true)).await?;
     } else {
         client.call(UpdateRequest { account: account.into(), suspended: Some(true), ..Default::default() }).await?;
     }

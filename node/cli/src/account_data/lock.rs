@@ -2,6 +2,7 @@
 
 use super::{calls, installations};
 use crate::failure::Failure;
+use crate::stops;
 use client::Client;
 use node_server::accounts::restores::api::{LOCKED_CALL, LockRestoreRequest};
 use serde_json::Value;
@@ -75,12 +76,13 @@ impl Lock {
     }
 
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response, client::Error> {
-        self.for_one_call().call(request).await
+        stops::after_request(&self.for_one_call(), request).await
     }
 
     /// Calls a service's endpoint as the locked account.
     pub async fn step(&self, endpoint: &str, request: Value) -> Result<Value, client::Error> {
-        calls::step(&self.for_one_call(), &self.account, endpoint, request).await
+        let (service, name) = endpoint.split_once('.').unwrap_or_default();
+        stops::after_call(service, name, calls::step(&self.for_one_call(), &self.account, endpoint, request)).await
     }
 
     fn for_one_call(&self) -> Client {

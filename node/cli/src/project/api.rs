@@ -4,6 +4,7 @@ use super::Result;
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::text;
+use crate::stops;
 use client::{Client, Error};
 use node_server::deadline::DEADLINE_MAX;
 use sdk::Sandbox;
@@ -104,7 +105,9 @@ impl Api {
         let service = service.as_str();
         match backend {
             Backend::Installation(..) => Err(Error::Unsendable("an installation has no installations".into())),
-            Backend::Cluster(client) => self.guarded(client.call_json(service, endpoint, &request)).await,
+            Backend::Cluster(client) => {
+                stops::after_call(service, endpoint, self.guarded(client.call_json(service, endpoint, &request))).await
+            }
             Backend::Simulation(call) => {
                 super::simulated::send(call, service, endpoint, request).await.map_err(Error::Answered)
             }

@@ -52,7 +52,8 @@ impl Migration {
             let mut reply = match api.route("function") {
                 (Backend::Cluster(client), service) => {
                     let client = client.with_request_id(&self.progress.request_id);
-                    api.runtime.block_on(api.guarded(client.call_json(&service, "Call", &request)))?
+                    let call = api.guarded(client.call_json(&service, "Call", &request));
+                    api.runtime.block_on(crate::stops::after_call(&service, "Call", call))?
                 }
                 // A simulation does not send the random request id: the ids of new records derive from it, and a test
                 // must be repeatable.
