@@ -7,7 +7,7 @@
 //! | origin | key | retention |
 //! |---|---|---|
 //! | [`Origin::Caller`] | the caller's own text, which has no space | 24 hours |
-//! | [`Origin::EndUser`] | ` user USER ID` or ` request BODY ID`, with digests | 24 hours |
+//! | [`Origin::EndUser`] | ` user USER ID` or ` request BODY ID`, with digests, or a guest's key | 24 hours |
 //! | [`Origin::Guest`] | ` guest DIGEST` | 24 hours |
 //! | [`Origin::Service`] | any other text that starts with a space | 24 hours |
 //! | [`Origin::Session`] | ` CLIENT N`, or a guest's key | 10 minutes |
@@ -15,6 +15,7 @@
 //!
 //! The id of a handler's inner call is the handler's id, a space and a number, so it has the same origin. A guest's key
 //! does not show whether a session or a job started the guest (a function or an app). Since format 5, a tag does.
+//! Since format 7, a tag also shows that the guest serves a visitor, and [`sdk::retain`] extends the ids of failed work.
 
 use hmac::{Hmac, Mac};
 use sha2::{Digest, Sha256};
@@ -24,14 +25,14 @@ use wire::Endpoint;
 use wire::rpc::RequestId;
 
 /// The prefixes that tag an id with its origin. They start with a character that no key contains.
-const TAGS: [(&str, Origin); 2] = [("\tsession", Origin::Session), ("\tjob", Origin::Job)];
+const TAGS: [(&str, Origin); 3] = [("\tsession", Origin::Session), ("\tjob", Origin::Job), ("\tuser", Origin::EndUser)];
 
 /// Who created a request id, and therefore who may retry a call with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
     /// A caller with an ordinary token chose the id.
     Caller,
-    /// An end user chose the id.
+    /// An end user chose the id, or a guest derived it from that of an end user or a visitor.
     EndUser,
     /// A function or an app derived the id from the id of its own invocation.
     Guest,
@@ -100,7 +101,7 @@ impl<'a> CallId<'a> {
     }
 
     /// Returns the id of a call that a guest (a function or an app) makes. An `origin` other than [`Origin::Guest`]
-    /// needs format 5.
+    /// needs format 5, and [`Origin::EndUser`] needs format 7.
     pub fn guest(digest: &str, origin: Origin) -> CallId<'static> {
         CallId { origin, key: format!(" guest {digest}").into() }
     }
@@ -197,6 +198,7 @@ mod tests {
             (CallId::guest("ab", Origin::Guest), " guest ab".into(), Origin::Guest),
             (CallId::guest("ab", Origin::Job), " guest ab".into(), Origin::Job),
             (CallId::guest("ab", Origin::Session), " guest ab".into(), Origin::Session),
+            (CallId::guest("ab", Origin::EndUser), " guest ab".into(), Origin::EndUser),
             (CallId::parse(" enqueue 1"), " enqueue 1".into(), Origin::Service),
             (CallId::parse(" job 5"), " job 5".into(), Origin::Job),
             (CallId::generated(7), client.into(), Origin::Session),

@@ -4,3 +4,4 @@ pub use super::claim::{claim_of, is_claimed};
 pub use super::entity_id::check_length;
 pub use super::handlers::{CALL_TIME_MAX, NO_DEADLINE, STREAM_BUFFER, STREAM_GRACE};
 pub use super::invocations::is_invocation;
+pub use crate::system::account_data::retain::Extension;

@@ -253,7 +253,8 @@ impl Shard {
                     IdempotencyRecord::of(command.endpoint.sensitive, &key, hash, &result, &self.cipher, || nonce(seed))
                 }
             };
-            let record = IdempotencyRecord { hashed, ..record };
+            let low = if self.format >= Format::V7 { idempotency::flags(&command, now.time, until) } else { 0 };
+            let record = IdempotencyRecord { hashed, low, ..record };
             // A pending record stays until its saga has ended, however long that takes.
             let due = if saga.is_some() { None } else { idempotency::due(&command, now.time, until) };
             match idempotency::store(command.endpoint.service, key, &record.at(place), due) {

@@ -6,7 +6,7 @@
 use super::Command;
 use super::cipher::ReplyCipher;
 use super::sessions::Place;
-use crate::call_id::CallId;
+use crate::call_id::{CallId, Origin};
 use bytes::Bytes;
 use sdk::runtime::{Op, Order, Rows, grace, keys, value::Value};
 use sdk::{Error, Time};
@@ -24,6 +24,11 @@ const WITH_CALL: u8 = 2;
 /// The encoding version of a record that starts with a [`Hashed`]. It exists since format 6.
 const WITH_HASHED: u8 = 3;
 
+/// The flag of a record whose command has shortened its retention, as for a reply with a secret. It is never extended.
+pub(super) const FIXED_EXPIRY: u64 = 1;
+/// The flag of a record whose request id comes from a visitor or an end user.
+const OF_VISITOR: u64 = 2;
+
 /// The stored result of a claim, which reserves a request id for one version of an endpoint. No caller sees it.
 pub(crate) const CLAIMED: Reason = Reason::conflict("request_id_claimed");
 
@@ -35,7 +40,8 @@ pub(crate) type CommandResult = Result<Bytes, Error>;
 pub(crate) struct IdempotencyRecord {
     /// A hash of the endpoint, entity and payload. A different call under the same id is rejected.
     pub(super) hash: [u8; 16],
-    /// The lowest call number that the session still waited for when this was written; 0 for a caller's id.
+    /// The lowest call number that the session still waited for when this was written. The record of any other
+    /// id holds its [`flags`] here, which older nodes ignore.
     pub(super) low: u64,
     pub(super) reply: StoredReply,
     /// The number of a session's call. It is set only if the record has reused the key of an earlier call, because the
@@ -308,6 +314,20 @@ pub(super) fn due(command: &Command, now: Time, until: Option<Time>) -> Option<T
     by_id.into_iter().chain(until).min()
 }
 
+/// Returns the flags of this command's record. `until` is the expiry that the command itself set.
+pub(super) fn flags(command: &Command, now: Time, until: Option<Time>) -> u64 {
+    let Some(origin) = call_id(command).map(|id| id.origin()) else { return 0 };
+    let is_fixed = until.is_some_and(|until| until < now.plus(origin.retention()));
+    (u64::from(is_fixed) * FIXED_EXPIRY) | (u64::from(origin == Origin::EndUser) * OF_VISITOR)
+}
+
+/// Returns whether a stored record is exempt from its account's quota, because visitors can cause any number of such
+/// records. That includes the short-lived records of the journal and the log that each visit writes.
+pub(crate) fn is_exempt(stored: Bytes) -> bool {
+    let record = Value::decode("~once", stored).and_then(|stored| decode(&stored));
+    record.is_ok_and(|record| record.low & (OF_VISITOR | FIXED_EXPIRY) != 0)
+}
+
 fn is_claim(result: &CommandResult) -> bool {
     result.as_ref().is_err_and(|error| error.is(&CLAIMED))
 }
@@ -319,7 +339,6 @@ fn broken(error: codec::CodecError) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::call_id::Origin;
     use crate::shard::tests::fixture::{TestShard, bump, caller, session};
 
     /// A job may retry a call for days. If the call's record expired earlier, a retried transfer would be made twice.

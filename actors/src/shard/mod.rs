@@ -25,6 +25,7 @@ pub(crate) mod portable;
 mod quarantine;
 mod reconcile;
 mod replies;
+pub(crate) mod retention;
 mod retries;
 mod saga;
 mod sessions;
@@ -37,7 +38,9 @@ use crate::env::LOCAL_MESSAGES_MAX;
 use crate::mutants::{Mutant, Mutants};
 pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
 pub(crate) use gaps::Gap;
-pub(crate) use idempotency::{CLAIMED, IdempotencyRecord, find_records, has_sessions, store as store_record};
+pub(crate) use idempotency::{
+    CLAIMED, IdempotencyRecord, find_records, has_sessions, is_exempt, store as store_record,
+};
 pub(crate) use outbox::{all_pending_channels, has_pending_messages, pending_channels};
 use outgoing::ShardId;
 pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};

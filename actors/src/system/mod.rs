@@ -7,7 +7,7 @@
 //! |---|---|
 //! | [`outcome`] | `Outcome` |
 //! | [`tables`] | `Jobs`, `Timers`, `Outbox` |
-//! | [`account_data`] | `Stored`, `Erase`, `Export`, `ExportReplies`, `ForgetReplies`, `Import`, `ImportTimers`, `ResumeTimers` |
+//! | [`account_data`] | `Stored`, `Erase`, `Export`, `ExportReplies`, `ForgetReplies`, `Import`, `ImportTimers`, `ResumeTimers`, `~Retain` |
 //! | [`parked`] | `Parked`, `RetryParked`, `DropParked` |
 //! | [`losses`] | `Losses`, `AcknowledgeLosses` |
 //! | [`tree`] | `Tree` |
@@ -42,6 +42,7 @@ use hot::HotEntities;
 use losses::{AcknowledgeLossesRequest, LossesRequest};
 use outcome::OutcomeRequest;
 use parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use sdk::retain::RetainRequest;
 use sdk::{Error, Key};
 use std::sync::Arc;
 use std::time::Instant;
@@ -113,6 +114,7 @@ impl System {
             ImportRequest::ENDPOINT => account_data::import(self, call).await,
             ImportTimersRequest::ENDPOINT => account_data::paused::import_timers(self, call).await,
             ResumeTimersRequest::ENDPOINT => account_data::paused::resume_timers(self, call).await,
+            RetainRequest::ENDPOINT => account_data::retain::retain(self, call).await,
             ParkedRequest::ENDPOINT => parked::list(self, call).await,
             RetryParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Retry).await,
             DropParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Drop).await,

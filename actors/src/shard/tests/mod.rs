@@ -8,6 +8,7 @@ mod messaging;
 mod moved_records;
 mod parked;
 mod replies;
+mod retention;
 mod sensitive;
 mod sessions;
 mod sweeps;

@@ -39,6 +39,9 @@ pub struct StoredResponse {
     pub services: Vec<ServiceUsage>,
     /// the additional bytes of replies and fences that are stored under request ids, mostly for a day
     pub kept_bytes: u64,
+    /// the part of `kept_bytes` that no quota counts: up to 256 MiB of visitors' and end users' request ids
+    #[serde(default)]
+    pub exempt_bytes: u64,
 }
 
 /// What one service holds.

@@ -11,6 +11,7 @@ mod api;
 pub(super) mod paused;
 mod read;
 pub(super) mod replies;
+pub(crate) mod retain;
 pub(super) mod walk;
 mod write;
 
@@ -44,6 +45,8 @@ use wire::{Format, Outcome};
 
 /// How many groups work on a task at the same time.
 const CONCURRENCY: usize = 4;
+/// The budget for the records of visitors' request ids. What exceeds it counts towards the account's quota.
+const EXEMPT_BYTES_MAX: u64 = 256 << 20;
 /// The wait between two rounds of an erase.
 const ERASE_PAUSE: Duration = Duration::from_millis(100);
 
@@ -71,6 +74,9 @@ enum Task {
     ListInstallations,
     /// Like `Erase`, but only for the account's rows in shared entities, such as its public ids.
     EraseShared,
+    /// Extends request ids. It returns the prefixes that have records as the keys of `counted`, and further prefixes as
+    /// `taken`. This variant exists since format 7.
+    Retain(sdk::retain::RetainRequest),
 }
 
 pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error> {
@@ -81,7 +87,13 @@ pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error
     let services: Vec<_> = counted.map(|(service, (rows, bytes))| ServiceUsage { service, rows, bytes }).collect();
     let records = account.run_everywhere(Task::CountIdempotencyRecords).await?;
     let kept_bytes = records.counted.values().map(|(_, bytes)| bytes).sum();
-    encode(&StoredResponse { bytes: services.iter().map(|usage| usage.bytes).sum(), services, kept_bytes })
+    let exempt_bytes = records.counted.get(read::EXEMPT).map_or(0, |(_, bytes)| EXEMPT_BYTES_MAX.min(*bytes));
+    encode(&StoredResponse {
+        bytes: services.iter().map(|usage| usage.bytes).sum(),
+        services,
+        kept_bytes,
+        exempt_bytes,
+    })
 }
 
 pub(super) async fn erase(system: &System, call: Call) -> Result<Vec<u8>, Error> {
@@ -304,6 +316,7 @@ impl<'a> AccountTasks<'a> {
                 | Task::ImportPaused(..)
                 | Task::ResumeTimers
                 | Task::ForgetReplies(_)
+                | Task::Retain(_)
         );
         let operation = RunStep { system: self.system, writes };
         let call = Call { body: encode(&(task, from))?.into(), ..self.call.clone() };
@@ -379,6 +392,7 @@ impl GroupOperation for RunStep<'_> {
                 Task::ImportPaused(request, id) => {
                     write::import(system, group, call, request, id, paused::index_entries(request)).await?
                 }
+                Task::Retain(request) => retain::step(system, group, call, request, &from, until).await?,
                 Task::ResumeTimers => paused::resume(system, group, call, &from, until).await?,
             };
             Ok((GroupResult::AccountData(step), false))

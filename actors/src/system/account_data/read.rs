@@ -5,7 +5,7 @@ use super::{account_call, holding, portable_service};
 use crate::call::Call;
 use crate::protocol::AccountStep;
 use crate::rows::of_installations;
-use crate::shard::account_rows;
+use crate::shard::{account_rows, is_exempt};
 use crate::system::System;
 use sdk::Error;
 use sdk::runtime::account_key::{AccountKey, KEY};
@@ -19,6 +19,8 @@ use wire::ids::GroupId;
 /// The table in which functions and apps store what their visitors may retry. It has a budget of its own, so that
 /// visitors cannot fill the account's quota.
 const VISITOR_JOURNAL: &str = "visitor_journal";
+/// The name under which the idempotency records with such a budget are counted.
+pub(super) const EXEMPT: &str = "exempt";
 
 /// Returns whether visitors can fill this table. The log of a function or an app keeps only its newest lines.
 fn is_filled_by_visitors(service: &str, table: &str) -> bool {
@@ -33,16 +35,23 @@ pub(super) fn prefixes(system: &System, account: &str) -> Vec<Vec<u8>> {
 
 pub(super) fn list_installations(system: &System, rows: &dyn Rows, host: &str) -> Result<AccountStep, Error> {
     let mut step = AccountStep::default();
-    for prefix in prefixes(system, host).into_iter().map(of_installations) {
-        let (mut at, end) = (prefix.clone(), keys::successor(&prefix));
-        while let Some((key, _)) = rows.scan(&at, &end, Order::Ascending, 1)?.pop() {
-            let broken = || reasons::STORAGE.refuse("a row has a key that names no account");
-            let (id, rest) = keys::unescape(&key[prefix.len()..]).ok_or_else(broken)?;
-            step.count(String::from_utf8_lossy(&id).into_owned(), 1, 0);
-            at = keys::successor(&key[..key.len() - rest.len()]);
-        }
+    for prefix in prefixes(system, host) {
+        installations_under(rows, prefix)?.into_iter().for_each(|id| step.count(id, 1, 0));
     }
     Ok(step)
+}
+
+/// Returns the ids of the installations that have keys of the same kind as their host has under `prefix`.
+pub(super) fn installations_under(rows: &dyn Rows, prefix: Vec<u8>) -> Result<Vec<String>, Error> {
+    let (prefix, mut ids) = (of_installations(prefix), vec![]);
+    let (mut at, end) = (prefix.clone(), keys::successor(&prefix));
+    while let Some((key, _)) = rows.scan(&at, &end, Order::Ascending, 1)?.pop() {
+        let broken = || reasons::STORAGE.refuse("a row has a key that names no account");
+        let (id, rest) = keys::unescape(&key[prefix.len()..]).ok_or_else(broken)?;
+        ids.push(String::from_utf8_lossy(&id).into_owned());
+        at = keys::successor(&key[..key.len() - rest.len()]);
+    }
+    Ok(ids)
 }
 
 pub(super) fn count_rows(
@@ -70,7 +79,8 @@ pub(super) fn count_records(rows: &dyn Rows, account: &str, from: &[u8]) -> Resu
     let mut step = AccountStep::default();
     let prefixes = vec![keys::once_of(account), of_installations(keys::once_of(account))];
     step.next = walk(rows, prefixes, from, &mut |key, value| {
-        step.count(String::new(), 1, (key.len() + value.len()) as u64);
+        let name = if is_exempt(value.clone()) { EXEMPT } else { "" };
+        step.count(name.into(), 1, (key.len() + value.len()) as u64);
         Ok(0)
     })?;
     Ok(step)

@@ -23,6 +23,7 @@ mod guests;
 mod installations;
 mod outside;
 mod redeploy;
+mod retain;
 mod router;
 mod runner;
 mod session;

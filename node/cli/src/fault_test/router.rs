@@ -55,6 +55,9 @@ impl World {
 
     async fn run(&self, call: Call) -> Result<Answer> {
         super::installations::check_simulated(&call)?;
+        if call.endpoint.name == <sdk::retain::RetainRequest as sdk::Request>::ENDPOINT {
+            return self.retain(&call).await.map(|reply| Answer::Reply(reply.into()));
+        }
         let run = self.find(&call.endpoint)?;
         if let Some(((claim, run), key)) = rules::claim_of(&self.program.services[call.endpoint.service], &call)
             && let Err(error) = self.command(claim, key, run).await
@@ -124,7 +127,12 @@ impl World {
 
     /// Sends a command, which runs even if the sender's node dies meanwhile.
     async fn command(&self, call: Call, key: Key, run: RunCommand) -> Result<Bytes> {
-        let ((entity, address), world, id) = (self.locate_key(&call, key)?, self.clone(), call.endpoint.id());
+        let (entity, address) = self.locate_key(&call, key)?;
+        self.command_at(call, entity, address, run).await
+    }
+
+    pub async fn command_at(&self, call: Call, entity: Arc<str>, address: Address, run: RunCommand) -> Result<Bytes> {
+        let (world, id) = (self.clone(), call.endpoint.id());
         let Call { account, endpoint, request_id, deadline, body, .. } = call;
         let sent = self.executor.spawn(Role::Work, "", async move {
             world.hop().await;

@@ -50,7 +50,8 @@ pub async fn watch(tenant: &Tenant) {
 async fn measure(inside: &dyn Dispatch, account: &Account) -> Result<(), Error> {
     let deadline = Instant::now() + MEASURING_MAX;
     let told = ask(inside, &StoredRequest { account: account.account.clone() }, deadline).await?;
-    let kept = (told.kept_bytes > 0).then(|| Stored { service: KEPT.into(), bytes: told.kept_bytes as i64 });
+    let counted = told.kept_bytes - told.exempt_bytes;
+    let kept = (counted > 0).then(|| Stored { service: KEPT.into(), bytes: counted as i64 });
     let stored: Vec<_> = told
         .services
         .into_iter()

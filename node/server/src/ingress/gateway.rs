@@ -11,7 +11,7 @@ use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 use sdk::fetch::{Fetch, FetchOptions, OUTBOUND_OFF, Streamed};
-use service_support_guest::gateway::{Gateway, GuestCall, Invoker, Pieces, SharedGateway};
+use service_support_guest::gateway::{FOR_VISITOR, Gateway, GuestCall, Invoker, Pieces, SharedGateway};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 use wire::error::reasons;
@@ -225,10 +225,7 @@ async fn enter(
             operation.select(request, active, false)?
         }
     };
-    let request_id = match Invoker::split(&call.request_id) {
-        (_, "") => RequestId::None,
-        (invoker, id) => CallId::guest(id, origin(invoker, active)).into(),
-    };
+    let request_id = request_id(&call.request_id, active);
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
     let (response, failed_at) = ingress.enter_detailed(&resolved, request).await;
     Ok((resolved, response.map_err(|error| super::failed_at::for_guest(error, failed_at, active))?))
@@ -243,9 +240,18 @@ fn as_json(resolved: Arc<ResolvedEndpoint>, items: Items) -> Pieces {
     Box::pin(futures::stream::try_unfold((resolved, items, 0), next))
 }
 
+/// Converts the request id of a [`GuestCall`].
+pub(super) fn request_id(text: &str, active: Format) -> RequestId {
+    match Invoker::split(text) {
+        (_, "") => RequestId::None,
+        (_, id) if text.starts_with(FOR_VISITOR) => CallId::guest(id, Origin::EndUser).into(),
+        (invoker, id) => CallId::guest(id, origin(invoker, active)).into(),
+    }
+}
+
 /// Returns the [`Origin`] for the request ids of calls that deployed code makes. The origin determines how long a reply
 /// is stored, so it is chosen to keep the replies for as long as the code's invocation may be retried.
-pub(super) fn origin(invoker: Invoker, active: Format) -> Origin {
+fn origin(invoker: Invoker, active: Format) -> Origin {
     match invoker {
         Invoker::Session if active >= Format::V5 => Origin::Session,
         Invoker::Trigger if active >= Format::V5 => Origin::Job,

@@ -9,7 +9,7 @@ use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::CallId;
 use sdk::end_user::{self, Audience, EndUser};
 use sdk::runtime::RawItems;
-use service_support_guest::gateway::{Invoker, Pieces};
+use service_support_guest::gateway::Pieces;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
@@ -41,10 +41,7 @@ pub struct Request {
 
 /// Returns the request id of a call that a user's function or app makes.
 pub fn guest_request_id(request_id: &str) -> RequestId {
-    match Invoker::split(request_id) {
-        (_, "") => RequestId::None,
-        (invoker, id) => CallId::guest(id, gateway::origin(invoker, ACTIVE)).into(),
-    }
+    gateway::request_id(request_id, ACTIVE)
 }
 
 /// Makes a call, and returns the JSON of its reply.

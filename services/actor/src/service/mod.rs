@@ -155,5 +155,5 @@ pub fn service() -> Service {
         .refuses::<TailRequest>(&[CLASS_NOT_FOUND])
         .refuses::<TakeRequest>(&[CLASS_NOT_FOUND, BAD_RUNTIME])
         .refuses::<CommitRequest>(&[BAD_OUTCOMES]);
-    examples::add(service_support_guest::replies::declare::<workflow::step::Steps>(service))
+    examples::add(service_support_guest::replies::declare::<workflow::step::Steps>(service.on_retain(post::retain)))
 }

@@ -8,6 +8,7 @@ use crate::api::*;
 use futures::FutureExt;
 use sdk::Format;
 use sdk::prelude::*;
+use sdk::retain::Retained;
 use service_support_common::inner;
 use std::time::Duration;
 use wire::error::reasons::{BAD_FIELD, UPGRADE_PENDING};
@@ -79,6 +80,21 @@ pub fn post(tx: &mut Tx, req: PostRequest) -> Result<Posted> {
     };
     record.save(tx)?;
     Ok(posted.id(id).is_offered(record.has_workers))
+}
+
+/// Keeps the result of a message for as long as the request id under which it was posted (P34).
+pub fn retain(tx: &mut Tx, retained: &Retained) -> Result<Vec<String>> {
+    let Some(Posted { id, position, .. }) = retained.reply_of::<PostRequest>()? else { return Ok(vec![]) };
+    let seconds = tx.now().until(retained.until).as_secs() as u32 + 1;
+    let is_awaited = |queued: &Queued| queued.message.id == id && (1..seconds).contains(&queued.keep_seconds);
+    if let Some(queued) = tx.get_at(&INBOX, &position)?.filter(is_awaited) {
+        tx.put_at(&INBOX, &position, &queued.keep_seconds(seconds))?;
+    } else if tx.due_at(&RESULTS, &id)? < Some(retained.until)
+        && let Some(result) = tx.get_at(&RESULTS, &id)?
+    {
+        tx.put_at_until(&RESULTS, &id, &result, retained.until)?;
+    }
+    Ok(vec![])
 }
 
 /// Returns whether `begun` can be the actor's next turn.

@@ -80,7 +80,7 @@ pub async fn enqueue<C: Channel>(
     attempts: Attempts,
 ) -> Result<Record> {
     let request = Enqueue { id: id.into(), to, content: Bytes(encode(message)?), attempts };
-    inner::call(&cx.under(&format!(" enqueue {id}")), Of::<C, _>::new(request)).await
+    inner::call(&cx.under(&rows::enqueue_id(id)), Of::<C, _>::new(request)).await
 }
 
 /// Waits until the first attempt has ended or `time` has passed, and returns the latest record that could be read.

@@ -27,6 +27,13 @@ pub fn add<C: Channel>(service: Service) -> Service {
         })
         .command(|tx, report: Of<C, Report>| record::<C>(tx, report.request.receipt))
         .command(abandon::<C>)
+        // A late retry may come after the message's record has expired.
+        .on_retain(|_, retained| Ok(retained.reply_of::<Of<C, Reserve>>()?.iter().map(|id| enqueue_id(id)).collect()))
+}
+
+/// Returns the request id under which a message is enqueued.
+pub fn enqueue_id(id: &str) -> String {
+    format!(" enqueue {id}")
 }
 
 fn enqueue<C: Channel>(tx: &mut Tx, request: Of<C, Enqueue>) -> Result<Record> {

@@ -2,6 +2,9 @@
 //!
 //! It must be committed before the invocation's first effect, and before its reply. A short invocation that only reads
 //! sends it together with its response, so that the two share a commit.
+//!
+//! Nobody fences the call of a job. Its announcement only leads from the request id to the journal, so that both are
+//! [extended](sdk::retain) together, and no effect waits for it.
 
 use crate::attempts::{GuestService, Start, without_id};
 use futures::FutureExt;

@@ -4,9 +4,11 @@
 
 use crate::effects::{Effects, Stop};
 use crate::engine::{StreamCall, StreamReply};
-use crate::journal::entry::{Entry, Observed, Source, reply_bytes};
+use crate::http::HttpRequest;
+use crate::journal::entry::{Digest, Entry, Observed, Source, digest, reply_bytes};
 use crate::journal::pass::OBSERVED_BYTES_MAX;
 use crate::outbound::Connections;
+use crate::secrets::Secrets;
 use crate::streams::{Reply, Streams, closed};
 use futures::FutureExt;
 use futures::future::ready;
@@ -19,6 +21,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 pub struct Fetches {
     /// The responses whose bodies have not ended, by stream.
     bodies: Mutex<BTreeMap<u32, Body>>,
+    secrets: Mutex<Secrets>,
     pub connections: Connections,
 }
 
@@ -29,6 +32,17 @@ enum Body {
 }
 
 impl Fetches {
+    pub fn secrets(&self) -> MutexGuard<'_, Secrets> {
+        self.secrets.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the digest by which the journal knows a fetch.
+    pub fn digest(&self, effects: &Effects, request: &HttpRequest, follows_redirects: bool) -> Digest {
+        let by_value = digest(&(request, follows_redirects));
+        let by_name = self.secrets().digest(request, follows_redirects);
+        by_name.map_or(by_value, |by_name| effects.lock().pass.digest_of_fetch(by_name, by_value))
+    }
+
     /// Replays the response to `fetch`, which has no pieces yet, or else sends the request and records its response.
     pub fn start<'a>(
         &'a self,

@@ -18,6 +18,11 @@ pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 #[doc(hidden)]
 pub const MIGRATION_CHECK: &str = "(migration check)";
 
+/// Since format 7, this precedes the request id of a write that a guest makes for a visitor or an end user. It is no
+/// part of the id.
+#[doc(hidden)]
+pub const FOR_VISITOR: &str = "visitor:";
+
 /// An installation has tried something that its grants do not allow.
 pub const NOT_GRANTED: wire::Reason = wire::Reason::forbidden("not_granted");
 
@@ -77,6 +82,7 @@ impl Invoker {
 
     /// The inverse of [`Invoker::request_id`].
     pub fn split(request_id: &str) -> (Invoker, &str) {
+        let request_id = request_id.strip_prefix(FOR_VISITOR).unwrap_or(request_id);
         let strip = |invoker: Invoker| Some((invoker, request_id.strip_prefix(invoker.prefix())?));
         strip(Invoker::Session).or_else(|| strip(Invoker::Trigger)).unwrap_or((Invoker::Caller, request_id))
     }

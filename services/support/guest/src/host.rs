@@ -5,7 +5,7 @@ use crate::endpoint::{check_fetch, is_safe, read_only};
 use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
 use crate::engine::{STREAM_BYTES_MAX, StreamCall, StreamReply, VISITOR_STREAM};
 use crate::fetches::Fetches;
-use crate::gateway::{Context, GuestCall, Invoker, ignored_warning};
+use crate::gateway::{Context, FOR_VISITOR, GuestCall, Invoker, ignored_warning};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
 use crate::outbound;
@@ -20,9 +20,9 @@ use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use futures::{FutureExt, TryFutureExt};
 use sdk::fetch::{FetchOptions, Method, Streamed};
-use sdk::{Bytes, Cx, Error, Fetch, Result, Time};
+use sdk::{Bytes, Cx, Error, Fetch, Format, Result, Time};
+use serde::Deserialize;
 use serde::de::IgnoredAny;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -152,8 +152,7 @@ impl GuestHost<'_, '_> {
         matches!(&**service, "db" | "cache") && gateway(self.cx).is_ok_and(|gateway| !gateway.writes(service, endpoint))
     }
 
-    fn key_of(&self, request: &impl Serialize) -> RequestKey {
-        let digest = digest(request);
+    fn key_of(&self, digest: Digest) -> RequestKey {
         (digest, increment(self.counts().by_request.entry(digest).or_default()))
     }
 
@@ -179,7 +178,7 @@ impl GuestHost<'_, '_> {
         // other endpoints before it.
         let (effects, name) = (self.effects, endpoint.to_lowercase());
         let body = digest(&(&name, &call.json));
-        let request = self.key_of(&(body, &key));
+        let request = self.key_of(digest(&(body, &key)));
         let number = if key.is_empty() { increment(self.counts().by_endpoint.entry(name).or_default()) } else { 0 };
         let (invoker, own_id) = self.context.invoker();
         let (id, cache_key) = (effects.id_or(own_id), self.note_cache_key(&call));
@@ -208,7 +207,11 @@ impl GuestHost<'_, '_> {
             return Ok(effects.stop(Stop::Diverged));
         };
         effects.lock().changed.add(&call.service, &call.json);
-        let call = GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.label)), ..call };
+        let mut call = GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.label)), ..call };
+        let is_for_visitor = invoker == Invoker::Caller && effects.store.as_ref().is_some_and(|store| store.is_visitor);
+        if is_for_visitor && self.cx.is_active(Format::V7) {
+            call.request_id.insert_str(0, FOR_VISITOR);
+        }
         let found = gateway(self.cx)?.endpoint(&call.service, &call.endpoint);
         // A command's reply is stored, and `db` builds its replies from those of commands. Other handlers may add
         // something new, such as the answer of a provider. The endpoint of an installation may only read, and store nothing.
@@ -375,7 +378,11 @@ impl GuestHost<'_, '_> {
         match gateway(self.cx)?.call(GuestCall { scopes: vec![SECRET_SCOPE.into()], ..call }).await {
             Ok(reply) => {
                 let reply: Value = serde_json::from_str(&reply).unwrap_or_default();
-                Ok((name.into(), reply["value"].as_str().unwrap_or_default().into()))
+                let value = reply["value"].as_str().unwrap_or_default();
+                if self.cx.is_active(Format::V7) {
+                    self.fetches.secrets().insert(name, value);
+                }
+                Ok((name.into(), value.into()))
             }
             Err(error) if matches!(error.code, 400 | 404) => {
                 Err(BAD_ENV.because(format!("env_vars: {name} refers to the secret {key:?}: {}", error.detail)))
@@ -388,7 +395,10 @@ impl GuestHost<'_, '_> {
     fn fetch(&self, stream: Option<u32>, request: HttpRequest, follows_redirects: bool) -> Result<Reply<'_>> {
         check_fetch(self.effects.only_reads(), &request)?;
         let is_safe = is_safe(&request);
-        let key = self.effects.has_journal().then(|| self.key_of(&(&request, follows_redirects)));
+        let key = self
+            .effects
+            .has_journal()
+            .then(|| self.key_of(self.fetches.digest(self.effects, &request, follows_redirects)));
         let (fetch, options) = self.fetch_of(request, follows_redirects);
         let send = move || {
             let url = fetch.check_with(&options)?;

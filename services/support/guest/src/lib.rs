@@ -36,6 +36,7 @@ pub mod reasons;
 pub mod replies;
 mod resources;
 pub mod run;
+mod secrets;
 pub mod settings;
 #[cfg(test)]
 mod simulation;

@@ -15,6 +15,7 @@ use crate::http::{HttpResponse, Serve};
 use crate::journal::entry::{Caller, digest};
 use crate::journal::rows::{self, Store};
 use crate::visitors;
+use sdk::retain::RetainRequest;
 use sdk::{Bytes, Cx, Error, Format, Result, Service, Tx, View, hex};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
@@ -22,8 +23,12 @@ use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 use wire::endpoint::encode;
 use wire::error::reasons::{DISK_FULL, UPGRADE_PENDING};
+
+/// How long the writes of an attempt stay protected after a suspension or a quota has interrupted it.
+const BLOCKED_RETENTION: Duration = Duration::from_secs(60 * 86_400);
 
 /// Adds the rows and the internal endpoints to a service.
 pub fn declare<S: GuestService>(service: Service) -> Service {
@@ -73,6 +78,8 @@ pub struct Retriable<'a, S> {
     policy: Policy,
     step: Step,
     announcement: Announcement,
+    /// The announcement of an invocation that a job has called.
+    job_announcement: Announcement,
     contract: Option<Arc<dyn Contract>>,
     service: PhantomData<S>,
 }
@@ -102,6 +109,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             policy,
             step,
             announcement,
+            job_announcement: Announcement::default(),
             contract: None,
             service,
         }
@@ -172,11 +180,11 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// client could neither look up the invocation's outcome by that id, nor stop the invocation by fencing the id
     /// (P6).
     pub async fn announce(&self) -> Result<()> {
-        self.new_announcement().make().await
+        self.announcement_for(Invoker::Caller).make().await
     }
 
-    fn new_announcement(&self) -> Announcement {
-        let invocation = self.entity.clone().filter(|_| self.invoker == Invoker::Caller);
+    fn announcement_for(&self, invoker: Invoker) -> Announcement {
+        let invocation = self.entity.clone().filter(|_| self.invoker == invoker);
         invocation.map(|invocation| Announcement::new::<S>(self.cx.clone(), invocation)).unwrap_or_default()
     }
 
@@ -187,12 +195,17 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     where
         F: Future<Output = Result<HttpResponse>>,
     {
-        self.announcement = self.new_announcement();
+        self.announcement = self.announcement_for(Invoker::Caller);
+        if self.cx.is_active(Format::V7) {
+            self.job_announcement = self.announcement_for(Invoker::Trigger);
+        }
         if !self.cx.is_active(Format::V6) {
             self.announcement.make().await?;
         }
         let result = self.announcement.make_if_slow(self.cx, pin!(self.run(attempt))).await;
-        self.announcement.make().await.and(result)
+        let announced = self.job_announcement.make().await.map_err(not_stored);
+        self.announcement.make().await?;
+        result.and_then(|response| announced.map(|()| response))
     }
 
     /// Returns the stored response if an earlier attempt succeeded, and otherwise makes an attempt. An attempt has
@@ -231,7 +244,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         is_storable: impl FnOnce() -> bool,
     ) -> Result<HttpResponse> {
         let open = |entity: &str| Store::new::<S>(self.cx, entity.into(), self.is_visitor, self.invoker.retention());
-        let store = open(self.stable_entity.as_deref().unwrap_or(entity));
+        let mut store = open(self.stable_entity.as_deref().unwrap_or(entity));
+        store.announcement = self.job_announcement.clone();
         let mut loaded = store.load().await?;
         if self.id_of_user.is_some() || self.stable_entity.is_some() && loaded.entries.is_empty() {
             loaded.attempts = open(entity).load().await?.attempts;
@@ -243,12 +257,28 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         if let Some(response) = effects.begin(loaded)? {
             return Ok(response);
         }
-        let response = attempt(effects.clone()).await?;
+        let result = attempt(effects.clone()).await;
+        if self.policy.can_wait && result.as_ref().is_err_and(sdk::is_account_blocked) && !effects.writes().is_empty() {
+            self.retain(BLOCKED_RETENTION).await;
+        }
+        let response = result?;
         // A guest that has ended has stored its response, so this is for an early response.
         if response.status < 400 && is_storable() {
             effects.store_response(&response).await.map_err(|stop| effects.error_of(stop))??;
         }
         Ok(response)
+    }
+
+    /// Keeps the journal and the request ids of its writes for at least `time`, and returns whether it could.
+    #[doc(hidden)]
+    pub async fn retain(&self, time: Duration) -> bool {
+        if !self.cx.is_active(Format::V7) {
+            return false;
+        }
+        let mut request = RetainRequest::lasting(self.cx.node_context().now(), time);
+        request.entities.extend(self.entity.clone().map(|entity| (S::NAME.to_string(), entity)));
+        // The call is numbered separately, so that the job's other calls keep their request ids.
+        self.cx.under(" retain").call(request).await.is_ok()
     }
 
     fn effects(&self, store: Option<Store>, writes: Vec<String>) -> Arc<Effects> {

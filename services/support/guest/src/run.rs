@@ -141,6 +141,9 @@ impl<'code> Guest<'code> {
         let (mut has_sent, mut has_recovered, mut has_fetched) = (false, false, false);
         loop {
             let host = host();
+            if cx.is_active(sdk::Format::V7) {
+                effects.lock().pass.set_label(&self.label);
+            }
             let ended = match self.pass(&host, request.clone(), logged).await {
                 // The engine did not take the pass, so the result of an earlier one stands.
                 Ok(Err(error)) if error.outcome == Outcome::NotRun => {

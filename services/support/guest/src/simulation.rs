@@ -7,12 +7,13 @@ use crate::gateway::{Context, Gateway, GuestCall, Invoker, SharedGateway};
 use crate::http::{HttpRequest, HttpResponse};
 use crate::journal::entry::digest;
 use crate::journal::mutants::{ACTIVE, Mutant};
-use crate::journal::rows::UndoWrites;
+use crate::journal::rows::{self, UndoWrites};
 use crate::replies::{self, GuestService, Retriable};
 use crate::run::Guest;
 use crate::settings::Settings;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
+use sdk::retain::Retained;
 use sdk::{Bytes, Cx, Format, Reason, Result, Sandbox, Service};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -246,6 +247,14 @@ impl Gateway for World {
 crate::attempts::requests! { Format::V5;
     /// Gives the simulation a handler's context.
     Handler Enter {} -> (), frees false;
+    /// Returns the request ids that are extended with a journal.
+    Command Extend {} -> Vec<String>, frees false;
+}
+
+fn service() -> Service {
+    replies::declare::<World>(Service::new(World::NAME, "")).handler(enter).command(|tx, _: Extend<World>| {
+        rows::retain::<World>(tx, &Retained { endpoint: "", reply: &[], until: Default::default() })
+    })
 }
 
 async fn enter(cx: Cx, _: Enter<World>) -> Result<()> {
@@ -276,18 +285,25 @@ fn simulate(seed: u64) -> Result<(), String> {
 fn simulate_one_of(programs: &[(&str, &[&str])], seed: u64) -> Result<(), String> {
     let (program, expected) = programs[seed as usize % programs.len()];
     let world = World(Arc::new(Mutex::new(State { seed, changes_at: (seed % 41) as u32, ..State::default() })));
-    let sandbox = Sandbox::new(replies::declare::<World>(Service::new(World::NAME, "")).handler(enter));
+    let sandbox = Sandbox::new(service());
     sandbox.provide(Arc::new(world.clone()));
     sandbox.provide(Arc::new(SharedEngine(Arc::new(world.clone()))));
     sandbox.provide(Arc::new(SharedGateway(Arc::new(world.clone()))));
     sandbox.call(Enter::<World>::default()).unwrap();
     let cx = world.lock().cx.take().unwrap();
     let (mut attempts, mut successes) = ([None, None], 0);
+    let newest = if (seed as usize / programs.len()).is_multiple_of(2) { Format::V6 } else { Format::V7 };
     for step in 0..STEPS_MAX {
         world.lock().step = step;
         // This program writes only from its request, so it is safe without a journal, and is upgraded on the way.
         let is_upgraded = program != "plain" || step >= world.lock().changes_at;
-        sandbox.set_format(if is_upgraded { Format::V6 } else { Format::V5 });
+        sandbox.set_format(if is_upgraded { newest } else { Format::V5 });
+        if newest == Format::V7 && program != "plain" && attempts.iter().all(Option::is_none) {
+            // Weeks pass, in which every request id expires that the journal does not extend.
+            let invocation = replies::entity_of("guest", "one");
+            let kept = sandbox.call(Extend::<World> { invocation, ..Default::default() }).unwrap();
+            world.lock().records.retain(|(_, id), _| kept.contains(&format!(" guest {}", Invoker::split(id).1)));
+        }
         let is_restored = program == "restored" && step >= world.lock().changes_at;
         if is_restored && step == world.lock().changes_at {
             let (invocation, part) = (replies::entity_of("guest", "one"), "default".to_string());
@@ -330,7 +346,14 @@ fn every_program_takes_effect_once_under_concurrent_attempts_and_faults() {
 fn the_mutant_of_each_rule_is_detected() {
     use Mutant::*;
     let first = [ForgetTape, WriteBeforeAppend, ForgetReplies, RenewAfterFallback, NeverRenew, WriteAfterConflict];
-    for mutant in first.into_iter().chain([IgnoreRevision, AllowChangedWrite, SkipWrites, NeverFresh, SkipReadMarker]) {
+    for mutant in first.into_iter().chain([
+        IgnoreRevision,
+        AllowChangedWrite,
+        SkipWrites,
+        NeverFresh,
+        SkipReadMarker,
+        ExtendNoWrite,
+    ]) {
         ACTIVE.set(Some(mutant));
         assert!((0..800).try_for_each(simulate).is_err(), "{mutant:?} was not detected");
     }

@@ -289,6 +289,13 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ),
     (
         "workflow",
+        "The request ids of a failed step, beyond the time for which its run is kept, at least",
+        "6 days 12 hours",
+        "services/workflow",
+        "a_step_is_not_repeated_once_its_request_ids_may_have_expired",
+    ),
+    (
+        "workflow",
         "A finished run, and with it its id",
         "`keep`",
         "services/workflow",

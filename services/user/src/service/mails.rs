@@ -6,13 +6,14 @@
 //! node failed before recording it, the provider did not answer, or the repeat overlaps the first call.
 
 use super::limits::Rate;
-use super::provider::{Destination, MailProvider};
+use super::provider::{self, Destination, MailProvider};
 use super::{email, tokens};
-use crate::api::{internal::*, *};
+use crate::api::{internal::*, internal_sign_in::IssueLinkRequest, *};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::fetch::Url;
 use sdk::prelude::*;
 use sdk::public::Route;
+use sdk::retain::Retained;
 use service_support_common::inner;
 use std::time::Duration;
 use wire::Outcome;
@@ -170,4 +171,16 @@ pub fn posted(tx: &mut Tx, req: PostedRequest) -> Result<Done> {
     }
     tx.put_at_until(&DELIVERIES, &req.mail_id, &req.sent, tx.now().plus(DELIVERIES_KEPT))?;
     Ok(Done {})
+}
+
+/// Remembers a mail for as long as the request id under which its token was issued.
+pub fn retain(tx: &mut Tx, retained: &Retained) -> Result<Vec<String>> {
+    let issued = retained.reply_of::<IssueRequest>()?.or(retained.reply_of::<IssueLinkRequest>()?);
+    let Some(Issued { mail_id, .. }) = issued else { return Ok(vec![]) };
+    if tx.due_at(&DELIVERIES, &mail_id)? < Some(retained.until)
+        && let Some(sent) = tx.get_at(&DELIVERIES, &mail_id)?
+    {
+        tx.put_at_until(&DELIVERIES, &mail_id, &sent, retained.until)?;
+    }
+    Ok(vec![provider::request_id(&mail_id)])
 }

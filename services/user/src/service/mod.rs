@@ -164,6 +164,7 @@ fn internal(service: Service) -> Service {
         .command(tokens::issue)
         .query(mails::delivery)
         .command(mails::posted)
+        .on_retain(mails::retain)
         .command(provider::keep)
         .command(redemption::click)
         .command(mails::refund)

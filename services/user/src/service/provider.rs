@@ -90,12 +90,17 @@ impl Destination<'_> {
     }
 }
 
+/// Returns the request id under which a mail is handed to the `email` service.
+pub fn request_id(mail_id: &str) -> String {
+    format!(" mail {mail_id}")
+}
+
 /// Sends a mail through the `email` service, which sends it at most once for each `mail_id`.
 async fn submit(cx: &Cx, mail_id: &str, mail: Mail) -> Result<()> {
     let request =
         SubmitRequest::default().from(mail.from_name).to(email::ascii(&mail.to)).subject(mail.subject).text(mail.text);
     let unknown = |why| MAIL_NOT_SENT.because(format!("mail may have been sent: {why}")).with_outcome(Outcome::Unknown);
-    match inner::call(&cx.under(&format!(" mail {mail_id}")), request).await {
+    match inner::call(&cx.under(&request_id(mail_id)), request).await {
         Ok(sent) if sent.status == "queued" => {
             Err(unknown(format!("the provider has not answered for email {}", sent.id)))
         }

@@ -139,15 +139,34 @@ fn a_failed_step_is_not_retried_after_a_later_step_has_compensated_for_it() {
 
 #[test]
 fn a_step_is_not_repeated_once_its_request_ids_may_have_expired() {
-    let test = Test::started(json!([[step("pay", &["Debit"])]]));
-    test.fail("Debit", lost_reply(), 1);
-    test.run();
-    // The cluster was down, or has been restored from an old backup.
-    test.advance(7 * DAY);
-    assert_eq!(test.shown(), "failed, pay unknown 1");
-    assert!(test.retry(false).unwrap_err().is(&UNSAFE_RETRY));
-    test.retry(true).unwrap();
-    assert_eq!(test.shown(), "completed, pay completed 2");
+    let after = |format, time| {
+        let test = Test::started(json!([[step("pay", &["Debit"])]]));
+        test.actors.set_format(format);
+        test.fail("Debit", lost_reply(), 1);
+        test.run();
+        // The cluster was down, or has been restored from an old backup.
+        test.advance(time);
+        test
+    };
+    for (format, limit) in [(Format::V6, 13 * DAY / 2), (Format::V7, 73 * DAY / 2)] {
+        assert_eq!(after(format, limit - SECOND).shown(), "completed, pay completed 2");
+        let test = after(format, limit);
+        assert_eq!(test.shown(), "failed, pay unknown 1");
+        assert!(test.retry(false).unwrap_err().is(&UNSAFE_RETRY));
+        test.retry(true).unwrap();
+        assert_eq!(test.shown(), "completed, pay completed 2");
+    }
+}
+
+#[test]
+fn a_failed_run_can_be_retried_for_as_long_as_it_is_kept() {
+    let test = Test::started(json!([[step("pay", &["Debit", "Ship"])]]));
+    for _ in 0..2 {
+        exhaust(&test, "Ship");
+        test.advance(30 * DAY - SECOND);
+        test.retry(false).unwrap();
+    }
+    assert_eq!((test.shown().as_str(), test.effects().as_str()), ("completed, pay completed 7", "Debit Ship"));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use super::{TIMEOUT, node};
 use anyhow::Result;
 use serde_json::{Value, json};
 use tests::http::Http;
+use tests::slow_server::SlowServer;
 use tests::{Node, wait};
 use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
@@ -188,5 +189,54 @@ async fn the_responses_of_visitors_are_stored_outside_the_quota() -> Result<()> 
     let first = visitor.call_with_id("/fn/big", &json!({}), "one").await?.done()?;
     assert!(visitor.call_with_id("/fn/big", &json!({}), "one").await?.done()? == first);
     assert!(!before.is_null() && stored().await? == before);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_request_ids_of_visitors_do_not_count_towards_the_quota() -> Result<()> {
+    let node = node().await?;
+    let owner = node.caller().new_account("site").await?;
+    let source = "exports.count = () => commons.call('cache', 'Increment', { key: 'visits', value: 1 })";
+    owner.deploy("count", source, json!({})).await?;
+    let counted = async || {
+        let stored = node.caller().call("/v1/_/Stored", &json!({"account": "site"})).await?.done()?;
+        let bytes = |field: &str| stored[field].as_str().unwrap_or("0").parse::<u64>();
+        anyhow::Ok(bytes("kept_bytes")? - bytes("exempt_bytes")?)
+    };
+    let before = counted().await?;
+    for (id, visits) in [("one", "1"), ("two", "2"), ("one", "1")] {
+        assert_eq!(owner.visitor().call_with_id("/fn/count", &json!({}), id).await?.done()?["value"], visits);
+    }
+    assert_eq!(counted().await?, before);
+    owner.call_with_id("/v1/function/Call", &json!({"name": "count"}), "own").await?.done()?;
+    assert!(counted().await? > before);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_retry_does_not_repeat_a_fetch_after_its_secret_was_rotated() -> Result<()> {
+    let (node, server) = (node().await?, SlowServer::start(Default::default(), |body| body).await?);
+    server.release();
+    let source = "exports.pay = async ({ body: { url } }) => {
+        const key = process.env.KEY;
+        const post = (name, query, authorization) => fetch(url + query, {
+            method: 'POST', headers: { 'idempotency-key': name, authorization }, body: JSON.stringify(key),
+        }).then((response) => response.json());
+        const first = await post('bearer', `?key=${encodeURIComponent(key)}`, `Bearer ${key}`);
+        await post('basic', '', `Basic ${btoa(`shop:${key}`)}`);
+        await commons.call('wallet', 'Credit', { amount: 1, reference: first });
+        if (key === 'old/secret') throw new Error('the secret is revoked');
+        return { first, last: await post('last', '', `Bearer ${key}`) };
+    }";
+    let http = node.caller();
+    let set = async |value| http.call("/v1/secret/Set", &json!({"key": "provider", "value": value})).await?.done();
+    set("old/secret").await?;
+    http.deploy("pay", source, json!({"env_vars": {"KEY": "secret:provider"}})).await?;
+    let call = json!({"name": "pay", "request": {"url": server.url}});
+    assert!(http.call_with_id("/v1/function/Call", &call, "one").await?.text().contains("revoked"));
+    set("a+new/secret").await?;
+    let reply = http.call_with_id("/v1/function/Call", &call, "one").await?.done()?;
+    assert_eq!(reply["response"], json!({"first": "old/secret", "last": "a+new/secret"}));
+    assert_eq!(json!(server.counts().seen), json!({"basic": 1, "bearer": 1, "last": 1}));
     node.check_no_panic()
 }

@@ -9,6 +9,7 @@ mod instances;
 mod interruptions;
 mod isolation;
 mod journal;
+mod late;
 mod monitoring;
 mod nodejs;
 mod platform;

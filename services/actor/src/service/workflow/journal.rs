@@ -191,6 +191,9 @@ pub struct Details {
     pub thrown: String,
     /// The first failure inside it that nothing awaited.
     pub unawaited: String,
+    /// Until when the step can be repeated, if its request ids have been extended. It is written from format 7 on.
+    #[serde(skip_serializing_if = "is_default")]
+    pub repeatable_until: Option<Time>,
 }
 
 /// What a node remembers about a row to save work. It is not stored, and comparisons ignore it.
@@ -310,6 +313,7 @@ impl StoredStep {
     /// Returns whether the request ids of the step's earlier calls may have expired.
     pub fn is_too_old(&self, now: Time) -> bool {
         self.started.is_some_and(|started| started.plus(REPEATABLE_FOR) <= now)
+            && self.details.repeatable_until <= Some(now)
     }
 
     pub fn finish(&mut self, state: &mut State, status: StepStatus) {

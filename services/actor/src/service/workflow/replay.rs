@@ -270,6 +270,8 @@ impl StoredStep {
         (state.attempts, self.attempts) = (state.attempts + 1, self.attempts + 1);
         (self.status, self.attempt) = (StepStatus::Running, format!("{}/{}", state.seed, state.attempts));
         self.started.get_or_insert(state.updated);
+        // The new writes of this attempt have the usual retention until it reports that it has extended them.
+        self.details.repeatable_until = self.details.repeatable_until.min(Some(state.updated.plus(REPEATABLE_FOR)));
         let (id, step) = (self.attempt.clone(), self.name.clone());
         Some(RunStepRequest { entity: entity.into(), id, step, number: self.attempts })
     }

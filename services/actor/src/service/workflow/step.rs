@@ -4,6 +4,7 @@
 //! one journal (P39). For a step that may run only once, the job durably records that the step has begun.
 
 use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, key};
+use super::journal::{KEPT_BY_DEFAULT, REPEATABLE_FOR};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
 use super::replay::WOULD_REPEAT;
 use super::{cache, closed_tables, concurrency, restored, results, versions};
@@ -162,6 +163,9 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     }
     // Write the log before reporting, so that the lines can already be read when the run continues.
     classes::log(cx, class, id, output.lines).await;
+    if report.error.is_some() || report.is_missed && req.number > 1 {
+        output.details.repeatable_until = retain(cx, &journal, step, &req).await;
+    }
     // The details are not a field of `Report`, because `run_once` stores that in a binary encoding which cannot grow.
     let mut reported = json!(report);
     if cx.is_active(Format::V6) && !is_default(&output.details) {
@@ -172,6 +176,25 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
         output.effects.drop_observations().await;
     }
     Ok(())
+}
+
+fn invocation_id(journal: &Journal, req: &RunStepRequest) -> String {
+    let run = if Mutant::RenumberStep.is_on() { &req.id } else { &journal.state.seed };
+    digest(format!("{run}/{}", req.step).as_bytes())
+}
+
+/// Extends the request ids of a failed attempt for as long as its run would be kept, and for the time that the run may
+/// take to fail. Returns until when the step can be repeated.
+async fn retain(cx: &Cx, journal: &Journal, step: &StoredStep, req: &RunStepRequest) -> Option<Time> {
+    let now = cx.node_context().now();
+    if step.is_too_old(now) {
+        return None;
+    }
+    let kept = journal.state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
+    let context =
+        Context { request_id: Invoker::Trigger.request_id(&invocation_id(journal, req)), ..Context::default() };
+    let invocation = Retriable::<Steps>::new(cx, &load::label(split(&req.entity).0), &context);
+    invocation.retain(kept + Invoker::Trigger.retention()).await.then(|| now.plus(kept + REPEATABLE_FOR))
 }
 
 fn end_span(span: trace::Span<'_>, report: &Result<Report>, lines: &[(String, String)]) {
@@ -222,8 +245,7 @@ async fn execute(
         let why = "the option large needs format 6: upgrade every node, then retry the run";
         return Ok(failed(StepError::of(wire::error::reasons::UPGRADE_PENDING, why)));
     }
-    let run = if Mutant::RenumberStep.is_on() { &req.id } else { &journal.state.seed };
-    let key = digest(format!("{run}/{}", step.name).as_bytes());
+    let key = invocation_id(journal, req);
     let wanted = json!({"name": step.name, "key": &key[..32], "attempt": req.number, "once": step.policy.once});
     let request = HttpRequest::post_json(script::URL.into(), journal.request(&req.entity, wanted));
     let _memory = load::hold_history(job, request.body.0.len())?;

@@ -31,7 +31,7 @@ impl Details {
             return Details::default();
         };
         let fits = error.is_some() && serde_json::json!(details.thrown).to_string().len() <= THROWN_BYTES_MAX;
-        Details { thrown: if fits { details.thrown } else { String::new() }, unawaited: shortened(details.unawaited) }
+        Details { thrown: if fits { details.thrown } else { String::new() }, ..Details::unawaited(details.unawaited) }
     }
 }
 
@@ -39,7 +39,8 @@ impl Journal {
     pub fn record_details(&mut self, attempt: &str, details: Details) {
         let mut running = self.steps.values_mut().filter(|step| step.status == StepStatus::Running);
         if let Some(step) = running.find(|step| step.attempt == attempt) {
-            step.details = details;
+            let repeatable_until = details.repeatable_until.or(step.details.repeatable_until);
+            step.details = Details { repeatable_until, ..details };
         }
     }
 

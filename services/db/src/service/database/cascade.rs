@@ -91,6 +91,18 @@ pub fn outcome(view: &View, req: AwaitCascadeRequest) -> Result<CascadeOutcome> 
     view.get_at(&OUTCOMES, &req.id)?.ok_or_else(|| NO_DATABASE.because("the database was replaced during the deletion"))
 }
 
+/// Keeps the outcome of a cascade for as long as the request id of its deletion.
+pub fn retain(tx: &mut Tx, retained: &sdk::retain::Retained) -> Result<Vec<String>> {
+    let reply = retained.reply_of::<ApplyErasureRequest>()?.filter(|reply| reply.versions.is_empty());
+    if let Some(id) = reply.and_then(|mut reply| reply.ids.pop())
+        && tx.due_at(&OUTCOMES, &id)? < Some(retained.until)
+        && let Some(outcome) = tx.get_at(&OUTCOMES, &id)?
+    {
+        tx.put_at_until(&OUTCOMES, &id, &outcome, retained.until)?;
+    }
+    Ok(vec![])
+}
+
 /// Returns whether a reference from `child` can be the reason why a deletion is refused.
 fn can_refuse(child: &TableSchema, to: &Reference) -> bool {
     to.on_delete == OnDelete::Restrict || (to.on_delete == OnDelete::Unset && child.json_schema.is_some())

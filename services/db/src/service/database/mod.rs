@@ -142,6 +142,7 @@ pub fn register(service: Service) -> Service {
         .shortcut::<_, _, super::unparsed::FinishRead>(shortcut::rewrite)
         .query(address_use::of_rule)
         .query(cascade::outcome)
+        .on_retain(cascade::retain)
         .command(tombstones::note_files)
         .query(|view, req| routing::by_kind(view, req, interests::interests, watchers::interests))
         .query(|view, req| routing::by_kind(view, req, interests::fingerprints, watchers::fingerprints))

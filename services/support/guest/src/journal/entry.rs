@@ -43,6 +43,11 @@ pub enum Entry {
     Wrote(Changed),
     /// A restore has undone some of a successful attempt's writes. It takes the place of the response.
     PartlyUndone,
+    /// The guest's label, from which the request ids of the writes are derived. This variant and the next exist since
+    /// format 7.
+    Label(String),
+    /// Two digests of a fetch: one with the names of its secrets, and the one with their values that its reply has.
+    Secrets { by_name: Digest, by_value: Digest },
 }
 
 /// What an attempt has changed, as far as the restore of one table or database needs to know.
@@ -78,11 +83,15 @@ impl Changed {
 
 impl Entry {
     pub fn is_observation(&self) -> bool {
-        matches!(self, Entry::Tape(_) | Entry::Reply(_) | Entry::Incomplete)
+        matches!(self, Entry::Tape(_) | Entry::Reply(_) | Entry::Secrets { .. } | Entry::Incomplete)
     }
 
     pub fn is_tape(&self) -> bool {
         matches!(self, Entry::Tape(_))
+    }
+
+    pub fn label(&self) -> Option<&str> {
+        if let Entry::Label(label) = self { Some(label) } else { None }
     }
 
     pub fn write(&self) -> Option<&Write> {

@@ -28,6 +28,8 @@ pub enum Mutant {
     RenewAfterEffect,
     /// An attempt succeeds although a restore has undone its writes.
     IgnoreRestore,
+    /// A journal is extended without the request ids of its writes.
+    ExtendNoWrite,
 }
 
 #[cfg(test)]

@@ -166,7 +166,7 @@ impl Pass {
             next.fetched.retain(|_, reply| avoids_unsafe_fetches && reply.source == Source::UnsafeFetch);
             next.entries.retain(|entry| match entry {
                 Entry::Tape(_) => mode == Mode::Reread,
-                _ => matches!(entry, Entry::Caller(_) | Entry::Renewed(..) | Entry::Inherited),
+                _ => matches!(entry, Entry::Caller(_) | Entry::Renewed(..) | Entry::Inherited | Entry::Secrets { .. }),
             });
             next.observed_bytes = next.entries.iter().map(Entry::observed_bytes).sum();
             next.allows_markers &= mode == Mode::Reread;
@@ -270,6 +270,26 @@ impl Pass {
     /// Returns whether a migration kept an earlier attempt from making this write.
     pub fn was_held(&self, request: RequestKey) -> bool {
         matches!(self.replies.get(&request).and_then(|reply| reply.pieces.last()), Some(Err(error)) if is_held(error))
+    }
+
+    /// Returns the digest under which a fetch with secrets is journalled, which is that of its first attempt.
+    pub fn digest_of_fetch(&mut self, by_name: Digest, by_value: Digest) -> Digest {
+        let earlier = |entry: &Entry| match entry {
+            Entry::Secrets { by_name: name, by_value } if *name == by_name => Some(*by_value),
+            _ => None,
+        };
+        let known = self.has_reply((by_value, 1)).then_some(by_value).or_else(|| self.entries.iter().find_map(earlier));
+        known.unwrap_or_else(|| {
+            self.entries.push(Entry::Secrets { by_name, by_value });
+            by_value
+        })
+    }
+
+    /// Adds the guest's label, unless the journal has it.
+    pub fn set_label(&mut self, label: &str) {
+        if self.entries.iter().all(|entry| entry.label() != Some(label)) {
+            self.entries.push(Entry::Label(label.into()));
+        }
     }
 
     /// Notes that a fetch is about to be sent, and returns whether it may be.

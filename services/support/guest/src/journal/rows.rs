@@ -5,10 +5,12 @@
 
 use super::entry::{Changed, Entry};
 use super::mutants::Mutant;
-use crate::attempts::{self, Attempts, GuestService, RECORD_RETRY_TIME, requests, without_id};
+use crate::announcement::Announcement;
+use crate::attempts::{self, Attempts, GuestService, RECORD_RETRY_TIME, Start, requests, without_id};
 use futures::FutureExt;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join};
 use schemars::JsonSchema;
+use sdk::retain::Retained;
 use sdk::{Bytes, Cx, Format, Read, Result, Service, Table, Time, Tx, View, hex};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
@@ -95,6 +97,7 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
     service
         .table(&JOURNAL)
         .table(&VISITOR_JOURNAL)
+        .on_retain(retain::<S>)
         .query(|view: &View, req: ReadJournal<S>| {
             Ok(Stored { attempts: attempts::read(view)?, ..read(view, req.is_visitor)? })
         })
@@ -198,6 +201,28 @@ fn note_restore(tx: &mut Tx, is_visitor: bool, restore: Restore) -> Result<()> {
     tx.put_at_until(table(is_visitor), &RESTORES_ROW, &piece, due)
 }
 
+/// Extends the journal of an invocation, and returns the request ids of its writes. A response has replaced those.
+pub fn retain<S: GuestService>(tx: &mut Tx, retained: &Retained) -> Result<Vec<String>> {
+    if !["", <Start<S> as sdk::Request>::ENDPOINT].contains(&retained.endpoint) {
+        return Ok(vec![]);
+    }
+    let is_visitor = tx.get_at(&JOURNAL, &0)?.is_none();
+    let (table, due) = (table(is_visitor), retained.until);
+    let Stored { revision, batches, .. } = read(tx, is_visitor)?;
+    for row in (0..revision.rows.into()).chain([RESTORES_ROW]) {
+        if let Some(piece) = tx.get_at(table, &row)?.filter(|piece| piece.due < due) {
+            tx.put_at_until(table, &row, &Piece { due, ..piece }, due)?;
+        }
+    }
+    let entries = entries_of(&batches)?;
+    let (Some(Entry::Caller(caller)), Some(label)) = (entries.first(), entries.iter().find_map(Entry::label)) else {
+        return Ok(vec![]);
+    };
+    // The runtime stores the request ids of guests in this form.
+    let ids = entries.iter().filter_map(Entry::write).map(|write| write.request_id(&caller.id, label));
+    Ok(ids.filter(|_| !Mutant::ExtendNoWrite.is_on()).map(|id| format!(" guest {id}")).collect())
+}
+
 fn batch_of(entries: &[Entry]) -> Result<Bytes> {
     encode(entries).map(|encoded| Bytes([&(encoded.len() as u32).to_le_bytes()[..], &encoded].concat()))
 }
@@ -227,6 +252,8 @@ type Pending<T> = BoxFuture<'static, Result<T>>;
 pub struct Store {
     pub cx: Cx,
     pub is_visitor: bool,
+    /// An announcement that is sent with the first append, so that the two can share a commit.
+    pub announcement: Announcement,
     invocation: String,
     retention: Duration,
     read: fn(Store) -> Pending<Stored>,
@@ -239,6 +266,7 @@ impl Store {
             // These calls differ between attempts, so they must not shift the request ids of the handler's commands.
             cx: cx.under(&format!(" attempt {}", hex(&cx.node_context().random::<16>()))),
             is_visitor,
+            announcement: Announcement::default(),
             invocation,
             retention,
             read: |Store { cx, invocation, is_visitor, .. }| {
@@ -272,6 +300,10 @@ impl Store {
             batch,
         });
         let store = self.clone();
-        async move { (store.append)(store, change?, frees).await.map_err(without_id) }.boxed()
+        Box::pin(async move {
+            // The attempt reports the error of its announcement when it ends.
+            let (_, appended) = join(store.announcement.make(), (store.append)(store.clone(), change?, frees)).await;
+            appended.map_err(without_id)
+        })
     }
 }

@@ -1,0 +1,88 @@
+//! Tests the extension of idempotency records (P5).
+
+use super::fixture::{HOUR, Proposed, TestShard, bump, caller, reply_of};
+use super::idempotency::repeat;
+use crate::call::Call;
+use crate::router::rules::Extension;
+use crate::shard::{Command, Step};
+use crate::test_service::{self, BumpRequest, WhisperRequest};
+use cluster::group::Settled;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::Format;
+use wire::rpc::RequestId;
+
+fn shard() -> TestShard {
+    let mut fixture = TestShard::new();
+    fixture.shard.set_format(Format::V7);
+    fixture
+}
+
+/// Runs a command to its end, and returns whether it has written anything.
+fn writes(fixture: &mut TestShard, command: Command) -> bool {
+    match fixture.run([command]).pop().unwrap() {
+        Step::Propose { entry, replies, .. } => fixture.settle(Proposed { entry, replies }, Settled::Applied),
+        Step::Confirm { replies, .. } => {
+            replies.finish(Settled::Applied);
+            return false;
+        }
+    }
+    true
+}
+
+/// Extends Alice's ids that start with `work`, and returns the number of records that have changed.
+fn retain(fixture: &mut TestShard, time: Duration) -> usize {
+    let (service, mut changed) = (Arc::new(test_service::service()), 0);
+    for found in Extension::find(&fixture.rows, "alice", &["work".into()], &[]).unwrap().0 {
+        let (command, _answer) = fixture.command(&bump(&found.entity, 0), RequestId::None);
+        let outer = Call {
+            account: command.account.clone(),
+            endpoint: command.endpoint.clone(),
+            request_id: RequestId::None,
+            deadline: command.deadline,
+            trace: Default::default(),
+            body: Default::default(),
+            stale_ok: false,
+        };
+        let (call, run) = found.command(&service, &outer, fixture.now.time.plus(time), &[3; 32]).unwrap();
+        changed += usize::from(writes(fixture, Command { account: call.account, run, ..command }));
+    }
+    changed
+}
+
+#[test]
+fn p5_an_extended_request_id_lasts_until_the_latest_time_that_was_asked_for() {
+    let mut fixture = shard();
+    fixture.call(&bump("e", 1), caller("work:credit")).unwrap();
+    let rows = fixture.rows.0.len();
+    assert_eq!([100, 100, 50].map(|hours| retain(&mut fixture, hours * HOUR)), [1, 0, 0]);
+    assert_eq!(fixture.rows.0.len(), rows);
+    fixture.passes(100 * HOUR - Duration::from_millis(1));
+    assert_eq!(repeat(&mut fixture, &bump("e", 1), caller("work:credit")).unwrap().count, 1);
+    fixture.passes(Duration::from_millis(1));
+    assert_eq!(fixture.call(&bump("e", 1), caller("work:credit")).unwrap().count, 2);
+}
+
+#[test]
+fn an_extension_reaches_the_installations_of_an_account_but_no_other_account_or_id() {
+    let mut fixture = shard();
+    let calls = [("alice", "work"), ("alice.7", "work 0"), ("alice", "other"), ("alice2", "work"), ("bob.7", "work")];
+    let bump_all = |fixture: &mut TestShard| {
+        calls.map(|(account, id)| {
+            let (command, answer) = fixture.command_of(account, &bump(id, 1), caller(id));
+            writes(fixture, command);
+            reply_of::<BumpRequest>(answer).unwrap().unwrap().count
+        })
+    };
+    bump_all(&mut fixture);
+    retain(&mut fixture, 100 * HOUR);
+    fixture.passes(99 * HOUR);
+    assert_eq!(bump_all(&mut fixture), [1, 1, 2, 2, 2]);
+}
+
+#[test]
+fn a_reply_whose_command_has_shortened_its_retention_is_not_extended() {
+    let mut fixture = shard();
+    fixture.call(&WhisperRequest { entity: "e".into(), ttl_ms: 60_000 }, caller("work")).unwrap();
+    assert_eq!(retain(&mut fixture, 100 * HOUR), 0);
+}

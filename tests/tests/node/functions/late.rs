@@ -1,0 +1,141 @@
+//! Tests that failed work repeats no write when it is finished weeks later.
+
+use super::TIMEOUT;
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+use std::time::Duration;
+use tests::faults::FastForward;
+use tests::http::Http;
+use tests::{Node, Setup, Verb, wait};
+
+const DAY: Duration = Duration::from_secs(86_400);
+/// Each way to write adds another power of ten to the total.
+const ONCE: &str = "111111";
+
+const WORK: &str = r#"async function work() {
+  await commons.call("cache", "Increment", { key: "total", value: 1 });
+  await commons.call("function", "Call", { name: "add" });
+  const tick = () => commons.call("actor", "Call", { class: "Till", key: "k", method: "add" });
+  await Promise.all([tick(), tick()]);
+  await commons.call("my-desk", "Pay", {});
+  await commons.call("function", "Call", { name: "flaky" });
+}"#;
+const BROKEN: &str = "function work() { throw new Error('a bad deploy') }";
+const ADD: &str = r#"export default () => commons.call("cache", "Increment", { key: "total", value: 10 })"#;
+const TILL: &str = r#"export class Till extends Actor {
+  add() { this.call("cache", "Increment", { key: "total", value: 50 }); }
+}"#;
+const DESK: &str = r#"export async function Pay() {
+  await commons.call("host.cache", "Increment", { key: "total", value: 1000 });
+}
+export async function Ship() {
+  await commons.call("cache", "Increment", { key: "shipped", value: 1 });
+  await commons.call("host.cache", "Increment", { key: "total", value: 100000 });
+  await commons.call("host.cache", "Get", { key: "up" }).then(({ value }) => JSON.parse(value));
+}"#;
+const FLAKY: &str = r#"export default async () => {
+  await commons.call("cache", "Increment", { key: "total", value: 10000 });
+  return commons.call("my-desk", "Ship", {});
+}"#;
+
+struct Shop {
+    node: Node,
+    http: Http,
+    clock: FastForward,
+}
+
+impl Shop {
+    async fn start() -> Result<Shop> {
+        let clock = FastForward::new()?;
+        let node = clock.install(Setup::new(Verb::Start)?.arg("--groups=4")).start().await?;
+        let shop = Shop { http: node.caller(), node, clock };
+        shop.http.deploy("add", ADD, json!({})).await?;
+        shop.http.deploy("flaky", FLAKY, json!({})).await?;
+        shop.call("actor/Deploy", json!({"source": TILL})).await?;
+        shop.install().await?;
+        Ok(shop)
+    }
+
+    async fn install(&self) -> Result<()> {
+        let (name, interface) = ("my-desk", json!({"endpoints": {"Pay": {}, "Ship": {}}}));
+        let grants = ["cache:Increment", "cache:Get"];
+        self.call("package/Prepare", json!({"name": name, "interface": interface, "grants": grants})).await?;
+        let main = json!({
+            "name": "commons-main", "entrypoint": "commons:endpoints", "runtime": "js", "source": DESK,
+            "private": true, "scopes": ["*"],
+        });
+        self.call("my-desk.function/Deploy", main).await?;
+        self.call("package/Activate", json!({"name": name, "interface": interface})).await.map(drop)
+    }
+
+    async fn call(&self, path: &str, body: Value) -> Result<Value> {
+        self.http.call_compiled(&format!("/v1/{path}"), body).await?.done().with_context(|| path.to_string())
+    }
+
+    /// Waits until the reply to a query has `expected` at the JSON pointer `at`.
+    async fn until(&self, path: &str, body: Value, at: &str, expected: Value) -> Result<()> {
+        wait::until(&format!("{at} of {path} to be {expected}"), TIMEOUT, || async {
+            let reply = self.http.call(&format!("/v1/{path}"), &body).await?.json()?;
+            Ok((reply.pointer(at) == Some(&expected)).then_some(()))
+        })
+        .await
+    }
+
+    async fn until_idle(&self) -> Result<()> {
+        self.until("_/Jobs", json!({}), "/jobs", json!([])).await
+    }
+
+    async fn pass(&mut self, days: u32) -> Result<()> {
+        self.until_idle().await?;
+        self.clock.advance(days * DAY)?;
+        self.until("cache/Increment", json!({"key": "awake", "value": 0}), "/value", json!("0")).await
+    }
+
+    async fn end_outage(&self) -> Result<()> {
+        self.call("cache/Set", json!({"key": "up", "value": "true"})).await.map(drop)
+    }
+
+    async fn check_once(&self) -> Result<()> {
+        self.until_idle().await?;
+        assert_eq!(self.call("cache/Get", json!({"key": "total"})).await?["value"], ONCE);
+        assert_eq!(self.call("my-desk.cache/Get", json!({"key": "shipped"})).await?["value"], "1");
+        self.node.check_no_panic()
+    }
+}
+
+#[tokio::test]
+async fn a_run_that_is_retried_twice_after_29_days_repeats_no_write() -> Result<()> {
+    let mut shop = Shop::start().await?;
+    let run = json!({"name": "order", "id": "1"});
+    let attempt = async |shop: &Shop, work: &str, endpoint: &str, status: &str| {
+        let source =
+            format!("{work}\nexport const order = workflow((flow) => flow.step('pay', work, {{ retries: 0 }}))");
+        shop.call("workflow/Deploy", json!({"source": source})).await?;
+        shop.call(endpoint, run.clone()).await?;
+        shop.until("workflow/Status", run.clone(), "/status", json!(status)).await
+    };
+    attempt(&shop, WORK, "workflow/Start", "failed").await?;
+    shop.pass(29).await?;
+    attempt(&shop, BROKEN, "workflow/Retry", "failed").await?;
+    shop.pass(29).await?;
+    shop.end_outage().await?;
+    attempt(&shop, WORK, "workflow/Retry", "completed").await?;
+    shop.check_once().await
+}
+
+#[tokio::test]
+async fn a_call_that_is_retried_in_a_new_installation_repeats_no_write_to_the_host() -> Result<()> {
+    let shop = Shop::start().await?;
+    let nothing = json!({});
+    let ship = || shop.http.call_with_id("/v1/my-desk/Ship", &nothing, "order-1");
+    shop.end_outage().await?;
+    ship().await?.done()?;
+    for endpoint in ["package/Remove", "package/Erase"] {
+        shop.call(endpoint, json!({"name": "my-desk"})).await?;
+    }
+    shop.install().await?;
+    ship().await?.done()?;
+    assert_eq!(shop.call("my-desk.cache/Get", json!({"key": "shipped"})).await?["value"], "1");
+    assert_eq!(shop.call("cache/Get", json!({"key": "total"})).await?["value"], "100000");
+    shop.node.check_no_panic()
+}
