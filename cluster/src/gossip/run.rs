@@ -20,6 +20,8 @@ use wire::ids::{ClusterId, Incarnation, NodeId};
 
 /// The most newly live nodes that are contacted in one round.
 const NEW_CONTACTS_MAX: usize = 3;
+/// The most rounds that chitchat may make up for after the process was paused.
+const MISSED_ROUNDS_MAX: u32 = 100;
 
 /// Everything that the gossip thread needs.
 pub struct ThreadConfig {
@@ -92,6 +94,7 @@ pub async fn run(start: ThreadConfig, leave: oneshot::Receiver<Leave>) -> Result
     let rounds = ContactRotation::default();
     let live = Vec::new();
     let gossip_loop = GossipLoop {
+        cluster,
         chitchat,
         encrypted,
         detector,
@@ -131,6 +134,7 @@ fn config(cluster: ClusterId, member: &Member, advertise: SocketAddr, tuning: &T
 }
 
 struct GossipLoop {
+    cluster: ClusterId,
     chitchat: ChitchatHandle,
     encrypted: Arc<EncryptedSocket>,
     detector: FailureDetector,
@@ -171,6 +175,10 @@ impl GossipLoop {
                     // The ticker returns the time at which the tick was due, so read the actual time instead.
                     let _ = now;
                     let now = Instant::now();
+                    if now.saturating_duration_since(last) > self.tuning.round * MISSED_ROUNDS_MAX {
+                        self.skip_missed_rounds().await?;
+                        ended.set(self.chitchat.termination_watcher());
+                    }
                     self.poll(now.saturating_duration_since(last)).await;
                     last = now;
                     ticks = ticks.wrapping_add(1);
@@ -180,6 +188,19 @@ impl GossipLoop {
                 }
             }
         }
+    }
+
+    /// Moves chitchat's state to a new server. The old one would run every round that it has missed, without a break,
+    /// and has no setting against that.
+    async fn skip_missed_rounds(&mut self) -> Result<(), String> {
+        self.chitchat.abort();
+        let state = self.chitchat.chitchat();
+        let mut state = state.lock().await;
+        let config = config(self.cluster, &self.member, self.advertise, &self.tuning);
+        let bound = BoundTransport(self.encrypted.clone());
+        self.chitchat = spawn_chitchat(config, self.member.state(), &bound).await.map_err(|error| error.to_string())?;
+        self.chitchat.with_chitchat(|fresh| std::mem::swap(fresh, &mut *state)).await;
+        Ok(())
     }
 
     async fn poll(&mut self, after: std::time::Duration) {

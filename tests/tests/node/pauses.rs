@@ -134,6 +134,27 @@ async fn a_suspension_holds_code_an_export_holds_cron_too_and_everything_continu
 }
 
 #[tokio::test]
+async fn a_node_does_not_make_up_for_the_ticks_that_it_missed_while_it_was_paused() -> Result<()> {
+    let mut clock = FastForward::new()?;
+    let node = start(&clock).await?;
+    // Each thread reports how many nanoseconds it has run, and how many it has waited for a processor.
+    let busy_ns = || -> Result<u64> {
+        let threads = std::fs::read_dir(format!("/proc/{}/task", node.pid()))?.flatten();
+        let reports = threads.flat_map(|thread| std::fs::read_to_string(thread.path().join("schedstat")));
+        let busy = |report: String| report.split(' ').take(2).flat_map(str::parse::<u64>).sum::<u64>();
+        Ok(reports.map(busy).max().unwrap_or_default())
+    };
+    clock.advance(3650 * 24 * HOUR)?;
+    until("the busiest thread to rest", TIMEOUT, || async {
+        let before = busy_ns()?;
+        pass(Duration::from_secs(3)).await;
+        Ok((busy_ns()?.saturating_sub(before) < 1_500_000_000).then_some(()))
+    })
+    .await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_full_account_serves_its_site_and_its_triggers_wait_until_it_has_room() -> Result<()> {
     let mut clock = FastForward::new()?;
     let node = start(&clock).await?;

@@ -127,6 +127,7 @@ impl Worker {
     /// Keeps a step's clock stopped while it waits for connections. It never returns.
     async fn report_waits(&self, id: u64, host: &dyn Host) {
         let (mut checks, mut reported) = (tokio::time::interval(WAITS_REPORTED_EVERY), Duration::ZERO);
+        checks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             checks.tick().await;
             let time = host.time_waited();
@@ -261,6 +262,7 @@ async fn read(output: ChildStdout, worker: &Weak<Worker>) -> io::Result<()> {
 
 async fn watch(worker: &Weak<Worker>) -> io::Result<()> {
     let mut checks = tokio::time::interval(OVERDUE_CHECKED_EVERY);
+    checks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         checks.tick().await;
         let Some(worker) = worker.upgrade() else { return Ok(()) };

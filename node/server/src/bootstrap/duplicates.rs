@@ -53,6 +53,7 @@ async fn ask(address: &str, identity: &Identity, keyring: &Keyring) -> Option<St
 /// unreachable during the check at startup.
 pub async fn watch(data: PathBuf, gossip: Arc<OnceLock<Gossip>>) {
     let mut looks = tokio::time::interval(EVERY);
+    looks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         looks.tick().await;
         if let Some(twin) = gossip.get().and_then(Gossip::duplicate) {

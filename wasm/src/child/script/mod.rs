@@ -110,6 +110,7 @@ impl QuickJs {
     /// Frees idle instances from time to time. It never returns.
     pub async fn drop_unused_instances(self: Arc<QuickJs>) {
         let mut checks = tokio::time::interval(idle::IDLE_TIME);
+        checks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             checks.tick().await;
             self.idle.drop_unused();
