@@ -4,7 +4,7 @@
 //! A topic keeps its events for 7 days and holds at most 1 GiB; neither limit can be configured. There are no topic
 //! patterns (`user.*`) and no compaction by key.
 
-#![recursion_limit = "256"] // `endpoints!` recurses several times for each line of its table.
+#![recursion_limit = "512"] // `endpoints!` recurses several times for each line of its table.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,6 +1,6 @@
 //! Callers and events run functions that write and sometimes fail. Each invocation takes effect once however often it is
 //! attempted, and all successful attempts return the same response. The exception is a response that was returned while
-//! a disk was full, because it may not have been stored.
+//! a disk was full, because it may not have been stored. Meanwhile the consumer of the events is renamed.
 
 use super::{must_succeed, violation};
 use crate::guests::{COUNT, PAY};
@@ -8,7 +8,7 @@ use crate::run::{Client, Run};
 use futures::future::{try_join, try_join3};
 use sdk::{Json, JsonObject};
 use service_support_guest::gateway::Context;
-use services::function::{CallRequest, DeployRequest, FAILED};
+use services::function::{CallRequest, DeleteRequest, DeployRequest, FAILED};
 use services::{cache, event, wallet};
 
 const TOPIC: &str = "orders";
@@ -88,9 +88,24 @@ async fn publish(run: &Run, client: &Client) -> Result<Vec<String>, String> {
         let event = event::PublishRequest { topic: TOPIC.into(), message: order_request(&order), key: String::new() };
         must_succeed("an event", client.call(event).await)?;
         orders.push(order);
+        hand_over(client, orders.len()).await?;
         run.pause(2000).await;
     }
     Ok(orders)
+}
+
+/// After every second event, another function takes over the group of [`PAY`], or is deleted and so gives it back.
+async fn hand_over(client: &Client, events: usize) -> Result<(), String> {
+    let name = format!("successor-{}", events / 4);
+    match events % 4 {
+        1 => {
+            let deploy = DeployRequest::default().context(context(&name)).name(name).runtime("js".into());
+            let deploy = deploy.source(PAY.into()).topic(TOPIC.into()).group(PAY.into());
+            must_succeed("a deploy", client.call(deploy).await).map(drop)
+        }
+        3 => must_succeed("a deletion", client.call(DeleteRequest::default().name(name)).await).map(drop),
+        _ => Ok(()),
+    }
 }
 
 /// Checks that every invocation increments the counter once, although two attempts run at a time and may fail.

@@ -1,4 +1,4 @@
-//! The internal requests that formats 4 and 5 added. Timers and jobs send most of them.
+//! The internal requests that were added since format 4. Timers and jobs send most of them.
 
 use super::*;
 
@@ -123,6 +123,19 @@ wire::api_types! {
         /// The sequence number of the event.
         #[schemars(transform = SEQ.on())]
         pub seq: u64,
+    }
+
+    /// Handles a timer of a trigger's group.
+    #[doc(hidden)]
+    pub struct ProceedRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The stored name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// Whether the time for which a group without a consumer is kept has passed.
+        pub is_expired: bool,
     }
 
     /// Starts posting a group's new events to its webhook.

@@ -8,8 +8,7 @@ wire::api_types! {
     /// Without a group, every consumer receives every event. Within a group, each event is delivered at least once: it
     /// goes to one consumer, and to another if the first leaves before taking it. Over HTTP and WebSockets an event
     /// counts as taken when it is handed to the connection, so set `manual_ack` if a broken connection must not lose
-    /// events. A group keeps its position for 14 days after its last consumer has left, and after that as long as the
-    /// topic has events or the group is configured.
+    /// events. A group keeps its position until it is deleted.
     pub struct ConsumeV2Request {
         /// The topic to subscribe to.
         #[schemars(transform = TOPIC.on())]
@@ -69,6 +68,8 @@ wire::api_types! {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
+        /// Whether to list the groups of triggers too, after the others.
+        pub triggers: bool,
     }
 
     /// A group of consumers.
@@ -93,6 +94,14 @@ wire::api_types! {
         pub max_backoff_ms: i32,
         /// The URL to which the group posts its events, if it has a webhook.
         pub webhook_url: String,
+        /// Whether it is the group of a trigger.
+        pub trigger: bool,
+        /// The function or workflow that reads a trigger's group, such as `function:pay`. It is empty if there is none.
+        pub consumer: String,
+        /// How many events were deleted unhandled, without a dead letter. It is 0 again 30 days after the last loss.
+        pub lost: i64,
+        /// Whether it collects events for a trigger that is about to be deployed.
+        pub reserved: bool,
     }
 
     /// The groups of a topic.
@@ -101,5 +110,7 @@ wire::api_types! {
         pub groups: Vec<GroupState>,
         /// The number of delayed events that have not entered the topic yet.
         pub delayed: i64,
+        /// Whether the groups of triggers are listed. Triggers have none until every node runs release 0.1.4.
+        pub triggers: bool,
     }
 }

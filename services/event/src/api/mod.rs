@@ -5,6 +5,8 @@ mod causes;
 mod extensions;
 mod internal;
 mod queue;
+#[doc(hidden)]
+pub mod trigger;
 mod watch;
 
 pub use background::*;
@@ -17,6 +19,7 @@ pub use watch::{LagRequest, WORKFLOW_WATCHER, WatchRequest};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use trigger::{PeekRequest, PeekResponse, SettleRequest, SettleResponse, SubscribeRequest, UnsubscribeRequest};
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, Rfc3339, endpoints};
 
@@ -48,6 +51,7 @@ endpoints! { event:
         frees Command DeleteWebhook(DeleteWebhookRequest)   -> DeleteResponse,         key topic;
     }
     since(Format::V5) Command Extend(ExtendRequest)         -> ExtendResponse,         key topic;
+    since(Format::V7) Command ReserveTrigger(ReserveTriggerRequest) -> ReserveTriggerResponse, key topic;
 
     internal Query   Place(PlaceRequest)      -> PlaceResponse,        key topic;
     internal Query   After(AfterRequest)      -> AfterResponse,        key topic;
@@ -74,6 +78,13 @@ endpoints! { event:
     since(Format::V5) internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
     since(Format::V6) internal Query Causes(CausesRequest)   -> Causes,          key topic;
     since(Format::V6) internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
+    since(Format::V7) {
+        internal Command Subscribe(SubscribeRequest)     -> LeaveResponse,  key topic;
+        internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse,  key topic;
+        internal Command Proceed(ProceedRequest)         -> LeaveResponse,  key topic;
+        internal Query Peek(PeekRequest)                 -> PeekResponse,   key topic;
+        internal Command Settle(SettleRequest)           -> SettleResponse, key topic;
+    }
 }
 
 /// The largest message, in bytes of JSON.
@@ -91,6 +102,8 @@ pub const BAD_ID: Reason = Reason::bad_request("bad_event_id");
 pub const TWO_STARTS: Reason = Reason::bad_request("two_starts");
 /// The call needs a consumer group. For example, only the events of a group can be acknowledged.
 pub const NO_GROUP: Reason = Reason::bad_request("no_group");
+/// The call needs the group of a trigger, and for a replay one that a function or a workflow reads.
+pub const NO_TRIGGER: Reason = Reason::bad_request("no_trigger");
 /// The group already has the most consumers that are allowed.
 pub const GROUP_FULL: Reason = Reason::too_many("group_full");
 /// The call needs a group without connected consumers.
@@ -218,7 +231,7 @@ pub struct PublishBatchResponse {
 /// Without a group, every consumer receives every event. Within a group, each event is delivered at least once: it goes
 /// to one consumer, and to another if the first leaves before taking it. Over HTTP and WebSockets an event counts as
 /// taken when it is handed to the connection, so set `manual_ack` if a broken connection must not lose events. A group
-/// keeps its position while it has no consumers, as long as the topic has events.
+/// keeps its position while it has no consumers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConsumeRequest {

@@ -38,6 +38,26 @@ wire::api_types! {
         pub max_backoff_ms: i32,
     }
 
+    /// Collects events for a function or a workflow that is about to get this topic.
+    ///
+    /// It then starts with the events since this call. `commons push` does this for you. The call changes nothing if the
+    /// group has a consumer or a reservation. A reservation ends after 30 days.
+    pub struct ReserveTriggerRequest {
+        /// The name of the topic. It does not have to exist.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The trigger's group: `function:NAME` or `workflow:NAME`.
+        #[schemars(transform = Bound::bytes(1, 128).missing(NO_GROUP, "group is blank").on())]
+        pub group: String,
+        /// Whether it starts where the group's last consumer stopped, if there was one.
+        pub resume: bool,
+        /// Whether to end the reservation instead.
+        pub cancel: bool,
+    }
+
+    /// The reservation is made or has ended.
+    pub struct ReserveTriggerResponse {}
+
     /// Gives a consumer more time for events that it is still working on.
     ///
     /// The deadline never moves to an earlier time. The consumer also keeps its other events until the new deadline.
@@ -73,6 +93,8 @@ wire::api_types! {
         /// The name of the group. It does not have to exist, and it must have no connected consumers.
         #[schemars(transform = GROUP.on())]
         pub group: String,
+        /// Whether `group` is a trigger's. Its function or workflow must have been removed from the topic.
+        pub trigger: bool,
     }
 
     /// Lists the events that a group has given up on. They are kept for 30 days.
@@ -89,6 +111,8 @@ wire::api_types! {
         /// The cursor of the previous page. Leave it empty for the first page.
         #[schemars(transform = Bound::bytes(0, 4096).on())]
         pub cursor: String,
+        /// Whether `group` is a trigger's. This is needed only if an ordinary group has the same name.
+        pub trigger: bool,
     }
 
     /// An event that a group has given up on.
@@ -111,10 +135,16 @@ wire::api_types! {
         pub attempts: i32,
         /// How the last attempt failed.
         pub reason: FailureReason,
-        /// The `reason` of the last `Nack`, or a description of the timeout or of the webhook's failure.
+        /// The `reason` of the last `Nack`, the error of a trigger or a webhook, or a description of the timeout.
         pub detail: String,
         /// When the last attempt failed.
         pub failed_at: Rfc3339,
+        /// Whether the group is a trigger's.
+        pub trigger: bool,
+        /// Whether the event expired from the topic before the group had handled it.
+        pub expired: bool,
+        /// Whether the trigger was removed before it had handled the event.
+        pub abandoned: bool,
     }
 
     /// A page of dead letters.
@@ -127,7 +157,7 @@ wire::api_types! {
 
     /// Delivers dead letters to their group again, starting with attempt 1.
     ///
-    /// Other groups do not receive them.
+    /// Other groups do not receive them. The group of a trigger is named `function:NAME` or `workflow:NAME`.
     pub struct ReplayDeadLettersRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
@@ -140,6 +170,12 @@ wire::api_types! {
         pub ids: Vec<String>,
         /// Whether to replay the group's oldest 500 dead letters, in place of `ids`.
         pub all: bool,
+        /// Whether `group` is a trigger's. This is needed only if an ordinary group has the same name.
+        pub trigger: bool,
+        /// The group of another trigger that gets a trigger's dead letters instead, such as `function:charge`. One call
+        /// then moves about 500 KiB at most.
+        #[schemars(transform = NAME.on())]
+        pub to: String,
     }
 
     /// Deletes dead letters of a group.
@@ -155,6 +191,8 @@ wire::api_types! {
         pub ids: Vec<String>,
         /// Whether to delete the group's oldest 500 dead letters, in place of `ids`.
         pub all: bool,
+        /// Whether `group` is a trigger's. This is needed only if an ordinary group has the same name.
+        pub trigger: bool,
     }
 
     /// The result of replaying or deleting dead letters.
@@ -163,6 +201,8 @@ wire::api_types! {
         pub events: i32,
         /// How many dead letters the group still has.
         pub remaining: i64,
+        /// How many of the `events` were only removed, because the group `to` has received them from the topic itself.
+        pub duplicates: i32,
     }
 
     /// Makes a group post its events to a URL, signed as the Standard Webhooks specification describes.
@@ -215,10 +255,10 @@ wire::api_types! {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum FailureReason {
-    /// A consumer called `Nack`.
+    /// A consumer called `Nack`, or a trigger's code failed.
     #[default]
     Rejected,
-    /// The event was not acknowledged in time.
+    /// The event was not acknowledged in time, expired, or was left by a trigger that was removed.
     TimedOut,
     /// The webhook could not be reached, or did not answer with a status from 200 to 299.
     WebhookFailed,

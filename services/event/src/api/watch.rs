@@ -27,5 +27,8 @@ wire::api_types! {
         /// The sequence number of the last event before the position.
         #[schemars(transform = SEQ.on())]
         pub after: u64,
+        /// The function or workflow. If it is in a group, that group's position applies.
+        #[schemars(transform = NAME.on())]
+        pub consumer: String,
     }
 }

@@ -28,6 +28,6 @@ pub fn read(view: &View, req: CausesRequest) -> Result<Causes> {
     Ok(Causes { contexts: req.ids.iter().map(|id| saved(view, id)).collect::<Result<_>>()? })
 }
 
-fn saved(rows: &impl Read, id: &str) -> Result<String> {
+pub fn saved(rows: &impl Read, id: &str) -> Result<String> {
     Ok(rows.get_at(&CAUSES, &id_of(id)?)?.unwrap_or_default())
 }

@@ -3,9 +3,12 @@
 //! A dead letter is stored with its topic, so that giving up and replaying are each one commit. Its message is also
 //! published to `TOPIC.dead`, where consumers and functions can react to it.
 
-use super::groups::{GroupTx, Open};
-use super::log::{Event, REPLY_BYTES, event_bytes, id_of};
+use super::groups::{GROUPS, GroupTx, Open};
+use super::log::{Event, REPLY_BYTES, after_grace, event_bytes, id_of};
+use super::names;
 use super::retry::{DEAD_KEPT_FOR, Failure, dead_topic_of, read_event};
+use super::triggers::transfer;
+use super::unhandled::{Cause, LOST, UNHANDLED};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::show_id;
@@ -33,11 +36,15 @@ impl GroupTx<'_, '_> {
             return Ok(());
         };
         self.publish_as_dead(event)?;
+        self.store_dead_letter(open, failure.reason, failure.detail)
+    }
+
+    pub fn store_dead_letter(&mut self, open: Open, reason: FailureReason, detail: &str) -> Result<()> {
         let (topic, group, seq, failed_at) = (self.topic.clone(), self.group.clone(), open.seq, self.tx.now());
-        let detail = failure.detail[..failure.detail.floor_char_boundary(DETAIL_BYTES_MAX)].to_string();
+        let detail = detail[..detail.floor_char_boundary(DETAIL_BYTES_MAX)].to_string();
         self.queue.dead += 1;
         self.tx.put_at(&DEAD_IDS, &(group.clone(), open.id), &seq)?;
-        self.tx.put_at(&DEAD, &(group.clone(), seq), &Dead { open, reason: failure.reason, detail, failed_at })?;
+        self.tx.put_at(&DEAD, &(group.clone(), seq), &Dead { open, reason, detail, failed_at })?;
         self.tx.set_timer(
             &expiry_timer(&group, seq),
             failed_at.plus(DEAD_KEPT_FOR),
@@ -63,11 +70,28 @@ impl GroupTx<'_, '_> {
         self.tx.delete_at(&DEAD, &key)?;
         self.tx.delete_at(&DEAD_IDS, &(self.group.clone(), dead.open.id))?;
         self.tx.cancel_timer(&expiry_timer(&self.group, seq))?;
+        self.forget_unhandled(seq)?;
         Ok(Some(dead.open))
+    }
+
+    /// Returns the event of a dead letter to the group.
+    pub fn deliver_again(&mut self, open: Open) -> Result<()> {
+        self.keep_copy(open.seq)?;
+        self.progress.freed += 1;
+        self.store_free(Open { tries: 0, taken: false, ..open })
     }
 }
 
-pub fn list(view: &View, req: DeadLettersRequest) -> Result<DeadLettersResponse> {
+/// Returns the stored name of the group that a request means. A program that passes on the `group` of a listed dead
+/// letter reaches a trigger's group too, unless an ordinary one has that name.
+fn stored_name(rows: &impl Read, group: String, is_trigger: bool) -> Result<String> {
+    let of_trigger = names::of_trigger(&group);
+    let is_only_match = rows.get_at(&GROUPS, &group)?.is_none() && rows.get_at(&GROUPS, &of_trigger)?.is_some();
+    Ok(if (is_trigger && !group.is_empty()) || is_only_match { of_trigger } else { group })
+}
+
+pub fn list(view: &View, mut req: DeadLettersRequest) -> Result<DeadLettersResponse> {
+    req.group = stored_name(view, req.group, req.trigger)?;
     let limit = if req.limit <= 0 { 100 } else { req.limit as usize };
     let mut scan = if req.group.is_empty() { view.scan(&DEAD) } else { view.scan(&DEAD).only(&req.group) };
     // Ignore a cursor from a group that sorts before the requested group, because it would widen the scan.
@@ -84,9 +108,10 @@ pub fn list(view: &View, req: DeadLettersRequest) -> Result<DeadLettersResponse>
         let (timestamp, message) =
             read_event(view, &key.0, open.seq)?.map(|event| (event.at, event.message)).unwrap_or_default();
         bytes += event_bytes(&message, &detail);
+        let cause = view.get_at(&UNHANDLED, &key)?.map(|letter| letter.cause);
         page.dead_letters.push(DeadLetter {
             topic: req.topic.clone(),
-            group: key.0.clone(),
+            group: names::shown(&key.0),
             id: show_id(open.id),
             position: open.seq,
             timestamp,
@@ -96,6 +121,9 @@ pub fn list(view: &View, req: DeadLettersRequest) -> Result<DeadLettersResponse>
             reason,
             detail,
             failed_at,
+            trigger: names::is_trigger(&key.0),
+            expired: cause == Some(Cause::Expired),
+            abandoned: cause == Some(Cause::Abandoned),
         });
         last = Some(key);
     }
@@ -103,23 +131,36 @@ pub fn list(view: &View, req: DeadLettersRequest) -> Result<DeadLettersResponse>
 }
 
 pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCounts> {
-    let seqs = select(tx, &req.group, &req.ids, req.all)?;
-    take_each(tx, &req.topic, &req.group, seqs, |work, open| {
+    let group = stored_name(tx, req.group, req.trigger)?;
+    let seqs = select(tx, &group, &req.ids, req.all)?;
+    if !req.to.is_empty() && names::of_trigger(&req.to) != group {
+        return transfer::replay(tx, &req.topic, &group, &names::of_trigger(&req.to), seqs);
+    }
+    if names::is_trigger(&group) && !seqs.is_empty() {
+        transfer::need_consumer(tx, &group)?;
+    }
+    take_each(tx, &req.topic, &group, seqs, |work, open| {
         // A group that was reset to an earlier position is going to read the event anyway.
         if open.seq >= work.progress.next.max(work.log.first) {
             return Ok(());
         }
-        work.progress.freed += 1;
-        work.store_free(Open { tries: 0, taken: false, ..open })
+        work.deliver_again(open)
     })
 }
 
 pub fn delete(tx: &mut Tx, req: DeleteDeadLettersRequest) -> Result<DeadLetterCounts> {
-    let seqs = select(tx, &req.group, &req.ids, req.all)?;
-    take_each(tx, &req.topic, &req.group, seqs, |work, open| work.drop_copy(open.seq))
+    let group = stored_name(tx, req.group, req.trigger)?;
+    let seqs = select(tx, &group, &req.ids, req.all)?;
+    if req.all && tx.get_at(&LOST, &group)?.is_some() {
+        tx.delete_at(&LOST, &group)?;
+    }
+    take_each(tx, &req.topic, &group, seqs, |work, open| work.drop_copy(open.seq))
 }
 
 pub fn expire(tx: &mut Tx, req: ExpireRequest) -> Result<LeaveResponse> {
+    if let Some(due) = after_grace(tx)? {
+        return tx.set_timer(&expiry_timer(&req.group, req.seq), due, req).map(|()| LeaveResponse {});
+    }
     take_each(tx, &req.topic, &req.group, vec![req.seq], |work, open| work.drop_copy(open.seq))?;
     Ok(LeaveResponse {})
 }
@@ -156,7 +197,7 @@ fn take_each(
     }
     let remaining = work.queue.dead as i64;
     work.end()?;
-    Ok(DeadLetterCounts { events, remaining })
+    Ok(DeadLetterCounts { events, remaining, ..DeadLetterCounts::default() })
 }
 
 fn expiry_timer(group: &str, seq: u64) -> String {

@@ -1,14 +1,13 @@
 //! Delayed publishing. An event waits outside the log until it is due, and is then appended under the id that its
 //! publisher was given. One timer for each topic fires when the earliest event is due.
 
-use super::log::{self, BYTES_MAX, REPLY_BYTES, event_bytes};
+use super::log::{self, BYTES_MAX, DELAYED_TIMER, REPLY_BYTES, event_bytes};
 use super::publish;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{new_id, show_id};
 use std::time::Duration;
 
-const TIMER: &str = "delayed";
 /// The most events that one command appends. The timer fires again at once if more are due.
 const APPENDED_MAX: usize = 256;
 
@@ -51,7 +50,7 @@ pub fn publish_batch(tx: &mut Tx, req: PublishBatchV2Request) -> Result<PublishB
     let mut delays = tx.get_or_default(&DELAYS)?;
     if delays.events == 0 || due.0 < delays.first.0 {
         delays.first = (due.0, delays.serial);
-        tx.set_timer(TIMER, due, PublishDueRequest { topic })?;
+        tx.set_timer(DELAYED_TIMER, due, PublishDueRequest { topic })?;
     }
     let mut ids = vec![];
     for news in events {
@@ -87,7 +86,7 @@ pub fn publish_due(tx: &mut Tx, req: PublishDueRequest) -> Result<LeaveResponse>
     match tx.scan(&DELAYED).from(&delays.first).first()? {
         Some((first, _)) => {
             tx.put(&DELAYS, &Delays { first, ..delays })?;
-            tx.set_timer(TIMER, Time(first.0), req)?;
+            tx.set_timer(DELAYED_TIMER, Time(first.0), req)?;
         }
         None => tx.delete(&DELAYS)?,
     }

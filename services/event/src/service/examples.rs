@@ -123,8 +123,8 @@ fn work_queue(service: Service) -> Service {
         )
         .example(
             "Show the lag and the dead letters of the groups",
-            GroupsV2Request { topic: topic() },
-            GroupsV2Response { groups: vec![GroupState { lag: 1, ..state }], delayed: 2 },
+            GroupsV2Request::default().topic(topic()),
+            GroupsV2Response { groups: vec![GroupState { lag: 1, ..state }], delayed: 2, triggers: false },
         )
         .example(
             "List the dead letters of a topic",
@@ -133,12 +133,12 @@ fn work_queue(service: Service) -> Service {
         )
         .example(
             "Deliver the dead letters again",
-            ReplayDeadLettersRequest { topic: topic(), group: group(), all: true, ids: vec![] },
+            ReplayDeadLettersRequest { topic: topic(), group: group(), all: true, ..Default::default() },
             DeadLetterCounts::default(),
         )
         .example(
             "Delete a dead letter, if it exists",
-            DeleteDeadLettersRequest { topic: topic(), group: group(), all: false, ids: vec![first()] },
+            DeleteDeadLettersRequest { topic: topic(), group: group(), ids: vec![first()], ..Default::default() },
             DeadLetterCounts::default(),
         )
         .example(
@@ -181,5 +181,10 @@ fn webhooks(service: Service) -> Service {
             SetWebhookResponse { secret: secret.into() },
         )
         .example("Stop posting", DeleteWebhookRequest { topic: topic(), group: group() }, DeleteResponse {})
-        .example("Delete a group", DeleteGroupRequest { topic: topic(), group: group() }, DeleteResponse {})
+        .example("Delete a group", DeleteGroupRequest::default().topic(topic()).group(group()), DeleteResponse {})
+        .example(
+            "Collect events for a function that is about to be deployed",
+            ReserveTriggerRequest::default().topic(topic()).group("function:welcome".into()),
+            ReserveTriggerResponse {},
+        )
 }

@@ -13,6 +13,7 @@
 //! range until the storage engine has compacted them.
 
 use super::log::{Event, Log, TOPIC};
+use super::names;
 use super::settings::{QUEUES, Queue};
 use crate::api::*;
 use sdk::prelude::*;
@@ -137,6 +138,9 @@ impl<'t, 'a> GroupTx<'t, 'a> {
 
     pub fn end(mut self) -> Result<StateResponse> {
         self.dispatch()?;
+        if names::is_trigger(&self.group) && self.stored.as_ref().is_some_and(|old| old.freed != self.progress.freed) {
+            self.wake_trigger()?;
+        }
         for (member, (stored, mut held)) in std::mem::take(&mut self.held) {
             self.set_deadline(&member, &mut held)?;
             let row_key = (self.group.clone(), member);

@@ -23,12 +23,14 @@ pub const REPLY_BYTES: usize = 1 << 20;
 
 /// The name of the timer that deletes old events.
 const TRIM: &str = "trim";
+/// The name of the timer that a topic has as long as it has delayed events.
+pub const DELAYED_TIMER: &str = "delayed";
 
 pub static TOPIC: Row<Log> = Row::new("topic");
 pub static EVENTS: Table<u64, Event> = Table::new("events").large();
 /// The sequence numbers of the events that were delayed, by id. A search by the time in the id would miss these events,
 /// because they were appended after that time.
-pub static PLACES: Table<u128, u64> = Table::new("places").expiring();
+pub static PLACES: Table<u128, u64> = Table::new("places").expiring_with_grace();
 
 /// The extent of a topic: the events `first..next` are stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -103,7 +105,7 @@ fn find(rows: &impl Read, log: &Log, id: &str) -> Result<Option<(u64, Event)>> {
 }
 
 /// Returns the sequence number of the first event for which `before` is false.
-fn first_not_before(rows: &impl Read, log: &Log, before: impl Fn(&Event) -> bool) -> Result<u64> {
+pub fn first_not_before(rows: &impl Read, log: &Log, before: impl Fn(&Event) -> bool) -> Result<u64> {
     first_not(log.first, log.next, |seq| Ok(rows.get_at(&EVENTS, &seq)?.is_none_or(|event| before(&event))))
 }
 
@@ -182,9 +184,8 @@ fn to_topic(name: &str, log: Log) -> Topic {
     Topic { name: name.into(), events: (next - first) as i64, bytes: (bytes - gone_bytes) as i64, last }
 }
 
-/// Deletes the oldest events for as long as `is_deleted` is true.
-pub fn cut(tx: &mut Tx, log: &mut Log, is_deleted: impl Fn(&Event) -> bool) -> Result<()> {
-    let first = first_not_before(tx, log, is_deleted)?;
+/// Deletes the events before `first`.
+pub fn cut(tx: &mut Tx, log: &mut Log, first: u64) -> Result<()> {
     if first > log.first {
         log.gone_bytes = tx.get_at(&EVENTS, &(first - 1))?.map_or(log.bytes, |last| last.bytes);
         tx.delete_range(&EVENTS, &0, &first);
@@ -195,5 +196,20 @@ pub fn cut(tx: &mut Tx, log: &mut Log, is_deleted: impl Fn(&Event) -> bool) -> R
 
 pub fn trim_at(tx: &mut Tx, oldest: Time) -> Result<()> {
     let topic = tx.key().to_string();
-    tx.set_timer(TRIM, oldest.plus(KEPT_FOR + TRIMMED_EVERY), TrimRequest { topic })
+    let due = oldest.plus(KEPT_FOR + TRIMMED_EVERY);
+    let due = after_grace(tx)?.map_or(due, |end| end.max(due));
+    tx.set_timer(TRIM, due, TrimRequest { topic })
+}
+
+/// If deletions are postponed because the clock has stepped forward, returns when to try again.
+pub fn after_grace(tx: &Tx) -> Result<Option<Time>> {
+    Ok((tx.retention_time()? < tx.now()).then(|| tx.now().plus(Duration::from_secs(600))))
+}
+
+pub fn trim_now(tx: &mut Tx) -> Result<()> {
+    if tx.timer(TRIM)?.is_some_and(|due| due <= tx.now()) {
+        return Ok(());
+    }
+    let topic = tx.key().to_string();
+    tx.set_timer(TRIM, tx.now(), TrimRequest { topic })
 }

@@ -7,6 +7,7 @@ mod delayed;
 mod examples;
 pub mod groups;
 pub mod log;
+mod names;
 pub mod offers;
 mod positions;
 pub mod publish;
@@ -16,6 +17,8 @@ mod retry;
 mod settings;
 pub mod share;
 mod survey;
+mod triggers;
+mod unhandled;
 mod watch;
 pub mod webhook;
 
@@ -51,6 +54,7 @@ pub fn service() -> Service {
             .command(webhook::set)
             .command(webhook::delete)
             .command(share::extend)
+            .command(triggers::members::reserve)
             .query(log::place)
             .query(log::after)
             .query(share::state)
@@ -73,8 +77,14 @@ pub fn service() -> Service {
             .query(share::holding)
             .query(causes::read)
             .query(survey::lag)
+            .command(triggers::members::subscribe)
+            .command(triggers::members::unsubscribe)
+            .command(triggers::members::proceed)
+            .query(triggers::delivery::peek)
+            .command(triggers::delivery::settle)
             .surveyed(dead::DEAD.name(), survey::dead_letters)
             .surveyed(TOPIC.name(), survey::dead_events)
+            .surveyed(unhandled::LOST.name(), survey::lost_events)
             .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<ReadRequest>(&[TOPIC_BLANK])
@@ -92,7 +102,8 @@ pub fn service() -> Service {
             .refuses::<ConfigureGroupRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_DELAY])
             .refuses::<DeleteGroupRequest>(&[TOPIC_BLANK, NO_GROUP, GROUP_IN_USE])
             .refuses::<DeadLettersRequest>(&[TOPIC_BLANK])
-            .refuses::<ReplayDeadLettersRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_ID, BAD_SELECTION])
+            .refuses::<ReplayDeadLettersRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_ID, BAD_SELECTION, NO_TRIGGER])
+            .refuses::<ReserveTriggerRequest>(&[TOPIC_BLANK, NO_GROUP, NO_TRIGGER])
             .refuses::<DeleteDeadLettersRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_ID, BAD_SELECTION])
             .refuses::<SetWebhookRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_WEBHOOK, GROUP_IN_USE, TOO_MANY_WEBHOOKS])
             .refuses::<DeleteWebhookRequest>(&[TOPIC_BLANK, NO_GROUP]),
@@ -129,4 +140,10 @@ pub fn without_endpoints() -> Service {
         .row(&positions::FLOOR)
         .table(&causes::CAUSES)
         .table(&retention::RECENT_GROUPS)
+        .table(&triggers::TRIGGERS)
+        .table(&triggers::SUBSCRIBERS)
+        .table(&retry::ORIGINS)
+        .table(&unhandled::UNHANDLED)
+        .table(&unhandled::UNHANDLED_BYTES)
+        .table(&unhandled::LOST)
 }

@@ -38,18 +38,19 @@ impl Jumps {
 }
 
 /// Makes sure that the event `next`, which is about to be appended, does not get the position of an event that was lost
-/// in a restore.
-pub fn skip_lost(tx: &mut Tx, next: u64) -> Result<()> {
+/// in a restore. Returns whether it is the first event since then.
+pub fn skip_lost(tx: &mut Tx, next: u64) -> Result<bool> {
     let history = u64::try_from(tx.history()?).unwrap_or(0);
     if history <= next || !tx.is_active(Format::V5) {
-        return Ok(());
+        return Ok(false);
     }
     let mut jumps = tx.get_or_default(&JUMPS)?;
-    if jumps.position(next) < history {
+    let is_first = jumps.position(next) < history;
+    if is_first {
         jumps.0.push((next, history.max(tx.get_or_default(&FLOOR)?).max(micros(tx))));
         tx.put(&JUMPS, &jumps)?;
     }
-    Ok(())
+    Ok(is_first)
 }
 
 /// Runs `delete`, and makes sure that a new topic of this name repeats no position of the events before `next`.

@@ -1,9 +1,7 @@
 //! Appends events to the log, and notifies the consumers, watchers and webhooks that wait for them.
 
 use super::groups::Open;
-use super::log::{
-    BYTES_MAX, EVENTS, Event, KEPT_FOR, PLACES, TOPIC, TRIMMED_EVERY, cut, empty_log, event_bytes, trim_at,
-};
+use super::log::{EVENTS, Event, KEPT_FOR, PLACES, TOPIC, TRIMMED_EVERY, empty_log, event_bytes, trim_at};
 use super::positions;
 use crate::api::*;
 use sdk::prelude::*;
@@ -24,7 +22,9 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
     if log.first == log.next {
         trim_at(tx, tx.now())?;
     }
-    positions::skip_lost(tx, log.next)?;
+    if positions::skip_lost(tx, log.next)? {
+        super::triggers::members::rewind(tx, log.next)?;
+    }
     let (mut ids, mut newest) = (vec![], None);
     for (id, News { message, key }) in events {
         let at = tx.now().max(Time(log.last.0 + 1));
@@ -40,11 +40,8 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
         log.last = at;
         ids.push(show_id(id));
     }
-    if log.bytes - log.gone_bytes > BYTES_MAX.get() {
-        let keep = log.bytes - BYTES_MAX.get() / 8 * 7;
-        cut(tx, &mut log, |event| event.bytes < keep)?;
-    }
     tx.put(&TOPIC, &log)?;
+    super::retention::limit_size(tx, log)?;
     if let Some(newest) = newest {
         super::offers::offer(tx, &newest)?;
     }

@@ -4,12 +4,16 @@ use super::dead::{DEAD, DEAD_IDS};
 use super::delayed::DELAYS;
 use super::groups::{GROUPS, GroupTx, Progress};
 use super::log::{self, Log, TOPIC};
-use super::retry::COPIES;
-use super::settings::{Policy, QUEUES, Queue};
+use super::names;
+use super::retry::{COPIES, ORIGINS};
+use super::settings::{Policy, QUEUES};
+use super::triggers::{TRIGGERS, Trigger};
+use super::unhandled::{LOST, UNHANDLED, UNHANDLED_BYTES};
 use crate::api::*;
 use sdk::prelude::*;
 
 pub fn configure(tx: &mut Tx, req: ConfigureGroupRequest) -> Result<ConfigureGroupResponse> {
+    names::check_ordinary(&req.group)?;
     log::create(tx)?;
     let mut work = GroupTx::on_any(tx, &req.topic, &req.group)?;
     if !work.exists() {
@@ -33,20 +37,32 @@ pub fn configure(tx: &mut Tx, req: ConfigureGroupRequest) -> Result<ConfigureGro
 }
 
 pub fn delete(tx: &mut Tx, req: DeleteGroupRequest) -> Result<DeleteResponse> {
-    let Some(mut work) = GroupTx::on(tx, &req.topic, &req.group)? else { return Ok(DeleteResponse {}) };
+    let group = if req.trigger { names::of_trigger(&req.group) } else { req.group };
+    let Some(work) = GroupTx::on(tx, &req.topic, &group)? else { return Ok(DeleteResponse {}) };
     // A connected consumer would create the group again, at the start of the topic.
     work.need_no_consumers()?;
-    work.remove_webhook()?;
-    work.drop_open();
-    work.clear(&DEAD);
-    work.clear(&DEAD_IDS);
-    work.clear(&COPIES);
-    tx.delete_at(&GROUPS, &req.group)?;
-    tx.delete_at(&QUEUES, &req.group)?;
-    Ok(DeleteResponse {})
+    if let Some(consumer) = Trigger::read(work.tx, &group)?.active() {
+        return Err(GROUP_IN_USE.because(format!("{consumer} reads this group: remove its topic first")));
+    }
+    work.delete().map(|()| DeleteResponse {})
 }
 
 impl GroupTx<'_, '_> {
+    pub fn delete(mut self) -> Result<()> {
+        self.remove_webhook()?;
+        self.drop_open();
+        self.clear(&DEAD);
+        self.clear(&DEAD_IDS);
+        self.clear(&COPIES);
+        self.clear(&ORIGINS);
+        self.clear(&UNHANDLED);
+        self.tx.delete_at(&UNHANDLED_BYTES, &self.group)?;
+        self.tx.delete_at(&LOST, &self.group)?;
+        self.tx.delete_at(&TRIGGERS, &self.group)?;
+        self.tx.delete_at(&GROUPS, &self.group)?;
+        self.tx.delete_at(&QUEUES, &self.group)
+    }
+
     pub fn need_no_consumers(&self) -> Result<()> {
         match self.progress.members {
             0 => Ok(()),
@@ -57,26 +73,31 @@ impl GroupTx<'_, '_> {
 
 pub fn groups(view: &View, req: GroupsRequest) -> Result<GroupsResponse> {
     let released = |GroupState { name, consumers, lag, given, .. }| Group { name, consumers, lag, given };
-    let groups = groups_v2(view, GroupsV2Request { topic: req.topic })?.groups;
+    let groups = groups_v2(view, GroupsV2Request { topic: req.topic, triggers: false })?.groups;
     Ok(GroupsResponse { groups: groups.into_iter().map(released).collect() })
 }
 
-pub fn groups_v2(view: &View, _: GroupsV2Request) -> Result<GroupsV2Response> {
+pub fn groups_v2(view: &View, req: GroupsV2Request) -> Result<GroupsV2Response> {
     let log = view.get_or_default(&TOPIC)?;
-    let mut groups = vec![];
-    for (name, progress) in view.scan(&GROUPS).take(1000)? {
-        let queue = view.get_at(&QUEUES, &name)?.unwrap_or_default();
-        groups.push(describe(name, &log, &progress, &queue));
+    let mut found = view.scan(&GROUPS).take(1000)?;
+    found.retain(|(name, _)| !names::is_trigger(name));
+    if req.triggers {
+        let last = view.scan(&GROUPS).from(&names::of_trigger("")).take(1000)?;
+        found.extend(last.into_iter().filter(|(name, _)| names::is_trigger(name)));
     }
-    Ok(GroupsV2Response { groups, delayed: view.get_or_default(&DELAYS)?.events as i64 })
+    let groups = found.iter().map(|(name, progress)| describe(view, name, &log, progress)).collect::<Result<_>>()?;
+    let triggers = req.triggers && view.is_active(sdk::Format::V7);
+    Ok(GroupsV2Response { groups, delayed: view.get_or_default(&DELAYS)?.events as i64, triggers })
 }
 
-fn describe(name: String, log: &Log, progress: &Progress, queue: &Queue) -> GroupState {
-    let unread = log.next.saturating_sub(progress.next.max(log.first));
+fn describe(view: &View, name: &String, log: &Log, progress: &Progress) -> Result<GroupState> {
+    let (queue, trigger) = (view.get_at(&QUEUES, name)?.unwrap_or_default(), view.get_at(&TRIGGERS, name)?);
+    let end = trigger.as_ref().map_or(u64::MAX, Trigger::wanted_before).min(log.next);
+    let unread = end.saturating_sub(progress.next.max(log.first));
     let policy = queue.policy.unwrap_or_default();
-    GroupState {
-        name,
-        consumers: progress.members as i32,
+    Ok(GroupState {
+        name: names::shown(name),
+        consumers: trigger.as_ref().map_or(progress.members as i32, |trigger| trigger.consumers.len() as i32),
         lag: (unread + progress.free + progress.given + queue.waiting) as i64,
         given: progress.given as i64,
         retrying: queue.waiting as i64,
@@ -85,5 +106,9 @@ fn describe(name: String, log: &Log, progress: &Progress, queue: &Queue) -> Grou
         backoff_ms: policy.backoff_ms as i32,
         max_backoff_ms: policy.max_backoff_ms as i32,
         webhook_url: queue.webhook.as_ref().map(|webhook| webhook.url.clone()).unwrap_or_default(),
-    }
+        trigger: trigger.is_some(),
+        consumer: trigger.as_ref().and_then(Trigger::active).unwrap_or_default().into(),
+        reserved: trigger.as_ref().is_some_and(|trigger| trigger.is_reserved),
+        lost: view.get_at(&LOST, name)?.map_or(0, |lost| lost.count as i64),
+    })
 }

@@ -1,29 +1,38 @@
 //! Deletes expired events, idle groups and whole topics.
 
-use super::groups::GROUPS;
-use super::log::{EVENTS, KEPT_FOR, TOPIC, cut, trim_at};
+use super::groups::{GROUPS, GroupTx};
+use super::log::{
+    BYTES_MAX, DELAYED_TIMER, EVENTS, Event, KEPT_FOR, Log, TOPIC, cut, first_not_before, trim_at, trim_now,
+};
 use super::positions::{JUMPS, delete_topic};
 use super::settings::{QUEUES, Queue};
+use super::triggers::{TRIGGERS, members};
+use super::unhandled::{Budget, Cause};
 use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
 /// The groups that a consumer has left within [`GROUP_KEPT_FOR`]. A worker that connects now and then would otherwise
-/// lose its position in a quiet week, and skip the events that are published before it returns.
-pub static RECENT_GROUPS: Table<String, ()> = Table::new("recent_groups").expiring();
+/// lose its position in a quiet week, and skip the events that are published before it returns. Since format 7,
+/// every group keeps its position.
+pub static RECENT_GROUPS: Table<String, ()> = Table::new("recent_groups").expiring_with_grace();
 /// It is longer than events are kept, so a consumer that stays away for this long can miss events anyway.
 const GROUP_KEPT_FOR: Duration = Duration::from_secs(14 * 86_400);
 
-/// Runs when the oldest event has passed the retention period.
+/// Runs when the oldest event has passed the retention period, or the topic is too large.
 pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
     let Some(mut log) = tx.get(&TOPIC)? else { return Ok(LeaveResponse {}) };
-    let now = tx.now();
-    cut(tx, &mut log, |event| event.at.plus(KEPT_FOR) <= now)?;
+    let now = tx.retention_time()?;
+    let first = first_not_before(tx, &log, |event| event.at.plus(KEPT_FOR) <= now || is_excess(&log, event))?;
+    if !save_unhandled(tx, first)? {
+        return trim_now(tx).map(|()| LeaveResponse {});
+    }
+    cut(tx, &mut log, first)?;
     match tx.get_at(&EVENTS, &log.first)? {
         Some(oldest) => trim_at(tx, oldest.at)?,
-        // An empty topic is deleted together with its idle groups, because no event is waiting for them.
-        None if tx.get(&super::delayed::DELAYS)?.is_none() && drop_idle(tx)? => {
+        // An empty topic is deleted unless a group remains.
+        None if tx.timer(DELAYED_TIMER)?.is_none() && drop_idle(tx)? => {
             delete_topic(tx, log.next, |tx| tx.delete(&JUMPS).and_then(|()| tx.delete(&TOPIC)))?;
             return Ok(LeaveResponse {});
         }
@@ -33,11 +42,73 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
     Ok(LeaveResponse {})
 }
 
+/// Returns whether an event must be deleted because the topic is too large.
+fn is_excess(log: &Log, event: &Event) -> bool {
+    log.bytes - log.gone_bytes > BYTES_MAX.get() && event.bytes < log.bytes - BYTES_MAX.get() / 8 * 7
+}
+
+/// Deletes the oldest events of a topic that is too large. If a group needs dead letters for them, [`trim`] does that
+/// in several commands, during which the topic may grow by another quarter.
+pub fn limit_size(tx: &mut Tx, mut log: Log) -> Result<()> {
+    let size = log.bytes - log.gone_bytes;
+    if size <= BYTES_MAX.get() {
+        return Ok(());
+    }
+    let (topic, groups) = (tx.key().to_string(), protected_groups(tx)?);
+    if !groups.is_empty() && size <= BYTES_MAX.get() / 4 * 5 {
+        return trim_now(tx);
+    }
+    let first = first_not_before(tx, &log, |event| is_excess(&log, event))?;
+    cut(tx, &mut log, first)?;
+    tx.put(&TOPIC, &log)?;
+    for (group, _) in groups {
+        let mut work = GroupTx::on_any(tx, &topic, &group)?;
+        work.skip_deleted()?;
+        work.end()?;
+    }
+    Ok(())
+}
+
+/// Returns the groups of triggers and the configured groups, each with the end of the events that it wants.
+fn protected_groups(tx: &Tx) -> Result<Vec<(String, u64)>> {
+    let triggers = tx.scan(&TRIGGERS).take(usize::MAX)?.into_iter();
+    let mut groups: Vec<_> = triggers.map(|(name, trigger)| (name, trigger.wanted_before())).collect();
+    groups.retain(|(_, end)| *end > 0);
+    if tx.is_active(Format::V7) {
+        for (name, queue) in tx.scan(&QUEUES).take(usize::MAX)? {
+            if !super::names::is_trigger(&name) && (queue.policy.is_some() || queue.webhook.is_some()) {
+                groups.push((name, u64::MAX));
+            }
+        }
+    }
+    Ok(groups)
+}
+
+/// Saves the events before `first` for the groups that have not handled them. Returns `false` if some remain.
+fn save_unhandled(tx: &mut Tx, first: u64) -> Result<bool> {
+    let (topic, mut budget) = (tx.key().to_string(), Budget::default());
+    for (group, end) in protected_groups(tx)? {
+        let mut work = GroupTx::on_any(tx, &topic, &group)?;
+        let end = end.min(first);
+        let is_done = work.copy_held(end, &mut budget)? && work.save_unhandled(end, Cause::Expired, &mut budget)?;
+        work.end()?;
+        if !is_done {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     // Wake the functions that watch the topic. They register their watch again when they find the topic empty.
     super::watch::wake_all(tx)?;
     let next = tx.get_or_default(&TOPIC)?.next;
+    let triggers = tx.scan(&TRIGGERS).take(usize::MAX)?;
     delete_topic(tx, next, |tx| tx.delete_all())?;
+    // Triggers continue with the first event of a new topic of this name.
+    for member in triggers.into_iter().flat_map(|(_, trigger)| trigger.consumers) {
+        members::subscribe(tx, member)?;
+    }
     Ok(DeleteResponse {})
 }
 
@@ -49,9 +120,12 @@ pub fn keep_group(tx: &mut Tx, group: &str) -> Result<()> {
     tx.put_at_until(&RECENT_GROUPS, &group.to_string(), &(), tx.now().plus(GROUP_KEPT_FOR))
 }
 
-/// Deletes the groups that have no recent consumers, unfinished events, dead letters or settings. Returns `true` if no
-/// group remains.
+/// Before format 7, deletes the groups that have no recent consumers, unfinished events, dead letters or settings.
+/// Returns `true` if no group remains.
 fn drop_idle(tx: &mut Tx) -> Result<bool> {
+    if tx.is_active(Format::V7) {
+        return Ok(tx.scan(&GROUPS).first()?.is_none());
+    }
     let mut others = false;
     for (name, progress) in tx.scan(&GROUPS).take(usize::MAX)? {
         let queue = tx.get_at(&QUEUES, &name)?;

@@ -8,6 +8,7 @@
 
 use super::groups::{GroupTx, NOBODY, Open, WAITING, Waiting};
 use super::log::{EVENTS, Event};
+use super::names;
 use super::settings::Queue;
 use crate::api::*;
 use sdk::Format;
@@ -21,7 +22,10 @@ const COPY_NEEDED: Duration = Duration::from_secs(DEAD_KEPT_FOR.as_secs() + 7 * 
 const COPY_KEPT: Duration = Duration::from_secs(COPY_NEEDED.as_secs() + DAY_SECS);
 
 /// The copies of events that have failed, by group and sequence number.
-pub static COPIES: Table<(String, u64), Event> = Table::new("copies").large().expiring();
+pub static COPIES: Table<(String, u64), Event> = Table::new("copies").large().expiring_with_grace();
+
+/// The group that first received an event, if the event was replayed to another trigger. It exists since format 7.
+pub static ORIGINS: Table<(String, u64), String> = Table::new("origins");
 
 /// How long a dead letter is kept.
 pub const DEAD_KEPT_FOR: Duration = Duration::from_secs(30 * 86_400);
@@ -53,12 +57,12 @@ impl GroupTx<'_, '_> {
         if !self.tx.is_active(Format::V4) && self.queue == Queue::default() {
             return self.failed_in_format_3(member, open);
         }
-        self.queue.has_failed = true;
         self.keep_copy(open.seq)?;
         let policy = self.queue.policy.unwrap_or_default();
         // If the attempt timed out, the time spent waiting for its acknowledgement counts towards the back-off.
         let waited = if failure.reason == FailureReason::TimedOut { open.ack_wait } else { 0 };
-        let back_off = policy.back_off(open.tries).saturating_sub(Duration::from_secs(waited.into()));
+        let factor = if names::is_trigger(&self.group) { 4 } else { 2 };
+        let back_off = policy.back_off(open.tries, factor).saturating_sub(Duration::from_secs(waited.into()));
         let delay = match failure.next {
             NextAttempt::BackOff => Some(back_off),
             NextAttempt::NotWithin(time) => Some(back_off.max(time)),
@@ -99,12 +103,18 @@ impl GroupTx<'_, '_> {
 
     /// Sets a timer, due immediately, that stores a copy of the event. The copy is made in a separate command, because
     /// one command could not write the copies of all events that a `Nack` may name.
-    fn keep_copy(&mut self, seq: u64) -> Result<()> {
+    pub fn keep_copy(&mut self, seq: u64) -> Result<()> {
+        self.queue.has_failed = true;
         let (topic, group, now) = (self.topic.clone(), self.group.clone(), self.tx.now());
         if self.tx.due_at(&COPIES, &(group.clone(), seq))?.is_some_and(|until| until >= now.plus(COPY_NEEDED)) {
             return Ok(());
         }
         self.tx.set_timer(&keep_timer(&group, seq), now, KeepRequest { topic, group, seq })
+    }
+
+    pub fn store_copy(&mut self, seq: u64, event: &Event) -> Result<()> {
+        self.queue.has_failed = true;
+        self.tx.put_at_until(&COPIES, &(self.group.clone(), seq), event, self.tx.now().plus(COPY_KEPT))
     }
 
     /// Deletes the copy of an event, if there is one.
@@ -115,6 +125,9 @@ impl GroupTx<'_, '_> {
         let (key, timer) = ((self.group.clone(), seq), keep_timer(&self.group, seq));
         if self.tx.timer(&timer)?.is_some() {
             self.tx.cancel_timer(&timer)?;
+        }
+        if names::is_trigger(&self.group) && self.tx.get_at(&ORIGINS, &key)?.is_some() {
+            self.tx.delete_at(&ORIGINS, &key)?;
         }
         if self.tx.due_at(&COPIES, &key)?.is_some() {
             self.tx.delete_at(&COPIES, &key)?;

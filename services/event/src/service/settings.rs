@@ -1,6 +1,7 @@
 //! The stored settings of a group: its retry policy and its webhook.
 
 use crate::api::*;
+use crate::trigger::SubscribeRequest;
 use sdk::prelude::*;
 use std::time::Duration;
 
@@ -22,10 +23,21 @@ impl Default for Policy {
 }
 
 impl Policy {
-    /// Returns the back-off after an event has failed `failures` times.
-    pub fn back_off(&self, failures: u32) -> Duration {
-        let doubled = u64::from(self.backoff_ms) << failures.saturating_sub(1).min(32);
-        Duration::from_millis(doubled.min(self.max_backoff_ms.into()))
+    /// Completes the settings of a trigger. A workflow fails only on an event that can start no run, so by default it
+    /// does not try again.
+    pub fn of_trigger(SubscribeRequest { consumer, settings, .. }: &SubscribeRequest) -> Policy {
+        let or = |value: i32, default: u32| if value == 0 { default } else { value.unsigned_abs() };
+        let usual = Policy::default();
+        let attempts = if consumer.starts_with(WORKFLOW_WATCHER) { 1 } else { usual.max_attempts };
+        let backoff_ms = or(settings.backoff_ms, usual.backoff_ms);
+        let max_backoff_ms = or(settings.max_backoff_ms, usual.max_backoff_ms.max(backoff_ms));
+        Policy { max_attempts: or(settings.max_attempts, attempts), backoff_ms, max_backoff_ms }
+    }
+
+    /// Returns the back-off after an event has failed `failures` times. Each failure multiplies it by `factor`.
+    pub fn back_off(&self, failures: u32, factor: u64) -> Duration {
+        let grown = factor.saturating_pow(failures.saturating_sub(1)).saturating_mul(self.backoff_ms.into());
+        Duration::from_millis(grown.min(self.max_backoff_ms.into()))
     }
 }
 
@@ -46,7 +58,7 @@ pub struct Queue {
     pub webhook: Option<Webhook>,
     /// Whether `ConfigureGroup` created the group and nothing has read from it yet.
     pub is_unread: bool,
-    /// Whether an attempt has ever failed. Only then can the group have rows in [`COPIES`].
+    /// Whether an event has ever failed or expired. Only then can the group have rows in [`COPIES`].
     pub has_failed: bool,
     /// The number of the group's rows in [`WAITING`](groups::WAITING).
     pub waiting: u64,

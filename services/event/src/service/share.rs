@@ -3,7 +3,7 @@
 //! The terms *open*, *held*, *free* and *taken* are defined in [`groups`](super::groups).
 
 use super::groups::{AWAITED, GIVEN_MAX, GROUPS, GroupTx, HELD, NOBODY, Open, deadline_timer, lease_timer};
-use super::log::{EVENTS, Event, REPLY_BYTES, TOPIC, id_of, start, to_response};
+use super::log::{Event, REPLY_BYTES, TOPIC, id_of, start, to_response};
 use super::offers;
 use super::retry::{Failure, NextAttempt, read_event};
 use crate::api::*;
@@ -27,6 +27,7 @@ pub fn holding(view: &View, req: HoldingRequest) -> Result<HoldingResponse> {
 
 /// The first consumer sets the group's starting position.
 pub fn join(tx: &mut Tx, req: JoinRequest) -> Result<StateResponse> {
+    super::names::check_ordinary(&req.group)?;
     let mut work = GroupTx::on_any(tx, &req.topic, &req.group)?;
     if work.queue.webhook.is_some() {
         return Err(GROUP_HAS_WEBHOOK.because("this group has a webhook: delete the webhook or use another group"));
@@ -172,13 +173,7 @@ impl GroupTx<'_, '_> {
             self.progress.next = self.log.first;
         }
         while !given.is_full() && capacity > 0 && self.progress.next < self.log.next {
-            let seq = self.progress.next;
-            self.progress.next += 1;
-            let Some(event) = self.tx.get_at(&EVENTS, &seq)? else { continue };
-            // After a reset, the group may read an event that is already a dead letter. Remove that dead letter,
-            // because the event is delivered again.
-            self.take_dead_letter(seq)?;
-            let open = Open::new(seq, &event);
+            let Some((open, event)) = self.read_next()? else { continue };
             if self.is_key_blocked(member, &open.key, ack_wait)? {
                 self.store_free(open)?;
                 capacity -= 1;

@@ -4,6 +4,8 @@ use super::dead::DEAD;
 use super::log::{self, EVENTS, TOPIC};
 use super::positions::JUMPS;
 use super::settings::QUEUES;
+use super::unhandled::LOST;
+use super::{names, triggers};
 use crate::api::LagRequest;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation, Tally};
@@ -13,6 +15,9 @@ const GROUPS_MAX: usize = 10_000;
 const DAY_NS: i64 = 24 * 3600 * 1_000_000_000;
 
 pub fn lag(view: &View, req: LagRequest) -> Result<Tally> {
+    if let Some(tally) = triggers::delivery::lag(view, &req.consumer)? {
+        return Ok(tally);
+    }
     let log = view.get_or_default(&TOPIC)?;
     let first = view.get_or_default(&JUMPS)?.seq(req.after).saturating_add(1).max(log.first);
     let oldest = view.get_at(&EVENTS, &first)?;
@@ -27,6 +32,15 @@ pub fn dead_letters(view: &View) -> Result<Option<Observation>> {
         }
     }
     Ok(Some(Measure::GroupDeadLetters.counted(format!("the topic {:?}", view.key()), count, time)))
+}
+
+pub fn lost_events(view: &View) -> Result<Option<Observation>> {
+    let groups = view.scan(&LOST).take(GROUPS_MAX)?;
+    let count = groups.iter().map(|(_, lost)| lost.count).sum();
+    Ok(groups.iter().max_by_key(|(_, lost)| lost.time).map(|(group, latest)| {
+        let subject = format!("the group {:?} of the topic {:?}", names::shown(group), view.key());
+        Measure::LostEvents.counted(subject, count, latest.time)
+    }))
 }
 
 /// Nothing marks an event of a `.dead` topic as handled, so only those of the last day count.

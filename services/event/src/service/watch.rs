@@ -46,17 +46,28 @@ mod workflow {
 
 pub fn watch(tx: &mut Tx, req: WatchRequest) -> Result<LeaveResponse> {
     let log = tx.get_or_default(&TOPIC)?;
+    let has_events = log.first < log.next && tx.get_or_default(&JUMPS)?.seq(req.after) + 1 < log.next;
+    wake_or_register(tx, req.function, has_events).map(|()| LeaveResponse {})
+}
+
+/// Returns the name that the consumer of a trigger has among the watchers.
+pub fn watcher_of(consumer: &str) -> String {
+    consumer.strip_prefix("function:").unwrap_or(consumer).into()
+}
+
+/// Wakes a watcher now if it has events, and otherwise at the next one.
+pub fn wake_or_register(tx: &mut Tx, watcher: String, has_events: bool) -> Result<()> {
     let mut watchers = tx.get_or_default(&WATCHERS)?;
-    if log.first < log.next && tx.get_or_default(&JUMPS)?.seq(req.after) + 1 < log.next {
+    if has_events {
         if watchers.is_empty() && tx.is_active(Format::V6) {
             remember_triggers(tx)?;
         }
-        wake(tx, req.function)?;
-    } else if !watchers.contains(&req.function) {
-        watchers.push(req.function);
+        wake(tx, watcher)?;
+    } else if !watchers.contains(&watcher) {
+        watchers.push(watcher);
         tx.put(&WATCHERS, &watchers)?;
     }
-    Ok(LeaveResponse {})
+    Ok(())
 }
 
 /// Wakes the functions that watch this topic, and clears the list of watchers. Returns whether the topic has had any
@@ -77,7 +88,7 @@ fn remember_triggers(tx: &mut Tx) -> Result<()> {
     tx.put_until(&WATCHERS, &vec![], tx.now().plus(TRIGGERS_REMEMBERED))
 }
 
-fn wake(tx: &mut Tx, name: String) -> Result<()> {
+pub fn wake(tx: &mut Tx, name: String) -> Result<()> {
     match name.strip_prefix(WORKFLOW_WATCHER) {
         Some(name) => tx.send(workflow::WakeRequest::default().name(name.into()))?.or_parked(),
         None => tx.send(function::WakeRequest::default().name(name))?.or_parked(),

@@ -5,6 +5,8 @@ mod model;
 mod offers;
 mod retries;
 mod signature;
+mod triggers;
+mod unhandled;
 mod webhooks;
 mod workers;
 
@@ -263,6 +265,7 @@ fn read_as_group(events: &Sandbox) -> String {
 fn a_group_that_connects_daily_keeps_its_position_through_quiet_weeks() {
     for quiet_days in 0..30 {
         let events = events();
+        events.set_format(sdk::Format::V6);
         publish(&events, "a");
         for _ in 0..=quiet_days {
             assert_eq!(read_as_group(&events), "");
@@ -274,4 +277,14 @@ fn a_group_that_connects_daily_keeps_its_position_through_quiet_weeks() {
         events.sweep().unwrap();
         assert_eq!(events.row_count(), 0);
     }
+}
+
+#[test]
+fn a_group_keeps_its_position_however_long_its_consumer_stays_away() {
+    let events = events();
+    publish(&events, "a");
+    assert_eq!(read_as_group(&events), "");
+    (0..100).for_each(|_| events.advance(DAY));
+    publish(&events, "b");
+    assert_eq!(read_as_group(&events), "b");
 }

@@ -183,6 +183,7 @@ fn retries_and_dead_letters_outlive_the_topics_retention_and_are_then_cleaned_up
     assert_eq!((&dead_letters(&events)[0].id, &dead_letters(&events)[0].message), (&expires, &message("v", "b")));
     events.advance(MS);
     assert_eq!(dead_letters(&events), []);
+    events.call(DeleteGroupRequest::default().topic(topic()).group(group())).unwrap();
     events.advance(DAY * 22);
     events.sweep().unwrap();
     assert_eq!(events.row_count(), 0);

@@ -115,10 +115,10 @@ fn a_webhook_continues_after_events_that_were_blocked_by_their_key_have_expired(
     publish(&events, "b");
     answer(&events, 200);
     events.advance(DAY * 2);
-    assert_eq!(posted(&events), "a1 a2");
+    assert_eq!((posted(&events), state(&events).dead_letters), ("a1 a2 b1".into(), 1000));
     events.advance(DAY * 4);
-    assert_eq!((posted(&events), state(&events).lag), ("a1 a2 a3 b1".into(), 0));
-    assert_eq!(header(&events.fetches()[3], "x-commons-gap"), "true");
+    assert_eq!((posted(&events), state(&events).lag), ("a1 a2 b1 a3".into(), 0));
+    assert_eq!(header(&events.fetches()[2], "x-commons-gap"), "true");
 }
 
 #[test]

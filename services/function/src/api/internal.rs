@@ -1,6 +1,7 @@
 //! The requests and responses of the internal endpoints.
 
 use super::{Func, TEXT, TOPIC, VERSION};
+use service_event::trigger::TriggerSettings;
 use service_support_guest::code::{Code, OFFSET};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::ID;
@@ -98,6 +99,8 @@ api_types! {
         pub after: u64,
         /// Whether the public URL is off.
         pub private: bool,
+        /// The group and the retries for the topic's events.
+        pub settings: TriggerSettings,
     }
 
     /// Stores a new version, and creates the function if `revision` is empty.
@@ -185,6 +188,8 @@ api_types! {
         /// The ordering key of that event.
         #[schemars(transform = TEXT.on())]
         pub key: String,
+        /// Whether a consumer group holds the position instead.
+        pub is_in_group: bool,
     }
 
     /// Finds the owner of a public id.
@@ -224,5 +229,7 @@ api_types! {
         /// The position after the last event that was handled.
         #[schemars(transform = NUMBER.on())]
         pub after: u64,
+        /// Whether a consumer group holds the position instead.
+        pub is_in_group: bool,
     }
 }

@@ -1,8 +1,11 @@
 //! The endpoints, errors, requests and responses of the `function` service.
 
+mod deploy;
 mod internal;
 
+pub use deploy::*;
 pub use internal::*;
+pub use service_event::trigger::BAD_TRIGGER;
 pub use service_support_guest::deployments::VERSIONS_KEPT;
 pub use service_support_guest::directory::{BAD_NAME, NAME_TAKEN, Reservation};
 pub use service_support_guest::logs::LogLine;
@@ -133,129 +136,17 @@ api_types! {
         pub end_users: bool,
         /// Whether the public URL responds without waiting for `waitUntil`.
         pub respond_early: bool,
+        /// The `group` of its trigger, if one was given.
+        pub group: String,
+        /// How many attempts an event gets, or 0 for the default.
+        pub max_attempts: i32,
+        /// The first back-off of an event in milliseconds, or 0 for the default.
+        pub backoff_ms: i32,
+        /// The longest back-off in milliseconds, or 0 for the default.
+        pub max_backoff_ms: i32,
+        /// The full name of its group in the `event` service, such as `function:pay`, if it has one.
+        pub consumer_group: String,
     }
-
-    /// Creates a function.
-    ///
-    /// A script in `source` is checked at once, and a syntax error fails the call. Other code is compiled in the
-    /// background, so wait for its status to change from `Deploying`.
-    pub struct DeployRequest {
-        /// The name: 3 to 63 letters, digits and hyphens. It is stored in lower case.
-        #[schemars(transform = NAME.on())]
-        pub name: String,
-        /// The script, or WebAssembly as text or in base64.
-        #[schemars(transform = SOURCE.on())]
-        pub source: String,
-        /// A git repository to take the code from, instead of `source`.
-        #[schemars(transform = TEXT.on())]
-        pub repo: String,
-        /// The branch of the repository.
-        #[schemars(transform = TEXT.on())]
-        pub branch: String,
-        /// The folder in the repository.
-        #[schemars(transform = TEXT.on())]
-        pub subfolder: String,
-        /// The export that handles calls. The default is the function's name, then the default export or the only one.
-        #[schemars(transform = WORD.on())]
-        pub entrypoint: String,
-        /// `js`, `ts` or `wasm`. Names such as `nodejs16` mean `js`.
-        #[schemars(transform = WORD.on())]
-        pub runtime: String,
-        /// One of `Regions`. It is recorded, and does not affect where the function runs.
-        #[schemars(transform = WORD.on())]
-        pub region: String,
-        /// The environment variables. The value `secret:KEY` stands for that secret, which is read at each call.
-        #[schemars(transform = ENV.on())]
-        pub env_vars: BTreeMap<String, String>,
-        /// The id of a finished `Upload` to take the code from, instead of `source`.
-        #[schemars(transform = WORD.on())]
-        pub upload: String,
-        /// What the function may call, or `none`. The default is what your token may call, without `admin`.
-        #[schemars(transform = SCOPES.on())]
-        pub scopes: Vec<String>,
-        /// A cron expression or an interval such as `@every 5m`, on which the function runs.
-        #[schemars(transform = TEXT.on())]
-        pub schedule: String,
-        /// A topic of the `event` service. The function is called for each new event.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: String,
-        /// Whether the function has no public URL.
-        pub private: bool,
-        /// The time limit of a call in seconds. The default is 30.
-        #[schemars(transform = LONG_TIMEOUT.on())]
-        pub timeout: i32,
-        /// The memory limit of a call in MiB. The default is 128.
-        #[schemars(transform = MEMORY.on())]
-        pub memory: i32,
-        /// Whether end users who are signed in may use `Call`. The function gets the user in the header `commons-user`,
-        /// and acts with its own scopes.
-        pub end_users: bool,
-        /// Set by the server.
-        #[serde(skip_serializing_if = "Context::is_empty")]
-        #[schemars(skip)]
-        pub context: Context,
-        /// Whether the public URL responds as soon as the response is ready, while the work passed to `waitUntil`
-        /// continues. `Call` and the triggers always wait for that work.
-        pub respond_early: bool,
-    }
-
-    /// The new function.
-    pub struct DeployResponse {
-        /// The function.
-        pub function: Func,
-    }
-
-    /// Deploys a new version of a function. What is left out stays as it is.
-    ///
-    /// Your token needs all scopes of the new version. Calls use the old version until the new one has compiled.
-    pub struct UpdateRequest {
-        /// The function's name.
-        #[schemars(transform = NAME.on())]
-        pub name: String,
-        /// The new code, as in `Deploy`. Without it, a function from a repository is downloaded again.
-        #[schemars(transform = SOURCE.on())]
-        pub source: String,
-        /// The id of a finished `Upload` to take the code from, instead of `source`.
-        #[schemars(transform = WORD.on())]
-        pub upload: String,
-        /// The new runtime.
-        #[schemars(transform = WORD.on())]
-        pub runtime: String,
-        /// The new entrypoint.
-        #[schemars(transform = WORD.on())]
-        pub entrypoint: String,
-        /// The environment variables to change. An empty value removes the variable.
-        #[schemars(transform = ENV.on())]
-        pub env_vars: BTreeMap<String, String>,
-        /// The new scopes, or `none`.
-        #[schemars(transform = SCOPES.on())]
-        pub scopes: Vec<String>,
-        /// The new schedule. An empty text removes it.
-        #[schemars(transform = TEXT.on())]
-        pub schedule: Option<String>,
-        /// The new topic. An empty text removes it.
-        #[schemars(transform = TOPIC.on())]
-        pub topic: Option<String>,
-        /// Whether the function has no public URL.
-        pub private: Option<bool>,
-        /// The new time limit in seconds.
-        #[schemars(transform = LONG_TIMEOUT.on())]
-        pub timeout: i32,
-        /// The new memory limit in MiB.
-        #[schemars(transform = MEMORY.on())]
-        pub memory: i32,
-        /// Whether end users who are signed in may use `Call`.
-        pub end_users: Option<bool>,
-        /// Set by the server.
-        #[serde(skip_serializing_if = "Context::is_empty")]
-        #[schemars(skip)]
-        pub context: Context,
-        /// Whether the public URL responds without waiting for `waitUntil`.
-        pub respond_early: Option<bool>,
-    }
-
-    /// The new version is stored.
-    pub struct UpdateResponse {}
 
     /// Calls a function with a JSON object.
     ///
@@ -312,7 +203,7 @@ api_types! {
 
     /// The events that wait for a function.
     pub struct BacklogResponse {
-        /// How many there are. Finished events count until their batch ends.
+        /// How many there are. Dead letters do not count.
         pub events: i64,
         /// When the oldest one was published, if there is any.
         pub oldest: Option<Rfc3339>,

@@ -8,6 +8,7 @@ use futures::FutureExt;
 use sdk::blob::PIECE_BYTES;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
+use service_event::trigger::TriggerSettings;
 use service_support_common::inner;
 use service_support_guest::code::digest;
 use service_support_guest::deployments::{Deployed, checked_region, is_retry, or};
@@ -53,7 +54,17 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         upload: req.upload,
         settings,
         origin: Origin { repo: req.repo, branch: req.branch, subfolder: req.subfolder, region },
-        triggers: Triggers { schedule: req.schedule, topic: req.topic, after: 0, private: req.private },
+        triggers: Triggers {
+            schedule: req.schedule,
+            topic: req.topic,
+            after: 0,
+            private: req.private,
+            settings: TriggerSettings::default()
+                .group(req.group)
+                .max_attempts(req.max_attempts)
+                .backoff_ms(req.backoff_ms)
+                .max_backoff_ms(req.max_backoff_ms),
+        },
         ..StoreRequest::default()
     };
     apply(cx, &req.context, change, &req.source, None).await
@@ -79,6 +90,11 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
         topic: req.topic.unwrap_or(topic),
         after: 0,
         private: req.private.unwrap_or(private),
+        settings: TriggerSettings::default()
+            .group(req.group.unwrap_or(function.group))
+            .max_attempts(req.max_attempts.unwrap_or(function.max_attempts))
+            .backoff_ms(req.backoff_ms.unwrap_or(function.backoff_ms))
+            .max_backoff_ms(req.max_backoff_ms.unwrap_or(function.max_backoff_ms)),
     };
     let (origin, revision) = (Origin { repo, branch, subfolder, region }, old.revision.clone());
     let change =
@@ -103,6 +119,8 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
     if !triggers.schedule.is_empty() {
         Schedule::parse(&triggers.schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
     }
+    triggers.settings.group = normal(&triggers.settings.group);
+    triggers.settings.check(cx)?;
     authorize(cx, caller, &change.settings, &triggers.topic)?;
     let wanted_id = ids::wanted(cx, &change.name, triggers.private).await?;
     if !source.is_empty() || !change.upload.is_empty() {
@@ -127,8 +145,7 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
     }
     let triggers = &mut change.triggers;
     if !triggers.topic.is_empty() {
-        let start = service_event::PlaceRequest { topic: triggers.topic.clone(), ..Default::default() };
-        triggers.after = inner::call(cx, start).await?.after;
+        triggers.after = find_start(cx, triggers).await?;
     }
     if !code.is_empty() {
         change.upload = upload(cx, &change.name, &code).await?;
@@ -139,6 +156,19 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         None => change.id.clear(),
     }
     inner::call(cx, change.account(cx.account().to_string()).request_id(caller.request_id.clone())).await.map(drop)
+}
+
+/// Returns the end of the topic, or the position of the function that `group` names if that has not joined its group yet.
+async fn find_start(cx: &Cx, Triggers { topic, settings, .. }: &Triggers) -> Result<u64> {
+    let end = inner::call(cx, service_event::PlaceRequest { topic: topic.clone(), ..Default::default() }).await?.after;
+    if settings.group.is_empty() {
+        return Ok(end);
+    }
+    match inner::call(cx, ReadPositionRequest { name: settings.group.clone() }).await {
+        Ok(old) if old.topic == *topic && !old.is_in_group => Ok(old.after),
+        Err(error) if !error.is(&NOT_FOUND) => Err(error),
+        _ => Ok(end),
+    }
 }
 
 pub async fn rollback(cx: Cx, req: RollbackRequest) -> Result<RollbackResponse> {

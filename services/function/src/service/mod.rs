@@ -8,6 +8,7 @@ mod invoke;
 mod queries;
 mod repo;
 mod rows;
+mod subscription;
 mod triggers;
 mod versions;
 
@@ -31,6 +32,7 @@ const CHANGE_ERRORS: &[Reason] = &[
     BAD_RUNTIME,
     BAD_ENV,
     BAD_SCHEDULE,
+    BAD_TRIGGER,
     BAD_REPO,
     DOWNLOAD_FAILED,
     BAD_ARCHIVE,

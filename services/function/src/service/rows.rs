@@ -19,9 +19,9 @@ pub struct Record {
     pub newest: i32,
     /// The triggers of the newest version, while that version is being compiled.
     pub pending: Option<Triggers>,
-    /// The position in the topic after the last event that was handled.
+    /// The position in the topic after the last event that was handled, or at which it joined its group.
     pub position: u64,
-    /// How often the function has failed on the next event.
+    /// How often the function has failed on the next event, unless its group counts that.
     pub failures: u32,
 }
 

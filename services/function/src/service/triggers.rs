@@ -1,19 +1,23 @@
 //! Calls a function on a schedule, and for the events of a topic.
 //!
-//! A function keeps its own position in the topic. Once it has handled every event, it only *watches* the topic, which
-//! is cheap: the `event` service sends `Wake` when the next event arrives. `Wake` starts the job `Consume`, which
-//! passes events to the function in order and ends with `Advance`. That command renews the watch, or sets a timer for a
-//! retry.
+//! The function is the consumer of a [group](subscription). The `event` service sends `Wake` when the group has an
+//! event. `Wake` starts the job `Consume`, which passes events to the function in order and ends with `Advance`. That
+//! command asks for the next `Wake`.
+//!
+//! Until format 7 is active there is no group. `Advance` then also stores the position, and schedules retries.
 
-use super::invoke;
 use super::rows::{FUNCTION, Record};
+use super::{invoke, subscription};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
 use sdk::{Format, Retry, is_account_blocked};
 use serde_json::json;
-use service_event::{AfterRequest, CausesRequest, LagRequest, PublishRequest, TRIES_MAX, WatchRequest};
+use service_event::trigger::{TriggerSettings, peek};
+use service_event::{
+    AfterRequest, CausesRequest, ConsumeResponse, LagRequest, PublishRequest, TRIES_MAX, WatchRequest,
+};
 use service_support_common::inner;
 use service_support_guest::deployments::{Deployed, LOG};
 use service_support_guest::directory::normal;
@@ -30,16 +34,27 @@ const BATCH_TIME: Duration = Duration::from_secs(600);
 /// Makes `new` the function's triggers. An unchanged schedule keeps its timing, and an unchanged topic keeps its
 /// position.
 pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
+    subscription::convert(tx, record)?;
     let (is_first, shown) = (record.shown.version == 0, &mut record.shown);
     shown.private = new.private;
     if is_first || shown.schedule != new.schedule {
         shown.schedule = new.schedule;
         start_schedule(tx, &shown.schedule, TickRequest::default().name(tx.key().into()))?;
     }
-    if is_first || shown.topic != new.topic {
-        (shown.topic, record.position, record.failures) = (new.topic, new.after, 0);
+    // A new leader may not know yet that format 7 is active, but a group or a setting proves it.
+    let has_groups = tx.is_active(Format::V7) || shown.is_in_group() || new.settings != TriggerSettings::default();
+    let (is_moved, is_reconfigured) = (is_first || shown.topic != new.topic, shown.trigger_settings() != new.settings);
+    if is_moved {
+        subscription::end(tx, record)?;
+        (record.shown.topic, record.position, record.failures) = (new.topic, new.after, 0);
         tx.cancel_job(EVENTS)?;
         tx.cancel_timer(EVENTS)?;
+    }
+    if has_groups && !record.shown.topic.is_empty() {
+        record.shown.consumer_group = new.settings.group_of(&invoke::label(tx.key()));
+    }
+    record.shown.set_trigger_settings(new.settings);
+    if is_moved || is_reconfigured {
         return watch(tx, record);
     }
     // Set the `REWATCH` timer here too, because a function that an earlier release deployed does not have it.
@@ -70,31 +85,82 @@ pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
 pub async fn fire(job: Job, req: FireRequest) -> Result<()> {
     let loaded = job.call(LoadRequest::default().name(req.name)).await?;
     let body = JsonObject(serde_json::Map::from_iter([("time".into(), json!(req.time))]));
-    match trigger(&job, &loaded, job.id().into(), with(invoke::post(&job, body), [("trigger", "schedule")])).await {
+    let request = with(invoke::post(&job, body), [("trigger", "schedule")]);
+    match trigger(&job, &loaded, &loaded.function.name, job.id().into(), request).await {
         Err(error) if error.outcome == Outcome::NotRun => Err(error),
         _ => Ok(()),
     }
 }
 
 pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
-    let Some(record) = tx.get(&FUNCTION)? else { return Ok(Done {}) };
+    let Some(mut record) = tx.get(&FUNCTION)? else { return Ok(Done {}) };
     let is_waiting = tx.timer(EVENTS)?.is_some_and(|due| due > tx.now());
     if record.shown.topic.is_empty() || record.shown.version == 0 {
         return Ok(Done {});
     }
     if tx.fired().is_some() {
-        report_long_pause(tx, &record.shown.topic)?;
+        report_long_pause(tx, &record)?;
     }
     if !req.why.is_empty() {
         wake_after(tx, BLOCKED_WAIT)?;
     } else if !is_waiting && !is_running(tx, EVENTS)? {
-        let consume = ConsumeRequest { name: req.name.clone(), topic: record.shown.topic, after: record.position };
+        if subscription::convert(tx, &mut record)? {
+            tx.put(&FUNCTION, &record)?;
+            return rewatch_later(tx, &record).map(|()| Done {});
+        }
+        let consume = position_of(record);
         tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
     }
     Ok(Done {})
 }
 
-pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeRequest) -> Result<()> {
+pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
+    if !req.is_in_group {
+        return Box::pin(consume_without_group(job, req)).await;
+    }
+    let ConsumeRequest { name, topic, after, is_in_group } = req;
+    let (until, mut is_blocked) = (job.node_context().now().plus(BATCH_TIME), false);
+    // A repeated job finds other events, so the calls of each attempt have request ids of their own.
+    let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
+    for _ in 0..BATCH_MAX {
+        let Some(delivery) = peek(&cx, &topic, &invoke::label(&name)).await? else { break };
+        let loaded = cx.call(LoadRequest::default().name(name.clone())).await?;
+        if loaded.function.topic != topic || job.node_context().now() >= until {
+            break;
+        }
+        let origin = delivery.origin.strip_prefix("function:").unwrap_or(&delivery.origin);
+        let error = match handle(&job, &loaded, origin, &delivery.event, Some(delivery.cause.clone())).await {
+            // The job waits for the account.
+            Err(error) if is_account_blocked(&error) => return Err(error),
+            Err(error) if error.outcome == Outcome::NotRun => {
+                is_blocked = true;
+                break;
+            }
+            result => result.err().map(|error| error.detail),
+        };
+        for line in delivery.settle(&job, error.as_deref()).await? {
+            cx.call(AppendRequest { name: name.clone(), lines: logs::lines(vec![("warn".into(), line)]) }).await?;
+        }
+    }
+    let end = AdvanceRequest { name, topic, from: after, to: after, is_blocked, is_in_group, ..Default::default() };
+    cx.call(end).await.map(drop)
+}
+
+/// Passes an event to the function, under the request ids of the function `origin`.
+async fn handle(
+    job: &Job,
+    loaded: &Loaded,
+    origin: &str,
+    event: &ConsumeResponse,
+    cause: Option<String>,
+) -> Result<()> {
+    let request = with(invoke::post(job, event.message.clone()), [("trigger", "event"), ("event-id", &event.id)]);
+    let subject =
+        Subject { service: "function", target: &loaded.function.name, name: &event.topic, ..Subject::default() };
+    in_span(job, cause, subject, Box::pin(trigger(job, loaded, origin, format!("event {}", event.id), request))).await
+}
+
+async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, .. }: ConsumeRequest) -> Result<()> {
     let mut batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
     // The events of a batch have consecutive positions, so count back from the last one. The batch may not start right
     // at `after`, because older events may have expired.
@@ -111,18 +177,11 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
     let mut causes = read_causes(&job, CausesRequest::of(&progress.topic, &batch.events)).await.contexts.into_iter();
     for event in batch.events {
         let loaded = job.call(LoadRequest::default().name(progress.name.clone())).await?;
-        if loaded.function.topic != progress.topic || job.node_context().now() >= until {
+        if loaded.function.topic != progress.topic || loaded.function.is_in_group() || job.node_context().now() >= until
+        {
             break;
         }
-        let request = with(invoke::post(&job, event.message.clone()), [("trigger", "event"), ("event-id", &event.id)]);
-        let subject = Subject {
-            service: "function",
-            target: &loaded.function.name,
-            name: &loaded.function.topic,
-            ..Subject::default()
-        };
-        let handling = Box::pin(trigger(&job, &loaded, format!("event {}", event.id), request));
-        match in_span(&job, causes.next(), subject, handling).await {
+        match handle(&job, &loaded, &progress.name, &event, causes.next()).await {
             Ok(()) => progress.to += 1,
             // The job waits for the account. If it has made progress, it stores that, and the next job waits.
             Err(error) if is_account_blocked(&error) && progress.to == after => return Err(error),
@@ -138,10 +197,16 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
 }
 
 pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
-    let is_current = |record: &Record| record.shown.topic == req.topic && record.position == req.from;
+    let is_current = |record: &Record| {
+        record.shown.topic == req.topic && record.position == req.from && record.shown.is_in_group() == req.is_in_group
+    };
     let Some(mut record) = tx.get(&FUNCTION)?.filter(is_current) else { return Ok(Done {}) };
     tx.cancel_job(EVENTS)?;
-    report_long_pause(tx, &req.topic)?;
+    if req.is_in_group {
+        let next = if req.is_blocked { wake_after(tx, BLOCKED_WAIT) } else { watch(tx, &record) };
+        return next.map(|()| Done {});
+    }
+    report_long_pause(tx, &record)?;
     let earlier = if req.to == req.from { record.failures } else { 0 };
     (record.position, record.failures) = (req.to, earlier + u32::from(req.failed.is_some()));
     match req.failed {
@@ -160,14 +225,14 @@ pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
 }
 
 /// Runs the function, and treats an error status as a failure.
-async fn trigger(job: &Job, loaded: &Loaded, id: String, request: HttpRequest) -> Result<()> {
+async fn trigger(job: &Job, loaded: &Loaded, origin: &str, id: String, request: HttpRequest) -> Result<()> {
     let cx: &Cx = job;
     if loaded.settings.is_slow() {
         job.lengthen_lease();
     }
     let context = Context { request_id: Invoker::Trigger.request_id(&id), ..Context::default() };
     let attempt = |effects| invoke::run(cx, &context, loaded, request, effects);
-    let response = invoke::retriable(cx, &loaded.function.name, &context).run(attempt).await?;
+    let response = invoke::retriable(cx, origin, &context).run(attempt).await?;
     let Err(error) = invoke::succeeded(response) else { return Ok(()) };
     let lines = logs::lines(vec![("error".into(), error.detail.clone())]);
     invoke::append(cx, &context, &loaded.function.name, lines).await;
@@ -183,20 +248,30 @@ fn with<const N: usize>(mut request: HttpRequest, headers: [(&str, &str); N]) ->
 /// Counts the events that wait for the function, for the node's metrics.
 pub fn backlog(view: &View) -> Result<Option<Observation>> {
     let Some(record) = view.get(&FUNCTION)?.filter(|record| !record.shown.topic.is_empty()) else { return Ok(None) };
-    let lag = LagRequest::default().topic(record.shown.topic).after(record.position);
+    let lag = lag_after(position_of(record));
     Measure::TriggerBacklog.queried(format!("the function {:?}", view.key()), &lag).map(Some)
 }
 
-pub fn read_position(view: &View, ReadPositionRequest { name }: ReadPositionRequest) -> Result<ConsumeRequest> {
-    Record::read(view).map(|record| ConsumeRequest { name, topic: record.shown.topic, after: record.position })
+pub fn read_position(view: &View, _: ReadPositionRequest) -> Result<ConsumeRequest> {
+    // A function whose first version did not compile has no position.
+    Record::read(view).map(|record| if record.shown.version > 0 { position_of(record) } else { Default::default() })
+}
+
+fn position_of(Record { shown, position, .. }: Record) -> ConsumeRequest {
+    ConsumeRequest { is_in_group: shown.is_in_group(), name: shown.name, topic: shown.topic, after: position }
+}
+
+fn lag_after(position: ConsumeRequest) -> LagRequest {
+    let lag = LagRequest::default().topic(position.topic).after(position.after);
+    if position.is_in_group { lag.consumer(invoke::label(&position.name)) } else { lag }
 }
 
 pub async fn read_backlog(cx: Cx, req: BacklogRequest) -> Result<BacklogResponse> {
-    let ConsumeRequest { topic, after, .. } = inner::call(&cx, ReadPositionRequest { name: normal(&req.name) }).await?;
-    if topic.is_empty() {
+    let position = inner::call(&cx, ReadPositionRequest { name: normal(&req.name) }).await?;
+    if position.topic.is_empty() {
         return Ok(BacklogResponse::default());
     }
-    let lag = inner::call(&cx, LagRequest::default().topic(topic).after(after)).await?;
+    let lag = inner::call(&cx, lag_after(position)).await?;
     Ok(BacklogResponse { events: lag.count as i64, oldest: (lag.count > 0).then_some(lag.time) })
 }
 
@@ -206,7 +281,9 @@ pub fn watch_again(tx: &mut Tx, record: &Record) -> Result<()> {
 }
 
 fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
-    if !record.shown.topic.is_empty() {
+    if record.shown.is_in_group() {
+        subscription::renew(tx, record)?;
+    } else if !record.shown.topic.is_empty() {
         let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
         tx.send(watch.after(record.position))?.or_parked();
     }
@@ -224,8 +301,10 @@ fn wake_after(tx: &mut Tx, wait: Duration) -> Result<()> {
     tx.set_timer(EVENTS, tx.now().plus(wait), WakeRequest::default().name(tx.key().into()))
 }
 
-fn report_long_pause(tx: &mut Tx, topic: &str) -> Result<()> {
-    describe_long_pause(tx, topic)?.map_or(Ok(()), |line| warn(tx, line))
+fn report_long_pause(tx: &mut Tx, record: &Record) -> Result<()> {
+    describe_long_pause(tx, &record.shown.topic)?
+        .filter(|_| !record.shown.is_in_group())
+        .map_or(Ok(()), |line| warn(tx, line))
 }
 
 fn warn(tx: &mut Tx, text: String) -> Result<()> {

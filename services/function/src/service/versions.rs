@@ -1,7 +1,7 @@
 //! The commands that store, switch and delete versions.
 
 use super::rows::*;
-use super::{ids, triggers};
+use super::{ids, subscription, triggers};
 use crate::api::*;
 use sdk::Retry;
 use sdk::prelude::*;
@@ -51,7 +51,8 @@ pub fn store(tx: &mut Tx, req: StoreRequest) -> Result<Done> {
     if record.shown.version == 0 {
         // Copy the triggers into the function's description now. If this first version fails to compile, the next
         // `Update` starts from the values in that description.
-        let Triggers { schedule, topic, private, .. } = req.triggers.clone();
+        let Triggers { schedule, topic, private, settings, .. } = req.triggers.clone();
+        record.shown.set_trigger_settings(settings);
         (record.shown.schedule, record.shown.topic, record.shown.private) = (schedule, topic, private);
     }
     record.pending = Some(req.triggers);
@@ -100,7 +101,9 @@ pub fn set_id(tx: &mut Tx, req: SetIdRequest) -> Result<Done> {
 }
 
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
-    if let Some(Record { shown: Func { id, name, .. }, .. }) = tx.get(&FUNCTION)? {
+    if let Some(mut record) = tx.get(&FUNCTION)? {
+        subscription::end(tx, &mut record)?;
+        let Func { id, name, .. } = record.shown;
         ids::send_binding(tx, BindRequest { id, name, ..BindRequest::default() })?;
     }
     tx.delete_all().map(|()| DeleteResponse {})

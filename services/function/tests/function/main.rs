@@ -1,6 +1,7 @@
 //! Tests of the service's rules, with a fake engine. `tests/tests/node/functions` tests the real one.
 
 mod end_users;
+mod groups;
 mod retries;
 mod triggers;
 

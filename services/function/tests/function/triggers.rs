@@ -2,40 +2,55 @@
 
 use super::*;
 use futures::future::BoxFuture;
+use sdk::Format;
+use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
 use service_event::{PublishRequest, WatchRequest};
 use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
 use service_support_guest::testing::FakeGateway;
 
 /// The `function` and `event` services, with the messages between them.
-struct Both {
-    functions: Sandbox,
-    events: Sandbox,
+pub struct Both {
+    pub functions: Sandbox,
+    pub events: Sandbox,
+    pub gateway: FakeGateway,
     /// How many messages from each service have been delivered.
     delivered: (usize, usize),
 }
 
 impl Both {
-    fn new() -> Both {
-        let events = Sandbox::new(service_event::service());
-        Both { functions: sandbox().0.beside(&events), events, delivered: (0, 0) }
+    pub fn new(format: Format) -> Both {
+        let (events, (functions, gateway)) = (Sandbox::new(service_event::service()), sandbox());
+        let both = Both { functions: functions.beside(&events), events, gateway, delivered: (0, 0) };
+        both.set_format(format);
+        both
     }
 
-    fn publish(&mut self, message: Value) {
+    pub fn set_format(&self, format: Format) {
+        self.functions.set_format(format);
+        self.events.set_format(format);
+    }
+
+    fn deliver<R: sdk::Request>(&self, request: Value) {
+        self.events.call::<R>(serde_json::from_value(request).unwrap()).unwrap();
+    }
+
+    pub fn publish(&mut self, message: Value) {
         self.events
             .call(PublishRequest { topic: "orders".into(), message: object(message), key: String::new() })
             .unwrap();
     }
 
     /// Lets time pass, and delivers messages until there are none.
-    fn run(&mut self, seconds: u64) {
+    pub fn run(&mut self, seconds: u64) {
+        self.events.advance(Duration::from_secs(seconds));
         self.functions.advance(Duration::from_secs(seconds));
         loop {
             if let Some(message) = self.functions.sent().get(self.delivered.0).cloned() {
                 self.delivered.0 += 1;
                 match message.endpoint.as_str() {
-                    "event.watch" => drop(
-                        self.events.call::<WatchRequest>(serde_json::from_value(message.request).unwrap()).unwrap(),
-                    ),
+                    "event.watch" => self.deliver::<WatchRequest>(message.request),
+                    "event.subscribe" => self.deliver::<SubscribeRequest>(message.request),
+                    "event.unsubscribe" => self.deliver::<UnsubscribeRequest>(message.request),
                     _ => drop(self.events.call_json("Publish", message.request).unwrap()),
                 }
             } else if let Some(message) = self.events.sent().get(self.delivered.1).cloned() {
@@ -51,7 +66,7 @@ impl Both {
 }
 
 /// Returns the bodies of the requests that the function has received.
-fn requests(sandbox: &Sandbox) -> Vec<String> {
+pub fn requests(sandbox: &Sandbox) -> Vec<String> {
     log(sandbox).lines().filter_map(|line| line.split_once("info  ")).map(|(_, body)| body.into()).collect()
 }
 
@@ -83,31 +98,33 @@ fn a_scheduled_call_that_is_given_up_after_a_week_is_logged() {
 
 #[test]
 fn new_events_arrive_in_order_also_after_the_topic_was_deleted() {
-    let mut both = Both::new();
-    both.publish(json!({"n": "before the deploy"}));
-    both.functions.call(script("a").topic("orders".into())).unwrap();
-    (0..40).for_each(|n| both.publish(json!({ "n": n })));
-    both.run(0);
-    both.events.call(service_event::DeleteRequest { topic: "orders".into() }).unwrap();
-    both.run(0);
-    both.events.advance(Duration::from_secs(1));
-    both.publish(json!({"n": 40}));
-    both.run(0);
-    assert_eq!(requests(&both.functions), (0..=40).map(|n| json!({ "n": n }).to_string()).collect::<Vec<_>>());
+    for mut both in [Format::V6, Format::V7].map(Both::new) {
+        both.publish(json!({"n": "before the deploy"}));
+        both.functions.call(script("a").topic("orders".into())).unwrap();
+        (0..40).for_each(|n| both.publish(json!({ "n": n })));
+        both.run(0);
+        both.events.call(service_event::DeleteRequest { topic: "orders".into() }).unwrap();
+        both.run(0);
+        both.events.advance(Duration::from_secs(1));
+        both.publish(json!({"n": 40}));
+        both.run(0);
+        assert_eq!(requests(&both.functions), (0..=40).map(|n| json!({ "n": n }).to_string()).collect::<Vec<_>>());
+    }
 }
 
 #[test]
 fn events_arrive_within_an_hour_if_the_topic_has_lost_its_watcher() {
-    let mut both = Both::new();
-    both.functions.call(script("a").topic("orders".into())).unwrap();
-    both.delivered.0 = both.functions.sent().len();
-    both.publish(json!({"n": 1}));
-    both.run(0);
-    assert!(requests(&both.functions).is_empty());
-    both.run(3600);
-    both.publish(json!({"n": 2}));
-    both.run(0);
-    assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#]);
+    for mut both in [Format::V6, Format::V7].map(Both::new) {
+        both.functions.call(script("a").topic("orders".into())).unwrap();
+        both.delivered.0 = both.functions.sent().len();
+        both.publish(json!({"n": 1}));
+        both.run(0);
+        assert!(requests(&both.functions).is_empty());
+        both.run(3600);
+        both.publish(json!({"n": 2}));
+        both.run(0);
+        assert_eq!(requests(&both.functions), [r#"{"n":1}"#, r#"{"n":2}"#]);
+    }
 }
 
 struct Suspended;
@@ -124,22 +141,23 @@ impl Gateway for Suspended {
 
 #[test]
 fn an_event_whose_call_meets_a_suspension_keeps_its_retries_and_continues_at_once() {
-    let mut both = Both::new();
-    both.functions.call(script("a").topic("orders".into())).unwrap();
-    both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
-    both.publish(json!({"calls": ["Debit"], "fail": true}));
-    (0..10).for_each(|_| both.run(60));
-    let refused = requests(&both.functions).len();
-    both.functions.provide(Arc::new(FakeGateway::default().shared()));
-    for (seconds, calls) in [(1, 1), (1, 2), (4, 3), (16, 4), (64, 5)] {
-        both.run(seconds);
-        assert_eq!(requests(&both.functions).len(), refused + calls, "after another {seconds} s");
+    for mut both in [Format::V6, Format::V7].map(Both::new) {
+        both.functions.call(script("a").topic("orders".into())).unwrap();
+        both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
+        both.publish(json!({"calls": ["Debit"], "fail": true}));
+        (0..10).for_each(|_| both.run(60));
+        let refused = requests(&both.functions).len();
+        both.functions.provide(Arc::new(FakeGateway::default().shared()));
+        for (seconds, calls) in [(1, 1), (1, 2), (4, 3), (16, 4), (64, 5)] {
+            both.run(seconds);
+            assert_eq!(requests(&both.functions).len(), refused + calls, "after another {seconds} s");
+        }
     }
 }
 
 #[test]
 fn events_that_expired_before_their_delivery_are_logged() {
-    let (mut both, day) = (Both::new(), Duration::from_secs(86_400));
+    let (mut both, day) = (Both::new(Format::V6), Duration::from_secs(86_400));
     both.events.advance(day);
     both.publish(json!({"n": 0}));
     both.functions.call(script("a").topic("orders".into())).unwrap();
@@ -161,24 +179,23 @@ fn events_that_expired_before_their_delivery_are_logged() {
 
 #[test]
 fn a_failing_event_is_tried_five_times_and_then_moved_to_the_dead_letter_topic() {
-    let mut both = Both::new();
-    both.functions.call(script("a").topic("orders".into())).unwrap();
-    both.publish(json!({"fail": true}));
-    both.publish(json!({"n": 2}));
-    for (seconds, calls) in [(0, 1), (1, 2), (3, 2), (1, 3), (16, 4), (64, 6)] {
-        both.run(seconds);
-        assert_eq!(requests(&both.functions).len(), calls, "after another {seconds} s");
+    for mut both in [Format::V6, Format::V7].map(Both::new) {
+        both.functions.call(script("a").topic("orders".into())).unwrap();
+        both.publish(json!({"fail": true}));
+        both.publish(json!({"n": 2}));
+        for (seconds, calls) in [(0, 1), (1, 2), (3, 2), (1, 3), (16, 4), (64, 6)] {
+            both.run(seconds);
+            assert_eq!(requests(&both.functions).len(), calls, "after another {seconds} s");
+        }
+        assert_eq!(requests(&both.functions)[5], r#"{"n":2}"#);
+        let dead = both.events.call_json("Read", json!({"topic": "orders.dead"})).unwrap();
+        assert_eq!(dead["events"][0]["message"], json!({"fail": true}));
     }
-    assert_eq!(requests(&both.functions)[5], r#"{"n":2}"#);
-    let dead = both.events.call_json("Read", json!({"topic": "orders.dead"})).unwrap();
-    assert_eq!(dead["events"][0]["message"], json!({"fail": true}));
 }
 
 #[test]
 fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
-    let (functions, gateway) = sandbox();
-    let events = Sandbox::new(service_event::service());
-    let mut both = Both { functions: functions.beside(&events), events, delivered: (0, 0) };
+    let mut both = Both::new(Format::V6);
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"calls": ["Debit"]}));
     // The node dies after the job's first seven calls. These start the job, read the events, their traces, the stored
@@ -186,31 +203,32 @@ fn an_event_is_retried_with_the_same_request_ids_after_its_node_dies() {
     both.functions.lose_node_after(7);
     both.run(0);
     both.run(60);
-    let ids: Vec<_> = gateway.calls().iter().map(|call| call.request_id.clone()).collect();
+    let ids: Vec<_> = both.gateway.calls().iter().map(|call| call.request_id.clone()).collect();
     assert!(ids.len() == 2 && ids[0] == ids[1] && !ids[0].is_empty(), "{ids:?}");
 }
 
 #[test]
 fn a_function_gets_its_events_and_its_public_id_back_at_once_after_a_loss() {
-    let mut both = Both::new();
-    both.functions.account("other").call(ReserveRequest::default().name("hello".into())).unwrap();
-    let id = both.functions.call(script("a").topic("orders".into())).unwrap().function.id;
-    both.run(0);
-    both.events.lose_entity("orders").unwrap();
-    both.functions.lose_entity(&id).unwrap();
-    both.publish(json!({"n": 1}));
-    both.run(0);
-    let proxy = ProxyRequest::default().id(id);
-    assert!(requests(&both.functions).is_empty() && both.functions.call(proxy.clone()).is_err());
-    both.functions.reconcile().unwrap();
-    both.run(0);
-    assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
-    both.functions.call(proxy).unwrap();
+    for mut both in [Format::V6, Format::V7].map(Both::new) {
+        both.functions.account("other").call(ReserveRequest::default().name("hello".into())).unwrap();
+        let id = both.functions.call(script("a").topic("orders".into())).unwrap().function.id;
+        both.run(0);
+        both.events.lose_entity("orders").unwrap();
+        both.functions.lose_entity(&id).unwrap();
+        both.publish(json!({"n": 1}));
+        both.run(0);
+        let proxy = ProxyRequest::default().id(id);
+        assert!(requests(&both.functions).is_empty() && both.functions.call(proxy.clone()).is_err());
+        both.functions.reconcile().unwrap();
+        both.run(0);
+        assert_eq!(requests(&both.functions), [r#"{"n":1}"#]);
+        both.functions.call(proxy).unwrap();
+    }
 }
 
 #[test]
 fn an_audit_leaves_a_failed_event_to_its_timer_which_may_be_paused() {
-    let mut both = Both::new();
+    let mut both = Both::new(Format::V6);
     both.functions.call(script("a").topic("orders".into())).unwrap();
     both.publish(json!({"fail": true}));
     both.run(0);
@@ -223,16 +241,17 @@ fn an_audit_leaves_a_failed_event_to_its_timer_which_may_be_paused() {
 
 #[test]
 fn the_backlog_has_the_events_that_are_not_finished() {
-    let mut both = Both::new();
-    both.publish(json!({ "before": "the deploy" }));
-    both.functions.call(script("a").topic("orders".into())).unwrap();
-    for _ in 0..2 {
-        both.events.advance(Duration::from_secs(5));
-        both.publish(json!({}));
+    for mut both in [Format::V6, Format::V7].map(Both::new) {
+        both.publish(json!({ "before": "the deploy" }));
+        both.functions.call(script("a").topic("orders".into())).unwrap();
+        for _ in 0..2 {
+            both.events.advance(Duration::from_secs(5));
+            both.publish(json!({}));
+        }
+        let request = BacklogRequest::default().name(script("a").name);
+        let waiting = both.functions.call(request.clone()).unwrap();
+        assert_eq!((waiting.events, waiting.oldest), (2, Some(wire::Rfc3339(5_000_000_000))));
+        both.run(0);
+        assert_eq!(both.functions.call(request).unwrap(), BacklogResponse::default());
     }
-    let request = BacklogRequest::default().name(script("a").name);
-    let waiting = both.functions.call(request.clone()).unwrap();
-    assert_eq!((waiting.events, waiting.oldest), (2, Some(wire::Rfc3339(5_000_000_000))));
-    both.run(0);
-    assert_eq!(both.functions.call(request).unwrap(), BacklogResponse::default());
 }

@@ -1,6 +1,7 @@
 //! The requests and responses of the internal endpoints, which start runs from schedules and topics.
 
 use super::{NAME, TEXT, TOPIC};
+use service_event::trigger::TriggerSettings;
 use wire::limits::Bound;
 use wire::{Rfc3339, api_types};
 
@@ -18,6 +19,10 @@ api_types! {
         pub topic: String,
         /// The sequence number of the last event for which a run was started.
         pub position: u64,
+        /// Whether a consumer group holds the position instead.
+        pub is_in_group: bool,
+        /// The group and the retries for the topic's events.
+        pub settings: TriggerSettings,
     }
 
     /// Reads the triggers of a workflow.
@@ -41,6 +46,8 @@ api_types! {
         /// The position in the new topic after which events start runs.
         #[schemars(transform = POSITION.on())]
         pub position: u64,
+        /// The new group and retries.
+        pub settings: Option<TriggerSettings>,
     }
 
     /// Handles the timer of a schedule.
@@ -74,6 +81,8 @@ api_types! {
         /// The new position.
         #[schemars(transform = POSITION.on())]
         pub to: u64,
+        /// Whether a consumer group holds the position instead.
+        pub is_in_group: bool,
     }
 
     /// Starts the run for one scheduled time.
@@ -96,5 +105,7 @@ api_types! {
         /// The position after which to begin.
         #[schemars(transform = POSITION.on())]
         pub after: u64,
+        /// Whether a consumer group holds the position instead.
+        pub is_in_group: bool,
     }
 }

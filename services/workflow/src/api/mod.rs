@@ -6,8 +6,10 @@ pub use internal::*;
 pub use service_actor::INBOX_FULL;
 pub use service_actor::runs::{RUN_FINISHED, RUN_NOT_FAILED, RUN_NOT_FINISHED, RUN_NOT_FOUND};
 pub use service_actor::runs::{Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX};
+pub use service_event::trigger::BAD_TRIGGER;
 pub use service_support_guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 
+use service_event::trigger::{ATTEMPTS, BACKOFF, GROUP_KEY};
 use service_support_guest::gateway::Context;
 use service_support_guest::settings::{ENV, LONG_TIMEOUT, MEMORY, SCOPES};
 use std::collections::BTreeMap;
@@ -101,6 +103,14 @@ api_types! {
         pub created: Rfc3339,
         /// When its code or settings last changed.
         pub updated: Rfc3339,
+        /// The `group` of its trigger, if one was given.
+        pub group: String,
+        /// How many attempts an event gets, or 0 for the default.
+        pub max_attempts: i32,
+        /// The first back-off of an event in milliseconds, or 0 for the default.
+        pub backoff_ms: i32,
+        /// The longest back-off in milliseconds, or 0 for the default.
+        pub max_backoff_ms: i32,
     }
 
     /// Creates or updates the workflows that a script exports.
@@ -140,6 +150,21 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// The group that holds its position in the topic. The default is its name. Give a renamed workflow its old
+        /// name here, and it continues where the old one stops.
+        #[schemars(transform = GROUP_KEY.on())]
+        pub group: Option<String>,
+        /// How often an event may be refused as the start of a run before it becomes a dead letter. The default is 1.
+        /// Steps have retries of their own.
+        #[schemars(transform = ATTEMPTS.on())]
+        pub max_attempts: Option<i32>,
+        /// The milliseconds between an event's first failure and its second attempt. Each further failure multiplies
+        /// them by 4. The default is 1,000.
+        #[schemars(transform = BACKOFF.on())]
+        pub backoff_ms: Option<i32>,
+        /// The longest back-off in milliseconds. The default is one hour.
+        #[schemars(transform = BACKOFF.on())]
+        pub max_backoff_ms: Option<i32>,
     }
 
     /// The deployed workflows.

@@ -1,11 +1,13 @@
 //! The handlers that deploy, show and delete workflows. A workflow is a class of actors together with its triggers.
 
 use super::runs::{call_actor, fresh};
+use super::subscription;
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use service_actor::runs::{self, workflow_entity, workflow_name};
 use service_actor::{self as actor, Class};
+use service_event::trigger::TriggerSettings;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::deployments::is_retry;
 
@@ -16,7 +18,7 @@ const TOPIC_SCOPE: &str = "event:Consume";
 pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     // A retried deploy needs no stored replies, because deploying the same code again changes nothing.
     let cx = &fresh(&cx);
-    let DeployRequest { source, runtime, name, env_vars, scopes, timeout, memory, schedule, topic, context } = req;
+    let DeployRequest { source, runtime, name, env_vars, scopes, timeout, memory, schedule, topic, context, .. } = req;
     let is_set = |trigger: &Option<String>| trigger.as_ref().is_some_and(|text| !text.is_empty());
     if let Some(schedule) = schedule.as_ref().filter(|_| is_set(&schedule)) {
         Schedule::parse(schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
@@ -29,23 +31,32 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
         change.settings.timeout = timeout.unsigned_abs();
         change.settings.check_timeout(cx)?;
     }
-    if changes.len() > 1 && (is_set(&schedule) || is_set(&topic)) {
+    if changes.len() > 1 && (is_set(&schedule) || is_set(&topic) || is_set(&req.group)) {
         return Err(BAD_SOURCE.because("name: the script exports several workflows, so say which one gets the trigger"));
     }
     // Check every workflow first, so that a refusal leaves all of them unchanged.
+    let mut sets = vec![];
     for change in &changes {
         let old = inner::call(cx, triggers_of(&change.entity)).await?;
         if !topic.as_ref().unwrap_or(&old.topic).is_empty() {
             change.settings.authorize(cx, &context, &[TOPIC_SCOPE])?;
         }
-    }
-    let mut set = SetTriggersRequest { schedule, topic, ..Default::default() };
-    if let Some(topic) = set.topic.clone().filter(|topic| !topic.is_empty()) {
-        set.position = inner::call(cx, service_event::PlaceRequest { topic, ..Default::default() }).await?.after;
+        let settings = TriggerSettings::default()
+            .group(req.group.as_ref().unwrap_or(&old.settings.group).clone())
+            .max_attempts(req.max_attempts.unwrap_or(old.settings.max_attempts))
+            .backoff_ms(req.backoff_ms.unwrap_or(old.settings.backoff_ms))
+            .max_backoff_ms(req.max_backoff_ms.unwrap_or(old.settings.max_backoff_ms));
+        settings.check(cx)?;
+        sets.push(SetTriggersRequest {
+            name: triggers_of(&change.entity).name,
+            schedule: schedule.clone(),
+            topic: topic.clone(),
+            position: find_start(cx, topic.as_deref().unwrap_or_default(), &settings.group).await?,
+            settings: Some(settings).filter(|settings| *settings != old.settings),
+        });
     }
     let mut workflows = vec![];
-    for change in changes {
-        let set = set.clone().name(triggers_of(&change.entity).name);
+    for (change, set) in changes.into_iter().zip(sets) {
         // Remove a topic before storing the new code, so that the new code never sees that topic's events. Add triggers
         // only after the code is stored.
         if set.topic.as_deref() == Some("") {
@@ -55,6 +66,20 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
         workflows.push(shown(class, inner::call(cx, set).await?));
     }
     Ok(DeployResponse { workflows })
+}
+
+/// Returns the end of the topic, or the position of the workflow that `group` names if that has not joined its group yet.
+async fn find_start(cx: &Cx, topic: &str, group: &str) -> Result<u64> {
+    if topic.is_empty() {
+        return Ok(0);
+    }
+    if !group.is_empty() {
+        let old = inner::call(cx, ReadTriggersRequest { name: group.into() }).await?;
+        if old.topic == topic && !old.is_in_group {
+            return Ok(old.position);
+        }
+    }
+    Ok(inner::call(cx, service_event::PlaceRequest { topic: topic.into(), ..Default::default() }).await?.after)
 }
 
 pub async fn rollback(cx: Cx, RollbackRequest { name, version, context }: RollbackRequest) -> Result<RollbackResponse> {
@@ -93,12 +118,12 @@ pub async fn describe(cx: Cx, DescribeRequest { name }: DescribeRequest) -> Resu
 }
 
 pub async fn backlog(cx: Cx, BacklogRequest { name }: BacklogRequest) -> Result<BacklogResponse> {
-    let Triggers { topic, position, .. } = inner::call(&cx, ReadTriggersRequest { name: name.clone() }).await?;
-    if topic.is_empty() {
+    let triggers = inner::call(&cx, ReadTriggersRequest { name: name.clone() }).await?;
+    if triggers.topic.is_empty() {
         // A mistyped name must not look like a workflow that has caught up.
         return describe(cx, DescribeRequest { name }).await.map(|_| BacklogResponse::default());
     }
-    let lag = inner::call(&cx, service_event::LagRequest::default().topic(topic).after(position)).await?;
+    let lag = inner::call(&cx, subscription::lag(&name, triggers)).await?;
     Ok(BacklogResponse { events: lag.count as i64, oldest: (lag.count > 0).then_some(lag.time) })
 }
 
@@ -109,7 +134,12 @@ pub async fn logs(cx: Cx, LogsRequest { name }: LogsRequest) -> Result<LogsRespo
 
 pub async fn delete(cx: Cx, DeleteWorkflowRequest { name }: DeleteWorkflowRequest) -> Result<DeleteResponse> {
     let (class, none) = (runs::DeleteWorkflowRequest::default().entity(workflow_entity(&name)), Some(String::new()));
-    inner::call(&cx, SetTriggersRequest { name, schedule: none.clone(), topic: none, position: 0 }).await?;
+    let clear = SetTriggersRequest::default().name(name);
+    let left = inner::call(&cx, clear.clone().schedule(none.clone()).topic(none)).await?;
+    // This is a call of its own, so that a retry across an upgrade makes the same first call.
+    if left != Triggers::default() {
+        inner::call(&cx, clear.settings(Some(TriggerSettings::default()))).await?;
+    }
     inner::call(&cx, class).await.map(|_| DeleteResponse {})
 }
 
@@ -117,8 +147,25 @@ fn triggers_of(class: &str) -> ReadTriggersRequest {
     ReadTriggersRequest { name: workflow_name(class).unwrap_or(class).into() }
 }
 
-fn shown(class: Class, Triggers { schedule, topic, .. }: Triggers) -> Workflow {
+fn shown(class: Class, Triggers { schedule, topic, settings, .. }: Triggers) -> Workflow {
     let Class { name, runtime, version, scopes, timeout, memory, digest, created, updated, .. } = class;
     let name = triggers_of(&name).name;
-    Workflow { name, runtime, version, scopes, timeout, memory, digest, schedule, topic, created, updated }
+    let TriggerSettings { group, max_attempts, backoff_ms, max_backoff_ms, .. } = settings;
+    Workflow {
+        name,
+        runtime,
+        version,
+        scopes,
+        timeout,
+        memory,
+        digest,
+        schedule,
+        topic,
+        created,
+        updated,
+        group,
+        max_attempts,
+        backoff_ms,
+        max_backoff_ms,
+    }
 }

@@ -3,6 +3,7 @@
 mod definitions;
 pub mod examples;
 mod runs;
+mod subscription;
 mod triggers;
 
 use crate::api::*;
@@ -41,7 +42,7 @@ pub fn service() -> Service {
         .command(triggers::advance)
         .job(triggers::fire)
         .job(triggers::consume)
-        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_CODE, BAD_SCHEDULE, BUSY])
+        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_CODE, BAD_SCHEDULE, BAD_TRIGGER, BUSY])
         .refuses::<StartRequest>(&[WORKFLOW_NOT_FOUND, INBOX_FULL])
         .refuses::<SignalRequest>(&[RUN_NOT_FOUND, RUN_FINISHED, TOO_MANY_SIGNALS, INBOX_FULL])
         .refuses::<StatusRequest>(&[RUN_NOT_FOUND])

@@ -1,19 +1,20 @@
 //! Starts runs on a schedule, and for the events of a topic.
 //!
 //! A run's id is derived from its scheduled time or its event, so a job that is repeated does not start a run twice.
-//! The `event` service sends `Wake` when the topic has an event after the workflow's position, as it does for
-//! functions.
+//! The `event` service sends `Wake` when the workflow's [group](subscription) has an event, as it does for functions.
+//! Until format 7 is active there is no group, and `Advance` stores the position.
 
-use super::runs;
+use super::{runs, subscription};
 use crate::api::*;
-use sdk::Retry;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
+use sdk::{Format, Retry};
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
-use service_event::{AfterRequest, CausesRequest, LagRequest, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
+use service_event::trigger::{Delivery, TriggerSettings, peek};
+use service_event::{AfterRequest, CausesRequest, ConsumeResponse, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::logs;
 use service_support_guest::triggers::*;
@@ -33,10 +34,19 @@ pub fn set(tx: &mut Tx, req: SetTriggersRequest) -> Result<Triggers> {
         start_schedule(tx, &schedule, TickRequest { name: tx.key().into() })?;
         triggers.schedule = schedule;
     }
+    subscription::convert(tx, &mut triggers)?;
+    let old = triggers.clone();
+    triggers.settings = req.settings.unwrap_or(triggers.settings);
     if let Some(topic) = req.topic.filter(|topic| *topic != triggers.topic) {
+        subscription::end(tx, &mut triggers)?;
         (triggers.topic, triggers.position) = (topic, req.position);
         tx.cancel_job(EVENTS)?;
         tx.cancel_timer(EVENTS)?;
+    }
+    // A new leader may not know yet that format 7 is active, but a group or a setting proves it.
+    let has_groups = tx.is_active(Format::V7) || old.is_in_group || triggers.settings != TriggerSettings::default();
+    triggers.is_in_group = has_groups && !triggers.topic.is_empty();
+    if triggers != old {
         watch(tx, &triggers)?;
     }
     if triggers == Triggers::default() {
@@ -65,15 +75,19 @@ pub async fn fire(job: Job, FireRequest { name, time }: FireRequest) -> Result<(
 }
 
 pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
-    let Triggers { topic, position, .. } = tx.get_or_default(&TRIGGERS)?;
+    let mut triggers = tx.get_or_default(&TRIGGERS)?;
     if tx.fired().is_some() {
-        report_long_pause(tx, &topic)?;
+        report_long_pause(tx, &triggers)?;
     }
-    if topic.is_empty() || is_running(tx, EVENTS)? {
+    if triggers.topic.is_empty() || is_running(tx, EVENTS)? {
         return Ok(Done {});
     }
-    if req.why.is_empty() {
-        let consume = ConsumeRequest { name: req.name.clone(), topic, after: position };
+    if subscription::convert(tx, &mut triggers)? {
+        tx.put(&TRIGGERS, &triggers)?;
+        rewatch_later(tx)?;
+    } else if req.why.is_empty() {
+        let Triggers { topic, position, is_in_group, .. } = triggers;
+        let consume = ConsumeRequest { name: req.name.clone(), topic, after: position, is_in_group };
         tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
     } else {
         tx.set_timer(EVENTS, tx.now().plus(BLOCKED_WAIT), req.why(String::new()))?;
@@ -81,7 +95,58 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeRequest) -> Result<()> {
+pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
+    if !req.is_in_group {
+        return Box::pin(consume_without_group(job, req)).await;
+    }
+    let ConsumeRequest { name, topic, after, is_in_group } = req;
+    // A repeated job finds other events, so the calls of each attempt have request ids of their own.
+    let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
+    for _ in 0..BATCH_MAX {
+        let Some(delivery) = peek(&cx, &topic, &subscription::consumer(&name)).await? else { break };
+        let refusal = match has_earlier_run(&cx, &delivery).await? {
+            true => None,
+            false => start_for(&job, &name, &delivery.event, Some(delivery.cause.clone())).await?,
+        };
+        if let Some(why) = &refusal {
+            cx.call(log(&name, "error", format!("[{}] {why}", run_id(&delivery.event)))).await?;
+        }
+        for line in delivery.settle(&job, refusal.as_deref()).await? {
+            cx.call(log(&name, "warn", line)).await?;
+        }
+    }
+    cx.call(AdvanceRequest { name, topic, from: after, to: after, is_in_group }).await.map(drop)
+}
+
+fn run_id(event: &ConsumeResponse) -> String {
+    format!("event-{}", event.id)
+}
+
+/// Returns whether the workflow that had the event before has started a run for it.
+async fn has_earlier_run(cx: &Cx, delivery: &Delivery) -> Result<bool> {
+    let Some(name) = delivery.predecessor.strip_prefix(WORKFLOW_WATCHER) else { return Ok(false) };
+    match runs::status(cx.clone(), StatusRequest::default().name(name.into()).id(run_id(&delivery.event))).await {
+        Err(error) if error.is(&RUN_NOT_FOUND) => Ok(false),
+        found => found.map(|_| true),
+    }
+}
+
+/// Starts the run of an event, or returns why the event can have none.
+async fn start_for(job: &Job, name: &str, event: &ConsumeResponse, cause: Option<String>) -> Result<Option<String>> {
+    let input = Json(event.message.0.clone().into());
+    if wire::exact::print(input.0.to_string()).len() > VALUE_BYTES_MAX {
+        return Ok(Some(format!("an input may have {VALUE_BYTES_MAX} bytes")));
+    }
+    let subject = Subject { service: "workflow", target: name, name: &event.topic, ..Subject::default() };
+    match in_span(job, cause, subject, Box::pin(start(job, name, run_id(event), input))).await {
+        Err(error) if [400, 404, 413].contains(&error.code) => Ok(Some(error.detail)),
+        // An earlier attempt has started the run, and a field of the event's record has changed since.
+        Err(error) if error.is(&wire::error::reasons::ID_REUSED) => Ok(None),
+        started => started.map(|()| None),
+    }
+}
+
+async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, .. }: ConsumeRequest) -> Result<()> {
     let mut batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
     // The events of a batch have consecutive positions, but older ones may have expired.
     let mut to = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
@@ -92,34 +157,27 @@ pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeReq
     batch.events.truncate(BATCH_MAX);
     let mut causes = read_causes(&job, CausesRequest::of(&topic, &batch.events)).await.contexts.into_iter();
     for event in batch.events {
-        let (id, input) = (format!("event-{}", event.id), Json(event.message.0.clone().into()));
-        let subject = Subject { service: "workflow", target: &name, name: &topic, ..Subject::default() };
-        let cause = causes.next();
-        let started = match wire::exact::print(input.0.to_string()).len() {
-            ..=VALUE_BYTES_MAX => in_span(&job, cause, subject, Box::pin(start(&job, &name, id.clone(), input))).await,
-            _ => Err(wire::error::reasons::TOO_LARGE.refuse(format!("an input may have {VALUE_BYTES_MAX} bytes"))),
-        };
-        match started {
-            Err(error) if [400, 404, 413].contains(&error.code) => {
-                let (cx, topic) = (job.under(&format!(" dead {name} {id}")), format!("{topic}.dead"));
-                let line = format!("[{id}] the event was moved to the topic {topic}: {}", error.detail);
-                cx.call(PublishRequest { topic, message: event.message, key: event.key }).await?;
-                cx.call(log(&name, "error", line)).await?;
-            }
-            started => started?,
+        if let Some(why) = start_for(&job, &name, &event, causes.next()).await? {
+            let id = run_id(&event);
+            let (cx, topic) = (job.under(&format!(" dead {name} {id}")), format!("{topic}.dead"));
+            let line = format!("[{id}] the event was moved to the topic {topic}: {why}");
+            cx.call(PublishRequest { topic, message: event.message, key: event.key }).await?;
+            cx.call(log(&name, "error", line)).await?;
         }
         to += 1;
     }
     // A repeated job may find more events, so each attempt makes this call under its own request id.
     let cx = job.under(&format!(" job {} attempt {}", job.id(), job.attempt()));
-    cx.call(AdvanceRequest { name, topic, from: after, to }).await.map(drop)
+    cx.call(AdvanceRequest { name, topic, from: after, to, is_in_group: false }).await.map(drop)
 }
 
 pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
     tx.keep_reply_until(tx.now().plus(Duration::from_secs(60)));
-    let is_current = |triggers: &Triggers| triggers.topic == req.topic && triggers.position == req.from;
+    let is_current = |triggers: &Triggers| {
+        triggers.topic == req.topic && triggers.position == req.from && triggers.is_in_group == req.is_in_group
+    };
     let Some(triggers) = tx.get(&TRIGGERS)?.filter(is_current) else { return Ok(Done {}) };
-    report_long_pause(tx, &req.topic)?;
+    report_long_pause(tx, &triggers)?;
     let triggers = triggers.position(req.to);
     tx.cancel_job(EVENTS)?;
     watch(tx, &triggers)?;
@@ -134,8 +192,8 @@ async fn start(job: &Job, name: &str, id: String, input: Json) -> Result<()> {
     runs::start(cx, StartRequest { name: name.into(), id, input, context }).await.map(drop)
 }
 
-fn report_long_pause(tx: &mut Tx, topic: &str) -> Result<()> {
-    if let Some(line) = describe_long_pause(tx, topic)? {
+fn report_long_pause(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
+    if let Some(line) = describe_long_pause(tx, &triggers.topic)?.filter(|_| !triggers.is_in_group) {
         let append = log(tx.key(), "warn", line);
         tx.send(append)?.or_parked();
     }
@@ -149,7 +207,7 @@ fn log(name: &str, level: &str, line: String) -> AppendRequest {
 /// Counts the events that wait for the workflow, for the node's metrics.
 pub fn backlog(view: &View) -> Result<Option<Observation>> {
     let Some(triggers) = view.get(&TRIGGERS)?.filter(|triggers| !triggers.topic.is_empty()) else { return Ok(None) };
-    let lag = LagRequest::default().topic(triggers.topic).after(triggers.position);
+    let lag = subscription::lag(view.key(), triggers);
     Measure::TriggerBacklog.queried(format!("the workflow {:?}", view.key()), &lag).map(Some)
 }
 
@@ -167,7 +225,15 @@ fn watch(tx: &mut Tx, triggers: &Triggers) -> Result<()> {
     if triggers.topic.is_empty() {
         return tx.cancel_timer(REWATCH);
     }
-    let watch = WatchRequest::default().topic(triggers.topic.clone()).after(triggers.position);
-    tx.send(watch.function(format!("{WORKFLOW_WATCHER}{}", tx.key())))?.or_parked();
+    if triggers.is_in_group {
+        subscription::renew(tx, triggers)?;
+    } else {
+        let watch = WatchRequest::default().topic(triggers.topic.clone()).after(triggers.position);
+        tx.send(watch.function(subscription::consumer(tx.key())))?.or_parked();
+    }
+    rewatch_later(tx)
+}
+
+fn rewatch_later(tx: &mut Tx) -> Result<()> {
     tx.set_timer(REWATCH, tx.now().plus(REWATCH_AFTER), WakeRequest::default().name(tx.key().into()))
 }

@@ -1,10 +1,47 @@
 //! Tests of runs that are started by a schedule or by the events of a topic.
 
 use super::*;
-use service_event::{PublishRequest, ReadRequest};
+use sdk::Format;
+use service_event::trigger::{SubscribeRequest, UnsubscribeRequest};
+use service_event::{DeadLettersRequest, PublishRequest, ReadRequest};
 
 fn ids(test: &Test) -> Vec<String> {
     test.workflows.call(ListRequest::default()).unwrap().runs.into_iter().map(|run| run.id).collect()
+}
+
+/// Returns services in the last format in which a trigger keeps its own position.
+fn without_groups() -> Test {
+    let test = Test::empty();
+    set_format(&test, Format::V6);
+    test
+}
+
+fn set_format(test: &Test, format: Format) {
+    test.workflows.set_format(format);
+    test.events.set_format(format);
+}
+
+/// Delivers the messages between `workflow` and `event`. `seen` counts those that each of the two has sent before.
+fn exchange(test: &Test, seen: &mut (usize, usize)) {
+    fn deliver<R: sdk::Request>(to: &Sandbox, request: Value) {
+        to.call::<R>(serde_json::from_value(request).unwrap()).unwrap();
+    }
+    loop {
+        if let Some(message) = test.workflows.sent().get(seen.0).cloned() {
+            seen.0 += 1;
+            match message.endpoint.as_str() {
+                "event.subscribe" => deliver::<SubscribeRequest>(&test.events, message.request),
+                "event.unsubscribe" => deliver::<UnsubscribeRequest>(&test.events, message.request),
+                _ => deliver::<service_event::WatchRequest>(&test.events, message.request),
+            }
+        } else if let Some(message) = test.events.sent().get(seen.1).cloned() {
+            seen.1 += 1;
+            deliver::<WakeRequest>(&test.workflows, message.request);
+            test.advance(Duration::ZERO);
+        } else {
+            return;
+        }
+    }
 }
 
 #[test]
@@ -22,7 +59,7 @@ fn a_schedule_starts_one_run_for_each_scheduled_time_and_keeps_its_timing_across
 
 #[test]
 fn events_that_expired_before_they_started_a_run_are_logged() {
-    let test = Test::empty();
+    let test = without_groups();
     let publish = || test.events.call(PublishRequest { topic: "orders".into(), ..Default::default() }).unwrap();
     publish();
     test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
@@ -37,7 +74,7 @@ fn events_that_expired_before_they_started_a_run_are_logged() {
 
 #[test]
 fn events_start_runs_within_an_hour_if_the_topic_subscription_was_lost() {
-    let test = Test::empty();
+    let test = without_groups();
     test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
     for runs in 1..=2 {
         test.events.call(PublishRequest { topic: "orders".into(), ..Default::default() }).unwrap();
@@ -70,7 +107,7 @@ fn a_bad_trigger_deploys_nothing() {
 #[test]
 fn each_new_event_starts_one_run_despite_a_node_loss_at_any_point() {
     for calls in 0..8 {
-        let test = Test::empty();
+        let test = without_groups();
         let publish = |text: String| {
             let message = serde_json::from_value(json!({ "text": text })).unwrap();
             test.events.call(PublishRequest { topic: "orders".into(), message, key: String::new() }).unwrap().id
@@ -98,7 +135,7 @@ fn each_new_event_starts_one_run_despite_a_node_loss_at_any_point() {
 
 #[test]
 fn a_workflow_watches_its_topic_again_after_a_loss() {
-    let test = Test::empty();
+    let test = without_groups();
     test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
     let watches = || test.workflows.sent().iter().filter(|message| message.endpoint == "event.watch").count();
     assert_eq!(watches(), 1);
@@ -110,4 +147,33 @@ fn a_workflow_watches_its_topic_again_after_a_loss() {
     test.workflows.call(wake).unwrap();
     test.workflows.reconcile().unwrap();
     assert_eq!(watches(), 2);
+}
+
+#[test]
+fn each_event_starts_one_run_despite_a_conversion_a_node_loss_and_a_rename() {
+    for calls in 0..24 {
+        let (test, mut seen) = (without_groups(), (0, 0));
+        test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
+        let events = ["one".into(), "x".repeat(60 << 10), "two".into()].map(|text: String| {
+            let message = service_event::message("text", &text);
+            test.events.call(PublishRequest { topic: "orders".into(), message, key: String::new() }).unwrap().id
+        });
+        set_format(&test, Format::V7);
+        test.workflows.lose_node_after(calls);
+        exchange(&test, &mut seen);
+        let renamed = deploy(json!([])).source("two".into()).name("b".into()).topic(Some("orders".into()));
+        test.workflows.call(renamed.group(Some(NAME.into()))).unwrap();
+        test.workflows.call(deploy(json!([])).topic(Some(String::new()))).unwrap();
+        exchange(&test, &mut seen);
+        test.events.advance(10 * SECOND);
+        exchange(&test, &mut seen);
+        let (mut runs, mut expected) = (ids(&test), [&events[0], &events[2]].map(|id| format!("event-{id}")));
+        runs.sort();
+        expected.sort();
+        assert_eq!(runs, expected, "{calls}");
+        let letters = test.events.call(DeadLettersRequest::default().topic("orders".into())).unwrap().dead_letters;
+        assert!(letters.len() == 1 && letters[0].detail.starts_with("an input may have"), "{calls}");
+        let dead = test.events.call(ReadRequest { topic: "orders.dead".into(), ..Default::default() }).unwrap();
+        assert_eq!(dead.events.len(), 1);
+    }
 }

@@ -1,0 +1,186 @@
+//! The requests with which a function or a workflow consumes a topic. They are for those two services only.
+//!
+//! Such a *consumer* is named `function:NAME` or `workflow:NAME`. It sends `Subscribe`, and gets a `Wake` when its
+//! group has an event for it. A job of its own service then alternates [`peek`] and [`Delivery::settle`], and the
+//! consumer subscribes again when that job ends. The job therefore waits whenever the account's code is paused.
+
+use super::{ConsumeResponse, DETAIL, DETAIL_BYTES_MAX, ID, NAME, OFFSET, SEQ, TOPIC};
+use sdk::{Cx, Format, Result};
+use wire::Reason;
+use wire::error::reasons::UPGRADE_PENDING;
+use wire::limits::Bound;
+
+/// A trigger's `group` is not a name, or its back-off exceeds the longest one.
+pub const BAD_TRIGGER: Reason = Reason::bad_request("bad_trigger");
+
+pub const GROUP_KEY: Bound = Bound::bytes(0, 64);
+pub const ATTEMPTS: Bound = Bound::range(0, 1000);
+pub const BACKOFF: Bound = super::RETRY_DELAY;
+
+wire::api_types! {
+    /// The fields of a deployment that configure its trigger. An empty or zero field has its default.
+    pub struct TriggerSettings {
+        /// The name of the group, without the consumer's kind.
+        #[schemars(transform = GROUP_KEY.on())]
+        pub group: String,
+        /// How many attempts an event gets.
+        #[schemars(transform = ATTEMPTS.on())]
+        pub max_attempts: i32,
+        /// The milliseconds between an event's first failure and its second attempt.
+        #[schemars(transform = BACKOFF.on())]
+        pub backoff_ms: i32,
+        /// The longest back-off in milliseconds.
+        #[schemars(transform = BACKOFF.on())]
+        pub max_backoff_ms: i32,
+    }
+
+    /// Adds a consumer to its group unless it is a member, and asks for one `Wake` when there is an event for it.
+    pub struct SubscribeRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The consumer.
+        #[schemars(transform = NAME.on())]
+        pub consumer: String,
+        /// Its settings.
+        pub settings: TriggerSettings,
+        /// The position after which it starts, unless it continues at that of its group.
+        #[schemars(transform = SEQ.on())]
+        pub after: u64,
+        /// Whether it has kept its own position so far, as all triggers did before format 7.
+        pub is_conversion: bool,
+        /// In a conversion, how often the next event has failed.
+        #[schemars(transform = OFFSET.on())]
+        pub failures: u32,
+        /// Whether it may be handling an event.
+        pub is_busy: bool,
+    }
+
+    /// Removes a consumer from its group.
+    pub struct UnsubscribeRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The consumer.
+        #[schemars(transform = NAME.on())]
+        pub consumer: String,
+    }
+
+    /// Reads the event that a consumer should handle now.
+    pub struct PeekRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The consumer.
+        #[schemars(transform = NAME.on())]
+        pub consumer: String,
+    }
+
+    /// The event that a consumer should handle now.
+    pub struct PeekResponse {
+        /// It is missing if there is no event, or if the consumer must wait.
+        pub delivery: Option<Delivery>,
+    }
+
+    /// One attempt to handle an event.
+    pub struct Delivery {
+        /// The event.
+        pub event: ConsumeResponse,
+        /// The consumer's group.
+        pub group: String,
+        /// The sequence number of the event.
+        pub seq: u64,
+        /// The number of the attempt.
+        pub attempt: u32,
+        /// The group that first received the event. The request ids of all attempts derive from it.
+        pub origin: String,
+        /// An earlier consumer that may have handled the event without reporting it, if any.
+        pub predecessor: String,
+        /// The trace context in which the event was published, if it is known.
+        pub cause: String,
+    }
+
+    /// Records the result of an attempt.
+    pub struct SettleRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The consumer's group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The sequence number of the event.
+        #[schemars(transform = SEQ.on())]
+        pub seq: u64,
+        /// The id of the event.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The number of the attempt.
+        #[schemars(transform = OFFSET.on())]
+        pub attempt: u32,
+        /// What went wrong, if the attempt failed.
+        #[schemars(transform = DETAIL.on())]
+        pub error: Option<String>,
+    }
+
+    /// The result of an attempt is stored.
+    pub struct SettleResponse {
+        /// Whether the event has become a dead letter.
+        pub is_dead: bool,
+    }
+}
+
+impl TriggerSettings {
+    /// Returns the full name of the group of `consumer`.
+    pub fn group_of(&self, consumer: &str) -> String {
+        match consumer.split_once(':') {
+            Some((kind, _)) if !self.group.is_empty() => format!("{kind}:{}", self.group),
+            _ => consumer.into(),
+        }
+    }
+
+    /// Refuses settings that are not valid, or that some node would ignore.
+    pub fn check(&self, cx: &Cx) -> Result<()> {
+        let TriggerSettings { group, backoff_ms, max_backoff_ms, .. } = self;
+        if !group.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte)) {
+            return Err(BAD_TRIGGER.because(format!("group: {group:?} may hold only letters, digits, - and _")));
+        }
+        if *max_backoff_ms > 0 && backoff_ms > max_backoff_ms {
+            let detail = format!("backoff_ms: {backoff_ms} exceeds max_backoff_ms ({max_backoff_ms})");
+            return Err(BAD_TRIGGER.because(detail));
+        }
+        if *self != TriggerSettings::default() && !cx.is_active(Format::V7) {
+            return Err(UPGRADE_PENDING.refuse("a trigger's group and retries need format 7: upgrade every node first"));
+        }
+        Ok(())
+    }
+}
+
+pub async fn peek(cx: &Cx, topic: &str, consumer: &str) -> Result<Option<Delivery>> {
+    Ok(cx.call(PeekRequest { topic: topic.into(), consumer: consumer.into() }).await?.delivery)
+}
+
+impl Delivery {
+    /// Records that the attempt has succeeded, or has failed with `error`. Returns lines for the consumer's log.
+    pub async fn settle(&self, cx: &Cx, error: Option<&str>) -> Result<Vec<String>> {
+        let Delivery { event: ConsumeResponse { topic, id, gap, timestamp, .. }, group, seq, attempt, .. } = self;
+        let error = error.map(|error| error[..error.floor_char_boundary(DETAIL_BYTES_MAX)].to_string());
+        let request = SettleRequest::default().topic(topic.clone()).group(group.clone()).id(id.clone());
+        // A repeated job may have another event or result, so it must not get the stored reply.
+        let cx = cx.under(&format!(" settle {}", sdk::hex(&cx.node_context().random::<16>())));
+        let settled = cx.call(request.seq(*seq).attempt(*attempt).error(error)).await?;
+        let mut lines = vec![];
+        if *gap {
+            lines.push(format!(
+                "events of the topic {topic} from before {timestamp} expired before they were delivered: see \
+                 event.DeadLetters"
+            ));
+        }
+        if settled.is_dead {
+            lines.push(format!(
+                "the event {id} failed {attempt} times, and was moved to the topic {topic}.dead and to the dead \
+                 letters of the group {group}"
+            ));
+        }
+        Ok(lines)
+    }
+}

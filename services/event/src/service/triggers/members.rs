@@ -1,0 +1,302 @@
+//! How consumers join and leave the group of a trigger.
+//!
+//! | A consumer joins | It starts |
+//! |---|---|
+//! | a group that has a consumer | where that one stops |
+//! | a reserved group, or one that it names with `group` | at the group's position, with the abandoned events |
+//! | in a conversion | at the position that it has kept itself |
+//! | otherwise | at the end of the topic |
+//!
+//! When the last consumer leaves, its unfinished events are *abandoned*: they become dead letters.
+
+use super::delivery::head;
+use super::{Handover, Pending, SUBSCRIBERS, TRIGGERS, Trigger};
+use crate::api::*;
+use crate::service::groups::{GROUPS, GroupTx, NOBODY, Open, WAITING};
+use crate::service::positions::JUMPS;
+use crate::service::retry::DEAD_KEPT_FOR;
+use crate::service::settings::Policy;
+use crate::service::unhandled::{BATCH_EVENTS, Budget, Cause, UNHANDLED};
+use crate::service::{log, names, watch};
+use crate::trigger::{SubscribeRequest, UnsubscribeRequest};
+use sdk::prelude::*;
+use std::time::Duration;
+
+/// How long a consumer waits for its predecessor. It is above the greatest time limit of a function.
+const HANDOVER_MAX: Duration = Duration::from_secs(16 * 60);
+/// The job of a consumer that has left is cancelled, and stops within this time.
+const STOPS_WITHIN: Duration = Duration::from_secs(8);
+const SKIPPED_RANGES_MAX: usize = 64;
+
+pub fn subscribe(tx: &mut Tx, mut req: SubscribeRequest) -> Result<LeaveResponse> {
+    let group = names::of_trigger(&req.settings.group_of(&req.consumer));
+    let earlier = tx.get_at(&SUBSCRIBERS, &req.consumer)?;
+    if earlier.as_ref() != Some(&group) {
+        unsubscribe(tx, UnsubscribeRequest { topic: req.topic.clone(), consumer: req.consumer.clone() })?;
+        tx.put_at(&SUBSCRIBERS, &req.consumer, &group)?;
+    }
+    // Position 0 means that the topic did not exist.
+    let mut start = if req.after == 0 { 0 } else { tx.get_or_default(&JUMPS)?.seq(req.after) + 1 };
+    let mut change = TriggerTx::on(tx, &req.topic, &group)?;
+    // A consumer that changes its group has had every event so far in the old one.
+    if start > change.work.log.next || (earlier.is_some_and(|earlier| earlier != group) && !req.is_conversion) {
+        start = change.work.log.next;
+    }
+    if !std::mem::take(&mut req.is_busy) {
+        change.end_handover(|handover| handover.consumer == req.consumer);
+    }
+    change.join(&req, start)?;
+    change.work.drop_missing()?;
+    let (trigger, work) = (&change.trigger, &mut change.work);
+    if trigger.delivers_to(&req.consumer) && work.queue.waiting == 0 {
+        let has_events = head(work.tx, &group, &work.progress, &work.log)?.is_some();
+        watch::wake_or_register(work.tx, watch::watcher_of(&req.consumer), has_events)?;
+    }
+    change.end()
+}
+
+pub fn unsubscribe(tx: &mut Tx, req: UnsubscribeRequest) -> Result<LeaveResponse> {
+    let Some(group) = tx.get_at(&SUBSCRIBERS, &req.consumer)? else { return Ok(LeaveResponse {}) };
+    tx.delete_at(&SUBSCRIBERS, &req.consumer)?;
+    let stopped = tx.now().plus(STOPS_WITHIN);
+    let mut change = TriggerTx::on(tx, &req.topic, &group)?;
+    if change.trigger.active() == Some(&req.consumer) {
+        change.begin_handover()?;
+    }
+    if let Some(handover) = change.trigger.handover.as_mut().filter(|handover| handover.consumer == req.consumer) {
+        handover.until = handover.until.min(Some(stopped));
+    }
+    change.trigger.consumers.retain(|member| member.consumer != req.consumer);
+    if change.trigger.consumers.is_empty() {
+        change.trigger.pending = Some(Pending::AbandonBefore(change.work.log.next));
+        change.forget_later()?;
+    }
+    change.end()
+}
+
+pub fn reserve(tx: &mut Tx, req: ReserveTriggerRequest) -> Result<ReserveTriggerResponse> {
+    names::check_trigger(&req.group)?;
+    if !req.cancel {
+        log::create(tx)?;
+    }
+    let mut change = TriggerTx::on(tx, &req.topic, &names::of_trigger(&req.group))?;
+    // The first reservation stays, so that a push which is repeated keeps the events since its first attempt.
+    if change.trigger.active().is_some() || change.trigger.is_reserved != req.cancel {
+        return Ok(ReserveTriggerResponse {});
+    }
+    if req.cancel && change.is_unused() && change.work.queue.dead == 0 {
+        return change.work.delete().map(|()| ReserveTriggerResponse {});
+    }
+    let resumes = req.resume && change.work.exists();
+    if !req.cancel && !resumes {
+        change.skip_to(change.work.log.next);
+    }
+    change.trigger.is_reserved = !req.cancel;
+    change.forget_later()?;
+    change.end().map(|_| ReserveTriggerResponse {})
+}
+
+/// Continues the pending work of a group, and ends a handover whose time has passed.
+pub fn proceed(tx: &mut Tx, req: ProceedRequest) -> Result<LeaveResponse> {
+    let (now, may_delete) = (tx.now(), log::after_grace(tx)?.is_none());
+    let mut change = TriggerTx::on(tx, &req.topic, &req.group)?;
+    if !change.work.exists() {
+        return Ok(LeaveResponse {});
+    }
+    if req.is_expired && change.trigger.consumers.is_empty() {
+        if may_delete && change.work.queue.dead == 0 && change.trigger.pending.is_none() {
+            return change.work.delete().map(|()| LeaveResponse {});
+        }
+        change.trigger.is_reserved &= !may_delete;
+        change.forget_later()?;
+    }
+    change.end_handover(|handover| handover.until <= Some(now));
+    change.end()
+}
+
+/// Moves back the groups that are ahead of the topic's end, which an import over newer data has rewound to `next`.
+pub fn rewind(tx: &mut Tx, next: u64) -> Result<()> {
+    for (group, mut progress) in tx.scan(&GROUPS).from(&names::of_trigger("")).take(usize::MAX)? {
+        if progress.next > next {
+            progress.next = next;
+            tx.put_at(&GROUPS, &group, &progress)?;
+        }
+    }
+    Ok(())
+}
+
+/// A change to the group of a trigger.
+struct TriggerTx<'t, 'a> {
+    work: GroupTx<'t, 'a>,
+    trigger: Trigger,
+    stored: Trigger,
+}
+
+impl<'t, 'a> TriggerTx<'t, 'a> {
+    fn on(tx: &'t mut Tx<'a>, topic: &str, group: &String) -> Result<Self> {
+        let stored = Trigger::read(tx, group)?;
+        Ok(TriggerTx { work: GroupTx::on_any(tx, topic, group)?, trigger: stored.clone(), stored })
+    }
+
+    /// Returns whether the group has never had a consumer.
+    fn is_unused(&self) -> bool {
+        self.work.queue.policy.is_none()
+    }
+
+    fn join(&mut self, req: &SubscribeRequest, start: u64) -> Result<()> {
+        let place = self.trigger.consumers.iter().position(|member| member.consumer == req.consumer);
+        let has_others = self.trigger.consumers.len() > usize::from(place.is_some());
+        match (req.is_conversion, has_others) {
+            (true, false) => self.convert(start, req.failures)?,
+            (false, false) if place.is_none() => self.start(start, !req.settings.group.is_empty())?,
+            (false, true) if place.is_none() => self.begin_handover()?,
+            _ => {}
+        }
+        let member = SubscribeRequest { after: 0, is_conversion: false, failures: 0, ..req.clone() };
+        match place {
+            Some(place) => self.trigger.consumers[place] = member,
+            // It was deployed before the others, although it joins after them.
+            None if req.is_conversion => self.trigger.consumers.insert(0, member),
+            None => self.trigger.consumers.push(member),
+        }
+        self.trigger.is_reserved = false;
+        Ok(())
+    }
+
+    /// Sets the position for the consumer of a group that has none.
+    fn start(&mut self, start: u64, is_named: bool) -> Result<()> {
+        if self.is_unused() && !(self.trigger.is_reserved && self.work.progress.next <= start) {
+            self.restart(start);
+        } else if self.trigger.is_reserved || is_named {
+            let from = self.latest_start();
+            // The events from before the latest start stay dead letters, and may still have to become them.
+            if !matches!(self.trigger.pending, Some(Pending::AbandonBefore(end)) if end <= from) {
+                self.trigger.pending = Some(Pending::ResumeFrom(from));
+            }
+        } else {
+            self.skip_to(start);
+        }
+        self.work.skip_deleted()
+    }
+
+    /// Takes over the position and the failed attempts that a consumer has counted itself.
+    fn convert(&mut self, start: u64, failures: u32) -> Result<()> {
+        self.restart(start);
+        self.work.skip_deleted()?;
+        if failures > 0
+            && !self.work.progress.gap
+            && let Some((open, _)) = self.work.read_next()?
+        {
+            self.work.keep_copy(open.seq)?;
+            self.work.store_free(Open { tries: failures, ..open })?;
+        }
+        Ok(())
+    }
+
+    fn restart(&mut self, start: u64) {
+        if self.work.exists() {
+            self.work.drop_open();
+        }
+        self.work.progress.next = start;
+        (self.trigger.skipped, self.trigger.pending) = (vec![(0, start)], None);
+    }
+
+    fn latest_start(&self) -> u64 {
+        self.trigger.skipped.last().map_or(0, |(_, to)| *to)
+    }
+
+    /// Leaves out the events that were published while the group had no consumer.
+    fn skip_to(&mut self, start: u64) {
+        let next = self.work.progress.next;
+        let from = match self.trigger.pending {
+            _ if !self.work.exists() => return self.restart(start),
+            Some(Pending::AbandonBefore(end)) => end,
+            _ => std::mem::replace(&mut self.work.progress.next, start.max(next)),
+        };
+        let skipped = &mut self.trigger.skipped;
+        skipped.push((from, start.max(from)));
+        if skipped.len() > SKIPPED_RANGES_MAX {
+            skipped[0].1 = skipped.remove(1).1;
+        }
+    }
+
+    /// Lets the active consumer finish the event that it may be handling, before another consumer gets events.
+    fn begin_handover(&mut self) -> Result<()> {
+        let work = &mut self.work;
+        // This wakes the successor.
+        work.progress.freed += 1;
+        let consumer = self.trigger.active().unwrap_or_default().to_string();
+        if self.trigger.delivers_to(&consumer)
+            && work.queue.waiting == 0
+            && let Some((open, _)) = head(work.tx, &work.group, &work.progress, &work.log)?
+        {
+            watch::wake(work.tx, watch::watcher_of(&consumer))?;
+            let until = Some(work.tx.now().plus(HANDOVER_MAX));
+            self.trigger.handover = Some(Handover { consumer, seq: open.seq, until });
+        }
+        Ok(())
+    }
+
+    fn end_handover(&mut self, is_over: impl Fn(&Handover) -> bool) {
+        if let Some(handover) = self.trigger.handover.as_mut().filter(|it| it.until.is_some() && is_over(it)) {
+            handover.until = None;
+            self.work.progress.freed += 1;
+        }
+    }
+
+    /// Abandons a batch of events, and returns the work that remains.
+    fn abandon(&mut self, end: u64) -> Result<Option<Pending>> {
+        for (_, waiting) in self.work.tx.scan(&WAITING).only(&self.work.group).take(usize::MAX)? {
+            self.work.free(NOBODY, waiting.open)?;
+        }
+        if !self.work.save_unhandled(end, Cause::Abandoned, &mut Budget::default())? {
+            return Ok(Some(Pending::AbandonBefore(end)));
+        }
+        self.work.progress.next = self.work.progress.next.max(self.latest_start().min(self.work.log.next));
+        Ok(None)
+    }
+
+    /// Takes back a batch of abandoned events, and returns the work that remains.
+    fn resume(&mut self, from: u64) -> Result<Option<Pending>> {
+        let group = self.work.group.clone();
+        let batch = self.work.tx.scan(&UNHANDLED).only(&group).from(&(group.clone(), from)).take(BATCH_EVENTS)?;
+        for ((_, seq), _) in batch.iter().filter(|(_, letter)| letter.cause == Cause::Abandoned) {
+            if let Some(open) = self.work.take_dead_letter(*seq)? {
+                self.work.deliver_again(open)?;
+            }
+        }
+        Ok(batch.get(BATCH_EVENTS - 1).map(|((_, last), _)| Pending::ResumeFrom(last + 1)))
+    }
+
+    fn forget_later(&mut self) -> Result<()> {
+        let (name, due) = (format!("forget/{}", self.work.group), self.work.tx.now().plus(DEAD_KEPT_FOR));
+        let request = self.timer_request().is_expired(true);
+        self.work.tx.set_timer(&name, due, request)
+    }
+
+    fn timer_request(&self) -> ProceedRequest {
+        ProceedRequest::default().topic(self.work.topic.clone()).group(self.work.group.clone())
+    }
+
+    fn end(mut self) -> Result<LeaveResponse> {
+        if let Some(pending) = self.trigger.pending {
+            self.trigger.pending = match pending {
+                Pending::AbandonBefore(end) => self.abandon(end)?,
+                Pending::ResumeFrom(from) => self.resume(from)?,
+            };
+            self.work.progress.freed += u64::from(self.trigger.pending.is_none());
+        }
+        let handover_ends = self.trigger.handover.as_ref().and_then(|handover| handover.until);
+        if let Some(due) = self.trigger.pending.map(|_| self.work.tx.now()).or(handover_ends) {
+            let request = self.timer_request();
+            self.work.tx.set_timer(&format!("proceed/{}", self.work.group), due, request)?;
+        }
+        if let Some(active) = self.trigger.consumers.last() {
+            self.work.queue.policy = Some(Policy::of_trigger(active));
+        }
+        if self.trigger != self.stored {
+            self.work.tx.put_at(&TRIGGERS, &self.work.group, &self.trigger)?;
+        }
+        self.work.end().map(|_| LeaveResponse {})
+    }
+}

@@ -1,0 +1,172 @@
+//! Dead letters for events that a group has not finished trying: they are about to expire, or their trigger was removed.
+//!
+//! They get no message in `TOPIC.dead`. A whole topic can expire at once, so their size is limited. The events beyond
+//! the limit are *lost*, and are only counted. The tables exist since format 7.
+
+use super::groups::{FREE, GroupTx, HELD, Open};
+use super::log::{EVENT_BYTES, EVENTS, Event, KEPT_FOR, TRIMMED_EVERY, event_bytes};
+use super::retry::{COPIES, DEAD_KEPT_FOR, read_event};
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::survey::Tally;
+use service_support_common::test_limits::Limit;
+
+/// The size limit of one group's dead letters of this kind.
+const BYTES_MAX: Limit<u64> = Limit { normal: 128 << 20, in_tests: 2 << 20 };
+/// The least size with which a letter counts, because it also needs several small rows and a timer.
+const LETTER_BYTES_MIN: u64 = 1024;
+/// The most events that one command turns into dead letters, or back.
+pub const BATCH_EVENTS: usize = DEAD_LETTER_BATCH_MAX;
+
+/// These dead letters, by group and sequence number.
+pub static UNHANDLED: Table<(String, u64), Unhandled> = Table::new("unhandled");
+/// Their total size, by group.
+pub static UNHANDLED_BYTES: Table<String, u64> = Table::new("unhandled_bytes");
+/// The number of each group's lost events, and the time of the last loss.
+pub static LOST: Table<String, Tally> = Table::new("lost").expiring();
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Unhandled {
+    pub cause: Cause,
+    bytes: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Cause {
+    Expired,
+    Abandoned,
+}
+
+/// The bytes of the events that one command has copied. The command leaves the rest to the next one.
+#[derive(Default)]
+pub struct Budget(u64);
+
+impl Budget {
+    /// Counts an event, and returns its size.
+    pub fn spend(&mut self, event: &Event) -> u64 {
+        let bytes = event_bytes(&event.message, &event.key).max(LETTER_BYTES_MIN);
+        self.0 += bytes;
+        bytes
+    }
+
+    pub fn is_spent(&self) -> bool {
+        self.0 >= BATCH_EVENTS as u64 * LETTER_BYTES_MIN
+    }
+}
+
+impl GroupTx<'_, '_> {
+    /// Turns the free and unread events before `end` into dead letters. Returns `false` if the budget did not suffice.
+    pub fn save_unhandled(&mut self, end: u64, cause: Cause, budget: &mut Budget) -> Result<bool> {
+        let (group, end) = (self.group.clone(), end.min(self.log.next));
+        let free = self.tx.scan(&FREE).only(&group).before(&(group.clone(), end));
+        for (_, open) in if self.progress.free > 0 { free.take(self.progress.free as usize)? } else { vec![] } {
+            if cause == Cause::Expired && self.has_lasting_copy(open.seq)? {
+                continue;
+            }
+            if budget.is_spent() {
+                return Ok(false);
+            }
+            self.release("", &open)?;
+            let event = read_event(self.tx, &group, open.seq)?;
+            self.save(open, event, cause, budget)?;
+        }
+        while self.progress.next.max(self.log.first) < end {
+            if budget.is_spent() {
+                return Ok(false);
+            }
+            if let Some((open, event)) = self.read_next()?
+                && !self.save(open, Some(event), cause, budget)?
+            {
+                self.count_lost(end - self.progress.next)?;
+                self.progress.next = end;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Copies the held events before `end`, whose attempts may yet fail. Returns `false` if the budget did not suffice.
+    pub fn copy_held(&mut self, end: u64, budget: &mut Budget) -> Result<bool> {
+        let held =
+            if self.progress.given > 0 { self.tx.scan(&HELD).only(&self.group).take(usize::MAX)? } else { vec![] };
+        for open in held.into_iter().flat_map(|(_, held)| held.open).filter(|open| open.seq < end) {
+            if !self.has_lasting_copy(open.seq)?
+                && let Some(event) = read_event(self.tx, &self.group, open.seq)?
+            {
+                if budget.is_spent() {
+                    return Ok(false);
+                }
+                budget.spend(&event);
+                self.store_copy(open.seq, &event)?;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns whether the group's copy of an event lasts until the topic is trimmed again. That can take two periods
+    /// of retention, because the first event of an empty topic restarts the timer.
+    fn has_lasting_copy(&self, seq: u64) -> Result<bool> {
+        let needed = self.tx.retention_time()?.plus(2 * (KEPT_FOR + TRIMMED_EVERY));
+        Ok(self.tx.due_at(&COPIES, &(self.group.clone(), seq))?.is_some_and(|until| until > needed))
+    }
+
+    /// Advances the group past its first unread event, and returns that event.
+    pub fn read_next(&mut self) -> Result<Option<(Open, Event)>> {
+        let seq = self.progress.next.max(self.log.first);
+        if seq >= self.log.next {
+            return Ok(None);
+        }
+        self.progress.next = seq + 1;
+        // After a reset, the group may read an event that is already a dead letter. Remove that dead letter, because
+        // the event is delivered again.
+        self.take_dead_letter(seq)?;
+        Ok(self.tx.get_at(&EVENTS, &seq)?.map(|event| (Open::new(seq, &event), event)))
+    }
+
+    /// Makes a dead letter, or returns `false` if the event is lost.
+    fn save(&mut self, open: Open, event: Option<Event>, cause: Cause, budget: &mut Budget) -> Result<bool> {
+        self.progress.gap |= cause == Cause::Expired;
+        let bytes = event.as_ref().map_or(LETTER_BYTES_MIN, |event| budget.spend(event));
+        let total = self.tx.get_at(&UNHANDLED_BYTES, &self.group)?.unwrap_or_default() + bytes;
+        let Some(event) = event.filter(|_| total <= BYTES_MAX.get()) else {
+            budget.0 += LETTER_BYTES_MIN;
+            self.drop_copy(open.seq)?;
+            return self.count_lost(1).map(|()| false);
+        };
+        self.store_copy(open.seq, &event)?;
+        self.tx.put_at(&UNHANDLED, &(self.group.clone(), open.seq), &Unhandled { cause, bytes })?;
+        self.tx.put_at(&UNHANDLED_BYTES, &self.group, &total)?;
+        let detail = match cause {
+            Cause::Expired => "it expired before the group had handled it",
+            Cause::Abandoned => "its trigger was removed before it had handled it",
+        };
+        self.store_dead_letter(open, FailureReason::TimedOut, detail).map(|()| true)
+    }
+
+    /// Gives back the room of a dead letter that is being removed.
+    pub fn forget_unhandled(&mut self, seq: u64) -> Result<()> {
+        let key = (self.group.clone(), seq);
+        let Some(letter) = self.tx.get_at(&UNHANDLED, &key)? else { return Ok(()) };
+        self.tx.delete_at(&UNHANDLED, &key)?;
+        match self.tx.get_at(&UNHANDLED_BYTES, &self.group)?.unwrap_or_default().saturating_sub(letter.bytes) {
+            0 => self.tx.delete_at(&UNHANDLED_BYTES, &self.group),
+            total => self.tx.put_at(&UNHANDLED_BYTES, &self.group, &total),
+        }
+    }
+
+    /// Counts the events that the topic has deleted before the group read them.
+    pub fn skip_deleted(&mut self) -> Result<()> {
+        // A position from before the topic's creation is far below its first event. The count is then an upper bound.
+        let deleted = self.log.first.saturating_sub(self.progress.next).min(self.log.gone_bytes / EVENT_BYTES);
+        self.progress.next = self.progress.next.max(self.log.first);
+        self.count_lost(deleted)
+    }
+
+    pub fn count_lost(&mut self, events: u64) -> Result<()> {
+        if events == 0 {
+            return Ok(());
+        }
+        self.progress.gap = true;
+        let (count, time) = (self.tx.get_at(&LOST, &self.group)?.unwrap_or_default().count + events, self.tx.now());
+        self.tx.put_at_until(&LOST, &self.group, &Tally { count, time }, time.plus(DEAD_KEPT_FOR))
+    }
+}

@@ -1,0 +1,188 @@
+//! Tests of the groups of triggers, in which the test plays the functions.
+
+use super::retries::dead_letters;
+use super::*;
+use rand::prelude::*;
+use service_event::trigger::*;
+
+fn subscription(events: &Sandbox, name: &str, group: &str) -> SubscribeRequest {
+    let after = events.call(PlaceRequest { topic: topic(), ..Default::default() }).unwrap().after;
+    let settings = TriggerSettings::default().group(group.into()).max_attempts(2);
+    SubscribeRequest::default().topic(topic()).consumer(format!("function:{name}")).settings(settings).after(after)
+}
+
+fn join(events: &Sandbox, name: &str, group: &str) {
+    events.call(subscription(events, name, group)).unwrap();
+}
+
+fn leave(events: &Sandbox, name: &str) {
+    events.call(UnsubscribeRequest::default().topic(topic()).consumer(format!("function:{name}"))).unwrap();
+}
+
+fn next(events: &Sandbox, name: &str) -> Option<Delivery> {
+    events.call(PeekRequest::default().topic(topic()).consumer(format!("function:{name}"))).unwrap().delivery
+}
+
+fn settle(events: &Sandbox, delivery: Delivery, fails: bool) {
+    let request = SettleRequest::default().topic(topic()).group(delivery.group).id(delivery.event.id);
+    events.call(request.seq(delivery.seq).attempt(delivery.attempt).error(fails.then(|| "no".into()))).unwrap();
+}
+
+/// Handles all events that a function gets, once a removed predecessor has stopped.
+fn drain(events: &Sandbox, name: &str) -> String {
+    events.advance(Duration::from_secs(10));
+    let mut handled = String::new();
+    while let Some(delivery) = next(events, name) {
+        handled += &value(&delivery.event);
+        settle(events, delivery, false);
+    }
+    handled
+}
+
+fn replay(group: &str) -> ReplayDeadLettersRequest {
+    ReplayDeadLettersRequest::default().topic(topic()).group(group.into()).all(true)
+}
+
+#[test]
+fn an_ordinary_group_of_the_same_name_is_separate() {
+    let (events, name) = (events(), || "function:pay".to_string());
+    join(&events, "pay", "");
+    publish(&events, "a");
+    assert_eq!(events.call(GroupsRequest { topic: topic() }).unwrap().groups, []);
+    let ordinary = ConsumeRequest { group: name(), offset: Time(1), ..Default::default() };
+    assert_eq!(values(&consume(&events, ordinary).unwrap()), "a");
+    events.advance(DAY * 8);
+    assert_eq!(events.call(replay(&name())).unwrap().events, 0);
+    assert_eq!(events.call(replay(&name()).trigger(true)).unwrap().events, 1);
+    let delete = DeleteGroupRequest::default().topic(topic()).group(name());
+    (0..2).for_each(|_| assert!(events.call(delete.clone()).is_ok()));
+    refused(events.call(delete.trigger(true)), "event.deletegroup", GROUP_IN_USE);
+    assert_eq!(drain(&events, "pay"), "a");
+}
+
+#[test]
+fn a_successor_waits_for_the_event_in_progress_and_gives_the_group_back() {
+    let events = events();
+    join(&events, "old", "");
+    ["a", "b"].into_iter().for_each(|value| drop(publish(&events, value)));
+    let running = next(&events, "old").unwrap();
+    join(&events, "new", "old");
+    assert_eq!(drain(&events, "new") + &drain(&events, "old"), "");
+    settle(&events, running, false);
+    join(&events, "old", "");
+    assert_eq!(drain(&events, "new"), "b");
+    publish(&events, "c");
+    leave(&events, "new");
+    assert_eq!((drain(&events, "old"), dead_letters(&events)), ("c".into(), vec![]));
+}
+
+#[test]
+fn a_replay_to_another_trigger_leaves_out_what_that_one_has_received() {
+    let events = events();
+    join(&events, "old", "");
+    publish(&events, "a");
+    join(&events, "new", "");
+    publish(&events, "b");
+    leave(&events, "old");
+    assert_eq!(drain(&events, "new"), "b");
+    events.advance(DAY * 29);
+    refused(events.call(replay("function:old")), "event.replaydeadletters", NO_TRIGGER);
+    refused(events.call(replay("function:old").to("function:typo".into())), "event.replaydeadletters", NO_TRIGGER);
+    let counts = events.call(replay("function:old").to("function:new".into())).unwrap();
+    assert_eq!((counts.events, counts.duplicates, counts.remaining), (2, 1, 0));
+    assert_eq!(next(&events, "new").unwrap().origin, "function:old");
+    assert_eq!(drain(&events, "new"), "a");
+}
+
+#[test]
+fn a_returning_consumer_starts_at_the_end_unless_it_names_its_group_or_has_a_reservation() {
+    let reserve = ReserveTriggerRequest::default().topic(topic()).group("function:pay".into());
+    let all = "a".repeat(600) + "bcd";
+    for (group, reservations, expected, letters) in [
+        ("", vec![], "d", 600),
+        ("pay", vec![], &all, 0),
+        ("", vec![reserve.clone()], "cd", 600),
+        ("", vec![reserve.clone().resume(true)], &all, 0),
+        ("", vec![reserve.clone().resume(true), reserve.cancel(true)], "d", 600),
+    ] {
+        let events = events();
+        join(&events, "pay", "");
+        let news = vec![News { message: message("v", "a"), key: String::new() }; 600];
+        events.call(PublishBatchRequest { topic: topic(), events: news }).unwrap();
+        leave(&events, "pay");
+        publish(&events, "b");
+        reservations.into_iter().for_each(|request| assert!(events.call(request).is_ok()));
+        publish(&events, "c");
+        join(&events, "pay", group);
+        publish(&events, "d");
+        assert_eq!((drain(&events, "pay"), dead_letters(&events).len()), (expected.into(), letters));
+    }
+}
+
+#[test]
+fn a_conversion_after_an_import_returns_to_the_imported_position() {
+    let events = events();
+    publish(&events, "a");
+    let imported = subscription(&events, "pay", "").is_conversion(true).failures(1);
+    publish(&events, "b");
+    for _ in 0..2 {
+        events.call(imported.clone()).unwrap();
+        assert_eq!(next(&events, "pay").unwrap().attempt, 2);
+        assert_eq!(drain(&events, "pay"), "b");
+    }
+}
+
+#[test]
+fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
+    for seed in 0..200 {
+        let (events, mut random) = (events(), StdRng::seed_from_u64(seed));
+        let (mut name, mut group) = ("f".to_string(), "f".to_string());
+        let (mut published, mut handled, mut pauses) = (vec![], String::new(), 0);
+        let replay_all = |to: &str| {
+            while let Some(letter) = dead_letters(&events).first() {
+                events.call(replay(&letter.group).to(format!("function:{to}"))).unwrap();
+            }
+        };
+        join(&events, &name, "");
+        for step in 0..40 {
+            let running = next(&events, &name).filter(|_| random.random_bool(0.3));
+            match random.random_range(0..10) {
+                0..4 => {
+                    published.push(format!("{step:02}"));
+                    publish(&events, &format!("{step:02} "));
+                }
+                change @ 4..7 => {
+                    let old = std::mem::replace(&mut name, format!("f{step}"));
+                    match change {
+                        4 => group.clone_from(&name),
+                        5 => leave(&events, &old),
+                        _ => {}
+                    }
+                    join(&events, &name, if group == name { "" } else { &group });
+                    leave(&events, &old);
+                }
+                7 if pauses < 3 => {
+                    pauses += 1;
+                    events.advance(DAY * 8);
+                }
+                8 => replay_all(&group),
+                _ => events.advance(Duration::from_secs(10)),
+            }
+            if let Some(delivery) = running {
+                let fails = random.random_bool(0.5);
+                handled.extend((!fails).then(|| value(&delivery.event)));
+                settle(&events, delivery, fails);
+            }
+        }
+        handled += &drain(&events, &name);
+        replay_all(&group);
+        handled += &drain(&events, &name);
+        let mut handled: Vec<_> = handled.split_whitespace().collect();
+        handled.sort_unstable();
+        assert_eq!(handled, published, "seed {seed}");
+        leave(&events, &name);
+        (0..3).for_each(|_| events.advance(DAY * 31));
+        events.sweep().unwrap();
+        assert_eq!(events.row_count(), 0, "seed {seed}");
+    }
+}

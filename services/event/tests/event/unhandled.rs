@@ -1,0 +1,83 @@
+//! Tests of the events that expire before a configured group has handled them.
+
+use super::retries::{MS, configure, dead_letters, group, replay_all, state, take};
+use super::*;
+
+#[test]
+fn unread_blocked_and_held_events_survive_their_expiry_without_a_dead_message() {
+    let events = events();
+    configure(&events, 1, 1, 1);
+    let held = publish_as(&events, "a", "x");
+    publish_as(&events, "b", "x");
+    events.advance(MS);
+    publish(&events, "c");
+    events.advance(DAY * 7 + Duration::from_secs(3590));
+    assert_eq!(take(&events), "a1 c1");
+    events.advance(Duration::from_secs(10));
+    assert_eq!(dead_letters(&events).iter().map(|letter| letter.expired).collect::<Vec<_>>(), [true]);
+    assert!(events.call(TopicsRequest::default()).unwrap().topics.is_empty());
+    events.call(NackRequest { topic: topic(), group: group(), ids: vec![held] }).unwrap();
+    publish(&events, "d");
+    events.advance(DAY * 8);
+    events.advance(DAY * 21);
+    assert_eq!(replay_all(&events), (4, 0));
+    // A replayed event that nobody takes becomes a dead letter again.
+    (0..40).for_each(|_| events.advance(DAY));
+    assert_eq!(replay_all(&events), (4, 0));
+    assert_eq!((take(&events), state(&events).lost), ("a1 c1 d1".into(), 0));
+}
+
+#[test]
+fn events_beyond_the_size_limit_are_counted_as_lost() {
+    let events = events();
+    configure(&events, 1, 1, 1);
+    for _ in 0..3 {
+        events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 1000] }).unwrap();
+    }
+    events.advance(DAY * 8);
+    let counts = || (state(&events).dead_letters, state(&events).lost, state(&events).lag);
+    assert_eq!(counts(), (2048, 952, 0));
+    let probe = service().probes().iter().find(|(table, _)| *table == "lost").unwrap().1;
+    let found = events.view(&topic(), probe).unwrap().unwrap();
+    assert_eq!(found.subject, r#"the group "g" of the topic "user""#);
+    events.call(DeleteDeadLettersRequest::default().topic(topic()).group(group()).all(true)).unwrap();
+    publish(&events, "a");
+    events.advance(DAY * 8);
+    assert_eq!(counts(), (1549, 0, 0));
+}
+
+#[test]
+fn events_that_a_full_topic_drops_become_dead_letters() {
+    let events = events();
+    configure(&events, 1, 1, 1);
+    (0..15).for_each(|_| drop(publish(&events, &"x".repeat(100_000))));
+    let GroupState { dead_letters, lag, lost, .. } = state(&events);
+    assert!(dead_letters > 0 && dead_letters + lag == 15 && lost == 0, "{:?}", state(&events));
+    assert!(events.call(TopicsRequest::default()).unwrap().topics[0].bytes <= BYTES_MAX.get() as i64);
+}
+
+#[test]
+fn nothing_expires_in_the_grace_after_a_step_of_the_clock() {
+    let events = events();
+    configure(&events, 1, 1, 1);
+    publish(&events, "a");
+    events.advance(DAY * 8);
+    publish(&events, "b");
+    let letters = || dead_letters(&events).into_iter().map(|letter| letter.message).collect::<Vec<_>>();
+    events.set_grace(DAY * 60);
+    events.advance(DAY * 60);
+    assert_eq!((letters(), state(&events).lag), (vec![message("v", "a")], 1));
+    events.set_grace(Duration::ZERO);
+    events.advance(Duration::from_secs(600));
+    assert_eq!(letters(), [message("v", "b")]);
+}
+
+#[test]
+fn format_6_makes_no_such_dead_letters() {
+    let events = events();
+    events.set_format(sdk::Format::V6);
+    configure(&events, 1, 1, 1);
+    publish(&events, "a");
+    events.advance(DAY * 8);
+    assert_eq!((dead_letters(&events), state(&events).lost), (vec![], 0));
+}
