@@ -4,6 +4,7 @@ use crate::actor::{argument, items, script, words};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::deploy::variable;
+use crate::function::trigger::{DeadLetters, TriggerOptions};
 use crate::function::{printable, rows, text};
 use crate::output::{self, Format};
 use crate::spinner::Spinner;
@@ -91,6 +92,8 @@ pub enum Verb {
         #[arg(long)]
         cursor: Option<String>,
     },
+    /// List, replay or delete the events of its topic that have started no run
+    DeadLetters(DeadLetters),
     /// Print a workflow's log
     Logs {
         /// The workflow's name
@@ -118,6 +121,8 @@ pub struct Deploy {
     /// Start a run for each event of this topic; "" removes the topic
     #[arg(long)]
     topic: Option<String>,
+    #[command(flatten)]
+    trigger: TriggerOptions,
     /// The time limit of one attempt of a step, up to 900 [default: 30]
     #[arg(long, value_name = "SECONDS")]
     timeout: Option<u32>,
@@ -201,6 +206,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             }
             Ok(())
         }
+        Verb::DeadLetters(asked) => asked.run(&connect().await?, "workflow", format).await,
         Verb::Logs { name } => {
             output::show(format, &ask("Logs", json!({ "name": name })).await?, |reply| printable(&text(reply, "logs")))
         }
@@ -225,7 +231,7 @@ async fn retry_all(client: &client::Client, mut request: Value, format: Format) 
 impl Deploy {
     fn request(self) -> Result<Value, Failure> {
         let (source, runtime) = script(&self.file, "a workflow", "")?;
-        Ok(json!({
+        let mut request = json!({
             "source": source,
             "runtime": runtime,
             "name": self.name,
@@ -235,7 +241,9 @@ impl Deploy {
             "topic": self.topic,
             "timeout": self.timeout,
             "memory": self.memory,
-        }))
+        });
+        self.trigger.fields().for_each(|(field, value)| request[field] = value);
+        Ok(request)
     }
 }
 

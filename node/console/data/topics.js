@@ -3,8 +3,8 @@
 import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { bytes, count, moment, sum } from "../lib/format.js";
-import { badge, button, card, heading } from "../lib/widgets.js";
-import { ask, askToDelete, askToDeleteAll, jsonField, showJson } from "./dialogs.js";
+import { badge, button, card, field, heading } from "../lib/widgets.js";
+import { ask, askToDelete, askToDeleteAll, attempt, jsonField, showJson } from "./dialogs.js";
 import { callExact, parseObject } from "./exact.js";
 import { cell, filterField, firstStep, grid, itemHeading, link } from "./grid.js";
 
@@ -18,7 +18,8 @@ export const TOPICS = {
   label: "Topics",
   async load(request, signal) {
     const { topics, cursor } = await call("event/Topics", { ...request, include_empty: true }, signal);
-    const withGroups = async (/** @type {Row} */ topic) => ({ ...topic, ...(await call("event/Groups", { topic: topic.name }, signal)) });
+    const withGroups = async (/** @type {Row} */ topic) =>
+      ({ ...topic, ...(await call("event/Groups", { topic: topic.name, triggers: true }, signal)) });
     return { rows: await Promise.all(topics.map(withGroups)), cursor };
   },
   columns: [
@@ -33,6 +34,35 @@ export const TOPICS = {
 
 /** @param {Row} group */
 const lagOf = (group) => Number(group.lag);
+
+/** @param {Row} group */
+function consumersOf(group) {
+  if (group.trigger) return cell(group.consumer || (group.reserved ? "Not deployed yet" : "Removed"));
+  return group.webhook_url ? cell(group.webhook_url) : count(group.consumers);
+}
+
+/** @param {Row} letter */
+function reasonOf(letter) {
+  if (letter.expired) return "expired";
+  if (letter.abandoned) return "abandoned";
+  return letter.trigger ? "failed" : letter.reason.replaceAll("_", " ");
+}
+
+/**
+ * Asks before a replay. If the dead letters belong to a trigger that was removed, the user chooses another.
+ * @param {string} title
+ * @param {Row} request
+ * @param {(request: Row) => Promise<void>} replay
+ */
+async function askToReplay(title, request, replay) {
+  /** @type {Row[]} */
+  const groups = request.trigger ? (await call("event/Groups", { topic: request.topic, triggers: true })).groups : [];
+  const active = groups.filter((group) => group.consumer).map((group) => group.name);
+  const content = active.length === 0 || active.includes(request.group)
+    ? h("p", `Only the group ${request.group} receives a replayed event.`)
+    : field("Replay to", h("select", { name: "to" }, active.map((name) => h("option", name))), `${request.group} was removed.`);
+  ask(title, "Replay", content, ({ to }) => replay({ ...request, to }));
+}
 
 /** @param {Context} context */
 export function topics({ signal, path: [topic] }) {
@@ -77,10 +107,10 @@ function one(signal, topic) {
  * @param {() => void} changed
  */
 function groupGrid(signal, topic, changed) {
-  const replayAll = async (/** @type {string} */ group, /** @type {number} */ left) => {
+  const replayAll = async (/** @type {Row} */ request, /** @type {number} */ left) => {
     // Events can fail again while this runs, so it stops at the number that the user saw.
     for (let reply = { events: 1, remaining: 1 }; left > 0 && Number(reply.events) > 0 && Number(reply.remaining) > 0;) {
-      reply = await call("event/ReplayDeadLetters", { topic, group, all: true });
+      reply = await call("event/ReplayDeadLetters", { ...request, all: true });
       left -= Number(reply.events);
     }
   };
@@ -88,7 +118,7 @@ function groupGrid(signal, topic, changed) {
     label: "Groups",
     everyMs: 3000,
     async load(_, signal) {
-      const { groups: rows, delayed } = await call("event/Groups", { topic }, signal);
+      const { groups: rows, delayed } = await call("event/Groups", { topic, triggers: true }, signal);
       return { rows, note: Number(delayed) > 0 ? `Delayed events that are not due yet: ${count(delayed)}` : "" };
     },
     columns: [
@@ -96,15 +126,15 @@ function groupGrid(signal, topic, changed) {
       ["Lag", (row) => count(row.lag), "number"],
       ["In progress", (row) => count(row.given), "number"],
       ["Retrying", (row) => count(row.retrying), "number"],
-      ["Dead letters", (row) => deadCount(row.dead_letters), "number"],
-      ["Consumers", (row) => (row.webhook_url ? cell(row.webhook_url) : count(row.consumers)), "number"],
+      ["Dead letters", (row) => [deadCount(row.dead_letters), Number(row.lost) > 0 && h("div", `${count(row.lost)} lost`)], "number"],
+      ["Consumers", consumersOf, "number"],
     ],
-    key: (row) => row.name,
-    actions: ({ name, dead_letters: total }) => [
-      Number(total) > 0 && ["Replay all", () => ask(`Replay the dead letters of ${name}?`, "Replay",
-        h("p", "The group receives each of these events again."), () => replayAll(name, Number(total)).finally(changed))],
-      ["Delete", () => askToDelete(`the group ${name}`, "Its position, settings and dead letters are deleted.", () =>
-        call("event/DeleteGroup", { topic, group: name }).then(changed))],
+    key: (row) => (row.trigger ? `the trigger ${row.name}` : row.name),
+    actions: ({ name, trigger, consumer, dead_letters: total }) => [
+      Number(total) > 0 && ["Replay all", attempt(() => askToReplay(`Replay the dead letters of ${name}?`, { topic, group: name, trigger },
+        (request) => replayAll(request, Number(total)).finally(changed)))],
+      !consumer && ["Delete", () => askToDelete(`the group ${name}`, "Its position, settings and dead letters are deleted.", () =>
+        call("event/DeleteGroup", { topic, group: name, trigger }).then(changed))],
     ],
     none: firstStep("This topic has no groups. A group appears when it first calls", "event.Consume"),
   });
@@ -116,8 +146,8 @@ function groupGrid(signal, topic, changed) {
  * @param {() => void} changed
  */
 function deadGrid(signal, topic, changed) {
-  /** @type {(endpoint: string, row: Row) => Promise<void>} */
-  const send = (endpoint, { group, id }) => call(`event/${endpoint}`, { topic, group, ids: [id] }).then(changed);
+  /** @param {Row} row */
+  const address = ({ group, trigger, id }) => ({ topic, group, trigger, ids: [id] });
   return grid(signal, {
     label: "Dead letters",
     everyMs: 10_000,
@@ -129,18 +159,19 @@ function deadGrid(signal, topic, changed) {
     columns: [
       ["Message", (row) => cell(row.message)],
       ["Group", (row) => cell(row.group)],
-      ["Reason", (row) => [h("div", row.reason.replaceAll("_", " ")), row.detail && h("small", cell(row.detail))]],
+      ["Reason", (row) => [h("div", reasonOf(row)), row.detail && h("small", cell(row.detail))]],
       ["Attempts", (row) => count(row.attempts), "number"],
       ["Failed", (row) => moment(row.failed_at)],
     ],
     key: (row) => `${row.id} of ${row.group}`,
     actions: (row) => [
       ["View", () => showJson("Dead letter", row)],
-      ["Replay", () => ask("Replay this event?", "Replay", h("p", `The group ${row.group} receives it again.`), () =>
-        send("ReplayDeadLetters", row))],
-      ["Delete", () => askToDelete("this dead letter", "The event can no longer be replayed.", () => send("DeleteDeadLetters", row))],
+      ["Replay", attempt(() => askToReplay("Replay this event?", address(row), (request) =>
+        call("event/ReplayDeadLetters", request).then(changed)))],
+      ["Delete", () => askToDelete("this dead letter", "The event can no longer be replayed.", () =>
+        call("event/DeleteDeadLetters", address(row)).then(changed))],
     ],
-    none: "There are no dead letters. An event becomes one when a group has used up its attempts.",
+    none: "There are no dead letters. An event becomes one when a group has used up its attempts, or has not handled it in time.",
   });
 }
 

@@ -365,6 +365,19 @@ async function aDeadLetterIsReplayed() {
   await confirm("Replay");
   await receive();
   await reader.cancel();
+
+  const deploy = (name, source) => api("function/Deploy", { name, source, runtime: "js", topic: queue.topic, backoff_ms: 600_000 });
+  await deploy("old-sender", "export default () => { throw new Error('down') }");
+  await api("event/Publish", { topic: queue.topic, message: {} });
+  await deploy("new-sender", "export default () => ({})");
+  await api("function/Delete", { name: "old-sender" });
+  await see(/^abandoned$/);
+  await press("Replay all the trigger function:old-sender");
+  await see("function:old-sender was removed");
+  await look("topic-replay");
+  await confirm("Replay");
+  await see("There are no dead letters");
+  await api("function/Delete", { name: "new-sender" });
 }
 
 async function aJobIsRun() {

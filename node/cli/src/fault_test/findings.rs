@@ -181,7 +181,16 @@ impl Survey {
         for topic in self.news("event.Topics", json!({}), "topics", &["name", "events"]).await? {
             let (dead, is_empty) = (text(&topic, "name"), topic["events"] == "0");
             if let Some(name) = dead.strip_suffix(".dead").filter(|_| !is_empty) {
-                self.add(format!("an event of the topic {name} is a dead letter in {dead}"), &dead, "");
+                let (request, identity) = (json!({ "topic": name }), ["group", "id", "failed_at"]);
+                let letters = if name.is_empty() {
+                    vec![]
+                } else {
+                    self.news("event.DeadLetters", request, "dead_letters", &identity).await?
+                };
+                let failed = letters.iter().rfind(|letter| letter["expired"] != true && letter["abandoned"] != true);
+                let why =
+                    failed.map(|it| format!(": {}: {}", text(it, "group"), text(it, "detail"))).unwrap_or_default();
+                self.add(format!("an event of the topic {name} is a dead letter in {dead}{why}"), &dead, "");
             }
         }
         Ok(())

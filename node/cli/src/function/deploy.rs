@@ -43,6 +43,8 @@ pub struct Deploy {
     /// Run it for each event of this topic; "" removes the topic
     #[arg(long)]
     topic: Option<String>,
+    #[command(flatten)]
+    trigger: super::trigger::TriggerOptions,
     /// Turn its public URL off
     #[arg(long, conflicts_with = "public")]
     private: bool,
@@ -141,7 +143,7 @@ impl Deploy {
             ("timeout", json!(self.timeout)),
             ("memory", json!(self.memory)),
         ];
-        let given = fields.into_iter().filter(|(_, value)| !value.is_null());
+        let given = fields.into_iter().filter(|(_, value)| !value.is_null()).chain(self.trigger.fields());
         Ok(Prepared { request: given.map(|(field, value)| (field.into(), value)).collect(), upload })
     }
 }

@@ -1,6 +1,7 @@
 //! `commons function …` deploys, calls and inspects functions.
 
 pub mod deploy;
+pub mod trigger;
 
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
@@ -53,6 +54,8 @@ pub enum Verb {
         /// The version; by default the one before the current
         version: Option<u32>,
     },
+    /// List, replay or delete the events of its topic that a function has not handled
+    DeadLetters(trigger::DeadLetters),
     /// Delete a function with its versions and its log
     Delete {
         /// The function's name
@@ -113,6 +116,7 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             let reply = ask(&connect().await?, "Rollback", json!({ "name": name, "version": version })).await?;
             output::show(format, &reply, |reply| format!("{name} now uses version {}", text(reply, "version")))
         }
+        Verb::DeadLetters(asked) => asked.run(&connect().await?, "function", format).await,
         Verb::Delete { name } => {
             let reply = ask(&connect().await?, "Delete", json!({ "name": name })).await?;
             output::show(format, &reply, |_| format!("deleted {name}"))

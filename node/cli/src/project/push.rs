@@ -286,7 +286,7 @@ impl Pusher<'_> {
 
     /// Prints what a push would do, and what it would find in the real data.
     fn preview(&self, api: &Api, steps: Vec<Step>, migrations: &[Migration], inner: &Migrations) -> Result<()> {
-        triggers::warn(api, self.report, &steps);
+        triggers::warn(self.report, &steps);
         let (report, mut samples) = (self.report, BTreeMap::new());
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());

@@ -15,7 +15,7 @@ const NOT_SET_UP: [(&str, &str); 13] = [
     ("app", "Reserve Rollback"),
     ("cron", "Trigger Pause Resume RotateSecret"),
     ("db", "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase Convert"),
-    ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters"),
+    ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters ReserveTrigger"),
     ("function", "Call Reserve Rollback"),
     ("image", "Upload Resize Convert Delete Link"),
     ("package", "Erase"),

@@ -5,11 +5,11 @@ use sdk::survey::{Measure, Tally};
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// A trigger stores its position after each batch of events, which may take ten minutes.
+/// Before format 7, a trigger stores its position after each batch of events, which may take ten minutes.
 const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
 
 /// For each measure, what the doctor calls it and what to do about it.
-const FAILURES: [(Measure, &str, &str); 4] = [
+const FAILURES: [(Measure, &str, &str); 5] = [
     (
         Measure::FailedRuns,
         "failed runs of workflows",
@@ -22,13 +22,18 @@ const FAILURES: [(Measure, &str, &str); 4] = [
     ),
     (
         Measure::GroupDeadLetters,
-        "dead letters of consumer groups",
+        "dead letters of consumer groups and triggers",
         "in that account, commons call event DeadLetters shows why; replay or delete them",
+    ),
+    (
+        Measure::LostEvents,
+        "events that were deleted unhandled, without a dead letter",
+        "publish them again from their source; event.DeleteDeadLetters with `all` clears this, so replay the others first",
     ),
     (
         Measure::DeadEvents,
         "events that were given up in the last day",
-        "in that account, commons call event Read shows them, and the log of their function or workflow says why",
+        "in that account, commons call event Read shows them, and event DeadLetters those that can still be replayed",
     ),
 ];
 

@@ -53,6 +53,7 @@ async fn failed_runs_dead_letters_and_waiting_events_are_counted_until_they_are_
     call("actor/DeleteDeadLetters", json!({ "class": "Cart", "key": "a" })).await?;
     call("event/DeleteDeadLetters", json!({ "topic": "mail", "group": "crm", "all": true })).await?;
     root.function("Delete", json!({ "name": "ship" })).await?.done()?;
-    expect(&node, &[("failed_runs", 1), (actor, 1), (group, 0), ("trigger_backlog_events", 0)]).await?;
+    // The three events that the function has left are dead letters now.
+    expect(&node, &[("failed_runs", 1), (actor, 1), (group, 3), ("trigger_backlog_events", 0)]).await?;
     node.check_no_panic()
 }

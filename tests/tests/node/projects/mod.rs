@@ -10,6 +10,7 @@ mod releases;
 mod rollbacks;
 mod round_trip;
 mod safety;
+mod triggers;
 mod workflows;
 
 use anyhow::{Context, Result, ensure};

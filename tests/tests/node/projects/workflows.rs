@@ -86,17 +86,22 @@ async fn a_push_warns_of_a_consumer_that_can_miss_what_its_release_publishes() -
     project.write("commons.toml", file("", ""))?;
     project.done("push")?;
     project.call("event.Publish", json!({"topic": "used", "message": {}})).await?;
-    for (table, function, topic, warns) in [
-        ("", "", "used", false),
-        ("", "env.A = 'b'", "unused", false),
-        ("", "env.A = 'b'", "used", true),
-        ("topic = 'unused'", "", "unused", true),
+    // This token cannot reserve events.
+    let http = node.caller().new_token("missed", &["db", "function", "secret", "event:Read", "event:Consume"]).await?;
+    let limited = Project { http, ..project.clone() };
+    for (pusher, table, function, topic, warns) in [
+        (&limited, "", "", "used", false),
+        (&limited, "", "env.A = 'b'", "unused", false),
+        (&limited, "", "env.A = 'b'", "used", true),
+        (&limited, "topic = 'unused'", "", "unused", true),
+        (&project, "", "env.A = 'b'", "used", false),
     ] {
         let consumer = format!("[functions.react]\nfile = 'f.js'\ntopic = '{topic}'");
         project.write("commons.toml", file(table, function) + &consumer)?;
-        let pushed = project.run("push --dry-run")?;
+        let pushed = pusher.run("push")?;
         assert_has(&pushed.out, &["create  functions.react"]);
         assert_eq!(pushed.err.contains("functions.react starts at the end of the topic"), warns, "{pushed:?}");
+        project.done("rollback")?;
     }
     node.check_no_panic()
 }

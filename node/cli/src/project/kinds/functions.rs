@@ -3,8 +3,9 @@
 
 use super::{BASE, Context, Entry, Files, Kind, Live, TRIAL_PREFIX, each, fields_of, mistake, simple};
 use crate::function::deploy::{Prepared, STATUS_READ_EVERY};
-use crate::function::text;
+use crate::function::{text, trigger};
 use crate::project::api::{Api, detail, strings};
+use crate::project::diff::is_zero;
 use crate::project::migrations;
 use crate::project::{Object, Result};
 use serde_json::{Value, json};
@@ -56,6 +57,8 @@ fn read(api: &Api, name: &str) -> Result<Option<Live>> {
 /// Converts a service's description of deployed code into the current state of its project entry.
 pub fn live(reply: &Value, env: &Value, keys: &[String]) -> Live {
     let mut live = Live { version: json!([reply["created"], reply["version"]]), ..Live::of(reply, keys) };
+    // Older nodes do not return these keys, and the digests in the notes of earlier pushes do not cover them.
+    live.value.retain(|key, value| !(trigger::SETTINGS.contains(&key.as_str()) && is_zero(value)));
     live.value.insert("env".into(), env.clone());
     live.problem = (reply["status"] == "DeploymentError").then(|| "its last deployment failed".into());
     if is_deploying(&live) {
@@ -142,6 +145,7 @@ pub fn deployment(entry: &Entry, name_field: &str) -> Value {
         env.entry(name).or_insert("".into());
     }
     request["env_vars"] = env.into();
+    changed_settings(entry).for_each(|(key, value)| request[key] = value);
     // Ask for `none` explicitly, because code that is deployed without scopes gets those of the token that pushes it.
     if request["scopes"].is_null() || (request["scopes"].is_array() && strings(&request["scopes"]).is_empty()) {
         request["scopes"] = json!(["none"]);
@@ -150,6 +154,16 @@ pub fn deployment(entry: &Entry, name_field: &str) -> Value {
         request.retain(|key, _| key != "env" && !(key == "source" && entry.upload.is_some()));
     }
     request
+}
+
+/// Returns the settings of the trigger that differ from the account's. One that the entry lacks gets its default.
+fn changed_settings(entry: &Entry) -> impl Iterator<Item = (&'static str, Value)> {
+    let changed = trigger::SETTINGS.into_iter().filter(|key| entry.get(key) != entry.old(key));
+    changed.map(|key| match entry.get(key) {
+        Value::Null if key == "group" => (key, "".into()),
+        Value::Null => (key, 0.into()),
+        value => (key, value.clone()),
+    })
 }
 
 /// Switches to a stored version. Triggers are not part of a version, so they are set separately.
@@ -161,7 +175,7 @@ fn switch(api: &Api, entry: &Entry, version: u64) -> Result<()> {
     }
     api.call("function.Rollback", json!({ "name": name, "version": version }))?;
     let triggers = ["private", "schedule", "topic"].into_iter().filter(|key| entry.get(key) != entry.old(key));
-    let mut request: Value = triggers.map(|key| (key, entry.get(key).clone())).collect();
+    let mut request: Value = triggers.map(|key| (key, entry.get(key).clone())).chain(changed_settings(entry)).collect();
     if request != json!({}) {
         request["name"] = name.as_str().into();
         update(api, entry, request)?;

@@ -336,10 +336,6 @@ impl Saved {
         // The next push deploys an app again, which renews the copy of its files that a pull reads.
         step.inputs = if kind.id == "app" { String::new() } else { note.inputs.clone() };
         (step.declared, step.restored) = (note.declared.clone(), Some(note));
-        let skipped =
-            |topic| format!("it starts again at the end of the topic {topic}, and skips the events until now");
-        let skipped = triggers::gained(step).map(skipped);
-        step.entry.warnings.extend(skipped);
         missing.map_or(Ok(()), Err)
     }
 

@@ -78,7 +78,7 @@ pub fn run(target: &ConnectArgs, asked: &Rollback, format: Format) -> Result<()>
     objections.iter().for_each(|why| report.warn(why));
     earlier.migrations.iter().for_each(|name| report.warn(&format!("what the migration {name} has written stays")));
     if asked.dry_run {
-        triggers::warn(api, &report, &plan.steps);
+        triggers::warn(&report, &plan.steps);
         plan.steps.iter().try_for_each(|step| report.step(step))?;
     } else {
         migrations::reopen(api, &project, &earlier.migrations)?;

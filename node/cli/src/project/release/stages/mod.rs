@@ -115,7 +115,7 @@ impl<'a> Rollout<'a> {
     /// `inner` has the migrations of the installations.
     fn run(&mut self, steps: Vec<Step>, migrations: Vec<Migration>, inner: Migrations, tried: &[Entry]) -> Result<()> {
         let is_first_call = self.stages.is_empty();
-        triggers::warn(self.api, self.report, &steps);
+        triggers::warn(self.report, &steps);
         let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
         let (installed, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.is_installation());
         let (mut code, mut data): (Vec<_>, Vec<_>) =
@@ -149,6 +149,10 @@ impl<'a> Rollout<'a> {
         self.runner.catch_up()?;
 
         self.enter("switch");
+        // An installation has no history of its own, so its last release may have failed.
+        let may_have_failed = self.history.0.get(1).map_or(self.lock.is_none(), |last| last.status != Status::Done);
+        let all = Vec::from_iter(code.iter().chain(&data).chain(&removals));
+        triggers::reserve(self.api, self.report, &all, is_first_call && may_have_failed)?;
         self.close_affected_rules(data.iter().chain(&removals).collect())?;
         for mut step in data {
             at(&dotted(&step.entry.path), self.switch_entry(&mut step))?;
@@ -378,6 +382,9 @@ impl<'a> Rollout<'a> {
             plan.mistakes.extend(reopened.err().as_ref().map(detail));
         }
         plan.steps.iter().for_each(|step| self.report.warn_of(step, &step.entry.warnings));
+        let reserved = triggers::reserve(api, self.report, &Vec::from_iter(&plan.steps), true);
+        plan.mistakes.extend(reserved.err().as_ref().map(detail));
+        triggers::successors_first(&mut plan.steps);
         self.close_affected_rules(plan.steps.iter().collect())?;
         // Databases get their old rules first, and their old validation only once the new code has gone.
         for step in plan.steps.iter_mut().filter(|step| is_set(step, &["database"])) {

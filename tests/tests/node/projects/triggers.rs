@@ -1,0 +1,85 @@
+//! What happens to waiting events when a push renames, removes or restores their consumer.
+
+use super::*;
+use std::time::Duration;
+use tests::wait;
+
+const CODE: &str = "export default { async fetch(request, env) {
+  await commons.wallet.credit({ amount: (await request.json()).amount, reference: 'order' });
+  if (env.DOWN) throw new Error('the server is down');
+  return new Response('');
+} }";
+
+impl Project {
+    fn push_consumer(&self, name: &str, keys: &str) -> Result<String> {
+        self.write("f.js", CODE)?;
+        let entry = format!("[functions.{name}]\nfile = 'f.js'\ntopic = 'orders'\nscopes = ['wallet']\n{keys}");
+        self.write("commons.toml", entry)?;
+        self.done("push --prune")
+    }
+
+    async fn order(&self, amount: u32) -> Result<Value> {
+        self.call("event.Publish", json!({"topic": "orders", "message": {"amount": amount}})).await
+    }
+
+    async fn reaches(&self, balance: &str, dead_letters: usize) -> Result<()> {
+        wait::until(&format!("{balance} and {dead_letters} dead letters"), Duration::from_secs(60), || async {
+            let dead = self.call("event.DeadLetters", json!({"topic": "orders"})).await?;
+            let has_letters = dead["dead_letters"].as_array().map(Vec::len) == Some(dead_letters);
+            Ok((has_letters && self.call("wallet.Balance", json!({})).await?["balance"] == balance).then_some(()))
+        })
+        .await
+    }
+
+    fn dead_letters(&self, arguments: &str) -> Result<String> {
+        let token = self.http.token.clone().unwrap_or_default();
+        let line = format!("function dead-letters {arguments} --node {} --token {token}", self.node);
+        let output = commons_in(vec![], line.split(' '))?;
+        ensure!(output.code == Some(0), "{output:#?}");
+        Ok(output.out)
+    }
+}
+
+#[tokio::test]
+async fn a_renamed_consumer_keeps_its_group_and_replays_its_dead_letters_without_paying_twice() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "renamed").await?;
+    project.push_consumer("pay", "max_attempts = 1\nenv.DOWN = 'yes'")?;
+    project.order(1).await?;
+    project.reaches("1", 1).await?;
+    assert_has(
+        &project.push_consumer("pay", "backoff_ms = 2000\nmax_backoff_ms = 20000\nenv.DOWN = 'yes'")?,
+        &["max_attempts: removed"],
+    );
+    assert_eq!(project.done("push --prune")?, "");
+    project.order(10).await?;
+    project.order(100).await?;
+    project.reaches("11", 1).await?;
+    project.push_consumer("charge", "group = 'pay'")?;
+    assert_has(&project.dead_letters("charge")?, &["the server is down"]);
+    assert_has(&project.dead_letters("charge --replay")?, &["replayed 1, and 0 remain"]);
+    project.order(1000).await?;
+    project.reaches("1111", 0).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_pruned_consumer_leaves_dead_letters_and_a_rollback_continues_where_it_stopped() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "pruned").await?;
+    project.push_consumer("pay", "env.DOWN = 'yes'")?;
+    project.order(1).await?;
+    project.order(10).await?;
+    project.reaches("1", 0).await?;
+    project.push_consumer("charge", "")?;
+    project.reaches("1", 2).await?;
+    project.dead_letters("charge --from pay --replay")?;
+    project.reaches("11", 0).await?;
+
+    project.write("commons.toml", "")?;
+    assert_eq!(project.done("push --prune")?, "remove functions.charge");
+    project.order(100).await?;
+    project.done("rollback")?;
+    project.reaches("111", 0).await?;
+    node.check_no_panic()
+}
