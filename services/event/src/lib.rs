@@ -7,6 +7,10 @@
 #![recursion_limit = "512"] // `endpoints!` recurses several times for each line of its table.
 
 mod api;
+/// What `db` shares with this service. It can change in any release.
+#[cfg(feature = "implementation")]
+#[doc(hidden)]
+pub mod fields;
 #[cfg(feature = "implementation")]
 mod service;
 

@@ -17,6 +17,9 @@ pub struct AddedField {
     pub field: String,
     /// The other names of a renamed field.
     pub aliases: Vec<String>,
+    /// Whether the table's earlier events have got the field too.
+    #[serde(default)]
+    pub is_in_events: bool,
 }
 
 impl AddedField {

@@ -86,6 +86,8 @@ api_types! {
         pub migrations: Option<Vec<String>>,
         /// The last restore of the database under its own name, if any.
         pub restored: Option<DatabaseRestore>,
+        /// Whether a rename or a backfill also applies to the change events that wait. That needs format 7.
+        pub upgrades_events: bool,
     }
 
     /// A restore, which has undone what happened to a database between two times.

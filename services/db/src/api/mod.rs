@@ -127,7 +127,7 @@ endpoints! { db:
 
     // The endpoints for databases, which hold several tables.
     since(Format::V5) {
-        Command SetSchema(SetSchemaRequest)               -> SetSchemaResponse, key(of_database, "database");
+        settles Command SetSchema(SetSchemaRequest)       -> SetSchemaResponse, key(of_database, "database");
         Command Transact(TransactRequest)                 -> TransactResponse, key(of_database, "database");
         Query DescribeDatabase(DescribeDatabaseRequest)   -> DescribeDatabaseResponse, key(of_database, "database");
         Gather ListDatabases(ListDatabasesRequest)        -> ListDatabasesResponse, page(databases: String, 100..1000);

@@ -7,6 +7,7 @@ mod internal;
 mod queue;
 #[doc(hidden)]
 pub mod trigger;
+mod upgrades;
 mod watch;
 
 pub use background::*;
@@ -15,6 +16,8 @@ pub use causes::*;
 pub use extensions::*;
 pub use internal::*;
 pub use queue::*;
+#[doc(hidden)]
+pub use upgrades::UpgradeEventsRequest;
 pub use watch::{LagRequest, WORKFLOW_WATCHER, WatchRequest};
 
 use schemars::JsonSchema;
@@ -79,6 +82,7 @@ endpoints! { event:
     since(Format::V6) internal Query Causes(CausesRequest)   -> Causes,          key topic;
     since(Format::V6) internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
     since(Format::V7) {
+        internal frees Command UpgradeEvents(UpgradeEventsRequest) -> LeaveResponse, key topic;
         internal Command Subscribe(SubscribeRequest)     -> LeaveResponse,  key topic;
         internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse,  key topic;
         internal Command Proceed(ProceedRequest)         -> LeaveResponse,  key topic;

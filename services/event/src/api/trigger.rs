@@ -98,6 +98,16 @@ wire::api_types! {
         pub predecessor: String,
         /// The trace context in which the event was published, if it is known.
         pub cause: String,
+        /// The forms in which an earlier attempt may have got the message, newest first.
+        pub earlier: Vec<EarlierForm>,
+    }
+
+    /// The message of a change event before a field of its table was renamed or backfilled.
+    pub struct EarlierForm {
+        /// The message.
+        pub message: wire::JsonObject,
+        /// When the field changed.
+        pub until: wire::Rfc3339,
     }
 
     /// Records the result of an attempt.

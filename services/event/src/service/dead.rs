@@ -9,6 +9,7 @@ use super::names;
 use super::retry::{DEAD_KEPT_FOR, Failure, dead_topic_of, read_event};
 use super::triggers::transfer;
 use super::unhandled::{Cause, LOST, UNHANDLED};
+use super::upgrades;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::show_id;
@@ -54,7 +55,8 @@ impl GroupTx<'_, '_> {
 
     pub fn publish_as_dead(&mut self, event: Event) -> Result<()> {
         if let Some(topic) = dead_topic_of(&self.topic) {
-            self.tx.send(PublishRequest { topic, message: event.message, key: event.key })?.or_parked();
+            let message = upgrades::current(self.tx, event.at, event.message)?;
+            self.tx.send(PublishRequest { topic, message, key: event.key })?.or_parked();
         }
         Ok(())
     }
@@ -107,6 +109,7 @@ pub fn list(view: &View, mut req: DeadLettersRequest) -> Result<DeadLettersRespo
         let Dead { open, reason, detail, failed_at } = dead;
         let (timestamp, message) =
             read_event(view, &key.0, open.seq)?.map(|event| (event.at, event.message)).unwrap_or_default();
+        let message = upgrades::current(view, timestamp, message)?;
         bytes += event_bytes(&message, &detail);
         let cause = view.get_at(&UNHANDLED, &key)?.map(|letter| letter.cause);
         page.dead_letters.push(DeadLetter {

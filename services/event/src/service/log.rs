@@ -4,6 +4,7 @@
 //! the same name therefore lies before the new events, not among them.
 
 use super::positions::JUMPS;
+use super::upgrades;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{first_not, moment, read_id, show_id};
@@ -147,16 +148,26 @@ pub fn after(view: &View, req: AfterRequest) -> Result<AfterResponse> {
     let found = view.scan(&EVENTS).after(&before).within(REPLY_BYTES).take(256)?;
     let end = found.first().map_or(0, |(first, _)| jumps.next_after(*first));
     let mut events = vec![];
+    let mut upgraded_bytes = 0;
     for (seq, event) in found.into_iter().take_while(|(seq, _)| *seq < end) {
-        events.push(to_response(&req.topic, event, before > 0 && before + 1 < seq));
+        let is_upgraded = upgrades::is_due(view, event.at, &event.message)?;
+        let event = to_response(view, &req.topic, event, before > 0 && before + 1 < seq)?;
+        upgraded_bytes += if is_upgraded { event_bytes(&event.message, "") } else { 0 };
+        events.push(event);
         (last, before) = (jumps.position(seq), seq);
+        // The scan has counted these events in their smaller, stored form.
+        if upgraded_bytes >= REPLY_BYTES as u64 {
+            break;
+        }
     }
     Ok(AfterResponse { events, last })
 }
 
-pub fn to_response(topic: &str, event: Event, gap: bool) -> ConsumeResponse {
+/// Returns an event as a consumer gets it.
+pub fn to_response(rows: &impl Read, topic: &str, event: Event, gap: bool) -> Result<ConsumeResponse> {
     let Event { id, at, key, message, .. } = event;
-    ConsumeResponse { topic: topic.into(), id: show_id(id), timestamp: at, message, key, gap }
+    let message = upgrades::current(rows, at, message)?;
+    Ok(ConsumeResponse { topic: topic.into(), id: show_id(id), timestamp: at, message, key, gap })
 }
 
 pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {

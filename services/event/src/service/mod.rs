@@ -19,6 +19,7 @@ pub mod share;
 mod survey;
 mod triggers;
 mod unhandled;
+mod upgrades;
 mod watch;
 pub mod webhook;
 
@@ -77,6 +78,7 @@ pub fn service() -> Service {
             .query(share::holding)
             .query(causes::read)
             .query(survey::lag)
+            .command(publish::upgrade)
             .command(triggers::members::subscribe)
             .command(triggers::members::unsubscribe)
             .command(triggers::members::proceed)
@@ -120,6 +122,7 @@ pub fn without_endpoints() -> Service {
         .display_name("Events")
         .row(&TOPIC)
         .table(&EVENTS)
+        .table(&upgrades::UPGRADES)
         .table(&GROUPS)
         .table(&FREE)
         .table(&AWAITED)

@@ -103,7 +103,8 @@ pub fn read(view: &View, req: OfferRequest) -> Result<OfferResponse> {
         // An `Ack`, a `Nack` or a reset may have taken the event from the consumer.
         let held = view.get_at(&HELD, &(req.group.clone(), req.member))?.unwrap_or_default();
         if held.open.iter().any(|open| open.seq == seq) {
-            let event = view.get_at(&EVENTS, &seq)?.map(|event| to_response(&req.topic, event, false));
+            let event =
+                view.get_at(&EVENTS, &seq)?.map(|event| to_response(view, &req.topic, event, false)).transpose()?;
             return Ok(OfferResponse { event, seq, should_ask: false });
         }
     }

@@ -3,6 +3,8 @@
 use super::groups::Open;
 use super::log::{EVENTS, Event, KEPT_FOR, PLACES, TOPIC, TRIMMED_EVERY, empty_log, event_bytes, trim_at};
 use super::positions;
+use super::retry::dead_topic_of;
+use super::upgrades::{self, Upgrade};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{new_id, show_id};
@@ -14,6 +16,19 @@ pub fn publish(tx: &mut Tx, req: PublishRequest) -> Result<PublishResponse> {
 
 pub fn publish_batch(tx: &mut Tx, req: PublishBatchRequest) -> Result<PublishBatchResponse> {
     Ok(PublishBatchResponse { ids: append(tx, req.events.into_iter().map(|news| (None, news)))? })
+}
+
+/// Stores an [upgrade](upgrades) for the events so far, and passes it on to the copies in `TOPIC.dead`.
+pub fn upgrade(tx: &mut Tx, req: UpgradeEventsRequest) -> Result<LeaveResponse> {
+    let Some(log) = tx.get(&TOPIC)? else { return Ok(LeaveResponse {}) };
+    let alteration = serde_json::from_str(&req.alteration);
+    let alteration = alteration.map_err(|why| wire::error::reasons::BAD_BODY.because(format!("alteration: {why}")))?;
+    let upgrade = Upgrade { until: log.last, received: tx.now(), alteration };
+    upgrades::add(tx, req.table.clone(), &upgrade)?;
+    if let Some(dead) = dead_topic_of(&req.topic) {
+        tx.send(req.topic(dead))?.or_parked();
+    }
+    Ok(LeaveResponse {})
 }
 
 /// Appends events and returns their ids. An event that was delayed has its id already.

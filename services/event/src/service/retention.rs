@@ -5,9 +5,11 @@ use super::log::{
     BYTES_MAX, DELAYED_TIMER, EVENTS, Event, KEPT_FOR, Log, TOPIC, cut, first_not_before, trim_at, trim_now,
 };
 use super::positions::{JUMPS, delete_topic};
+use super::retry::COPIES;
 use super::settings::{QUEUES, Queue};
 use super::triggers::{TRIGGERS, members};
 use super::unhandled::{Budget, Cause};
+use super::upgrades;
 use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
@@ -29,7 +31,12 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
         return trim_now(tx).map(|()| LeaveResponse {});
     }
     cut(tx, &mut log, first)?;
-    match tx.get_at(&EVENTS, &log.first)? {
+    let oldest = tx.get_at(&EVENTS, &log.first)?;
+    // The copy of a failed event can be of any age, because each replay renews it.
+    if tx.scan(&COPIES).first()?.is_none() {
+        upgrades::forget(tx, oldest.as_ref().map(|event| event.at))?;
+    }
+    match oldest {
         Some(oldest) => trim_at(tx, oldest.at)?,
         // An empty topic is deleted unless a group remains.
         None if tx.timer(DELAYED_TIMER)?.is_none() && drop_idle(tx)? => {

@@ -3,7 +3,7 @@
 //! The terms *open*, *held*, *free* and *taken* are defined in [`groups`](super::groups).
 
 use super::groups::{AWAITED, GIVEN_MAX, GROUPS, GroupTx, HELD, NOBODY, Open, deadline_timer, lease_timer};
-use super::log::{Event, REPLY_BYTES, TOPIC, id_of, start, to_response};
+use super::log::{REPLY_BYTES, TOPIC, id_of, start, to_response};
 use super::offers;
 use super::retry::{Failure, NextAttempt, read_event};
 use crate::api::*;
@@ -93,9 +93,9 @@ impl Delivery {
         self.events.len() >= self.want || self.bytes >= REPLY_BYTES / 2
     }
 
-    fn add(&mut self, topic: &str, open: &Open, event: Event, gap: bool) {
+    fn add(&mut self, open: &Open, event: ConsumeResponse) {
         self.bytes += serde_json::to_string(&event.message.0).map_or(0, |text| text.len());
-        self.events.push(to_response(topic, event, gap));
+        self.events.push(event);
         self.seqs.push(open.seq);
         self.attempts.push(open.attempt());
     }
@@ -156,7 +156,7 @@ impl GroupTx<'_, '_> {
             self.release("", &open)?;
             match read_event(self.tx, &self.group, open.seq)? {
                 Some(event) => {
-                    given.add(&self.topic, &open, event, std::mem::take(&mut self.progress.gap));
+                    given.add(&open, to_response(self.tx, &self.topic, event, std::mem::take(&mut self.progress.gap))?);
                     self.give(member, ack_wait, open)?;
                 }
                 None => self.progress.gap = true,
@@ -179,7 +179,7 @@ impl GroupTx<'_, '_> {
                 capacity -= 1;
                 continue;
             }
-            given.add(&self.topic, &open, event, std::mem::take(&mut self.progress.gap));
+            given.add(&open, to_response(self.tx, &self.topic, event, std::mem::take(&mut self.progress.gap))?);
             self.give(member, ack_wait, open)?;
         }
         Ok(())

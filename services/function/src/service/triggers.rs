@@ -14,7 +14,7 @@ use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
 use sdk::{Format, Retry, is_account_blocked};
 use serde_json::json;
-use service_event::trigger::{TriggerSettings, peek};
+use service_event::trigger::{EarlierForm, TriggerSettings, peek};
 use service_event::{
     AfterRequest, CausesRequest, ConsumeResponse, LagRequest, PublishRequest, TRIES_MAX, WatchRequest,
 };
@@ -25,6 +25,7 @@ use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{Header, HttpRequest};
 use service_support_guest::logs;
 use service_support_guest::triggers::*;
+use std::sync::Arc;
 use std::time::Duration;
 use wire::Outcome;
 
@@ -86,7 +87,7 @@ pub async fn fire(job: Job, req: FireRequest) -> Result<()> {
     let loaded = job.call(LoadRequest::default().name(req.name)).await?;
     let body = JsonObject(serde_json::Map::from_iter([("time".into(), json!(req.time))]));
     let request = with(invoke::post(&job, body), [("trigger", "schedule")]);
-    match trigger(&job, &loaded, &loaded.function.name, job.id().into(), request).await {
+    match trigger(&job, &loaded, &loaded.function.name, job.id().into(), request, vec![]).await {
         Err(error) if error.outcome == Outcome::NotRun => Err(error),
         _ => Ok(()),
     }
@@ -129,15 +130,17 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
             break;
         }
         let origin = delivery.origin.strip_prefix("function:").unwrap_or(&delivery.origin);
-        let error = match handle(&job, &loaded, origin, &delivery.event, Some(delivery.cause.clone())).await {
-            // The job waits for the account.
-            Err(error) if is_account_blocked(&error) => return Err(error),
-            Err(error) if error.outcome == Outcome::NotRun => {
-                is_blocked = true;
-                break;
-            }
-            result => result.err().map(|error| error.detail),
-        };
+        let error =
+            match handle(&job, &loaded, origin, &delivery.event, &delivery.earlier, Some(delivery.cause.clone())).await
+            {
+                // The job waits for the account.
+                Err(error) if is_account_blocked(&error) => return Err(error),
+                Err(error) if error.outcome == Outcome::NotRun => {
+                    is_blocked = true;
+                    break;
+                }
+                result => result.err().map(|error| error.detail),
+            };
         for line in delivery.settle(&job, error.as_deref()).await? {
             cx.call(AppendRequest { name: name.clone(), lines: logs::lines(vec![("warn".into(), line)]) }).await?;
         }
@@ -152,12 +155,25 @@ async fn handle(
     loaded: &Loaded,
     origin: &str,
     event: &ConsumeResponse,
+    earlier: &[EarlierForm],
     cause: Option<String>,
 ) -> Result<()> {
-    let request = with(invoke::post(job, event.message.clone()), [("trigger", "event"), ("event-id", &event.id)]);
+    let post = |message: &JsonObject| {
+        with(invoke::post(job, message.clone()), [("trigger", "event"), ("event-id", &event.id)])
+    };
+    // Code that was deployed after a field changed may need the new form.
+    let known = earlier.iter().filter(|form| form.until >= loaded.function.updated);
+    let fallbacks = known.map(|form| post(&form.message)).collect();
+    let request = post(&event.message);
     let subject =
         Subject { service: "function", target: &loaded.function.name, name: &event.topic, ..Subject::default() };
-    in_span(job, cause, subject, Box::pin(trigger(job, loaded, origin, format!("event {}", event.id), request))).await
+    in_span(
+        job,
+        cause,
+        subject,
+        Box::pin(trigger(job, loaded, origin, format!("event {}", event.id), request, fallbacks)),
+    )
+    .await
 }
 
 async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, .. }: ConsumeRequest) -> Result<()> {
@@ -181,7 +197,7 @@ async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, ..
         {
             break;
         }
-        match handle(&job, &loaded, &progress.name, &event, causes.next()).await {
+        match handle(&job, &loaded, &progress.name, &event, &[], causes.next()).await {
             Ok(()) => progress.to += 1,
             // The job waits for the account. If it has made progress, it stores that, and the next job waits.
             Err(error) if is_account_blocked(&error) && progress.to == after => return Err(error),
@@ -224,15 +240,32 @@ pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
     tx.put(&FUNCTION, &record).map(|()| Done {})
 }
 
-/// Runs the function, and treats an error status as a failure.
-async fn trigger(job: &Job, loaded: &Loaded, origin: &str, id: String, request: HttpRequest) -> Result<()> {
+/// Runs the function, and treats an error status as a failure. If the code does not repeat the writes of an earlier
+/// attempt, it gets the next of the `fallbacks`, from which that attempt may have built them.
+async fn trigger(
+    job: &Job,
+    loaded: &Loaded,
+    origin: &str,
+    id: String,
+    mut request: HttpRequest,
+    fallbacks: Vec<HttpRequest>,
+) -> Result<()> {
     let cx: &Cx = job;
     if loaded.settings.is_slow() {
         job.lengthen_lease();
     }
     let context = Context { request_id: Invoker::Trigger.request_id(&id), ..Context::default() };
-    let attempt = |effects| invoke::run(cx, &context, loaded, request, effects);
-    let response = invoke::retriable(cx, origin, &context).run(attempt).await?;
+    let mut fallbacks = fallbacks.into_iter();
+    let response = loop {
+        let mut made = None;
+        let attempt = |effects| invoke::run(cx, &context, loaded, request, Arc::clone(made.insert(effects)));
+        let result = invoke::retriable(cx, origin, &context).run(attempt).await;
+        let has_failed = !result.as_ref().is_ok_and(|response| response.status < 400);
+        match fallbacks.next() {
+            Some(fallback) if has_failed && made.is_some_and(|effects| effects.has_diverged()) => request = fallback,
+            _ => break result?,
+        }
+    };
     let Err(error) = invoke::succeeded(response) else { return Ok(()) };
     let lines = logs::lines(vec![("error".into(), error.detail.clone())]);
     invoke::append(cx, &context, &loaded.function.name, lines).await;

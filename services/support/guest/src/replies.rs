@@ -84,6 +84,14 @@ pub struct Retriable<'a, S> {
     service: PhantomData<S>,
 }
 
+impl Effects {
+    /// Returns whether the attempt's last pass has made other writes than an earlier attempt.
+    #[doc(hidden)]
+    pub fn has_diverged(&self) -> bool {
+        self.is_misled() || self.lock().pass.missing().is_some()
+    }
+}
+
 /// The id is longer than any guest's name, so the two cannot collide.
 pub(crate) fn entity_of(label: &str, id: &str) -> String {
     format!("invocation:{}", hex(&Sha256::digest(serde_json::json!([label, id]).to_string())))

@@ -256,7 +256,8 @@ async fn a_consumer_does_not_start_to_use_a_field_that_its_waiting_events_lack()
             project.done("push")?;
         }
         edit("", "fee")?;
-        if is_older {
+        // Waiting events get a renamed or backfilled field on delivery.
+        if account == "filled" {
             assert_has(
                 &project.refused("push")?,
                 &["functions.log changes a line that may use `fee` of app/posts", "still waits"],
@@ -282,24 +283,22 @@ async fn a_consumer_does_not_change_together_with_the_records_in_its_events() ->
     project.call("event.Publish", json!({"topic": "posts", "message": {"record": {"price": 1}}})).await?;
     for keys in ["renamed.price = 'fee'", "backfill.fee = 0"] {
         edit(keys, "fee")?;
-        assert_has(
-            &project.refused("push")?,
-            &["keep their old form", "functions.log changes together with app/posts"],
-        );
+        let printed = project.run("push --dry-run")?.err;
+        assert!(printed.contains("would make 2 changes") && !printed.contains("--force"), "{printed}");
     }
     handled(&project).await?;
     for (keys, field) in [("renamed.price = 'fee'", "price"), ("", "fee")] {
         edit(keys, field)?;
         project.done("push")?;
     }
-    assert_has(&project.refused("rollback")?, &["functions.log changes together with app/posts"]);
+    project.done("rollback --dry-run")?;
     project.post(json!({"fee": 1})).await?;
     project.write(
         "migrations/1.js",
         "export const table = 'app/posts', fills = ['cents'], convert = () => ({ cents: 0 })",
     )?;
     edit("", "cents")?;
-    assert_has(&project.refused("push")?, &["keep their old form"]);
+    assert_has(&project.refused("push")?, &["keep their old form", "functions.log changes together with app/posts"]);
     project.done("push --force")?;
 
     project.done("rollback")?;
@@ -314,6 +313,46 @@ async fn a_consumer_does_not_change_together_with_the_records_in_its_events() ->
     for printed in [project.run("push --dry-run")?.err, project.refused("push")?, project.run("push --force")?.err] {
         assert_has(&printed, &["would delete the values of fee", "was edited after it had converted records"]);
     }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn dead_letters_are_replayed_with_a_renamed_field_and_repeat_no_write() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "replayed").await?;
+    let gate = "await commons.secret.get({ key: 'open' })";
+    let save = |table: &str, record: &str| format!("await commons.db.create({{ table: '{table}', record: {record} }})");
+    let handler = |body: String| format!("export default async ({{ body }}) => {{ {body}; return {{}} }}");
+    // This function has written the whole record before it fails, so its retry must make the same write.
+    let copier = handler(format!("{}; {gate}; {}", save("copies", "{ of: body.record }"), save("ends", "{ n: 1 }")));
+    project.write("copy.js", copier)?;
+    let push = |keys: &str, field: &str| {
+        let value = format!("{{ id: 'a', value: body.record.{field} }}");
+        project.write("log.js", handler(format!("{gate}; {}", save("logs", &value))))?;
+        let settings = "topic = 'posts'\nmax_attempts = 1\nscopes = ['db', 'secret']";
+        let consumers = ["log", "copy"].map(|name| format!("[functions.{name}]\nfile = '{name}.js'\n{settings}\n"));
+        let table = format!("[databases.app.tables.posts]\ntopic = 'posts'\n{keys}\n");
+        project.write("commons.toml", table + &consumers.concat())?;
+        project.done("push")
+    };
+    let until_listed = async |endpoint: &str, request: Value, list: &str, count: usize| {
+        let listed = || async {
+            let found = project.call(endpoint, request.clone()).await?[list].take();
+            Ok(found.get(count - 1).is_some().then_some(found))
+        };
+        tests::wait::until(list, std::time::Duration::from_secs(120), listed).await
+    };
+    push("", "price")?;
+    project.post(json!({"price": 7})).await?;
+    until_listed("event.DeadLetters", json!({"topic": "posts"}), "dead_letters", 2).await?;
+    push("renamed.price = 'fee'", "fee")?;
+    project.call("secret.Set", json!({"key": "open", "value": "yes"})).await?;
+    for group in ["function:log", "function:copy"] {
+        project.call("event.ReplayDeadLetters", json!({"topic": "posts", "group": group, "all": true})).await?;
+    }
+    assert_eq!(until_listed("db.Read", json!({"table": "logs"}), "records", 1).await?[0]["value"], 7);
+    until_listed("db.Read", json!({"table": "ends"}), "records", 1).await?;
+    assert_eq!(project.call("db.Count", json!({"table": "copies"})).await?["count"], 1);
     node.check_no_panic()
 }
 

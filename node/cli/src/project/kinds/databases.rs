@@ -169,8 +169,14 @@ fn note_added_fields(api: &Api, entry: &Entry) -> Result<()> {
         let (Some(live), Some(old)) = (&entry.live, entry.old("tables").get(name)) else { continue };
         for field in added_names(old, new, &live.reply["retired"][name]) {
             let aliases = names(new, field).into_iter().filter(|name| *name != field).map(String::from).collect();
-            AddedField { table: normal(&format!("{}/{name}", entry.name[0])), field: field.into(), aliases }
-                .save(api)?;
+            let is_in_events = live.reply["upgrades_events"] == true;
+            AddedField {
+                table: normal(&format!("{}/{name}", entry.name[0])),
+                field: field.into(),
+                aliases,
+                is_in_events,
+            }
+            .save(api)?;
         }
     }
     Ok(())

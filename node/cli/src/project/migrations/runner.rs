@@ -90,8 +90,12 @@ impl<'a> Runner<'a> {
         self.open.iter().try_for_each(|open| self.end(open))?;
         self.heartbeats.clear();
         for Conversion { converter, .. } in &self.open {
-            let added =
-                |field: &String| AddedField { table: converter.table.clone(), field: field.clone(), aliases: vec![] };
+            let added = |field: &String| AddedField {
+                table: converter.table.clone(),
+                field: field.clone(),
+                aliases: vec![],
+                is_in_events: false,
+            };
             converter.fills.iter().try_for_each(|field| added(field).save(self.api))?;
         }
         self.open.drain(..).try_for_each(|mut open| open.migration.mark_done(self.api))

@@ -1,5 +1,5 @@
 //! Finds new code that could get records in their old form. A release changes the records in a table, but not their
-//! copies in published events, workflow runs and the journals of retries.
+//! copies in workflow runs and the journals of retries. Published events follow renames and backfills, but no migration.
 
 use super::report::Report;
 use super::triggers;
@@ -17,6 +17,8 @@ struct Change<'a> {
     topic: Option<&'a str>,
     /// The fields that earlier copies lack.
     added: Vec<&'a str>,
+    /// Those of them that waiting events get on delivery.
+    in_events: Vec<&'a str>,
     is_in_place: bool,
 }
 
@@ -30,9 +32,11 @@ pub fn readers(api: &Api, report: &Report, steps: &[Step], migrations: &[Migrati
             let table = normal(&format!("{}/{name}", database.name[0]));
             let (topic, added) =
                 (triggers::named(&old["topic"]), declared::added_names(old, new, &live.reply["retired"][name]));
-            let mut change = Change { topic, added, is_in_place: false };
+            let in_events = if live.reply["upgrades_events"] == true { added.clone() } else { vec![] };
+            let mut change = Change { topic, added, in_events, is_in_place: false };
             for converter in migrations.iter().filter(|it| it.converts(&table)).flat_map(|it| &it.converter) {
                 change.added.extend(converter.fills.iter().map(String::as_str));
+                change.in_events.retain(|field| converter.fills.iter().all(|filled| filled != field));
                 change.is_in_place |= converter.holds();
             }
             warn_of_old_names(report, steps, &table, [old, new]);
@@ -78,7 +82,10 @@ impl Change<'_> {
     }
 
     fn copies_for(&self, api: &Api, code: &Entry) -> Option<String> {
-        let topic = self.topic.filter(|topic| code.old("topic") == topic && code.get("topic") == topic);
+        let is_missing = |field: &&str| !self.in_events.contains(field) && may_use(code, field);
+        // An event can still become a run before the release, and the run's input then stays as it is.
+        let is_affected = self.is_in_place || code.kind.id == "workflow" || self.added.iter().any(is_missing);
+        let topic = self.topic.filter(|topic| is_affected && code.old("topic") == topic && code.get("topic") == topic);
         // An empty backlog proves nothing, because the table publishes until the release changes it.
         if let Some(topic) = topic.filter(|topic| triggers::is_empty(api, topic) != Some(true)) {
             return Some(format!("events that wait in the topic {topic} keep their old form"));

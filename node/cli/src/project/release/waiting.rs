@@ -33,7 +33,7 @@ fn objection(api: &Api, report: &Report, code: &Entry) -> Result<Option<String>>
         let (change, since) =
             (format!("changes a line that may use `{}` of {}", added.field, added.table), added.time(api)?);
         // A workflow's events become runs, so they are read first.
-        if has_older_event(api, code, &added.table, since)? {
+        if !added.is_in_events && has_older_event(api, code, &added.table, since)? {
             return Ok(Some(format!(
                 "{change}, but an event that may lack it still waits (see {}.Backlog)",
                 code.kind.id

@@ -45,6 +45,7 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         retired: JsonObject(retired.collect()),
         migrations: view.is_active(sdk::Format::V7).then_some(view.get_or_default(&migrations::RECORDED)?),
         restored: view.get(&migrations::RESTORED)?,
+        upgrades_events: view.is_active(sdk::Format::V7),
     })
 }
 

@@ -3,17 +3,18 @@
 
 use super::declared::{self, Declared};
 use super::schema::{Schema, TableSchema, bad};
-use super::{deletion, marks, names, review};
+use super::{deletion, events, marks, names, review};
 use crate::api::*;
 use crate::service::index::{State, definition, postings};
 use crate::service::query;
 use crate::service::record::field;
 use crate::service::record::stored::{RECORDS, Record, place};
-use crate::service::record::upgrades::{self, FieldChange, UPGRADES, Upgrade};
+use crate::service::record::upgrades::{self, UPGRADES, Upgrade};
 use crate::service::table::head::TableState;
 use crate::service::table::history;
 use sdk::Format;
 use sdk::prelude::*;
+use service_event::fields::{Alteration, FieldChange};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Records in `schema` the old names that are no longer declared, and refuses a definition that contradicts them.
@@ -121,6 +122,11 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     }
     changes.extend(declared.dropped.iter().filter(is_new).cloned().map(FieldChange::Drop));
     changes.extend((!filled.is_empty()).then_some(FieldChange::Fill(JsonObject(filled))));
+    // A rename that is declared again changes no record, but brings its old name back.
+    if !changes.is_empty() || declared.renamed.keys().any(|name| !before.renamed.contains_key(name)) {
+        let alteration = Alteration { changes: changes.clone(), renamed: declared.renamed.clone() };
+        events::upgrade(tx, old.tables.get(&table.name), table, &alteration)?;
+    }
     if changes.is_empty() {
         return Ok(false);
     }

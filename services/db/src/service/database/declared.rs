@@ -10,16 +10,14 @@ use crate::service::index::postings;
 use crate::service::query::order;
 use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
-use crate::service::record::upgrades::FieldChange;
 use crate::service::write::validation::check_depth;
 use sdk::prelude::*;
 use serde_json::{Value, json};
+use service_event::fields::{DIGESTS, FieldChange};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The keys of a table's definition that this module reads.
 pub const KEYS: [&str; 3] = ["renamed", "backfill", "dropped"];
-/// The field of a reply that has a digest of each renamed field's value.
-pub const DIGESTS: &str = "_renamed";
 
 const NAMES_MAX: usize = 100;
 /// A reply repeats a field's value for each of its old names.

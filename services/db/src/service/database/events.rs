@@ -5,8 +5,9 @@ use super::schema::TableSchema;
 use crate::service::record::stored::Record;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
-use service_event::{News, PublishBatchRequest};
-use std::collections::BTreeMap;
+use service_event::fields::Alteration;
+use service_event::{News, PublishBatchRequest, UpgradeEventsRequest};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// An event omits the old and the new record if together they are larger than this.
 const EVENT_BYTES_MAX: usize = 128 << 10;
@@ -73,4 +74,19 @@ impl Events {
         }
         Ok(())
     }
+}
+
+/// Has the table's topic apply an alteration to the events that it holds. `SetSchema` waits for these messages, so
+/// code that is deployed after it gets no event in the old form.
+pub fn upgrade(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, alteration: &Alteration) -> Result<()> {
+    if !tx.is_active(sdk::Format::V7) {
+        return Ok(());
+    }
+    let request = UpgradeEventsRequest::default().table(format!("{}{}", tx.key(), table.name));
+    let request = request.alteration(serde_json::json!(alteration).to_string());
+    let topics: BTreeSet<_> = old.into_iter().chain([table]).map(|table| &table.topic).collect();
+    for topic in topics.into_iter().filter(|topic| !topic.is_empty()) {
+        tx.send(request.clone().topic(topic.clone()))?.or_parked();
+    }
+    Ok(())
 }

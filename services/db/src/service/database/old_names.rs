@@ -4,7 +4,7 @@
 //! The stored value cannot show which one was edited, because it may have changed since the read. The record therefore
 //! also has [`DIGESTS`] of the values that were read, and the copy that no longer fits its digest is the edited one.
 
-use super::declared::{DIGESTS, Declared};
+use super::declared::Declared;
 use super::fields::{self, Data};
 use crate::api::{inner::Hit, *};
 use crate::service::query::merge::PAGE_BYTES;
@@ -12,10 +12,9 @@ use crate::service::record::document::Document;
 use crate::service::record::stored;
 use sdk::prelude::*;
 use serde_json::Value;
-use sha2::{Digest, Sha256};
+use service_event::fields::{DIGESTS, digest};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use wire::exact;
 
 impl Declared {
     /// Repeats each renamed field of a record under its old names.
@@ -133,21 +132,4 @@ impl Declared {
 
 fn ambiguous(name: &str) -> Error {
     BAD_RECORD.because(format!("{name}: the write has different values for this field and its old name: send only one"))
-}
-
-fn digest(value: &Value) -> String {
-    sdk::hex(&Sha256::digest(normalized(value).to_string())[..8])
-}
-
-/// Removes the differences that a client's parser can introduce: the order of keys, and the form of numbers.
-fn normalized(value: &Value) -> Value {
-    match (exact::as_f64(value), value) {
-        // Adding zero turns -0 into 0.
-        (Some(number), _) => (number + 0.0).into(),
-        (_, Value::Array(items)) => items.iter().map(normalized).collect(),
-        (_, Value::Object(fields)) => {
-            BTreeMap::from_iter(fields).into_iter().map(|(name, value)| (name.clone(), normalized(value))).collect()
-        }
-        _ => value.clone(),
-    }
 }

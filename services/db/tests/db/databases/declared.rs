@@ -179,7 +179,7 @@ fn watches_and_events_go_on_under_the_old_name() {
     let items = watch(&s, "ann", json!({"table": "app/posts", "query": "n > 1", "records": true})).unwrap();
     assert_eq!(ops(&items), "sync create0 delete0 create1");
     assert_eq!([1, 3].map(|at| items[at].record.0["n"].clone()), [2, 4]);
-    let event = &s.sent()[0].request["events"][1]["message"]["record"];
+    let event = &s.sent()[1].request["events"][1]["message"]["record"];
     assert_eq!([&event["n"], &event["count"]], [4, 4]);
 }
 

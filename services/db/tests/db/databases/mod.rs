@@ -6,6 +6,7 @@ mod constraints;
 mod conversions;
 mod declared;
 mod declared_model;
+mod events;
 mod json_schema;
 mod live_pages;
 mod model;

@@ -7,7 +7,7 @@ use crate::service::log::{EVENTS, Event, Log, TOPIC, id_of, to_response};
 use crate::service::retry::{Failure, NextAttempt, ORIGINS, read_event};
 use crate::service::settings::QUEUES;
 use crate::service::unhandled::BATCH_EVENTS;
-use crate::service::{causes, names};
+use crate::service::{causes, names, upgrades};
 use crate::trigger::{Delivery, PeekRequest, PeekResponse, SettleRequest, SettleResponse};
 use sdk::prelude::*;
 use sdk::survey::Tally;
@@ -37,7 +37,8 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
     let Some((open, event)) = head(view, &group, &progress, &log)? else { return Ok(PeekResponse::default()) };
     let origin = view.get_at(&ORIGINS, &(group.clone(), open.seq))?.unwrap_or_else(|| group.clone());
     let handover = if origin == group { trigger.handover } else { Trigger::read(view, &origin)?.handover };
-    let event = to_response(&req.topic, event, progress.gap);
+    let earlier = upgrades::earlier_forms(view, event.at, &event.message)?;
+    let event = to_response(view, &req.topic, event, progress.gap)?;
     let delivery = Delivery {
         group: names::shown(&group),
         seq: open.seq,
@@ -46,6 +47,7 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
         predecessor: handover.filter(|it| it.seq == open.seq).map(|it| it.consumer).unwrap_or_default(),
         cause: causes::saved(view, &event.id)?,
         event,
+        earlier,
     };
     Ok(PeekResponse { delivery: Some(delivery) })
 }

@@ -5,6 +5,7 @@ use crate::api::*;
 use crate::service::groups::HELD;
 use crate::service::retry::read_event;
 use crate::service::settings::QUEUES;
+use crate::service::upgrades;
 use data_encoding::BASE64;
 use hmac::{Hmac, Mac};
 use sdk::fetch::{Fetch, FetchOptions, Fetched, OUTBOUND_BUSY, Redirects, Url};
@@ -30,7 +31,8 @@ pub fn sign(view: &View, req: SignRequest) -> Result<SignResponse> {
     let (Some(webhook), Some(event)) = (webhook, read_event(view, &group, seq)?) else {
         return Ok(SignResponse::default());
     };
-    let body = serde_json::json!({"type": topic, "timestamp": event.at, "key": event.key, "data": event.message.0});
+    let message = upgrades::current(view, event.at, event.message)?;
+    let body = serde_json::json!({"type": topic, "timestamp": event.at, "key": event.key, "data": message.0});
     let body = wire::exact::print(body.to_string());
     let (id, timestamp) = (show_id(event.id), (view.now().0 / 1_000_000_000).to_string());
     let previous = webhook.previous.filter(|(_, until)| view.now() < *until).map(|(key, _)| key);

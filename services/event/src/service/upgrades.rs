@@ -1,0 +1,120 @@
+//! Gives the records in a table's change events the fields that were renamed or backfilled after their publication.
+//!
+//! `db` sends each *upgrade* to the table's topic, in order with its events, and it applies to the events that the topic
+//! has by then. A delivery never asks the database, so an event that only claims to come from a table gets nothing that
+//! the table has not sent to this topic. The stored events stay as they are.
+//!
+//! A record keeps its old names and dropped fields, because its consumer may be as old as the event.
+
+use crate::api::*;
+use crate::fields::{Alteration, DIGESTS, FieldChange, digest};
+use crate::trigger::EarlierForm;
+use sdk::prelude::*;
+use serde_json::{Map, Value, json};
+
+/// The upgrades, by their table and a running number. They are written since format 7.
+pub static UPGRADES: Table<(String, u64), Upgrade> = Table::new("upgrades").large();
+
+/// An event gets at most this many upgrades, and one command deletes as many.
+const UPGRADES_MAX: usize = 1000;
+const UPGRADES_BYTES_MAX: usize = 1 << 20;
+const EARLIER_FORMS_MAX: usize = 4;
+/// The keys of a change event that hold a record.
+const RECORDS: [&str; 2] = ["record", "old"];
+
+#[derive(Serialize, Deserialize)]
+pub struct Upgrade {
+    /// The time of the last event to which it applies.
+    pub until: Time,
+    pub received: Time,
+    pub alteration: Alteration,
+}
+
+pub fn add(tx: &mut Tx, table: String, upgrade: &Upgrade) -> Result<()> {
+    let last = tx.scan(&UPGRADES).only(&table).backwards().first()?;
+    tx.put_at(&UPGRADES, &(table, last.map_or(0, |((_, number), _)| number + 1)), upgrade)
+}
+
+/// Deletes the upgrades that apply only to events from before the `oldest` that is left, if any.
+pub fn forget(tx: &mut Tx, oldest: Option<Time>) -> Result<()> {
+    let stored = tx.scan(&UPGRADES).within(UPGRADES_BYTES_MAX).take(UPGRADES_MAX)?;
+    if oldest.is_none() && !stored.is_empty() {
+        tx.delete_table(&UPGRADES);
+    }
+    let mut unused = stored.iter().filter(|(_, upgrade)| Some(upgrade.until) < oldest);
+    unused.try_for_each(|(key, _)| tx.delete_at(&UPGRADES, key))
+}
+
+/// Returns the current form of a message that was published at the time `at`.
+pub fn current(rows: &impl Read, at: Time, message: JsonObject) -> Result<JsonObject> {
+    let upgrades = missed(rows, at, &message)?;
+    Ok(upgraded(message, &upgrades))
+}
+
+/// Returns the last forms that a message had before its current one, newest first.
+pub fn earlier_forms(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<EarlierForm>> {
+    let upgrades = missed(rows, at, message)?;
+    let form = |count: usize| EarlierForm {
+        message: upgraded(message.clone(), &upgrades[..count]),
+        until: upgrades[count].received,
+    };
+    Ok((0..upgrades.len()).rev().take(EARLIER_FORMS_MAX).map(form).collect())
+}
+
+fn table_of(message: &JsonObject) -> Option<String> {
+    Some(format!("{}/{}", message.0.get("database")?.as_str()?, message.0.get("table")?.as_str()?))
+}
+
+/// Returns whether an upgrade has followed a message. It reads one row for a change event, and none for any other.
+pub fn is_due(rows: &impl Read, at: Time, message: &JsonObject) -> Result<bool> {
+    let Some(table) = table_of(message) else { return Ok(false) };
+    Ok(rows.scan(&UPGRADES).only(&table).backwards().first()?.is_some_and(|(_, newest)| newest.until >= at))
+}
+
+/// Returns the upgrades that have followed a message, oldest first.
+fn missed(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<Upgrade>> {
+    if !is_due(rows, at, message)? {
+        return Ok(vec![]);
+    }
+    let newest_first = rows.scan(&UPGRADES).only(&table_of(message).unwrap_or_default()).backwards();
+    let stored = newest_first.within(UPGRADES_BYTES_MAX).take(UPGRADES_MAX)?.into_iter().rev();
+    Ok(stored.map(|(_, upgrade)| upgrade).filter(|upgrade| upgrade.until >= at).collect())
+}
+
+fn upgraded(mut message: JsonObject, upgrades: &[Upgrade]) -> JsonObject {
+    if upgrades.is_empty() {
+        return message;
+    }
+    for key in RECORDS {
+        if let Some(Value::Object(record)) = message.0.get_mut(key) {
+            let mut stored = record.clone();
+            stored.shift_remove(DIGESTS);
+            upgrades.iter().for_each(|upgrade| alter(record, &mut stored, &upgrade.alteration));
+        }
+    }
+    // `db` publishes the event of a large record in this form too.
+    if json!(message.0).to_string().len() > MESSAGE_BYTES_MAX {
+        message.0.retain(|key, _| !RECORDS.contains(&key.as_str()));
+        message.0.insert("truncated".into(), true.into());
+    }
+    message
+}
+
+/// Changes `stored` as the table has changed its records, and adds the result to the record that is `shown`.
+fn alter(shown: &mut Map<String, Value>, stored: &mut Map<String, Value>, alteration: &Alteration) {
+    for change in &alteration.changes {
+        change.apply(stored);
+        // A stray value has passed none of the field's protections, so it must not appear under the field's name.
+        if let FieldChange::Rename { strays, .. } = change {
+            shown.retain(|name, _| !strays.contains(name));
+        }
+        shown.extend(stored.clone());
+    }
+    for (old, new) in &alteration.renamed {
+        let Some(value) = stored.get(new) else { continue };
+        shown.insert(old.clone(), value.clone());
+        if let Value::Object(digests) = shown.entry(DIGESTS).or_insert(json!({})) {
+            digests.insert(new.clone(), digest(value).into());
+        }
+    }
+}
