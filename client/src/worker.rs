@@ -34,8 +34,11 @@ pub struct Worker {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Job {
-    /// The event's id. An event can arrive twice, so derive the request ids of your writes from it.
+    /// The event's id.
     pub id: String,
+    /// The request id for the job's writes, each of which may append a text of its own. A write under it takes effect
+    /// once, even if the job is replayed weeks later.
+    pub request_id: String,
     /// The key under which the event was published, if any.
     pub key: String,
     /// The JSON object that was published.
@@ -90,7 +93,9 @@ impl Worker {
             let mut event = event?;
             let text = |field: &str| event[field].as_str().unwrap_or_default().to_string();
             let (id, key, attempt) = (text("id"), text("key"), event["attempt"].as_u64().unwrap_or(0));
-            let job = Job { id: id.clone(), key, message: event["message"].take(), attempt };
+            // A node before release 0.1.4 sends no request id.
+            let request_id = event["request_id"].as_str().filter(|sent| !sent.is_empty()).unwrap_or(&id).to_string();
+            let job = Job { id: id.clone(), request_id, key, message: event["message"].take(), attempt };
             let running = handle(job);
             let result = tokio::select! {
                 biased;

@@ -4,7 +4,7 @@ import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { bytes, count, moment, sum } from "../lib/format.js";
 import { badge, button, card, field, heading } from "../lib/widgets.js";
-import { ask, askToDelete, askToDeleteAll, attempt, jsonField, showJson } from "./dialogs.js";
+import { ask, askToDelete, askToDeleteAll, attempt, jsonField, showJson, showWarnings } from "./dialogs.js";
 import { callExact, parseObject } from "./exact.js";
 import { cell, filterField, firstStep, grid, itemHeading, link } from "./grid.js";
 
@@ -108,11 +108,14 @@ function one(signal, topic) {
  */
 function groupGrid(signal, topic, changed) {
   const replayAll = async (/** @type {Row} */ request, /** @type {number} */ left) => {
+    const replies = [];
     // Events can fail again while this runs, so it stops at the number that the user saw.
     for (let reply = { events: 1, remaining: 1 }; left > 0 && Number(reply.events) > 0 && Number(reply.remaining) > 0;) {
       reply = await call("event/ReplayDeadLetters", { ...request, all: true });
       left -= Number(reply.events);
+      replies.push(reply);
     }
+    warnOfLateReplays(replies);
   };
   return grid(signal, {
     label: "Groups",
@@ -167,7 +170,7 @@ function deadGrid(signal, topic, changed) {
     actions: (row) => [
       ["View", () => showJson("Dead letter", row)],
       ["Replay", attempt(() => askToReplay("Replay this event?", address(row), (request) =>
-        call("event/ReplayDeadLetters", request).then(changed)))],
+        call("event/ReplayDeadLetters", request).then((reply) => warnOfLateReplays([reply])).then(changed)))],
       ["Delete", () => askToDelete("this dead letter", "The event can no longer be replayed.", () =>
         call("event/DeleteDeadLetters", address(row)).then(changed))],
     ],
@@ -194,4 +197,11 @@ function eventGrid(signal, topic) {
     actions: (row) => [["View", () => showJson("Event", row)]],
     none: "This topic has no stored events. Add one with “Publish”.",
   });
+}
+
+/** @param {Row[]} replies The replies of `event.ReplayDeadLetters`. */
+function warnOfLateReplays(replies) {
+  const ids = replies.flatMap((reply) => reply.unprotected_ids ?? []);
+  const warning = `The request ids of these events may have expired, so their writes can repeat: ${ids.join(", ")}`;
+  showWarnings("Replayed", ids.length > 0 ? [warning] : []);
 }

@@ -16,7 +16,8 @@ let release;
 const together = new Promise((resolve) => (release = resolve));
 const watchdog = setTimeout(() => assert.fail(`only these jobs ran: ${seen}`), 60_000);
 
-async function handle({ message: { n }, attempt }) {
+async function handle({ message: { n }, attempt, request_id }) {
+  assert.match(request_id, /^event-/);
   seen.push(`${n}.${attempt}`);
   // The first three jobs pass only if each has a worker of its own.
   if (seen.length === 3) release();

@@ -20,6 +20,7 @@ together, seen = threading.Barrier(3, timeout=30), []
 
 
 def handle(job):
+    assert job["request_id"].startswith("event-")
     n = job["message"]["n"]
     seen.append((n, job["attempt"]))
     if n < 3:

@@ -23,6 +23,7 @@ async fn rust_workers_share_jobs_and_extend_their_deadlines() -> Result<()> {
     // The first three jobs wait for each other, so they finish only if each has a worker of its own.
     let (together, seen) = (&Barrier::new(3), &Mutex::new(vec![]));
     let handle = |job: Job| async move {
+        assert!(job.request_id.starts_with("event-"));
         let run = (job.message["n"].as_u64().unwrap(), job.attempt);
         seen.lock().unwrap().push(run);
         match run {

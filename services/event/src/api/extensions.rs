@@ -51,6 +51,9 @@ wire::api_types! {
         pub gap: bool,
         /// The number of this attempt: 1, plus the number of attempts in this group that were rejected or timed out.
         pub attempt: i32,
+        /// The request id for the consumer's writes, to which each write may append a text of its own. It is the same in
+        /// every delivery of this event to this group, and lasts as long as the event can be retried or replayed.
+        pub request_id: String,
     }
 
     /// Lists the topics that have events.

@@ -4,6 +4,7 @@ mod background;
 mod causes;
 mod extensions;
 mod internal;
+mod protection;
 mod queue;
 #[doc(hidden)]
 pub mod trigger;
@@ -15,6 +16,8 @@ pub use background::*;
 pub use causes::*;
 pub use extensions::*;
 pub use internal::*;
+#[doc(hidden)]
+pub use protection::*;
 pub use queue::*;
 #[doc(hidden)]
 pub use upgrades::UpgradeEventsRequest;
@@ -88,6 +91,9 @@ endpoints! { event:
         internal Command Proceed(ProceedRequest)         -> LeaveResponse,  key topic;
         internal Query Peek(PeekRequest)                 -> PeekResponse,   key topic;
         internal Command Settle(SettleRequest)           -> SettleResponse, key topic;
+        internal frees Command BeginProtecting(BeginProtectingRequest) -> LeaveResponse, key topic;
+        internal Handler Protect(ProtectRequest) -> LeaveResponse;
+        internal frees Command EndProtecting(EndProtectingRequest) -> LeaveResponse, key topic;
     }
 }
 

@@ -203,6 +203,8 @@ wire::api_types! {
         pub remaining: i64,
         /// How many of the `events` were only removed, because the group `to` has received them from the topic itself.
         pub duplicates: i32,
+        /// The replayed events whose earlier writes may be repeated, because their request ids may have expired.
+        pub unprotected_ids: Vec<String>,
     }
 
     /// Makes a group post its events to a URL, signed as the Standard Webhooks specification describes.

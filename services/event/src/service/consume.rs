@@ -16,13 +16,13 @@ pub trait Item: Serialize + Send {
     /// Whether the item includes its attempt number. Only a node that supports format 4 reports that number.
     const HAS_ATTEMPT: bool;
 
-    fn new(event: ConsumeResponse, attempt: u32) -> Self;
+    fn new(event: ConsumeResponse, attempt: u32, group: &str) -> Self;
 }
 
 impl Item for ConsumeResponse {
     const HAS_ATTEMPT: bool = false;
 
-    fn new(event: ConsumeResponse, _: u32) -> Self {
+    fn new(event: ConsumeResponse, _: u32, _: &str) -> Self {
         event
     }
 }
@@ -30,9 +30,10 @@ impl Item for ConsumeResponse {
 impl Item for ConsumeV2Response {
     const HAS_ATTEMPT: bool = true;
 
-    fn new(event: ConsumeResponse, attempt: u32) -> Self {
+    fn new(event: ConsumeResponse, attempt: u32, group: &str) -> Self {
         let ConsumeResponse { topic, id, timestamp, message, key, gap } = event;
-        ConsumeV2Response { topic, id, timestamp, message, key, gap, attempt: attempt as i32 }
+        let request_id = super::protection::request_id(group, &id);
+        ConsumeV2Response { topic, id, timestamp, message, key, gap, attempt: attempt as i32, request_id }
     }
 }
 
@@ -64,7 +65,7 @@ async fn follow<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>) -> Resul
         let Ok(found) = out.unless_closed(next).await else { return Ok(()) };
         let AfterResponse { events, last } = found.map_err(as_own)?;
         for event in events {
-            if out.send(T::new(event, 1)).await.is_err() {
+            if out.send(T::new(event, 1, "")).await.is_err() {
                 return Ok(());
             }
         }
@@ -127,7 +128,7 @@ impl Member {
             let NextResponse { events, seqs, state, more, full } = next;
             self.held.extend(seqs);
             for (event, attempt) in events.into_iter().zip(attempts) {
-                if self.send_event(T::new(event, attempt), out).await?.is_err() {
+                if self.send_event(T::new(event, attempt, &self.group), out).await?.is_err() {
                     return Ok(());
                 }
             }
@@ -183,7 +184,7 @@ impl Member {
             self.offered = seq;
             // The next call to `Next` confirms that the offer arrived, so make it before the event's deadline.
             call_at = call_at.min(node.now().plus(Duration::from_secs(self.ack_wait.into()) / 2));
-            if self.send_event(T::new(event, 1), out).await?.is_err() {
+            if self.send_event(T::new(event, 1, &self.group), out).await?.is_err() {
                 return Ok(Err(Closed));
             }
         }

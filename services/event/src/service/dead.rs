@@ -6,6 +6,7 @@
 use super::groups::{GROUPS, GroupTx, Open};
 use super::log::{Event, REPLY_BYTES, after_grace, event_bytes, id_of};
 use super::names;
+use super::protection;
 use super::retry::{DEAD_KEPT_FOR, Failure, dead_topic_of, read_event};
 use super::triggers::transfer;
 use super::unhandled::{Cause, LOST, UNHANDLED};
@@ -13,6 +14,7 @@ use super::upgrades;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::show_id;
+use std::collections::BTreeMap;
 
 /// The dead letters, by group and sequence number.
 pub static DEAD: Table<(String, u64), Dead> = Table::new("dead");
@@ -79,6 +81,7 @@ impl GroupTx<'_, '_> {
     /// Returns the event of a dead letter to the group.
     pub fn deliver_again(&mut self, open: Open) -> Result<()> {
         self.keep_copy(open.seq)?;
+        self.renew_protection(open.seq)?;
         self.progress.freed += 1;
         self.store_free(Open { tries: 0, taken: false, ..open })
     }
@@ -136,13 +139,32 @@ pub fn list(view: &View, mut req: DeadLettersRequest) -> Result<DeadLettersRespo
 pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCounts> {
     let group = stored_name(tx, req.group, req.trigger)?;
     let seqs = select(tx, &group, &req.ids, req.all)?;
-    if !req.to.is_empty() && names::of_trigger(&req.to) != group {
-        return transfer::replay(tx, &req.topic, &group, &names::of_trigger(&req.to), seqs);
+    let mut lapsed = BTreeMap::new();
+    for seq in &seqs {
+        // An older node could not decode a stored reply that lists any.
+        if tx.is_active(sdk::Format::V7)
+            && let Some(dead) = tx.get_at(&DEAD, &(group.clone(), *seq))?
+            && protection::has_lapsed(tx, &group, &dead.open, dead.failed_at)?
+        {
+            lapsed.insert(*seq, dead.open.id);
+        }
     }
-    if names::is_trigger(&group) && !seqs.is_empty() {
-        transfer::need_consumer(tx, &group)?;
+    let mut counts = deliver(tx, &req.topic, &group, &req.to, seqs)?;
+    for (seq, id) in lapsed {
+        // A replay to another trigger may leave some of the letters for the next call.
+        counts.unprotected_ids.extend(tx.get_at(&DEAD, &(group.clone(), seq))?.is_none().then(|| show_id(id)));
     }
-    take_each(tx, &req.topic, &group, seqs, |work, open| {
+    Ok(counts)
+}
+
+fn deliver(tx: &mut Tx, topic: &str, group: &String, to: &str, seqs: Vec<u64>) -> Result<DeadLetterCounts> {
+    if !to.is_empty() && names::of_trigger(to) != *group {
+        return transfer::replay(tx, topic, group, &names::of_trigger(to), seqs);
+    }
+    if names::is_trigger(group) && !seqs.is_empty() {
+        transfer::need_consumer(tx, group)?;
+    }
+    take_each(tx, topic, group, seqs, |work, open| {
         // A group that was reset to an earlier position is going to read the event anyway.
         if open.seq >= work.progress.next.max(work.log.first) {
             return Ok(());

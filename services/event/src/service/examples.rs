@@ -166,6 +166,7 @@ fn work_queue(service: Service) -> Service {
                 timestamp: Time(1),
                 message: job(),
                 attempt: 1,
+                request_id: super::protection::request_id(&group(), &first()),
                 ..Default::default()
             }],
         )

@@ -10,6 +10,7 @@ pub mod log;
 mod names;
 pub mod offers;
 mod positions;
+mod protection;
 pub mod publish;
 mod queue;
 mod retention;
@@ -70,6 +71,9 @@ pub fn service() -> Service {
             .command(delayed::publish_due)
             .command(retry::retry)
             .command(retry::keep)
+            .command(protection::begin)
+            .job(protection::run)
+            .command(protection::end)
             .command(dead::expire)
             .command(webhook::dispatch)
             .job(webhook::post)
@@ -135,6 +139,8 @@ pub fn without_endpoints() -> Service {
         .table(&settings::QUEUES)
         .table(&groups::WAITING)
         .table(&retry::COPIES)
+        .table(&protection::PROTECTIONS)
+        .table(&protection::PROTECTION_QUEUE)
         .table(&dead::DEAD)
         .table(&dead::DEAD_IDS)
         .row(&webhook::HOOKED)

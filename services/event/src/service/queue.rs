@@ -5,6 +5,7 @@ use super::delayed::DELAYS;
 use super::groups::{GROUPS, GroupTx, Progress};
 use super::log::{self, Log, TOPIC};
 use super::names;
+use super::protection::PROTECTIONS;
 use super::retry::{COPIES, ORIGINS};
 use super::settings::{Policy, QUEUES};
 use super::triggers::{TRIGGERS, Trigger};
@@ -54,6 +55,7 @@ impl GroupTx<'_, '_> {
         self.clear(&DEAD);
         self.clear(&DEAD_IDS);
         self.clear(&COPIES);
+        self.clear(&PROTECTIONS);
         self.clear(&ORIGINS);
         self.clear(&UNHANDLED);
         self.tx.delete_at(&UNHANDLED_BYTES, &self.group)?;

@@ -58,6 +58,8 @@ impl GroupTx<'_, '_> {
             return self.failed_in_format_3(member, open);
         }
         self.keep_copy(open.seq)?;
+        let origin = self.tx.get_at(&ORIGINS, &(self.group.clone(), open.seq))?.unwrap_or_else(|| self.group.clone());
+        self.protect(&open, &origin)?;
         let policy = self.queue.policy.unwrap_or_default();
         // If the attempt timed out, the time spent waiting for its acknowledgement counts towards the back-off.
         let waited = if failure.reason == FailureReason::TimedOut { open.ack_wait } else { 0 };
@@ -122,6 +124,7 @@ impl GroupTx<'_, '_> {
         if !self.queue.has_failed {
             return Ok(());
         }
+        self.take_protection(seq)?;
         let (key, timer) = ((self.group.clone(), seq), keep_timer(&self.group, seq));
         if self.tx.timer(&timer)?.is_some() {
             self.tx.cancel_timer(&timer)?;

@@ -295,6 +295,8 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
     };
     let later = all.split_off(failures);
     for open in later.into_iter().rev() {
+        // The consumer may have begun these events too.
+        work.protect(&open, &req.group)?;
         work.free(&req.member, open)?;
     }
     for oldest in all {

@@ -133,6 +133,7 @@ impl GroupTx<'_, '_> {
             return self.count_lost(1).map(|()| false);
         };
         self.store_copy(open.seq, &event)?;
+        self.renew_protection(open.seq)?;
         self.tx.put_at(&UNHANDLED, &(self.group.clone(), open.seq), &Unhandled { cause, bytes })?;
         self.tx.put_at(&UNHANDLED_BYTES, &self.group, &total)?;
         let detail = match cause {

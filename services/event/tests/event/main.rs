@@ -3,6 +3,7 @@ mod delayed;
 mod groups;
 mod model;
 mod offers;
+mod protection;
 mod retries;
 mod signature;
 mod triggers;

@@ -137,6 +137,11 @@ impl GuestHost<'_, '_> {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns the label from which the request ids of the guest's calls are derived.
+    pub fn id_label(&self) -> &str {
+        self.effects.store.as_ref().and_then(|store| store.label.as_deref()).unwrap_or(self.label)
+    }
+
     /// Counts a call, a fetch or a stream, and refuses it if it is one too many.
     fn count(&self) -> Result<()> {
         let mut counts = self.counts();
@@ -197,17 +202,21 @@ impl GuestHost<'_, '_> {
                 self.counts().replayed_read.get_or_insert(sent);
             }
             // A read keeps its id, because a handler that reads may count its calls to a provider.
-            let request_id =
-                if writes { invoker.request_id("") } else { invoker.request_id(&write.request_id(&id, self.label)) };
+            let request_id = if writes {
+                invoker.request_id("")
+            } else {
+                invoker.request_id(&write.request_id(&id, self.id_label()))
+            };
             let reading =
                 self.send(GuestCall { request_id, ..call }).inspect(move |reply| observe(Source::Read, reply));
             return Ok(recorded.map_or_else(|| reading.boxed(), |reply| ready(reply).boxed()));
         }
-        let Some(begun) = effects.begin_write(&write.short_id(&id, self.label), write)? else {
+        let Some(begun) = effects.begin_write(&write.short_id(&id, self.id_label()), write)? else {
             return Ok(effects.stop(Stop::Diverged));
         };
         effects.lock().changed.add(&call.service, &call.json);
-        let mut call = GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.label)), ..call };
+        let mut call =
+            GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.id_label())), ..call };
         let is_for_visitor = invoker == Invoker::Caller && effects.store.as_ref().is_some_and(|store| store.is_visitor);
         if is_for_visitor && self.cx.is_active(Format::V7) {
             call.request_id.insert_str(0, FOR_VISITOR);
@@ -261,7 +270,7 @@ impl GuestHost<'_, '_> {
             if is_read {
                 effects.lock().pass.end_read(begun, request);
             } else if let Err(error) = &reply {
-                let short_id = begun.write.short_id(&id, self.label);
+                let short_id = begun.write.short_id(&id, self.id_label());
                 effects.lock().pass.fail_write(begun, request, short_id, error);
             }
             reply

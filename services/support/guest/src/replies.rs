@@ -64,6 +64,7 @@ wire::api_types! {
 pub struct Retriable<'a, S> {
     cx: &'a Cx,
     invoker: Invoker,
+    label: Option<String>,
     /// The invocation's entity, or `None` if nothing is stored for it.
     entity: Option<String>,
     /// The entity that holds the journal instead, if a visitor is signed in or their retry may have other headers.
@@ -107,6 +108,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         Retriable {
             cx,
             invoker,
+            label: (invoker == Invoker::Trigger).then(|| label.into()),
             entity,
             stable_entity,
             is_signed_in: false,
@@ -254,6 +256,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         let open = |entity: &str| Store::new::<S>(self.cx, entity.into(), self.is_visitor, self.invoker.retention());
         let mut store = open(self.stable_entity.as_deref().unwrap_or(entity));
         store.announcement = self.job_announcement.clone();
+        store.label = self.label.clone().filter(|_| matches!(self.policy.success, Success::Status));
         let mut loaded = store.load().await?;
         if self.id_of_user.is_some() || self.stable_entity.is_some() && loaded.entries.is_empty() {
             loaded.attempts = open(entity).load().await?.attempts;

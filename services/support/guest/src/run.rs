@@ -142,7 +142,7 @@ impl<'code> Guest<'code> {
         loop {
             let host = host();
             if cx.is_active(sdk::Format::V7) {
-                effects.lock().pass.set_label(&self.label);
+                effects.lock().pass.set_label(host.id_label());
             }
             let ended = match self.pass(&host, request.clone(), logged).await {
                 // The engine did not take the pass, so the result of an earlier one stands.

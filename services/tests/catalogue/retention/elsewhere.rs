@@ -95,6 +95,20 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
     ("dns", "Any other cached record", "1 hour", "services/dns", "an_answer_is_cached_for_at_most_an_hour"),
     (
         "event",
+        "The request ids of a failed event, at least",
+        "38 days",
+        "tests/tests/node",
+        "the_request_id_of_a_delivery_protects_a_workers_writes_until_38_days_after_its_failure",
+    ),
+    (
+        "event",
+        "The request ids of a failed event, at most",
+        "39 days 1 hour",
+        "tests/tests/node",
+        "the_request_id_of_a_delivery_protects_a_workers_writes_until_38_days_after_its_failure",
+    ),
+    (
+        "event",
         "A dead letter",
         "30 days",
         "services/event",

@@ -95,12 +95,88 @@ impl Shop {
         self.call("cache/Set", json!({"key": "up", "value": "true"})).await.map(drop)
     }
 
+    async fn replay(&self, group: &str) -> Result<()> {
+        let reply =
+            self.call("event/ReplayDeadLetters", json!({"topic": "orders", "group": group, "all": true})).await?;
+        assert_eq!((&reply["events"], &reply["unprotected_ids"]), (&json!(1), &json!([])));
+        Ok(())
+    }
+
     async fn check_once(&self) -> Result<()> {
         self.until_idle().await?;
         assert_eq!(self.call("cache/Get", json!({"key": "total"})).await?["value"], ONCE);
         assert_eq!(self.call("my-desk.cache/Get", json!({"key": "shipped"})).await?["value"], "1");
         self.node.check_no_panic()
     }
+}
+
+#[tokio::test]
+async fn a_dead_letter_that_is_replayed_twice_after_29_days_repeats_no_write() -> Result<()> {
+    let mut shop = Shop::start().await?;
+    let source = |work: &str| format!("{work}\nexport default async () => {{ await work(); return {{}} }}");
+    let until_letters = async |shop: &Shop, count: &str| {
+        let groups = json!({"topic": "orders", "triggers": true});
+        shop.until("event/Groups", groups.clone(), "/groups/0/lag", json!("0")).await?;
+        shop.until("event/Groups", groups, "/groups/0/dead_letters", json!(count)).await
+    };
+    shop.http.deploy("pay", &source(WORK), json!({"topic": "orders", "max_attempts": 1})).await?;
+    shop.call("event/Publish", json!({"topic": "orders", "message": {"order": 1}})).await?;
+    until_letters(&shop, "1").await?;
+    shop.end_outage().await?;
+    // The function is renamed, and its successor takes over the group.
+    let trigger = json!({"topic": "orders", "group": "pay", "max_attempts": 1});
+    shop.http.deploy("charge", &source(WORK), trigger).await?;
+    shop.call("function/Delete", json!({"name": "pay"})).await?;
+    for (work, letters) in [(BROKEN, "1"), (WORK, "0")] {
+        shop.pass(29).await?;
+        shop.call("function/Update", json!({"name": "charge", "source": source(work)})).await?;
+        shop.replay("function:pay").await?;
+        until_letters(&shop, letters).await?;
+    }
+    shop.check_once().await
+}
+
+#[tokio::test]
+async fn the_request_id_of_a_delivery_protects_a_workers_writes_until_38_days_after_its_failure() -> Result<()> {
+    let mut shop = Shop::start().await?;
+    shop.http
+        .deploy("pay", &format!("{WORK}\nexport default async () => {{ await work(); return {{}} }}"), json!({}))
+        .await?;
+    shop.call("event/ConfigureGroup", json!({"topic": "orders", "group": "g", "max_attempts": 1})).await?;
+    shop.call("event/Publish", json!({"topic": "orders", "message": {"order": 1}})).await?;
+    let take = async |shop: &Shop| {
+        let consume = json!({"topic": "orders", "group": "g", "manual_ack": true, "ack_wait": 600});
+        shop.http.follow("/v1/event/Consume", &consume).await?.next().await?.context("no event")
+    };
+    let job = take(&shop).await?;
+    let id = job["request_id"].as_str().context("no request id")?;
+    let nack = json!({"topic": "orders", "group": "g", "ids": [job["id"]]});
+    let pay = async |shop: &Shop| shop.http.call_with_id("/v1/function/Call", &json!({"name": "pay"}), id).await;
+    let credit = async |shop: &Shop| {
+        let body = json!({"amount": 1, "reference": "order"});
+        anyhow::Ok(
+            shop.http.call_with_id("/v1/wallet/Credit", &body, &format!("{id}:credit")).await?.done()?["balance"]
+                .take(),
+        )
+    };
+    assert_eq!((credit(&shop).await?, pay(&shop).await?.code), (json!("1"), 500));
+    shop.call("event/Nack", nack.clone()).await?;
+    shop.pass(29).await?;
+    shop.replay("g").await?;
+    assert_eq!(take(&shop).await?["request_id"], id);
+    shop.call("event/Nack", nack).await?;
+    shop.until_idle().await?;
+    // Otherwise the jump would delay the extension's repetition, and the time would count from there.
+    shop.call("event/DeleteDeadLetters", json!({"topic": "orders", "group": "g", "all": true})).await?;
+    shop.clock.advance(DAY * 23 / 24)?;
+    shop.pass(37).await?;
+    shop.end_outage().await?;
+    assert_eq!((credit(&shop).await?, pay(&shop).await?.code), (json!("1"), 200));
+    shop.check_once().await?;
+    shop.clock.advance(DAY / 12)?;
+    shop.pass(1).await?;
+    assert_eq!(credit(&shop).await?, "2");
+    Ok(())
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ use crate::api::*;
 use crate::service::groups::{GroupTx, NOBODY, Open};
 use crate::service::log::Event;
 use crate::service::names;
+use crate::service::protection::Protection;
 use crate::service::retry::{ORIGINS, read_event};
 use crate::service::unhandled::Budget;
 use sdk::prelude::*;
@@ -14,6 +15,7 @@ struct Letter {
     open: Open,
     event: Event,
     origin: String,
+    protection: Option<Protection>,
 }
 
 /// Refuses a replay to a trigger's group that nothing would read.
@@ -42,7 +44,7 @@ pub fn replay(tx: &mut Tx, topic: &str, from: &str, to: &String, seqs: Vec<u64>)
         match read_event(source.tx, from, seq)? {
             Some(event) => {
                 budget.spend(&event);
-                letters.push(Letter { open, event, origin });
+                letters.push(Letter { open, event, origin, protection: source.take_protection(seq)? });
             }
             None => source.count_lost(1)?,
         }
@@ -55,7 +57,7 @@ pub fn replay(tx: &mut Tx, topic: &str, from: &str, to: &String, seqs: Vec<u64>)
     source.end()?;
 
     let mut target = GroupTx::on_any(tx, topic, to)?;
-    for Letter { open, event, origin } in letters {
+    for Letter { open, event, origin, protection } in letters {
         let seq = open.seq;
         let is_open = target.find("", seq)?.is_some() || target.find(NOBODY, seq)?.is_some();
         let is_new = origin == *to || trigger.skipped.iter().any(|(from, to)| (*from..*to).contains(&seq));
@@ -65,6 +67,7 @@ pub fn replay(tx: &mut Tx, topic: &str, from: &str, to: &String, seqs: Vec<u64>)
             target.store_copy(seq, &event)?;
             target.tx.put_at(&ORIGINS, &(to.clone(), seq), &origin)?;
             target.deliver_again(open)?;
+            protection.map(|protection| target.store_protection(seq, protection)).transpose()?;
         } else {
             counts.duplicates += 1;
         }

@@ -254,6 +254,8 @@ pub struct Store {
     pub is_visitor: bool,
     /// An announcement that is sent with the first append, so that the two can share a commit.
     pub announcement: Announcement,
+    /// The label for the request ids of a trigger's writes. It stays the same when another function takes over.
+    pub label: Option<String>,
     invocation: String,
     retention: Duration,
     read: fn(Store) -> Pending<Stored>,
@@ -267,6 +269,7 @@ impl Store {
             cx: cx.under(&format!(" attempt {}", hex(&cx.node_context().random::<16>()))),
             is_visitor,
             announcement: Announcement::default(),
+            label: None,
             invocation,
             retention,
             read: |Store { cx, invocation, is_visitor, .. }| {

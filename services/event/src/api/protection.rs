@@ -1,0 +1,45 @@
+//! The internal requests that extend the request ids of failed events. They exist since format 7.
+
+use super::*;
+
+wire::api_types! {
+    /// Starts the job for the extensions that are due. A timer sends it, and so does a job that has failed.
+    pub struct BeginProtectingRequest {
+        /// The name of the topic.
+        pub topic: String,
+        /// The error of the job, if it has failed.
+        pub why: String,
+    }
+
+    /// An event whose request ids are to be extended.
+    pub struct ProtectedEvent {
+        /// The stored name of its group.
+        pub group: String,
+        /// Its sequence number.
+        pub seq: u64,
+        /// The request id of its deliveries or, for a trigger, the entity of its journal.
+        pub target: String,
+        /// The revision of its row when the job began.
+        pub revision: u64,
+    }
+
+    /// The job that extends request ids.
+    pub struct ProtectRequest {
+        /// The name of the topic.
+        pub topic: String,
+        /// The events.
+        pub events: Vec<ProtectedEvent>,
+    }
+
+    /// Records the result of that job.
+    pub struct EndProtectingRequest {
+        /// The name of the topic.
+        pub topic: String,
+        /// The events.
+        pub events: Vec<ProtectedEvent>,
+        /// The request ids of deliveries under which a worker has written.
+        pub used: Vec<String>,
+        /// When the ids now expire.
+        pub until: Rfc3339,
+    }
+}

@@ -1,0 +1,196 @@
+//! Keeps the request ids of a failed event for as long as it can be delivered again, so that no write is repeated.
+//!
+//! A failure gives the event a row and a place in the topic's queue, from which one job [extends](sdk::retain) the ids
+//! in batches. An event that succeeds at once has neither. The tables exist since format 7.
+
+use super::groups::{GroupTx, Open};
+use super::names;
+use crate::api::*;
+use sdk::prelude::*;
+use sdk::retain::RetainRequest;
+use sdk::{Format, JobState, Retry, hex};
+use service_support_common::numbered::show_id;
+use sha2::{Digest, Sha256};
+use std::time::Duration;
+
+const DAY: Duration = Duration::from_secs(86_400);
+/// An extension lasts at least as long as the group's copy of the event.
+const EXTENDED_FOR: Duration = DAY.saturating_mul(38);
+/// An attempt that has timed out may still be writing, so each extension is repeated once after this time.
+const REPEAT_AFTER: Duration = Duration::from_secs(3600);
+/// The delay after the job has failed.
+const RETRY_AFTER: Duration = Duration::from_secs(10);
+/// The most events of one job.
+const JOB_EVENTS_MAX: usize = 100;
+/// The name of the job, and of the timer that starts it.
+const JOB: &str = "protect";
+
+/// A group's stored name and a sequence number.
+type EventKey = (String, u64);
+
+pub static PROTECTIONS: Table<EventKey, Protection> = Table::new("protections").expiring_with_grace();
+/// The events that wait for the job, by [`Protection::due`].
+pub static PROTECTION_QUEUE: Table<(i64, EventKey), ()> = Table::new("protection_queue");
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Protection {
+    /// See [`ProtectedEvent::target`].
+    target: String,
+    /// Until when another attempt is known to repeat no write.
+    until: Time,
+    /// When the next extension is due, and whether it is the repetition.
+    due: Option<Time>,
+    is_repetition: bool,
+    /// A random number that changes whenever an extension is asked for.
+    revision: u64,
+}
+
+/// Returns the request id that every delivery of an event to a group carries.
+pub fn request_id(group: &str, event_id: &str) -> String {
+    format!("event-{}", hex(&Sha256::digest(format!("{event_id} {group}"))[..16]))
+}
+
+/// Returns the entity in which the `function` service keeps the journal of an event. Every release derives it alike.
+fn journal_of(origin: &str, event_id: &str) -> String {
+    let origin = names::shown(origin);
+    let label = format!("function:{}", origin.strip_prefix("function:").unwrap_or(&origin));
+    let named = serde_json::json!([label, format!("event {event_id}")]);
+    format!("invocation:{}", hex(&Sha256::digest(named.to_string())))
+}
+
+/// Returns how long the request ids of a group's consumer last if they are not extended.
+fn usual_retention(group: &str) -> Duration {
+    if names::is_trigger(group) { 7 * DAY } else { DAY }
+}
+
+/// The trigger of a workflow only starts a run, which is recognised by its id.
+fn starts_runs(group: &str) -> bool {
+    group.starts_with(&names::of_trigger("workflow:"))
+}
+
+impl GroupTx<'_, '_> {
+    /// Protects the writes of an attempt that has ended without success. `origin` is the group that first had the event.
+    pub fn protect(&mut self, open: &Open, origin: &str) -> Result<()> {
+        if !self.tx.is_active(Format::V7) || self.queue.webhook.is_some() || starts_runs(&self.group) {
+            return Ok(());
+        }
+        let mut protection = self.take_protection(open.seq)?.unwrap_or_default();
+        let target = if names::is_trigger(&self.group) { journal_of } else { request_id };
+        protection.target = target(origin, &show_id(open.id));
+        // The new writes of this attempt have the usual retention until the job has run.
+        let (now, usual) = (self.tx.now(), self.tx.now().plus(usual_retention(&self.group)));
+        protection.until = if protection.until > now { protection.until.min(usual) } else { usual };
+        self.store_protection(open.seq, protection)
+    }
+
+    /// Extends an event's request ids again, if it has had an attempt.
+    pub fn renew_protection(&mut self, seq: u64) -> Result<()> {
+        self.take_protection(seq)?.map_or(Ok(()), |protection| self.store_protection(seq, protection))
+    }
+
+    /// Stores an event's row, and asks for an extension. An event that is waiting for one keeps its place.
+    pub fn store_protection(&mut self, seq: u64, protection: Protection) -> Result<()> {
+        self.queue.has_failed = true;
+        let (now, revision) = (self.tx.now(), self.tx.random());
+        let due = Some(protection.due.map_or(now, |due| due.min(now)));
+        store(self.tx, (self.group.clone(), seq), &Protection { due, is_repetition: false, revision, ..protection })?;
+        start_next_job(self.tx)
+    }
+
+    /// Removes an event's row, and returns it.
+    pub fn take_protection(&mut self, seq: u64) -> Result<Option<Protection>> {
+        let key = (self.group.clone(), seq);
+        let Some(protection) = self.tx.get_at(&PROTECTIONS, &key)? else { return Ok(None) };
+        remove(self.tx, &key, &protection).map(|()| Some(protection))
+    }
+}
+
+/// Returns whether the replay of a dead letter may repeat the writes of its attempts.
+pub fn has_lapsed(rows: &impl Read, group: &str, open: &Open, failed_at: Time) -> Result<bool> {
+    Ok(match rows.get_at(&PROTECTIONS, &(group.to_string(), open.seq))? {
+        Some(protection) => protection.until <= rows.now(),
+        None => open.tries > 0 && !starts_runs(group) && failed_at.plus(usual_retention(group)) <= rows.now(),
+    })
+}
+
+fn store(tx: &mut Tx, key: EventKey, protection: &Protection) -> Result<()> {
+    tx.put_at_until(&PROTECTIONS, &key, protection, tx.now().plus(EXTENDED_FOR))?;
+    protection.due.map_or(Ok(()), |due| tx.put_at(&PROTECTION_QUEUE, &(due.0, key), &()))
+}
+
+fn remove(tx: &mut Tx, key: &EventKey, protection: &Protection) -> Result<()> {
+    tx.delete_at(&PROTECTIONS, key)?;
+    protection.due.map_or(Ok(()), |due| tx.delete_at(&PROTECTION_QUEUE, &(due.0, key.clone())))
+}
+
+fn begin_at(tx: &mut Tx, due: Time) -> Result<()> {
+    tx.set_timer(JOB, due, BeginProtectingRequest::default().topic(tx.key().into()))
+}
+
+pub fn begin(tx: &mut Tx, req: BeginProtectingRequest) -> Result<LeaveResponse> {
+    if !req.why.is_empty() {
+        tx.cancel_job(JOB)?;
+        begin_at(tx, tx.now().plus(RETRY_AFTER))?;
+    } else {
+        start_next_job(tx)?;
+    }
+    Ok(LeaveResponse {})
+}
+
+/// Starts the job, or sets its timer if nothing is due. A running job does this itself when it ends.
+fn start_next_job(tx: &mut Tx) -> Result<()> {
+    if matches!(tx.job(JOB)?, Some(JobState::Waiting | JobState::Running)) {
+        return Ok(());
+    }
+    let (now, mut events) = (tx.now().max(tx.fired().unwrap_or_default()), vec![]);
+    let waiting = tx.scan(&PROTECTION_QUEUE).take(JOB_EVENTS_MAX)?;
+    for ((due, key), ()) in waiting.into_iter().take_while(|((due, _), ())| *due <= now.0) {
+        match tx.get_at(&PROTECTIONS, &key)?.filter(|protection| protection.due == Some(Time(due))) {
+            Some(Protection { target, revision, .. }) => {
+                events.push(ProtectedEvent { group: key.0, seq: key.1, target, revision });
+            }
+            // The row has expired, or was deleted with its group.
+            None => tx.delete_at(&PROTECTION_QUEUE, &(due, key))?,
+        }
+    }
+    tx.cancel_timer(JOB)?;
+    if events.is_empty() {
+        return tx.scan(&PROTECTION_QUEUE).first()?.map_or(Ok(()), |((due, _), ())| begin_at(tx, Time(due)));
+    }
+    let failed = BeginProtectingRequest::default().topic(tx.key().into());
+    tx.start(JOB, ProtectRequest { topic: failed.topic.clone(), events }, Retry::never())?.if_failed(failed)
+}
+
+pub async fn run(job: Job, ProtectRequest { topic, events }: ProtectRequest) -> Result<()> {
+    let mut request = RetainRequest::lasting(job.node_context().now(), EXTENDED_FOR);
+    for event in &events {
+        match names::is_trigger(&event.group) {
+            true => request.entities.push(("function".into(), event.target.clone())),
+            false => request.prefixes.push(event.target.clone()),
+        }
+    }
+    let until = request.until;
+    let used = job.call(request).await?;
+    job.call(EndProtectingRequest { topic, events, used, until }).await.map(drop)
+}
+
+pub fn end(tx: &mut Tx, req: EndProtectingRequest) -> Result<LeaveResponse> {
+    let now = tx.now();
+    // Running this command twice does no harm.
+    tx.keep_reply_until(now.plus(RETRY_AFTER));
+    for ProtectedEvent { group, seq, target, revision } in req.events {
+        let (is_extended, key) = (names::is_trigger(&group) || req.used.contains(&target), (group, seq));
+        let Some(mut protection) = tx.get_at(&PROTECTIONS, &key)?.filter(|row| row.revision == revision) else {
+            continue;
+        };
+        remove(tx, &key, &protection)?;
+        if is_extended && protection.until > now {
+            protection.until = req.until;
+        }
+        let due = (!protection.is_repetition).then(|| now.plus(REPEAT_AFTER));
+        let revision = tx.random();
+        store(tx, key, &Protection { due, is_repetition: true, revision, ..protection })?;
+    }
+    tx.cancel_job(JOB)?;
+    start_next_job(tx).map(|()| LeaveResponse {})
+}
