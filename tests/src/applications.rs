@@ -64,6 +64,16 @@ pub fn check_packages_pass(seeds: u32) -> Result<()> {
     projects_in("packages")?.iter().try_for_each(|package| check_passes_with(package, seeds, &["--strict"]))
 }
 
+/// Compares workflows with ordinary promises. `tests/workflows/README.md` describes the model and its arguments.
+pub fn check_model_of_workflows(args: &[&str]) -> Result<()> {
+    let mut command = Command::new("python3");
+    command.arg(path("tests/workflows/run.py")).arg(binary::commons()?).args(args).stdin(Stdio::null());
+    command.env("COMMONS_WASM_CACHE", binary::wasm_cache()?).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
+    let output: CommandOutput = command.env("COMMONS_CONFIG", "/dev/null").output()?.into();
+    ensure!(output.code == Some(0), "{}{}", output.out, output.err);
+    Ok(())
+}
+
 /// Returns the projects in a folder of the repository.
 pub fn projects_in(folder: &str) -> Result<Vec<PathBuf>> {
     let mut projects = vec![];

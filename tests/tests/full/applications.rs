@@ -25,3 +25,8 @@ fn the_packages_pass_many_seeds() -> Result<()> {
 fn code_that_takes_no_care_of_retries_takes_effect_once() -> Result<()> {
     check_passes(&tests::applications::path("tests/applications/shop"), SEEDS)
 }
+
+#[test]
+fn workflows_act_like_ordinary_promises_in_every_order() -> Result<()> {
+    tests::applications::check_model_of_workflows(&["--full"])
+}

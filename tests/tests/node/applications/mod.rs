@@ -69,6 +69,11 @@ fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
 }
 
 #[test]
+fn workflows_act_like_ordinary_promises_in_a_sample_of_orders() -> Result<()> {
+    tests::applications::check_model_of_workflows(&[])
+}
+
+#[test]
 fn code_waits_for_a_closed_table_or_answers_503() -> Result<()> {
     check_passes(&path("tests/tests/node/applications/closed_table"), 1)
 }

@@ -1,0 +1,90 @@
+// What a program is written with. The same code runs in a workflow and in the reference.
+
+import { programs } from "./programs.js";
+
+/** @typedef {{ id: string, program: string, at: Record<string, number>, isChild?: boolean, carried?: unknown }} Input */
+/** @typedef {{ name: string, value: unknown, reading: [number, number] }} Effect */
+/**
+ * @typedef {object} Platform
+ * @property {any} flow
+ * @property {string} code The version of the code.
+ * @property {() => number} now
+ * @property {(effect: Effect) => unknown} send
+ * @property {(ms: number) => Promise<void>} delay A timer inside a step.
+ * @property {() => void} abandonWaits Declares that the program has no more use for its open waits.
+ * @property {(work: () => Promise<unknown>) => Promise<unknown>} compensate Runs work that no cancellation may stop.
+ */
+
+/** The engine takes checkpoints of a run that has this many rows. */
+const CHECKPOINT_ROWS = 8;
+
+export class Context {
+  /** The time and the random number that the program saw before each step. @type {Record<string, [number, number]>} */
+  readings = {};
+
+  /** @param {Input} input @param {Platform} platform */
+  constructor(input, platform) {
+    this.input = input;
+    this.platform = platform;
+    this.flow = platform.flow;
+    this.abandonWaits = platform.abandonWaits;
+    this.compensate = platform.compensate;
+  }
+
+  /** @param {string} instant */
+  secondsUntil(instant) {
+    return Math.max(this.input.at[instant] - this.platform.now(), 0) / 1000;
+  }
+
+  /** @param {string} instant @returns {Promise<string>} */
+  sleep(instant) {
+    return this.flow.sleep(instant, new Date(this.input.at[instant])).then(() => instant);
+  }
+
+  /** @param {string} signal @param {string} [instant] When it times out. @returns {Promise<unknown>} */
+  wait(signal, instant) {
+    return this.flow.waitFor(signal, instant ? { timeout: this.secondsUntil(instant) } : {});
+  }
+
+  /**
+   * Makes a step, each attempt of which tells the test the value and what the program saw before it.
+   * @param {string} name @param {unknown} value
+   * @param {{ retriedAt?: string, lastsUntil?: string, fails?: boolean, once?: boolean, cancellable?: boolean }} options
+   */
+  async step(name, value = null, { retriedAt, lastsUntil, fails, ...options } = {}) {
+    const { code, now, send, delay } = this.platform;
+    if (code === "moreSteps") await this.flow.step(`before ${name}`, () => null);
+    const reading = (this.readings[name] = [now(), Math.random()]);
+    /** @param {{ attempt: number }} attempt */
+    const work = async ({ attempt }) => {
+      await send({ name: `${name} #${attempt}`, value, reading });
+      if (lastsUntil) await delay(this.secondsUntil(lastsUntil) * 1000);
+      if (fails || (retriedAt && attempt === 1)) throw Object.assign(new Error("declined"), { detail: name });
+      return value;
+    };
+    const retries = retriedAt ? { retries: 1, backoff: this.secondsUntil(retriedAt) } : { retries: 0 };
+    return this.flow.step(name, work, { ...retries, ...options, timeout: lastsUntil && "15m" });
+  }
+
+  /** Runs the program's `child` as a child run. */
+  async child() {
+    return (await this.flow.child("child", "model", { ...this.input, isChild: true })).value;
+  }
+
+  /** Fails the run at the instant `failure`, until it is retried. */
+  async failOnce() {
+    await this.sleep("failure");
+    /** @param {{ attempt: number }} attempt */
+    const work = ({ attempt }) => attempt > 1 || Promise.reject(new Error("the outage"));
+    await this.flow.step("outage", work, { retries: 0 });
+  }
+}
+
+/** @param {Input} input @param {Platform} platform */
+export async function runProgram(input, platform) {
+  const context = new Context(input, platform);
+  const { run, child } = programs[input.program];
+  if (platform.code === "long") await Promise.all(Array.from({ length: CHECKPOINT_ROWS }, () => platform.flow.sleep(0)));
+  const [value = null] = await Promise.all([(input.isChild ? child : run)(context), platform.code === "failing" && context.failOnce()]);
+  return { value, readings: context.readings };
+}

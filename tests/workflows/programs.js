@@ -1,0 +1,192 @@
+// The programs of the model. Most are generated, by combining each way to wait with each way to go on.
+//
+// An *instant* is a named time. One named `a1` is the arrival of the signal `a` with the value "a1". The model tries every
+// order of a program's instants that keeps the order within each of its `chains`.
+
+/** @typedef {import("./context.js").Context} Context */
+/**
+ * @typedef {object} Program
+ * @property {"race" | "branches" | "sequence" | "saga" | "alone"} family It selects the operations that the program meets.
+ * @property {string[]} chains
+ * @property {(c: Context) => Promise<unknown>} run
+ * @property {(c: Context) => Promise<unknown>} [child]
+ */
+
+/** @type {Record<string, Program>} */
+export const programs = {};
+
+/** @param {Program["family"]} family @param {string} name @param {string[]} chains @param {Program["run"]} run @param {Program["child"]} [child] */
+function add(family, name, chains, run, child) {
+  programs[name] = { family, chains, run, child };
+}
+
+/** @type {Record<string, (wait: Promise<unknown>, c: Context) => Promise<unknown>>} */
+const waits = {
+  wait: (wait) => wait,
+  then: (wait) => wait.then((value) => value ?? "expired"),
+  finally: (wait) => wait.finally(() => {}),
+  all: (wait) => Promise.all([wait]),
+  any: (wait, c) => Promise.any([wait, c.wait("b")]),
+  async: async (wait) => await wait,
+};
+
+for (const [name, wrap] of Object.entries(waits)) {
+  /** @param {boolean} isAbandoned @returns {Program["run"]} */
+  const race = (isAbandoned) => async (c) => {
+    const promise = wrap(c.wait("a", "timeout"), c);
+    const winner = await Promise.race([promise, c.sleep("rival")]);
+    if (isAbandoned) c.abandonWaits();
+    await c.step("winner", winner);
+    await c.sleep("resume");
+    return [winner, await (isAbandoned ? c.wait("a") : promise)];
+  };
+  const chains = ["rival resume", "timeout"];
+  const family = name === "wait" || name === "then" ? "race" : "alone";
+  add(family, `${name}, awaited again`, [...chains, "a1"], race(false));
+  add(family, `${name}, replaced`, [...chains, "a1"], race(true));
+  if (name === "async") continue;
+  add("alone", `${name}, awaited again, two signals`, [...chains, "a1 a2"], async (c) => [await race(false)(c), await c.wait("a")]);
+}
+
+/** @param {string} [timeout] @returns {Program["run"]} */
+const gate = (timeout) => (c) => new Promise((open, fail) => Promise.race([c.wait("a", timeout).then(open), c.sleep("rival")]).catch(fail));
+add("alone", "handler opens a gate", ["rival", "timeout", "a1"], gate("timeout"));
+add("alone", "handler opens a gate, no timeout", ["rival", "a1"], gate());
+
+add("race", "handler sets a variable", ["rival resume", "timeout resume", "a1"], async (c) => {
+  let answer;
+  await Promise.race([c.wait("a", "timeout").then((value) => (answer = value)), c.sleep("rival")]);
+  await c.sleep("resume");
+  return c.step(answer ? "ship" : "refund", answer);
+});
+
+add("alone", "handlers count votes", ["rival resume", "a1", "b1"], async (c) => {
+  const votes = [];
+  await Promise.race([Promise.all(["a", "b"].map((name) => c.wait(name).then((vote) => votes.push(vote)))), c.sleep("rival")]);
+  await c.sleep("resume");
+  return votes;
+});
+
+add("race", "two signals and a deadline", ["a1", "b1", "deadline"], async (c) => {
+  const both = [c.wait("a"), c.wait("b")];
+  const first = await c.step("first", await Promise.race([...both, c.sleep("deadline")]));
+  return [first, await Promise.all(both)];
+});
+
+add("race", "two dates", ["resume", "left", "right"], async (c) => {
+  await c.sleep("resume");
+  return c.step("winner", await Promise.race([c.sleep("left"), c.sleep("right")]));
+});
+
+add("race", "two waits for one name", ["a1 a2", "short long"], (c) => Promise.all([c.wait("a", "short"), c.wait("a", "long")]));
+
+add("branches", "two branches", ["a1", "timeout", "rival"], async (c) => {
+  const left = async () => c.step("left", await c.wait("a", "timeout"));
+  const right = async () => c.step("right", await c.sleep("rival"));
+  const branches = [left(), right()];
+  return [await Promise.race(branches), await Promise.all(branches)];
+});
+
+for (const option of ["retriedAt", "lastsUntil"]) {
+  add("branches", `step against wait, ${option}`, ["done", "a1", "timeout"], async (c) => {
+    const both = [c.step("work", "worked", { [option]: "done" }), c.wait("a", "timeout")];
+    return [await c.step("winner", await Promise.race(both)), await Promise.all(both)];
+  });
+}
+
+add("branches", "reminders", ["first second", "a1 a2"], async (c) => {
+  for (const instant of ["first", "second"]) {
+    const winner = await Promise.race([c.wait("a").then((value) => ({ value })), c.sleep(instant)]);
+    c.abandonWaits();
+    await c.step(instant, winner);
+  }
+  return c.wait("a");
+});
+
+for (const second of ["a2", "b1"]) {
+  add("sequence", `a1 and ${second} in turn`, ["first second", ...(second === "a2" ? ["a1 a2"] : ["a1", "b1"])], async (c) => {
+    await c.step("first", await c.wait("a", "first"), { once: true });
+    return c.step("second", await c.wait(second[0], "second"));
+  });
+}
+
+add("sequence", "unnamed sleep", ["resume", "a1"], async (c) => {
+  // Such a sleep is named after its duration, which differs a little between the versions.
+  await c.flow.sleep(c.secondsUntil("resume") + (c.platform.code === "moreSteps" ? 1 : 0));
+  await c.step("woken");
+  return c.wait("a");
+});
+
+add("sequence", "caught failure", ["again", "a1"], async (c) => {
+  try {
+    return await c.step("charge", null, { retriedAt: "again", fails: true });
+  } catch (error) {
+    return c.step("report", [error.step, error.reason, error.detail ?? null, await c.wait("a")]);
+  }
+});
+
+add("branches", "restart", ["rival resume", "a1 a2"], async (c) => {
+  if (c.input.carried) return c.step("second", [c.input.carried, await c.wait("a")]);
+  const carried = await Promise.race([c.wait("a"), c.sleep("rival")]);
+  c.abandonWaits();
+  await c.sleep("resume");
+  return c.flow.restart({ ...c.input, carried });
+});
+
+/** @type {Record<string, (c: Context) => Promise<unknown>>} */
+const refunds = {
+  retried: (c) => c.step("refund", null, { retriedAt: "refunded" }),
+  slow: (c) => c.step("refund", null, { lastsUntil: "refunded" }).then(() => c.step("notify")),
+  paused: (c) => c.sleep("refunded").then(() => c.step("refund")),
+};
+
+/** @type {Record<string, (c: Context) => Promise<unknown>>} */
+const failures = {
+  "failed step": (c) => c.step("ship", null, { retriedAt: "failed", fails: true }),
+  "slow failed step": (c) => c.step("ship", null, { lastsUntil: "failed", fails: true }),
+  "own error": (c) => c.wait("a", "failed").then(() => Promise.reject(new Error("expired"))),
+};
+
+/** @type {Record<string, (error: unknown) => unknown>} */
+const endings = {
+  rethrown: (error) => Promise.reject(error),
+  wrapped: (cause) => Promise.reject(new Error("not shipped", { cause })),
+  swallowed: () => "refunded",
+};
+
+/** @param {Program["run"]} work @param {Program["run"]} refund @param {(error: unknown) => unknown} end @returns {Program["run"]} */
+const saga = (work, refund, end) => async (c) => {
+  try {
+    return await work(c);
+  } catch (error) {
+    await c.compensate(() => refund(c));
+    return end(error);
+  }
+};
+
+for (const [failure, fail] of Object.entries(failures)) {
+  for (const [how, refund] of Object.entries(refunds)) {
+    for (const [ending, end] of Object.entries(endings)) {
+      add("saga", `${failure}, ${how} refund, ${ending}`, ["failed refunded"], saga(fail, refund, end));
+    }
+  }
+}
+
+for (const [name, cancellable] of Object.entries({ refund: true, "protected refund": false })) {
+  add("saga", `${name} in an if`, ["timeout refunded", "a1"], async (c) => {
+    if (await c.wait("a", "timeout")) return c.step("ship");
+    return c.compensate(() => c.step("refund", null, { retriedAt: "refunded", cancellable }));
+  });
+}
+
+add("saga", "finally after a slow step", ["a1", "shipped"], async (c) => {
+  try {
+    return await c.step("ship", await c.wait("a"), { lastsUntil: "shipped" });
+  } finally {
+    await c.compensate(() => c.step("unlock"));
+  }
+});
+
+const parent = saga((c) => c.child().then(() => c.wait("a")), (c) => c.step("release"), endings.rethrown);
+add("saga", "child that succeeds", ["done refunded", "a1"], parent, saga((c) => c.sleep("done"), refunds.retried, endings.rethrown));
+add("alone", "child that fails", ["failed refunded"], parent, saga(failures["failed step"], refunds.retried, endings.rethrown));
