@@ -130,6 +130,8 @@ wire::api_types! {
         /// What went wrong, if the attempt failed.
         #[schemars(transform = DETAIL.on())]
         pub error: Option<String>,
+        /// Whether the attempt has no result yet, and may have to wait for a long time.
+        pub is_interrupted: bool,
     }
 
     /// The result of an attempt is stored.
@@ -172,12 +174,9 @@ pub async fn peek(cx: &Cx, topic: &str, consumer: &str) -> Result<Option<Deliver
 impl Delivery {
     /// Records that the attempt has succeeded, or has failed with `error`. Returns lines for the consumer's log.
     pub async fn settle(&self, cx: &Cx, error: Option<&str>) -> Result<Vec<String>> {
-        let Delivery { event: ConsumeResponse { topic, id, gap, timestamp, .. }, group, seq, attempt, .. } = self;
+        let Delivery { event: ConsumeResponse { topic, id, gap, timestamp, .. }, group, attempt, .. } = self;
         let error = error.map(|error| error[..error.floor_char_boundary(DETAIL_BYTES_MAX)].to_string());
-        let request = SettleRequest::default().topic(topic.clone()).group(group.clone()).id(id.clone());
-        // A repeated job may have another event or result, so it must not get the stored reply.
-        let cx = cx.under(&format!(" settle {}", sdk::hex(&cx.node_context().random::<16>())));
-        let settled = cx.call(request.seq(*seq).attempt(*attempt).error(error)).await?;
+        let settled = self.report(cx, SettleRequest::default().error(error)).await?;
         let mut lines = vec![];
         if *gap {
             lines.push(format!(
@@ -192,5 +191,17 @@ impl Delivery {
             ));
         }
         Ok(lines)
+    }
+
+    /// Asks the group to keep the request ids of an attempt that must wait. If that fails, the attempt waits all the same.
+    pub async fn interrupt(&self, cx: &Cx) {
+        let _ = self.report(cx, SettleRequest::default().is_interrupted(true)).await;
+    }
+
+    async fn report(&self, cx: &Cx, result: SettleRequest) -> Result<SettleResponse> {
+        let request = result.topic(self.event.topic.clone()).group(self.group.clone()).id(self.event.id.clone());
+        // A repeated job may have another event or result, so it must not get the stored reply.
+        let cx = cx.under(&format!(" settle {}", sdk::hex(&cx.node_context().random::<16>())));
+        cx.call(request.seq(self.seq).attempt(self.attempt)).await
     }
 }

@@ -83,6 +83,12 @@ impl GroupTx<'_, '_> {
         self.store_protection(open.seq, protection)
     }
 
+    /// Protects the writes of an attempt that may have stopped halfway, unless an extension is due anyway.
+    pub fn protect_interrupted(&mut self, open: &Open, origin: &str) -> Result<()> {
+        let known = self.tx.get_at(&PROTECTIONS, &(self.group.clone(), open.seq))?;
+        if known.is_some_and(|protection| protection.due.is_some()) { Ok(()) } else { self.protect(open, origin) }
+    }
+
     /// Extends an event's request ids again, if it has had an attempt.
     pub fn renew_protection(&mut self, seq: u64) -> Result<()> {
         self.take_protection(seq)?.map_or(Ok(()), |protection| self.store_protection(seq, protection))

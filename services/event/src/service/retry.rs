@@ -58,7 +58,7 @@ impl GroupTx<'_, '_> {
             return self.failed_in_format_3(member, open);
         }
         self.keep_copy(open.seq)?;
-        let origin = self.tx.get_at(&ORIGINS, &(self.group.clone(), open.seq))?.unwrap_or_else(|| self.group.clone());
+        let origin = origin_of(self.tx, &self.group, open.seq)?;
         self.protect(&open, &origin)?;
         let policy = self.queue.policy.unwrap_or_default();
         // If the attempt timed out, the time spent waiting for its acknowledgement counts towards the back-off.
@@ -145,6 +145,11 @@ pub fn read_event(rows: &impl Read, group: &str, seq: u64) -> Result<Option<Even
         None => rows.get_at(&COPIES, &(group.to_string(), seq)),
         found => Ok(found),
     }
+}
+
+/// Returns the group that first received an event of `group`.
+pub fn origin_of(rows: &impl Read, group: &str, seq: u64) -> Result<String> {
+    Ok(rows.get_at(&ORIGINS, &(group.to_string(), seq))?.unwrap_or_else(|| group.into()))
 }
 
 pub fn retry(tx: &mut Tx, req: RetryRequest) -> Result<LeaveResponse> {

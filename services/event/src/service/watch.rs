@@ -70,6 +70,12 @@ pub fn wake_or_register(tx: &mut Tx, watcher: String, has_events: bool) -> Resul
     Ok(())
 }
 
+pub fn unregister(tx: &mut Tx, watcher: &str) -> Result<()> {
+    let mut watchers = tx.get_or_default(&WATCHERS)?;
+    watchers.retain(|other| other != watcher);
+    if watchers.is_empty() { remember_triggers(tx) } else { tx.put(&WATCHERS, &watchers) }
+}
+
 /// Wakes the functions that watch this topic, and clears the list of watchers. Returns whether the topic has had any
 /// lately, because a trigger that is busy is not on the list.
 pub fn wake_all(tx: &mut Tx) -> Result<bool> {

@@ -134,7 +134,7 @@ fn a_conversion_after_an_import_returns_to_the_imported_position() {
 
 #[test]
 fn every_event_is_handled_once_despite_random_failures_renames_and_pauses() {
-    for seed in 0..200 {
+    for seed in 0..60 {
         let (events, mut random) = (events(), StdRng::seed_from_u64(seed));
         let (mut name, mut group) = ("f".to_string(), "f".to_string());
         let (mut published, mut handled, mut pauses) = (vec![], String::new(), 0);

@@ -134,8 +134,12 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
             match handle(&job, &loaded, origin, &delivery.event, &delivery.earlier, Some(delivery.cause.clone())).await
             {
                 // The job waits for the account.
-                Err(error) if is_account_blocked(&error) => return Err(error),
+                Err(error) if is_account_blocked(&error) => {
+                    delivery.interrupt(&job).await;
+                    return Err(error);
+                }
                 Err(error) if error.outcome == Outcome::NotRun => {
+                    delivery.interrupt(&job).await;
                     is_blocked = true;
                     break;
                 }

@@ -155,7 +155,7 @@ fn each_event_starts_one_run_despite_a_conversion_a_node_loss_and_a_rename() {
         let (test, mut seen) = (without_groups(), (0, 0));
         test.workflows.call(deploy(json!([])).topic(Some("orders".into()))).unwrap();
         let events = ["one".into(), "x".repeat(60 << 10), "two".into()].map(|text: String| {
-            let message = service_event::message("text", &text);
+            let message = serde_json::from_value(json!({ "text": text, "stages": [] })).unwrap();
             test.events.call(PublishRequest { topic: "orders".into(), message, key: String::new() }).unwrap().id
         });
         set_format(&test, Format::V7);

@@ -137,6 +137,38 @@ async fn a_dead_letter_that_is_replayed_twice_after_29_days_repeats_no_write() -
 }
 
 #[tokio::test]
+async fn an_event_that_a_suspension_interrupts_until_it_expires_repeats_no_write() -> Result<()> {
+    let mut shop = Shop::start().await?;
+    let root = shop.node.caller();
+    shop.http = root.new_account("paused").await?;
+    let source = r#"export default async () => {
+      await commons.call("cache", "Increment", { key: "total", value: 1 });
+      while (!(await commons.call("cache", "Get", { key: "up" })).value) await new Promise((go) => setTimeout(go, 200));
+    }"#;
+    shop.http.deploy("pay", source, json!({"topic": "orders"})).await?;
+    shop.call("event/Publish", json!({"topic": "orders", "message": {}})).await?;
+    shop.until("cache/Get", json!({"key": "total"}), "/value", json!("1")).await?;
+    root.call_account("Update", json!({"account": "paused", "suspended": true})).await?;
+    wait::until("the attempt to wait for the account", TIMEOUT, || async {
+        let jobs = root.call("/v1/_/Jobs", &json!({})).await?.done()?["jobs"].take();
+        Ok((jobs[0]["state"] == "waiting" && jobs[1].is_null()).then_some(()))
+    })
+    .await?;
+    shop.clock.advance(9 * DAY)?;
+    wait::until("the event to expire", TIMEOUT, || async {
+        Ok(root.get("/metrics").await?.text().contains(r#"dead_letters{kind="group"} 1"#).then_some(()))
+    })
+    .await?;
+    root.call_account("Update", json!({"account": "paused", "suspended": false})).await?;
+    shop.until("event/DeadLetters", json!({"topic": "orders"}), "/dead_letters/0/expired", json!(true)).await?;
+    shop.end_outage().await?;
+    shop.replay("function:pay").await?;
+    shop.until("function/Backlog", json!({"name": "pay"}), "/events", json!("0")).await?;
+    assert_eq!(shop.call("cache/Get", json!({"key": "total"})).await?["value"], "1");
+    shop.node.check_no_panic()
+}
+
+#[tokio::test]
 async fn the_request_id_of_a_delivery_protects_a_workers_writes_until_38_days_after_its_failure() -> Result<()> {
     let mut shop = Shop::start().await?;
     shop.http

@@ -4,7 +4,7 @@ use super::{SUBSCRIBERS, Trigger};
 use crate::api::*;
 use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING};
 use crate::service::log::{EVENTS, Event, Log, TOPIC, id_of, to_response};
-use crate::service::retry::{Failure, NextAttempt, ORIGINS, read_event};
+use crate::service::retry::{Failure, NextAttempt, origin_of, read_event};
 use crate::service::settings::QUEUES;
 use crate::service::unhandled::BATCH_EVENTS;
 use crate::service::{causes, names, upgrades};
@@ -35,7 +35,7 @@ pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
     }
     let (progress, log) = (view.get_at(&GROUPS, &group)?.unwrap_or_default(), view.get_or_default(&TOPIC)?);
     let Some((open, event)) = head(view, &group, &progress, &log)? else { return Ok(PeekResponse::default()) };
-    let origin = view.get_at(&ORIGINS, &(group.clone(), open.seq))?.unwrap_or_else(|| group.clone());
+    let origin = origin_of(view, &group, open.seq)?;
     let handover = if origin == group { trigger.handover } else { Trigger::read(view, &origin)?.handover };
     let earlier = upgrades::earlier_forms(view, event.at, &event.message)?;
     let event = to_response(view, &req.topic, event, progress.gap)?;
@@ -57,10 +57,15 @@ pub fn settle(tx: &mut Tx, req: SettleRequest) -> Result<SettleResponse> {
     tx.keep_reply_until(tx.now().plus(REPLY_KEPT));
     let (group, id) = (names::of_trigger(&req.group), id_of(&req.id)?);
     // After a restore, the sequence number can belong to another event.
-    let is_known = read_event(tx, &group, req.seq)?.is_some_and(|event| event.id == id);
-    let Some(mut work) = GroupTx::on(tx, &req.topic, &group)?.filter(|_| is_known) else {
+    let event = read_event(tx, &group, req.seq)?.filter(|event| event.id == id);
+    let (Some(event), Some(mut work)) = (event, GroupTx::on(tx, &req.topic, &group)?) else {
         return Ok(SettleResponse::default());
     };
+    if req.is_interrupted {
+        let origin = origin_of(work.tx, &group, req.seq)?;
+        work.protect_interrupted(&Open::new(req.seq, &event), &origin)?;
+        return work.end().map(|_| SettleResponse::default());
+    }
     work.progress.gap = false;
     let unread = if req.seq == work.progress.next.max(work.log.first) { work.read_next()? } else { None };
     let letters = work.queue.dead;

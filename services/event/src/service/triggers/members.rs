@@ -14,7 +14,7 @@ use super::{Handover, Pending, SUBSCRIBERS, TRIGGERS, Trigger};
 use crate::api::*;
 use crate::service::groups::{GROUPS, GroupTx, NOBODY, Open, WAITING};
 use crate::service::positions::JUMPS;
-use crate::service::retry::DEAD_KEPT_FOR;
+use crate::service::retry::{DEAD_KEPT_FOR, origin_of};
 use crate::service::settings::Policy;
 use crate::service::unhandled::{BATCH_EVENTS, Budget, Cause, UNHANDLED};
 use crate::service::{log, names, watch};
@@ -58,6 +58,7 @@ pub fn subscribe(tx: &mut Tx, mut req: SubscribeRequest) -> Result<LeaveResponse
 pub fn unsubscribe(tx: &mut Tx, req: UnsubscribeRequest) -> Result<LeaveResponse> {
     let Some(group) = tx.get_at(&SUBSCRIBERS, &req.consumer)? else { return Ok(LeaveResponse {}) };
     tx.delete_at(&SUBSCRIBERS, &req.consumer)?;
+    watch::unregister(tx, &watch::watcher_of(&req.consumer))?;
     let stopped = tx.now().plus(STOPS_WITHIN);
     let mut change = TriggerTx::on(tx, &req.topic, &group)?;
     if change.trigger.active() == Some(&req.consumer) {
@@ -187,6 +188,8 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             && !self.work.progress.gap
             && let Some((open, _)) = self.work.read_next()?
         {
+            let origin = self.work.group.clone();
+            self.work.protect(&open, &origin)?;
             self.work.keep_copy(open.seq)?;
             self.work.store_free(Open { tries: failures, ..open })?;
         }
@@ -231,6 +234,8 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             && let Some((open, _)) = head(work.tx, &work.group, &work.progress, &work.log)?
         {
             watch::wake(work.tx, watch::watcher_of(&consumer))?;
+            let origin = origin_of(work.tx, &work.group, open.seq)?;
+            work.protect_interrupted(&open, &origin)?;
             let until = Some(work.tx.now().plus(HANDOVER_MAX));
             self.trigger.handover = Some(Handover { consumer, seq: open.seq, until });
         }

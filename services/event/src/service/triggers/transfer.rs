@@ -6,7 +6,7 @@ use crate::service::groups::{GroupTx, NOBODY, Open};
 use crate::service::log::Event;
 use crate::service::names;
 use crate::service::protection::Protection;
-use crate::service::retry::{ORIGINS, read_event};
+use crate::service::retry::{ORIGINS, origin_of, read_event};
 use crate::service::unhandled::Budget;
 use sdk::prelude::*;
 
@@ -39,7 +39,7 @@ pub fn replay(tx: &mut Tx, topic: &str, from: &str, to: &String, seqs: Vec<u64>)
     };
     let (mut letters, mut budget) = (vec![], Budget::default());
     for seq in seqs {
-        let origin = source.tx.get_at(&ORIGINS, &(from.into(), seq))?.unwrap_or_else(|| from.into());
+        let origin = origin_of(source.tx, from, seq)?;
         let Some(open) = source.take_dead_letter(seq)? else { continue };
         match read_event(source.tx, from, seq)? {
             Some(event) => {
