@@ -156,6 +156,23 @@ fn an_event_whose_call_meets_a_suspension_keeps_its_retries_and_continues_at_onc
 }
 
 #[test]
+fn an_attempt_that_a_suspension_interrupts_keeps_its_journal_for_60_days() {
+    for (format, days, is_kept) in [(Format::V6, 8, false), (Format::V7, 60, true), (Format::V7, 62, false)] {
+        let mut both = Both::new(format);
+        both.functions.call(script("a").topic("orders".into())).unwrap();
+        both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
+        both.publish(json!({"calls": ["Debit"]}));
+        both.run(0);
+        // A sandbox would otherwise make further attempts.
+        both.functions.call(DeleteRequest::default().name("a".into())).unwrap();
+        both.functions.advance(days * Duration::from_secs(86_400));
+        both.functions.sweep().unwrap();
+        let has_journal = both.functions.dump().iter().any(|row| row.contains(&sdk::hex(b"\0journal\0")));
+        assert_eq!(has_journal, is_kept, "{format:?} after {days} days");
+    }
+}
+
+#[test]
 fn events_that_expired_before_their_delivery_are_logged() {
     let (mut both, day) = (Both::new(Format::V6), Duration::from_secs(86_400));
     both.events.advance(day);

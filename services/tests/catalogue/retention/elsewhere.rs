@@ -179,6 +179,13 @@ pub const TESTS: &[(&str, &str, &str, &str, &str)] = &[
         "the_first_response_is_returned_until_the_id_expires",
     ),
     (
+        "function",
+        "The request ids of a trigger's attempt that a suspension or a quota interrupts, at least",
+        "60 days",
+        "services/function",
+        "an_attempt_that_a_suspension_interrupts_keeps_its_journal_for_60_days",
+    ),
+    (
         "minecraft",
         "A cached reply",
         "10 seconds",

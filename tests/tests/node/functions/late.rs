@@ -37,6 +37,35 @@ const FLAKY: &str = r#"export default async () => {
   await commons.call("cache", "Increment", { key: "total", value: 10000 });
   return commons.call("my-desk", "Ship", {});
 }"#;
+const MAILING: &str = r#"const send = (service, endpoint, request) => async () => {
+  await commons.call("wallet", "Credit", { amount: 1, reference: "order" });
+  await commons.call(service, endpoint, { subject: "Order", ...request });
+  if (!(await fetch("http://127.0.0.1/ship")).ok) throw new Error("the carrier is down");
+};
+export const order = workflow((flow, { service, endpoint, request }) => flow.step("pay", send(service, endpoint, request)));"#;
+const MAILING_TEST: &str = r#"export async function lateRetries(t) {
+  const calls = [
+    { service: "email", endpoint: "Send", request: { from: "Shop", to: "ann@example.com", textBody: "Thanks" } },
+    { service: "user", endpoint: "SendPasswordResetEmail", request: { email: "ann@example.com", textContent: "$code" } },
+  ];
+  let status = 503;
+  t.onFetch("http://127.0.0.1/", () => new Response("", { status }));
+  const attempt = async (begin, mails) => {
+    for (const input of calls) await t.withoutFaults(() => begin({ name: "order", id: input.service }, input));
+    await t.advance("1h");
+    await t.withoutFaults(async () => {
+      for (const { service } of calls) t.equal((await t.owner[service].outbox()).mails.length, mails, service);
+      t.equal((await t.owner.wallet.balance()).balance, "2");
+      t.equal((await t.owner.workflow.status({ name: "order", id: "email" })).status, status === 200 ? "completed" : "failed");
+    });
+  };
+  await t.createUser("ann");
+  await attempt((run, input) => t.owner.workflow.start({ ...run, input }), 1);
+  for (status of [503, 200]) {
+    await t.advance("29d");
+    await attempt((run) => t.owner.workflow.retry(run), 0);
+  }
+}"#;
 
 struct Shop {
     node: Node,
@@ -246,4 +275,16 @@ async fn a_call_that_is_retried_in_a_new_installation_repeats_no_write_to_the_ho
     assert_eq!(shop.call("my-desk.cache/Get", json!({"key": "shipped"})).await?["value"], "1");
     assert_eq!(shop.call("cache/Get", json!({"key": "total"})).await?["value"], "100000");
     shop.node.check_no_panic()
+}
+
+#[test]
+fn late_retries_in_a_simulation_send_no_mail_again() -> Result<()> {
+    let project = tests::place::TempDir::new()?;
+    let manifest = "name = 'late'\n[workflows.order]\nfile = 'order.js'\nscopes = ['*']\n";
+    for (name, text) in [("commons.toml", manifest), ("order.js", MAILING), ("late.test.js", MAILING_TEST)] {
+        std::fs::write(project.path().join(name), text)?;
+    }
+    let output = tests::cli::commons(["test", "--project", &project.path().to_string_lossy(), "--seeds", "2"])?;
+    assert!(output.code == Some(0) && output.out.contains("lateRetries (2 seeds"), "{output:?}");
+    Ok(())
 }
