@@ -15,6 +15,8 @@ pub struct Alteration {
     pub changes: Vec<FieldChange>,
     /// The current name for each old name that the schema declares.
     pub renamed: BTreeMap<String, String>,
+    /// When the database was last restored. An earlier event may have had these changes before the restore undid them.
+    pub restored: Option<Time>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -48,14 +48,14 @@ pub fn forget(tx: &mut Tx, oldest: Option<Time>) -> Result<()> {
 /// Returns the current form of a message that was published at the time `at`.
 pub fn current(rows: &impl Read, at: Time, message: JsonObject) -> Result<JsonObject> {
     let upgrades = missed(rows, at, &message)?;
-    Ok(upgraded(message, &upgrades))
+    Ok(upgraded(message, at, &upgrades))
 }
 
 /// Returns the last forms that a message had before its current one, newest first.
 pub fn earlier_forms(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<EarlierForm>> {
     let upgrades = missed(rows, at, message)?;
     let form = |count: usize| EarlierForm {
-        message: upgraded(message.clone(), &upgrades[..count]),
+        message: upgraded(message.clone(), at, &upgrades[..count]),
         until: upgrades[count].received,
     };
     Ok((0..upgrades.len()).rev().take(EARLIER_FORMS_MAX).map(form).collect())
@@ -81,7 +81,7 @@ fn missed(rows: &impl Read, at: Time, message: &JsonObject) -> Result<Vec<Upgrad
     Ok(stored.map(|(_, upgrade)| upgrade).filter(|upgrade| upgrade.until >= at).collect())
 }
 
-fn upgraded(mut message: JsonObject, upgrades: &[Upgrade]) -> JsonObject {
+fn upgraded(mut message: JsonObject, at: Time, upgrades: &[Upgrade]) -> JsonObject {
     if upgrades.is_empty() {
         return message;
     }
@@ -89,7 +89,7 @@ fn upgraded(mut message: JsonObject, upgrades: &[Upgrade]) -> JsonObject {
         if let Some(Value::Object(record)) = message.0.get_mut(key) {
             let mut stored = record.clone();
             stored.shift_remove(DIGESTS);
-            upgrades.iter().for_each(|upgrade| alter(record, &mut stored, &upgrade.alteration));
+            upgrades.iter().for_each(|upgrade| alter(record, &mut stored, at, &upgrade.alteration));
         }
     }
     // `db` publishes the event of a large record in this form too.
@@ -101,13 +101,17 @@ fn upgraded(mut message: JsonObject, upgrades: &[Upgrade]) -> JsonObject {
 }
 
 /// Changes `stored` as the table has changed its records, and adds the result to the record that is `shown`.
-fn alter(shown: &mut Map<String, Value>, stored: &mut Map<String, Value>, alteration: &Alteration) {
+fn alter(shown: &mut Map<String, Value>, stored: &mut Map<String, Value>, at: Time, alteration: &Alteration) {
     for change in &alteration.changes {
-        change.apply(stored);
-        // A stray value has passed none of the field's protections, so it must not appear under the field's name.
-        if let FieldChange::Rename { strays, .. } = change {
+        if let FieldChange::Rename { sources, strays, .. } = change {
+            let is_repeated = Some(at) <= alteration.restored && !sources.iter().any(|name| stored.contains_key(name));
+            if is_repeated {
+                continue;
+            }
+            // A stray value has passed none of the field's protections, so it must not appear under the field's name.
             shown.retain(|name, _| !strays.contains(name));
         }
+        change.apply(stored);
         shown.extend(stored.clone());
     }
     for (old, new) in &alteration.renamed {

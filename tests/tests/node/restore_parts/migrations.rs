@@ -80,3 +80,30 @@ async fn a_push_drops_no_field_whose_conversion_a_restore_has_undone() -> Result
     ensure!(read["records"] == json!([{"id": "a", "cents": 100}]), "{read}");
     site.node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_rename_that_is_repeated_after_a_restore_keeps_the_field_in_earlier_events() -> Result<()> {
+    let site = Site::start().await?;
+    let define = async |field: &str, renamed: Value| {
+        let table = json!({"topic": "items", "schema": {"required": [field]}, "renamed": renamed});
+        call(&site.shop, "db/SetSchema", json!({"database": "app", "tables": {"items": table}})).await
+    };
+    define("price", json!({})).await?;
+    // The node itself answers the webhook with an error.
+    let url = format!("http://{}/v1/missing/Endpoint", site.node.listen());
+    let hook = json!({"topic": "items", "group": "g", "max_attempts": 1, "url": url});
+    for endpoint in ["event/ConfigureGroup", "event/SetWebhook"] {
+        call(&site.shop, endpoint, hook.clone()).await?;
+    }
+    call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"price": 7}})).await?;
+    site.back_up()?;
+    define("fee", json!({"price": "fee"})).await?;
+    site.restore("--account shop --database app --replace")?;
+    define("fee", json!({"price": "fee"})).await?;
+    let letter = || async {
+        Ok(call(&site.shop, "event/DeadLetters", json!({"topic": "items"})).await?["dead_letters"].get(0).cloned())
+    };
+    let letter = tests::wait::until("the webhook has failed", std::time::Duration::from_secs(60), letter).await?;
+    ensure!(letter["message"]["record"]["fee"] == 7, "{letter}");
+    site.node.check_no_panic()
+}

@@ -249,8 +249,8 @@ fn warning(api: &Api, migration: &Migration, databases: &[Database]) -> Result<O
         ),
         _ if migration.is_repeated => format!("runs again, because a restore of {table} has undone it"),
         Some("") if has_note && !is_in_place => format!(
-            "was cancelled, and starts again. The fields that it had filled miss any edits to {table} since then, so \
-             check those"
+            "starts again. If it was cancelled, the fields that it had filled miss any edits to {table} since then, \
+             so check those"
         ),
         Some("finished") if !has_note => format!("has lost its secret, but has run on {table}, and converts nothing"),
         None if !has_note && databases.iter().any(|database| database.has_recorded(&migration.progress)) => {

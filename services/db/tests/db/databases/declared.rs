@@ -223,7 +223,7 @@ fn a_watch_with_existing_records_sends_them_again_in_their_new_form() {
     let changes = [json!({"renamed": {"a": "b"}}), json!({"backfill": {"b": 2}}), json!({"dropped": ["a"]})];
     // A query with `$now` is run again instead of following the change log.
     for (change, query) in changes.iter().flat_map(|change| ["", "instant(at) < $now"].map(|query| (change, query))) {
-        let s = with_posts(json!({}), json!([{"a": 1, "at": "1971-01-01T00:00:00Z"}]));
+        let s = with_posts(json!({}), json!([{"a": 1, "at": "1969-01-01T00:00:00Z"}]));
         let request = WatchV2Request::default().table("app/posts".into()).query(query.into()).existing(true);
         let definition = change.clone();
         s.meanwhile(move |s| assert!(set(s, definition).unwrap().changed));

@@ -115,7 +115,7 @@ fn a_dead_letter_is_upgraded_for_as_long_as_it_is_replayed() {
         assert_eq!(app.first_record("posts", "work")["b"], 1);
         call(end);
     }
-    let is_stored = || events.dump().iter().any(|row| row.contains("upgrades"));
+    let is_stored = || events.dump().iter().any(|row| row.contains(&sdk::hex(b"upgrades")));
     assert!(is_stored());
     wait(8);
     assert!(!is_stored());
