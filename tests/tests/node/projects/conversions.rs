@@ -297,7 +297,7 @@ async fn retries_read_the_converted_records_and_steps_wait_for_a_held_table() ->
     project.call("workflow.Start", json!({"name": "order", "id": "a"})).await?;
     let parts = || async { anyhow::Ok(records(&project, "shop/parts").await?.as_array().map_or(0, Vec::len)) };
     wait::until("the step", WAIT, || async { Ok((parts().await? == 2).then_some(())) }).await?;
-    assert!(call("2").await.is_err_and(|error| error.to_string().contains("a migration is changing")));
+    assert!(call("2").await.is_err_and(|error| error.is(&wire::Reason::unavailable("migrating"))));
 
     project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
     project.done("push")?;
