@@ -31,7 +31,7 @@ type Command = (&'static str, &'static str, &'static str, fn(&[String]) -> Resul
 #[rustfmt::skip]
 const COMMANDS: &[Command] = &[
     ("dev", "Build a local cluster, start it and make the first calls", "[--release] [--nodes N] [--data DIR] [--once]", dev::run),
-    ("test", "Run the tests; a change must also pass --ci", "[--ci | --full | --peers] [STEP…]", test::run),
+    ("test", "Run the tests; a change must also pass --ci", "[--ci | --full | --parts | --part NAME | --peers] [STEP…]", test::run),
     ("build", "Build the release binary and print its path", "", programs::build),
     ("dist", "Build a profile-guided binary and package it as a tarball and a .deb", "[--out DIR] [--revision N] [--no-pgo | --binary FILE]", dist::run),
     ("new", "Create a service from a template", "service NAME", new::run),
@@ -43,6 +43,7 @@ const COMMANDS: &[Command] = &[
     ("conformance", "Run the catalogue's public examples against a node", "[--release]", programs::conformance),
     ("schemathesis", "Send valid and invalid requests generated from /openapi.json", "[--seed N] [--max-examples N]", programs::schemathesis),
     ("chaos", "Inject faults into real nodes under load and check their answers", "[--release] --nodes N --rounds N [--seed S] [--only kill|pause|restart|power|cut] [--moves]", programs::chaos),
+    ("life", "Take an application through releases, restores and days of waiting", "[--release] (FAMILY | 'STEP…')… [--only TEXT] [--seed S] [--verbose]", programs::life),
     ("drill", "Upgrade a cluster of an earlier commit under load", "upgrade [--from COMMIT] [--seed S] [--services] [--release]", drill::run),
     ("bench", "Benchmark Commons against Redis, etcd, PostgreSQL and NATS", "[ID…|curves] [--quick] [--json FILE] [--binary FILE]", bench::run),
     ("profile", "Show where a benchmark case spends its time", "[CASE] [--writers N]", bench::profile),

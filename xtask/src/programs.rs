@@ -28,6 +28,18 @@ pub fn chaos(args: &[String]) -> Result<()> {
     run(&mut against_node("chaos", args)?)
 }
 
+pub fn life(args: &[String]) -> Result<()> {
+    run(&mut life_command(args)?)
+}
+
+pub fn life_command(args: &[String]) -> Result<Command> {
+    let (profile, args) = Profile::Dev.or_release(args);
+    let mut command = with_node(Path::new("python3"), &cargo::build(profile, "commons")?);
+    // `-B` keeps compiled modules out of the checkout.
+    command.args(["-B", "tests/life"]).args(args);
+    Ok(command)
+}
+
 pub fn conformance(args: &[String]) -> Result<()> {
     run(&mut against_node("conformance", args)?)
 }

@@ -12,4 +12,3 @@ mod scrub;
 mod slow_work;
 mod watchers;
 mod workflows;
-mod year;

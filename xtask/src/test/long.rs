@@ -1,10 +1,10 @@
 //! The steps that `cargo xtask test --full` adds. They take minutes, use fresh seeds or need the release build.
 
 use super::steps::{LIGHT, api_features, run_chaos, simulation_tests};
-use super::{nextest, run_within};
+use super::{nextest, parts, run_within, under};
 use crate::cargo::{self, Profile};
-use crate::{bench, drill, paths, programs};
-use anyhow::Result;
+use crate::{bench, drill, paths, process, programs};
+use anyhow::{Result, ensure};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The module of the `full` test suite that runs as a separate step.
@@ -31,8 +31,8 @@ pub fn first_service() -> Result<()> {
 /// Runs the simulations' tests with all their seeds, and with the mutants: switches that each disable one safety rule.
 pub fn mutants() -> Result<()> {
     let features = "simulations/mutants,simulations/long-tests";
-    let args = [vec!["test", "--features", features], simulation_tests()].concat();
-    run_within(60, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
+    let args = [vec!["--features", features], simulation_tests()].concat();
+    nextest::run(&Profile::Dev.dir().join("commons"), &args, "all()")
 }
 
 /// Runs the randomised tests of the services and the shards with more rounds and seeds than the standard run uses.
@@ -72,6 +72,18 @@ pub fn upgrade() -> Result<()> {
 /// Runs a cluster through 40 simulated days. No other test runs at the same time, because this one compares CPU times.
 pub fn forty_days() -> Result<()> {
     nextest::run(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--no-capture"], FORTY_DAYS)
+}
+
+/// Builds the release binary. Each share but the last stops after 40 minutes, and the next goes on from there.
+pub fn release_build() -> Result<()> {
+    const TIMED_OUT: i32 = 124;
+    let (share, shares) = parts::share();
+    if share == shares {
+        return cargo::build(Profile::Release, "commons").map(drop);
+    }
+    let status = under("timeout", &["40m"], process::xtask()?.arg("build")).status()?;
+    ensure!(matches!(status.code(), Some(0 | TIMED_OUT)), "`cargo xtask build` failed with {status}");
+    Ok(())
 }
 
 /// Runs the black-box tests against the release binary, including those that only the release binary can pass.

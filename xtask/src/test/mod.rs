@@ -2,12 +2,14 @@
 //!
 //! Without a flag it runs the first tier, which needs no more than `cargo xtask dev` does. `--ci` runs the other checks that
 //! a change must pass. Both use the development build and fixed seeds. `--full` runs both and then the long checks.
-//! Naming steps runs only those. `--peers` runs the tests against real outside programs.
+//! Naming steps runs only those, and `--part` runs one of the [`parts`] of `--full`. `--peers` runs the tests against real
+//! outside programs.
 
 mod changed;
 mod deny;
 mod long;
 mod nextest;
+mod parts;
 mod peers;
 mod prune;
 mod requirements;
@@ -40,7 +42,7 @@ const NETWORK_CUTS: &[apt::Package] = &[apt::IPROUTE, apt::NFTABLES];
 
 const OTHER_TIERS: &str = "The other tiers of `cargo xtask test`:
     --ci      linters, the other black-box and browser tests, compatibility and chaos; a change must pass these too
-    --full    both of these tiers, and then the long checks
+    --full    both of these tiers, and then the long checks; --parts lists its parts, and --part NAME runs one
     --peers   services against the real programs that they call";
 
 /// An error that names an internet resource that a step needs but this machine cannot reach. It does not fail the run.
@@ -68,6 +70,7 @@ const STEPS: &[Step] = &[
     ("doc-tests", Tier::Ci, &[], steps::doc_tests),
     ("released", Tier::Ci, &[apt::CC], steps::released),
     ("chaos", Tier::Ci, NETWORK_CUTS, steps::chaos),
+    ("life", Tier::Ci, &[apt::CC], || steps::life(20, &["sample"])),
     ("simulator", Tier::Ci, &[], steps::simulator),
     ("scenarios", Tier::Ci, &[], steps::scenarios),
     ("advisories", Tier::Full, &[], deny::advisories),
@@ -80,6 +83,10 @@ const STEPS: &[Step] = &[
     ("fresh-seeds", Tier::Full, &[], long::fresh_seeds),
     ("upgrade", Tier::Full, &[], long::upgrade),
     ("forty-days", Tier::Full, &[], long::forty_days),
+    ("life-pairs", Tier::Full, &[apt::CC], || steps::life(90, &["pairs"])),
+    ("life-stops", Tier::Full, &[apt::CC], || steps::life(135, &["stops", "kills"])),
+    ("life-others", Tier::Full, &[apt::CC], || steps::life(90, &["year", "random", "undoing", "waits", "exceptions"])),
+    ("release-build", Tier::Full, &[], long::release_build),
     ("release-tests", Tier::Full, BLACK_BOX, long::release_tests),
     ("large-database", Tier::Full, &[], long::large_database),
     ("long-chaos", Tier::Full, NETWORK_CUTS, long::chaos),
@@ -88,7 +95,7 @@ const STEPS: &[Step] = &[
 
 /// The steps that run one after another in parallel with the step `ci-tests`, if the step `build` has built their
 /// programs. Alone, each would leave a processor idle.
-const BESIDE_TESTS: [&str; 5] = ["changed-apis", "doc-tests", "released", "chaos", "simulator"];
+const BESIDE_TESTS: [&str; 6] = ["changed-apis", "doc-tests", "released", "chaos", "life", "simulator"];
 
 /// How a step ended, as a line of the summary.
 struct Outcome {
@@ -98,11 +105,18 @@ struct Outcome {
 }
 
 pub fn run(args: &[String]) -> Result<()> {
-    if let [flag, names @ ..] = args
-        && flag == "--peers"
-    {
-        return peers::run(names);
+    match args {
+        [flag, names @ ..] if flag == "--peers" => peers::run(names),
+        [flag] if flag == "--parts" => {
+            parts::all().for_each(|(name, ..)| println!("{name}"));
+            Ok(())
+        }
+        [flag, name] if flag == "--part" => run_steps(&parts::enter(name)?),
+        _ => run_steps(args),
     }
+}
+
+fn run_steps(args: &[String]) -> Result<()> {
     let (started, selected) = (Instant::now(), select(args)?);
     let needed = selected.iter().flat_map(|(_, _, packages, _)| *packages);
     apt::install(&apt::BUILD.iter().chain(needed).copied().collect::<Vec<_>>())?;
@@ -178,7 +192,7 @@ fn select(args: &[String]) -> Result<Vec<&'static Step>> {
             (_, Some(step)) => named.push(step),
             (_, None) => {
                 let names: Vec<_> = STEPS.iter().map(|(name, ..)| *name).collect();
-                bail!("`{arg}` is not --ci, --full, --peers or one of the steps: {}", names.join(", "));
+                bail!("`{arg}` is not --ci, --full, --part NAME, --peers or one of the steps: {}", names.join(", "));
             }
         }
     }
@@ -231,6 +245,15 @@ mod tests {
         assert!(fast == first && first.iter().all(|step| !ci.contains(step)));
         assert!(ci.contains(&"clippy") && !ci.contains(&"fresh-seeds"));
         assert_eq!(full.len(), STEPS.len());
+    }
+
+    #[test]
+    fn every_step_is_in_one_part() {
+        let mut in_parts: Vec<&str> = parts::PARTS.iter().flat_map(|(.., steps)| *steps).copied().collect();
+        let mut full = names("--full").unwrap();
+        in_parts.sort_unstable();
+        full.sort_unstable();
+        assert_eq!(in_parts, full);
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Runs tests with cargo-nextest, which schedules the tests of all packages together. It is configured in
 //! `.config/nextest.toml`.
 
-use super::{requirements, run_within};
+use super::{parts, requirements, run_within};
 use crate::cargo::{self, Profile};
 use crate::{process, tools};
 use anyhow::Result;
@@ -29,6 +29,9 @@ pub fn run(node: &Path, targets: &[&str], filter: &str) -> Result<()> {
     for (name, default) in [("PROPTEST_RNG_SEED", "1"), ("COMMONS_TEST_SEED", "1"), ("NEXTEST_TEST_THREADS", &threads)]
     {
         command.env(name, std::env::var(name).unwrap_or_else(|_| default.into()));
+    }
+    if let (share, shares @ 2..) = parts::share() {
+        command.args(["--partition", &format!("count:{share}/{shares}")]);
     }
     command.args(targets).arg("--");
     for (test, _) in requirements::unmet() {

@@ -1,6 +1,6 @@
 //! The steps of the first tier and of `--ci`. They all use the development build and fixed seeds.
 
-use super::{changed, nextest, run_within, tiers, under};
+use super::{changed, nextest, parts, run_within, tiers, under};
 use crate::cargo::{self, Profile};
 use crate::{paths, process, programs};
 use anyhow::{Result, ensure};
@@ -123,6 +123,13 @@ pub fn schemathesis(args: &[String]) -> Result<()> {
     // Turn off the `too_slow` check. Schemathesis shares the processors with the other tests, so how fast it generates
     // requests says nothing about the node.
     run_within(40, &mut programs::schemathesis_command(&[args, &["--suppress-health-check=too_slow".into()]].concat())?)
+}
+
+/// Runs these families of the life test.
+pub fn life(minutes: u32, families: &[&str]) -> Result<()> {
+    let (share, shares) = parts::share();
+    let mut command = programs::life_command(&[format!("--part={share}/{shares}")])?;
+    run_within(minutes, command.args(families))
 }
 
 pub fn chaos() -> Result<()> {

@@ -1,0 +1,3 @@
+/* global commons */
+
+export default ({ body }) => commons.wallet.credit(body);
