@@ -164,7 +164,7 @@ fn an_attempt_that_a_suspension_interrupts_keeps_its_journal_for_60_days() {
         both.publish(json!({"calls": ["Debit"]}));
         both.run(0);
         // A sandbox would otherwise make further attempts.
-        both.functions.call(DeleteRequest::default().name("a".into())).unwrap();
+        both.functions.call(DeleteRequest::default().name(script("a").name)).unwrap();
         both.functions.advance(days * Duration::from_secs(86_400));
         both.functions.sweep().unwrap();
         let has_journal = both.functions.dump().iter().any(|row| row.contains(&sdk::hex(b"\0journal\0")));
