@@ -270,6 +270,24 @@ async fn a_consumer_does_not_start_to_use_a_field_that_its_waiting_events_lack()
 }
 
 #[tokio::test]
+async fn a_push_warns_of_dead_letters_that_lack_a_filled_field() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "letters").await?;
+    let consumer = "[functions.log]\nfile = 'f.js'\ntopic = 'posts'\nmax_attempts = 1";
+    project.write("commons.toml", format!("[databases.app.tables.posts]\ntopic = 'posts'\n{consumer}"))?;
+    project.write("f.js", "export default () => { throw new Error('down') }")?;
+    project.done("push")?;
+    project.call("event.Publish", json!({"topic": "posts", "message": {"record": {"price": 1}}})).await?;
+    handled(&project).await?;
+    let fill = "export const table = 'app/posts', fills = ['fee'], convert = () => ({ fee: 0 })";
+    project.write("migrations/1.js", fill)?;
+    project.done("push")?;
+    project.write("f.js", "export default ({ body }) => ({ value: body.record.fee })")?;
+    assert_has(&project.run("push")?.err, &["a replay of its dead letters may misread records", "made 1 change"]);
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_consumer_does_not_change_together_with_the_records_in_its_events() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "waiting").await?;

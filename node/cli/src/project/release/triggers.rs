@@ -13,6 +13,7 @@ use crate::function::trigger::group_of;
 use crate::project::Result;
 use crate::project::api::{Api, detail, items};
 use crate::project::file::dotted;
+use crate::project::kinds::Entry;
 use crate::project::plan::{Action, Step};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -40,6 +41,13 @@ fn new_group(Step { entry, .. }: &Step) -> String {
 
 fn old_group(Step { entry, .. }: &Step) -> String {
     group_of(entry.kind.id, &entry.name[0], entry.old("group"))
+}
+
+/// Returns the dead letters of the group that an entry's code will have, or none if the token may not read them.
+pub fn dead_letters(api: &Api, code: &Entry) -> Vec<Value> {
+    let group = group_of(code.kind.id, &code.name[0], code.get("group"));
+    let request = json!({ "topic": code.get("topic"), "group": group });
+    api.list("event.DeadLetters", request, "dead_letters").unwrap_or_default()
 }
 
 /// Returns whether a topic has no events, or `None` if it cannot be read.

@@ -42,6 +42,10 @@ fn objection(api: &Api, report: &Report, code: &Entry) -> Result<Option<String>>
         if let Some(id) = older_run(api, code, "running", since)? {
             return Ok(Some(format!("{change}, but its unfinished run {id} may have records that lack it")));
         }
+        if !added.is_in_events && has_older_dead_letter(api, code, since) {
+            report
+                .warn(&format!("{} {change}, so a replay of its dead letters may misread records", dotted(&code.path)));
+        }
         if let Some(id) = older_run(api, code, "failed", since)? {
             report.warn(&format!(
                 "{} {change}, so a retry of its failed run {id} may misread records",
@@ -72,6 +76,11 @@ fn has_older_event(api: &Api, code: &Entry, table: &str, since: Timestamp) -> Re
     let (database, table) = table.split_once('/').unwrap_or_default();
     let database = api.find("db.DescribeDatabase", json!({ "database": database }))?.unwrap_or_default();
     Ok(database["tables"][table]["topic"] == *code.old("topic"))
+}
+
+fn has_older_dead_letter(api: &Api, code: &Entry, since: Timestamp) -> bool {
+    let is_older = |letter: &Value| text(letter, "timestamp").parse().is_ok_and(|time: Timestamp| time <= since);
+    keeps_topic(code) && triggers::dead_letters(api, code).iter().any(is_older)
 }
 
 /// Returns the id of a run that began by this time. Any run can have a record, in its input or from a step.
