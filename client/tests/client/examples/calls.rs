@@ -392,6 +392,12 @@ example!(cache_delete_1, "cache", "Delete", r#"{"key":"name"}"#, |client| {
     let reply = client.call(cache::DeleteRequest { key: "name".into() }).await?;
 });
 
+example!(cache_delete_2, "cache", "Delete", r#"{"key":"counter","if_version":2}"#, |client| {
+    let reply = client.call(cache::DeleteV2Request::default()
+        .key("counter".into())
+        .if_version(2)).await?;
+});
+
 example!(cache_increment_1, "cache", "Increment", r#"{"key":"counter","value":2}"#, |client| {
     let reply = client.call(cache::IncrementRequest {
         key: "counter".into(),
@@ -1107,6 +1113,12 @@ example!(db_dropdatabase_1, "db", "DropDatabase", r#"{"database":"shop"}"#, |cli
         .database("shop".into())).await?;
 });
 
+example!(db_recordmigration_1, "db", "RecordMigration", r#"{"database":"shop","name":"shop/0001-seed"}"#, |client| {
+    let reply = client.call(db::RecordMigrationRequest::default()
+        .database("shop".into())
+        .name("shop/0001-seed".into())).await?;
+});
+
 example!(db_convert_1, "db", "Convert", r#"{"table":"shop/stock","name":"labels","step":"begin","fills":["label"],"records":[]}"#, |client| {
     let reply = client.call(db::ConvertRequest::default()
         .table("shop/stock".into())
@@ -1386,7 +1398,7 @@ example!(event_groups_1, "event", "Groups", r#"{"topic":"user"}"#, |client| {
     let reply = client.call(event::GroupsRequest { topic: "user".into() }).await?;
 });
 
-example!(event_groups_2, "event", "Groups", r#"{"topic":"jobs"}"#, |client| {
+example!(event_groups_2, "event", "Groups", r#"{"topic":"jobs","triggers":false}"#, |client| {
     let reply = client.call(event::GroupsV2Request::default()
         .topic("jobs".into())).await?;
 });
@@ -1404,25 +1416,25 @@ example!(event_configuregroup_1, "event", "ConfigureGroup", r#"{"topic":"jobs","
         .max_backoff_ms(Some(60000))).await?;
 });
 
-example!(event_deletegroup_1, "event", "DeleteGroup", r#"{"topic":"user","group":"crm"}"#, |client| {
+example!(event_deletegroup_1, "event", "DeleteGroup", r#"{"topic":"user","group":"crm","trigger":false}"#, |client| {
     let reply = client.call(event::DeleteGroupRequest::default()
         .topic("user".into())
         .group("crm".into())).await?;
 });
 
-example!(event_deadletters_1, "event", "DeadLetters", r#"{"topic":"jobs","group":"","limit":0,"cursor":""}"#, |client| {
+example!(event_deadletters_1, "event", "DeadLetters", r#"{"topic":"jobs","group":"","limit":0,"cursor":"","trigger":false}"#, |client| {
     let reply = client.call(event::DeadLettersRequest::default()
         .topic("jobs".into())).await?;
 });
 
-example!(event_replaydeadletters_1, "event", "ReplayDeadLetters", r#"{"topic":"jobs","group":"workers","ids":[],"all":true}"#, |client| {
+example!(event_replaydeadletters_1, "event", "ReplayDeadLetters", r#"{"topic":"jobs","group":"workers","ids":[],"all":true,"trigger":false,"to":""}"#, |client| {
     let reply = client.call(event::ReplayDeadLettersRequest::default()
         .topic("jobs".into())
         .group("workers".into())
         .all(true)).await?;
 });
 
-example!(event_deletedeadletters_1, "event", "DeleteDeadLetters", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"all":false}"#, |client| {
+example!(event_deletedeadletters_1, "event", "DeleteDeadLetters", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"all":false,"trigger":false}"#, |client| {
     let reply = client.call(event::DeleteDeadLettersRequest::default()
         .topic("jobs".into())
         .group("workers".into())
@@ -1449,6 +1461,12 @@ example!(event_extend_1, "event", "Extend", r#"{"topic":"jobs","group":"workers"
         .group("workers".into())
         .ids(vec!["00000000-0000-7000-95df-2ea78fec736f".into()])
         .ack_wait(600)).await?;
+});
+
+example!(event_reservetrigger_1, "event", "ReserveTrigger", r#"{"topic":"user","group":"function:welcome","resume":false,"cancel":false}"#, |client| {
+    let reply = client.call(event::ReserveTriggerRequest::default()
+        .topic("user".into())
+        .group("function:welcome".into())).await?;
 });
 
 example!(file_read_1, "file", "Read", r#"{"project":"examples","path":"/documents/text-files/file.txt"}"#, |client| {
@@ -1526,7 +1544,7 @@ example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client|
         .symbol("EURUSD".into())).await?;
 });
 
-example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false}"#, |client| {
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0}"#, |client| {
     let reply = client.call(function::DeployRequest::default()
         .name("hello".into())
         .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
@@ -1534,7 +1552,7 @@ example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"e
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null}"#, |client| {
+example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null}"#, |client| {
     let reply = client.call(function::UpdateRequest::default()
         .name("hello".into())
         .env_vars([("LANGUAGE".into(), "en".into())].into())
@@ -3622,7 +3640,7 @@ example!(wordle_delete_1, "wordle", "Delete", r#"{"player":"ada"}"#, |client| {
     }).await?;
 });
 
-example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null}"#, |client| {
+example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null}"#, |client| {
     let reply = client.call(workflow::DeployRequest::default()
         .source("export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })".into())
         .scopes(vec!["none".into()])).await?;
