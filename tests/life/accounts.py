@@ -163,6 +163,8 @@ def move(shop: Shop, _: str) -> None:
             shop.account = target
             # Once it serves anything, it must serve everything.
             shop.refusals = set()
+            for endpoint, request in [("db.Read", {"table": "shop/orders"}), ("user.Read", {"id": "ann"})]:
+                require(target.send(endpoint, request).code == 200, "an import serves partial data", endpoint)
             days.retry_interrupted(shop)
             invariants.check_all(shop)
             days.probe(shop)

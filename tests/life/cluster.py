@@ -56,6 +56,7 @@ class Cluster:
         self.retried: list[Reply] = []
         self.secret = folder / "0/secret"
         self.env = clock.env | {
+            **{name: value for name, value in os.environ.items() if name.startswith("COMMONS_TEST_")},
             "PATH": os.environ["PATH"],
             "TMPDIR": str(folder),
             "COMMONS_CONFIG": "/dev/null",
