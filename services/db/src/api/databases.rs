@@ -98,9 +98,10 @@ api_types! {
         pub time: wire::Rfc3339,
     }
 
-    /// Record in a database that it has been through a migration. `commons push` calls this for each script.
+    /// Record in a database that it has been through a migration.
     ///
-    /// Call it yourself if a restore has undone a migration that the database does not need again.
+    /// `commons push` calls this for each script. Call it yourself if a restore has undone a migration that the
+    /// database does not need again.
     pub struct RecordMigrationRequest {
         /// The name of the database.
         #[schemars(transform = DATABASE.on())]

@@ -20,8 +20,6 @@ const EXTENDED_FOR: Duration = DAY.saturating_mul(38);
 const REPEAT_AFTER: Duration = Duration::from_secs(3600);
 /// The delay after the job has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
-/// The most events of one job.
-const JOB_EVENTS_MAX: usize = 100;
 /// The name of the job, and of the timer that starts it.
 const JOB: &str = "protect";
 
@@ -97,7 +95,7 @@ impl GroupTx<'_, '_> {
     /// Stores an event's row, and asks for an extension. An event that is waiting for one keeps its place.
     pub fn store_protection(&mut self, seq: u64, protection: Protection) -> Result<()> {
         self.queue.has_failed = true;
-        let (now, revision) = (self.tx.now(), self.tx.random());
+        let (now, revision) = (self.tx.now(), new_revision(self.tx));
         let due = Some(protection.due.map_or(now, |due| due.min(now)));
         store(self.tx, (self.group.clone(), seq), &Protection { due, is_repetition: false, revision, ..protection })?;
         start_next_job(self.tx)
@@ -117,6 +115,11 @@ pub fn has_lapsed(rows: &impl Read, group: &str, open: &Open, failed_at: Time) -
         Some(protection) => protection.until <= rows.now(),
         None => open.tries > 0 && !starts_runs(group) && failed_at.plus(usual_retention(group)) <= rows.now(),
     })
+}
+
+/// Returns a random number that fits a signed integer, as the numbers in requests must.
+fn new_revision(tx: &mut Tx) -> u64 {
+    tx.random() >> 1
 }
 
 fn store(tx: &mut Tx, key: EventKey, protection: &Protection) -> Result<()> {
@@ -194,7 +197,7 @@ pub fn end(tx: &mut Tx, req: EndProtectingRequest) -> Result<LeaveResponse> {
             protection.until = req.until;
         }
         let due = (!protection.is_repetition).then(|| now.plus(REPEAT_AFTER));
-        let revision = tx.random();
+        let revision = new_revision(tx);
         store(tx, key, &Protection { due, is_repetition: true, revision, ..protection })?;
     }
     tx.cancel_job(JOB)?;
