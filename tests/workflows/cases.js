@@ -45,6 +45,8 @@ export function casesOf({ families, instants }) {
   const met = Object.entries(programs).filter(([, { family }]) => families.includes(family));
   return met.flatMap(([program, { chains }]) => {
     const all = orders([...chains.map((chain) => chain.split(" ")), instants]);
-    return Array.from(all, (order) => ({ program, order }));
+    // An outage is worth its time only if something happens during it.
+    const isEventful = (/** @type {string[]} */ order) => instants.length < 2 || !order.join().includes(instants.join());
+    return [...all].filter(isEventful).map((order) => ({ program, order }));
   });
 }
