@@ -60,7 +60,8 @@ async function askToReplay(title, request, replay) {
   const active = groups.filter((group) => group.consumer).map((group) => group.name);
   const content = active.length === 0 || active.includes(request.group)
     ? h("p", `Only the group ${request.group} receives a replayed event.`)
-    : field("Replay to", h("select", { name: "to" }, active.map((name) => h("option", name))), `${request.group} was removed.`);
+    : field("Replay to", h("select", { name: "to" }, active.map((name) => h("option", name))),
+      `${request.group} was removed. Choose its successor. The dead letters of events that it has received itself are deleted.`);
   ask(title, "Replay", content, ({ to }) => replay({ ...request, to }));
 }
 

@@ -59,7 +59,10 @@ impl GroupTx<'_, '_> {
     pub fn save_unhandled(&mut self, end: u64, cause: Cause, budget: &mut Budget) -> Result<bool> {
         let (group, end) = (self.group.clone(), end.min(self.log.next));
         let free = self.tx.scan(&FREE).only(&group).before(&(group.clone(), end));
-        for (_, open) in if self.progress.free > 0 { free.take(self.progress.free as usize)? } else { vec![] } {
+        // Every abandoned event spends budget, so one more than a batch shows whether any remain.
+        let limit =
+            (self.progress.free as usize).min(if cause == Cause::Abandoned { BATCH_EVENTS + 1 } else { usize::MAX });
+        for (_, open) in if limit > 0 { free.take(limit)? } else { vec![] } {
             if cause == Cause::Expired && self.has_lasting_copy(open.seq)? {
                 continue;
             }

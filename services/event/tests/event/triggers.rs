@@ -120,6 +120,40 @@ fn a_returning_consumer_starts_at_the_end_unless_it_names_its_group_or_has_a_res
 }
 
 #[test]
+fn a_consumer_that_names_the_old_group_too_late_gets_no_event_twice() {
+    let events = events();
+    join(&events, "pay", "");
+    publish(&events, "a");
+    join(&events, "charge", "");
+    leave(&events, "pay");
+    publish(&events, "b");
+    assert_eq!(drain(&events, "charge"), "b");
+    publish(&events, "c");
+    join(&events, "charge", "pay");
+    publish(&events, "d");
+    assert_eq!(drain(&events, "charge"), "d");
+    for group in ["function:pay", "function:charge"] {
+        events.call(replay(group).to("function:pay".into())).unwrap();
+    }
+    assert_eq!((drain(&events, "charge"), dead_letters(&events)), ("ac".into(), vec![]));
+}
+
+#[test]
+fn several_batches_of_resumed_events_are_abandoned_again() {
+    let events = events();
+    join(&events, "pay", "");
+    events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600] }).unwrap();
+    for _ in 0..2 {
+        join(&events, "pay", "pay");
+        events.advance(Duration::from_secs(10));
+        assert_eq!(dead_letters(&events), []);
+        leave(&events, "pay");
+        events.advance(Duration::from_secs(10));
+        assert_eq!(dead_letters(&events).len(), 600);
+    }
+}
+
+#[test]
 fn a_conversion_after_an_import_returns_to_the_imported_position() {
     let events = events();
     publish(&events, "a");

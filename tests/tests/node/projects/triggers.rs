@@ -83,3 +83,33 @@ async fn a_pruned_consumer_leaves_dead_letters_and_a_rollback_continues_where_it
     project.reaches("111", 0).await?;
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_rollback_to_a_consumer_with_a_group_skips_what_its_replacement_has_handled() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "replaced").await?;
+    project.push_consumer("charge", "group = 'pay'")?;
+    project.push_consumer("bill", "")?;
+    project.order(1).await?;
+    project.reaches("1", 0).await?;
+    wait::until("the event to be finished", Duration::from_secs(60), || async {
+        Ok((project.call("function.Backlog", json!({"name": "bill"})).await?["events"] == "0").then_some(()))
+    })
+    .await?;
+    project.done("rollback")?;
+    project.order(10).await?;
+    project.reaches("11", 0).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_replay_to_another_consumer_says_what_it_has_dropped() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "dropped").await?;
+    let other = "[functions.charge]\nfile = 'f.js'\ntopic = 'orders'\nscopes = ['wallet']";
+    project.push_consumer("pay", &format!("max_attempts = 1\nenv.DOWN = 'yes'\n{other}"))?;
+    project.order(1).await?;
+    project.reaches("2", 1).await?;
+    assert_has(&project.dead_letters("charge --from pay --replay")?, &["replayed 0, dropped 1 that charge has"]);
+    node.check_no_panic()
+}

@@ -2,7 +2,7 @@
 //!
 //! | Code that gets a topic | Starts |
 //! |---|---|
-//! | with the `group` of earlier code | where that code stops |
+//! | with the `group` of earlier code | where that code stops, unless a rollback takes the topic from another group |
 //! | in place of code in another group | at the topic's end. What the other leaves becomes dead letters |
 //! | back, in a rollback | where it stopped |
 //! | otherwise | with the events since the switch began |
@@ -86,6 +86,17 @@ fn predecessor<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
     losers().find(|old| old_group(old) == new_group(new)).or_else(|| losers().find(|old| !has_heir(old)))
 }
 
+/// Returns whether a rollback brings back code that has a `group`, after another group has done its work. It must not
+/// continue where it stopped.
+fn was_replaced(steps: &[&Step], new: &Step) -> bool {
+    let is_other = |old: &Step| old_group(old) != new_group(new);
+    new.restored.is_some() && names_group(new) && predecessor(steps, new).is_some_and(is_other)
+}
+
+fn names_group(step: &Step) -> bool {
+    named(step.entry.get("group")).is_some()
+}
+
 /// Warns of each consumer that replaces another without taking over its group, or that takes the group of one that stays.
 pub fn warn(report: &Report, steps: &[Step]) {
     let steps = Vec::from_iter(steps);
@@ -96,10 +107,12 @@ pub fn warn(report: &Report, steps: &[Step]) {
             let key = from.strip_prefix(&format!("{kind}:")).filter(|_| new.restored.is_none());
             let advice = key.map(|key| format!(". A rename with group = \"{key}\" avoids this")).unwrap_or_default();
             let old = dotted(&old.entry.path);
+            let resumes = names_group(new) && new.restored.is_none();
+            let unless = if resumes { format!(", unless {group} still has a position") } else { String::new() };
             report.warn(&format!(
-                "{path} does not continue where {old} stops, but at the end of the topic {topic}. Events during the \
-                 switch can reach both. Those that {old} leaves become dead letters: see `commons {kind} dead-letters \
-                 {name} --from {from}`{advice}"
+                "{path} does not continue where {old} stops, but at the end of the topic {topic}{unless}. Events \
+                 during the switch can reach both. Those that {old} leaves become dead letters: see `commons {kind} \
+                 dead-letters {name} --from {from}`{advice}"
             ));
         }
         let is_rival = |it: &Step| it.entry.path != new.entry.path && it.entry.get("topic") == topic;
@@ -114,9 +127,10 @@ pub fn warn(report: &Report, steps: &[Step]) {
 /// unfinished release has left, because the code that stayed may have done the work for those events.
 pub fn reserve(api: &Api, report: &Report, steps: &[&Step], is_after_failure: bool) -> Result<()> {
     let mut reserved = vec![];
-    for new in steps.iter().filter(|new| predecessor(steps, new).is_none()) {
+    for new in steps.iter().filter(|new| predecessor(steps, new).is_none() || was_replaced(steps, new)) {
         let Some(topic) = gained(new) else { continue };
-        match reserve_one(api, topic, new) {
+        let resume = (new.restored.is_some() || names_group(new)) && !was_replaced(steps, new);
+        match reserve_one(api, topic, new, resume) {
             Ok(()) => reserved.push(json!([topic, new_group(new)])),
             Err(why) if !is_not_offered(&why) => return Err(why),
             Err(why) if new.restored.is_some() || may_publish(api, steps, new, topic) => report.warn(&format!(
@@ -131,12 +145,11 @@ pub fn reserve(api: &Api, report: &Report, steps: &[&Step], is_after_failure: bo
     cancelled.or_else(|why| if is_not_offered(&why) { Ok(()) } else { Err(why) })
 }
 
-fn reserve_one(api: &Api, topic: &str, new: &Step) -> Result<()> {
+fn reserve_one(api: &Api, topic: &str, new: &Step, resume: bool) -> Result<()> {
     // Ask first, because the client would retry the cluster's own refusal until its deadline.
     if api.call("event.Groups", json!({ "topic": topic, "triggers": true }))?["triggers"] != true {
         return Err(client::Error::Answered(UPGRADE_PENDING.refuse("a node runs an older release")).into());
     }
-    let resume = new.restored.is_some() || named(new.entry.get("group")).is_some();
     api.call("event.ReserveTrigger", json!({ "topic": topic, "group": new_group(new), "resume": resume })).map(drop)
 }
 

@@ -3,6 +3,7 @@
 //! | A consumer joins | It starts |
 //! |---|---|
 //! | a group that has a consumer | where that one stops |
+//! | a group in place of another one of this topic | at the end of the topic |
 //! | a reserved group, or one that it names with `group` | at the group's position, with the abandoned events |
 //! | in a conversion | at the position that it has kept itself |
 //! | otherwise | at the end of the topic |
@@ -39,13 +40,15 @@ pub fn subscribe(tx: &mut Tx, mut req: SubscribeRequest) -> Result<LeaveResponse
     let mut start = if req.after == 0 { 0 } else { tx.get_or_default(&JUMPS)?.seq(req.after) + 1 };
     let mut change = TriggerTx::on(tx, &req.topic, &group)?;
     // A consumer that changes its group has had every event so far in the old one.
-    if start > change.work.log.next || (earlier.is_some_and(|earlier| earlier != group) && !req.is_conversion) {
+    let has_moved = earlier.is_some_and(|earlier| earlier != group) && !req.is_conversion;
+    change.trigger.is_reserved &= !has_moved;
+    if start > change.work.log.next || has_moved {
         start = change.work.log.next;
     }
     if !std::mem::take(&mut req.is_busy) {
         change.end_handover(|handover| handover.consumer == req.consumer);
     }
-    change.join(&req, start)?;
+    change.join(&req, start, !req.settings.group.is_empty() && !has_moved)?;
     change.work.drop_missing()?;
     let (trigger, work) = (&change.trigger, &mut change.work);
     if trigger.delivers_to(&req.consumer) && work.queue.waiting == 0 {
@@ -144,12 +147,12 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         self.work.queue.policy.is_none()
     }
 
-    fn join(&mut self, req: &SubscribeRequest, start: u64) -> Result<()> {
+    fn join(&mut self, req: &SubscribeRequest, start: u64, resumes: bool) -> Result<()> {
         let place = self.trigger.consumers.iter().position(|member| member.consumer == req.consumer);
         let has_others = self.trigger.consumers.len() > usize::from(place.is_some());
         match (req.is_conversion, has_others) {
             (true, false) => self.convert(start, req.failures)?,
-            (false, false) if place.is_none() => self.start(start, !req.settings.group.is_empty())?,
+            (false, false) if place.is_none() => self.start(start, resumes)?,
             (false, true) if place.is_none() => self.begin_handover()?,
             _ => {}
         }
@@ -165,10 +168,10 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
     }
 
     /// Sets the position for the consumer of a group that has none.
-    fn start(&mut self, start: u64, is_named: bool) -> Result<()> {
+    fn start(&mut self, start: u64, resumes: bool) -> Result<()> {
         if self.is_unused() && !(self.trigger.is_reserved && self.work.progress.next <= start) {
             self.restart(start);
-        } else if self.trigger.is_reserved || is_named {
+        } else if self.trigger.is_reserved || resumes {
             let from = self.latest_start();
             // The events from before the latest start stay dead letters, and may still have to become them.
             if !matches!(self.trigger.pending, Some(Pending::AbandonBefore(end)) if end <= from) {
