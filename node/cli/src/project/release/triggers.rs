@@ -101,7 +101,8 @@ fn names_group(step: &Step) -> bool {
 pub fn warn(report: &Report, steps: &[Step]) {
     let steps = Vec::from_iter(steps);
     for new in &steps {
-        let (Some(topic), path, group) = (gained(new), dotted(&new.entry.path), new_group(new)) else { continue };
+        let Some(topic) = gained(new) else { continue };
+        let (path, group) = (dotted(&new.entry.path), new_group(new));
         if let Some(old) = predecessor(&steps, new).filter(|old| old_group(old) != group) {
             let (kind, name, from) = (new.entry.kind.id, &new.entry.name[0], old_group(old));
             let key = from.strip_prefix(&format!("{kind}:")).filter(|_| new.restored.is_none());
