@@ -21,7 +21,7 @@ use sdk::{Error, Time};
 use std::time::Duration;
 use storage::replica;
 
-pub(super) const STEP: &str = "~step";
+pub(crate) const STEP: &str = "~step";
 pub(super) const LAG: &str = "~lag";
 /// The number of random bits in the epoch of a step, which keep an epoch from being used twice (P1).
 const RANDOM_BITS: u32 = 29;

@@ -11,6 +11,7 @@ mod tests;
 
 use super::account_data::walk::walk;
 use super::losses::store::{AuditState, HOME};
+use crate::clock::grace::STEP;
 use crate::rows::{Committed, engine_error};
 use crate::shard::SAGA;
 use bytes::Bytes;
@@ -106,12 +107,12 @@ fn unused_key(store: &ReplicaStore, key: &[u8]) -> Result<Bytes> {
 
 /// Copies the marks, which record the last applied log entry of each writer, such as a service. Each new group gets
 /// each writer's latest time among the old groups that it takes over from, so that no clock goes back (P13). It also
-/// gets the highest history number of those groups.
+/// gets the highest history number of those groups, and the largest step that their graces leave out.
 fn copy_marks(old: &Groups, new: &Groups, layout: &Layout<'_>) -> Result<()> {
     let mut latest = BTreeMap::<(GroupId, String), (u64, i64)>::new();
     for (group, store) in old {
         for (writer, Mark { epoch, now_ns, .. }) in store.view(marks_in).map_err(engine_error)? {
-            let epoch = if writer == HISTORY { epoch } else { 0 };
+            let epoch = if writer == HISTORY || writer == STEP { epoch } else { 0 };
             for to in layout.successors(*group) {
                 let known = latest.entry((to, writer.clone())).or_default();
                 *known = (epoch.max(known.0), now_ns.max(known.1));

@@ -2,6 +2,7 @@
 
 use super::home::Layout;
 use super::{Groups, read, regroup, write};
+use crate::clock::grace::STEP;
 use crate::shard::tests::fixture::{Proposed, TestShard, bump, caller, session};
 use crate::shard::{Command, ParkedFilter, ScanLimit, Shard, Step, find_parked};
 use crate::test_service::{self, AlarmRequest, FadeRequest, GiveRequest, PassRequest};
@@ -183,4 +184,15 @@ fn the_successors_of_a_group_are_exactly_the_new_owners_of_its_slots() {
             assert_eq!(layout.successors(group).collect::<BTreeSet<_>>(), owners, "{old} to {new}");
         }
     }
+}
+
+#[test]
+fn p13_regrouping_preserves_a_grace() {
+    let mut source = Source::new();
+    let step = Mark { epoch: 1 << 40, n: 0, now_ns: source.0[0].now.time.0 };
+    for shard in &mut source.0 {
+        shard.rows.change(vec![put_mark(STEP, step)]);
+    }
+    let new = moved(&source.stored(), 3, &[test_service::service()]).unwrap();
+    assert!(new.values().all(|store| mark(store, STEP).unwrap() == Some(step)));
 }
