@@ -118,8 +118,8 @@ impl Run {
         self.run_state.is_faulty()
     }
 
-    /// Returns whether a node has started with its clock far ahead and no other clock to compare it with. Anything
-    /// scheduled since then may be due that much later.
+    /// Returns whether a node has started with its clock far ahead and no other clock to compare it with, or a sole
+    /// node has followed a jump of its clock. Anything scheduled since then may be due that much later.
     pub fn leapt(&self) -> bool {
         self.run_state.leapt.load(Ordering::Relaxed)
     }
