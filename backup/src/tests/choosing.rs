@@ -1,7 +1,7 @@
 //! Tests of which backup counts as the newest, when several clusters share a store or a clock was wrong.
 
 use crate::archive::{Wanted, choose};
-use crate::manifest::{MANIFESTS, Manifest};
+use crate::manifest::{LogPosition, MANIFESTS, Manifest};
 use crate::prune::{Options, prune};
 use crate::store::{Memory, Store};
 use crate::{Error, read};
@@ -50,6 +50,23 @@ async fn a_backup_dated_in_the_future_does_not_count_as_the_newest() {
     let pruned = prune(&store, &options).await.unwrap();
     assert!(pruned.removed == ["1"] && pruned.future == ["9"], "{pruned:?}");
     assert_eq!(Vec::from_iter(read::complete(&store).await.unwrap()), ["2", "9"]);
+}
+
+#[tokio::test]
+async fn a_backup_dated_in_the_future_is_the_newest_only_if_its_log_position_is_the_furthest() {
+    let at = |rebuilds, entries| Some(LogPosition { entries, rebuilds });
+    for (other, is_newest) in [(at(0, 4), true), (at(0, 5), false), (at(0, 6), false), (at(1, 4), false), (None, false)]
+    {
+        let store = store_with(&[("2", "a", 2), ("9", "a", 9)]).await;
+        for (name, log) in [("2", other), ("9", at(0, 5))] {
+            let manifest = Manifest { log, ..read::manifest(&store, name).await.unwrap() };
+            store.put(&format!("{MANIFESTS}/{name}"), manifest.encode().into()).await.unwrap();
+        }
+        match read::newest(&store, "", 3 * HOUR_NS).await {
+            Ok(newest) => assert!(is_newest && newest.name == "9", "{other:?}"),
+            Err(error) => assert!(!is_newest && matches!(error, Error::Future(_)), "{other:?}: {error}"),
+        }
+    }
 }
 
 #[tokio::test]

@@ -100,6 +100,7 @@ impl Status for NodeStatus {
             "advice": self.advice(&meta, &alive, &health),
             "cut_off": self.member.is_isolated(CUT_OFF),
             "clock": self.member.clock().describe(),
+            "time": wire::Rfc3339(self.backup_clock.now_ns()),
             "stopping": self.member.is_stopping(),
             "paused": meta.backups.paused,
             "last_backup": meta.backups.last.as_ref().and_then(|last| Some(json!({ "name": last.name, "age_seconds": self.backup_clock.age(last.taken_ns)?.as_secs() }))),

@@ -127,6 +127,13 @@ async fn restore_by_the_audit_log(node: &Node) -> Result<()> {
     let restored = run(node, &[&source[..], &["--account", "local", "--table", "orders", "--as", "back"]].concat())?;
     ensure!(restored.code == Some(0) && restored.err.contains("differed from the system clock"), "{restored:?}");
     ensure!(call(node, "db/Read", json!({"table": "back"})).await?["records"][0]["id"] == "o1");
+
+    // A relative time counts back from the cluster's time, so it finds the last backup now and none an hour ago.
+    for (at, expected) in [("now", "differed from the system clock"), ("1h ago", "the earliest is")] {
+        let source = ["restore", "--from", &store, "--secret-file", &secret, "--at", at];
+        let output = run(node, &[&source[..], &["--account", "local", "--table", "orders", "--as", "b"]].concat())?;
+        ensure!(output.err.contains(expected) && !output.err.contains("much earlier"), "{output:?}");
+    }
     Ok(())
 }
 

@@ -12,7 +12,6 @@ use super::{Lock, addresses, installations, pages};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use actors::env::{Env, SystemEnv};
 use actors::system::account_data::{
     EraseRequest, ImportRequest, ImportTimersRequest, Portable, ROWS_MAX, StoredRequest,
 };
@@ -20,7 +19,6 @@ use node_server::accounts::api as accounts;
 use node_server::accounts::restores::api::{IMPORT, RecordRestoreRequest, RestoresRequest};
 use sdk::runtime::TIMERS;
 use std::path::{Path, PathBuf};
-use wire::Rfc3339;
 
 /// A request is sent once its rows have this many bytes. Even with the largest possible row added, it stays within the
 /// body limit.
@@ -126,10 +124,11 @@ async fn begin(lock: &Lock) -> Result<Option<RecordRestoreRequest>, Failure> {
     let earlier = unfinished.iter().find(|earlier| earlier.account == *account && earlier.part.is_empty());
     let was_suspended = client.call(accounts::ReadRequest { account: account.clone() }).await?.suspended;
     let earlier = earlier.filter(|_| was_suspended);
+    let now = super::cluster_time(client).await?;
     let record = RecordRestoreRequest::default()
         .account(account.clone())
         .command(IMPORT.into())
-        .point(earlier.map_or_else(|| Rfc3339(SystemEnv.wall_ns()), |earlier| earlier.point))
+        .point(earlier.map_or(now, |earlier| earlier.point))
         .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends))
         .erased(earlier.is_some_and(|earlier| earlier.erased));
     lock.call(record.clone()).await?;

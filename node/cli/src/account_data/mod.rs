@@ -23,9 +23,11 @@ use super::connect::ConnectArgs;
 use super::failure::Failure;
 use super::output::{self, Format};
 use super::table;
+use actors::env::{Env, SystemEnv};
 use client::Client;
 use folder::Manifest;
 use serde_json::json;
+use wire::Rfc3339;
 
 pub async fn connect(target: &ConnectArgs) -> Result<Client, Failure> {
     Ok(target.connect().await?.with_deadline(node_server::deadline::DEADLINE_MAX))
@@ -36,6 +38,15 @@ pub async fn active_format(client: &Client) -> Result<wire::Format, Failure> {
     let mut status = client.call_json("_", "Status", &json!({})).await?;
     serde_json::from_value(status["format"].take())
         .map_err(|why| Failure::Run(format!("the node did not report its format: {why}")))
+}
+
+/// Asks the node for the time by which it dates restore points. A node of an older release reports none, and dates
+/// them by the system clock.
+pub async fn cluster_time(client: &Client) -> Result<Rfc3339, Failure> {
+    let mut status = client.call_json("_", "Status", &json!({})).await?;
+    let time: Option<Rfc3339> = serde_json::from_value(status["time"].take())
+        .map_err(|why| Failure::Run(format!("the node reported an invalid time: {why}")))?;
+    Ok(time.unwrap_or_else(|| Rfc3339(SystemEnv.wall_ns())))
 }
 
 /// Waits for the jobs that erase installations, because the rows that are written next may belong to one of them.

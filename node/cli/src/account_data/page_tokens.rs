@@ -3,7 +3,6 @@
 use super::Lock;
 use super::calls::{find_account, found, text};
 use crate::failure::Failure;
-use actors::env::{Env, SystemEnv};
 use client::Client;
 use node_server::accounts::api::{
     CreatePublishableTokenRequest, ListTokensRequest, RevokeTokenRequest, TOO_MANY_TOKENS, Token,
@@ -65,7 +64,8 @@ impl PageTokens {
         let of_app = self.tokens.iter().flatten().filter(|token| token.description.ends_with(&purpose));
         let Some(old) = of_app.max_by_key(|token| token.created.0) else { return Ok(None) };
         let is_revoked = self.is_of_same_cluster(here) && here.tokens.is_some() && !here.has(old);
-        let ttl = old.expires.map(|expires| (expires.0 - SystemEnv.wall_ns()) / 1_000_000_000);
+        let now = super::cluster_time(&lock.client).await?;
+        let ttl = old.expires.map(|expires| (expires.0 - now.0) / 1_000_000_000);
         if is_revoked || ttl.is_some_and(|seconds| seconds < 1) {
             return Ok(None);
         }

@@ -59,7 +59,7 @@ struct Moment {
 
 impl Moment {
     fn parse(text: &str) -> Result<Moment, String> {
-        Ok(Moment { text: text.into(), ns: time::parse(text)? })
+        Ok(Moment { text: text.into(), ns: time::parse(text, SystemEnv.wall_ns())? })
     }
 }
 
@@ -67,6 +67,15 @@ impl Origin {
     /// Returns a text that stays the same when the command is repeated, even if its time is relative.
     pub(super) fn as_typed(&self) -> String {
         json!([self.source.from, self.name, self.cluster, self.at.as_ref().map(|at| &at.text)]).to_string()
+    }
+
+    /// Returns the origin with a relative time counted back from `now`, instead of from this machine's clock.
+    pub(super) fn relative_to(&self, now: Rfc3339) -> Result<Origin, Failure> {
+        let mut origin = self.clone();
+        if let Some(at) = &mut origin.at {
+            at.ns = time::parse(&at.text, now.0).map_err(Failure::Usage)?;
+        }
+        Ok(origin)
     }
 
     /// Returns the origin with its time fixed to a point that it has selected before.

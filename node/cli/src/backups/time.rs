@@ -1,7 +1,6 @@
 //! The time that `--at` names. A time without a zone is UTC, like every time that Commons prints, so that a command
 //! means the same on every machine.
 
-use actors::env::{Env, SystemEnv};
 use jiff::fmt::temporal::Pieces;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
@@ -14,9 +13,9 @@ pub(super) fn point(ns: i64) -> String {
     wire::Rfc3339(ns - ns.rem_euclid(1_000_000)).to_string()
 }
 
-/// Returns nanoseconds since 1970.
-pub(super) fn parse(text: &str) -> Result<i64, String> {
-    let now = Timestamp::from_nanosecond(SystemEnv.wall_ns().into()).map_err(|error| error.to_string())?;
+/// Returns nanoseconds since 1970. A relative time counts back from `now_ns`.
+pub(super) fn parse(text: &str, now_ns: i64) -> Result<i64, String> {
+    let now = Timestamp::from_nanosecond(now_ns.into()).map_err(|error| error.to_string())?;
     parse_at(text, now)?.as_nanosecond().try_into().map_err(|_| "the year is out of range".into())
 }
 
@@ -102,7 +101,7 @@ mod tests {
         same.iter().for_each(|text| assert_eq!(parsed(text), "2026-03-01T09:05:00Z", "{text}"));
         assert_eq!(parsed("2 days ago"), "2026-02-27T23:30:00Z");
         assert_eq!(parsed("0:10 Europe/Berlin"), "2026-03-01T23:10:00Z");
-        assert_eq!(parse(&point(1_772_355_900_123_456_789)), Ok(1_772_355_900_123_000_000));
+        assert_eq!(parse(&point(1_772_355_900_123_456_789), 0), Ok(1_772_355_900_123_000_000));
     }
 
     #[test]

@@ -139,6 +139,7 @@ pub async fn restore(
     format: Format,
 ) -> Result<(), Failure> {
     let live = account_data::connect(target).await?;
+    let origin = &origin.relative_to(account_data::cluster_time(&live).await?)?;
     let name = |original: &str| asked.rename.clone().unwrap_or_else(|| original.into());
     let (target, part) = match (&asked.table, &asked.database, &asked.files) {
         (Some(table), _, _) => (account.to_string(), table::part(table, &name(table))?),
