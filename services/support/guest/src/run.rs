@@ -4,7 +4,7 @@ pub use crate::host::ReadCode;
 
 use crate::effects::{Effects, Ending, Stop, unrecorded_success};
 use crate::engine::{Failure, Host, Invocation, Language, Program, Report};
-use crate::gateway::Context;
+use crate::gateway::{Context, Invoker};
 use crate::host::GuestHost;
 use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
@@ -229,7 +229,9 @@ impl<'code> Guest<'code> {
             let can_wait = if effects.is_step() { host.counts().total == 0 } else { effects.policy.can_wait };
             result.map_err(|failure| if can_wait { failure.busy_if_memory_in_use() } else { failure }.into())
         });
-        let held = host.counts().held.clone();
+        // A job that learns of the migration calls again and again, and each call would send such a fetch once more.
+        let would_resend = host.context.invoker().0 == Invoker::Trigger && effects.lock().pass.has_sent_unsafe_fetch();
+        let held = host.counts().held.clone().filter(|_| !would_resend);
         let result = result.map_err(|error| match held {
             // Clients retry an endpoint that a migration has held up, and so finish what it may have begun.
             Some(held) if effects.contract.is_some() => held.by_cluster().with_outcome(Outcome::Unknown),

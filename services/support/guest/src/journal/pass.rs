@@ -250,6 +250,11 @@ impl Pass {
             || self.replies.values().chain(self.fetched.values()).any(|reply| reply.source == Source::UnsafeFetch)
     }
 
+    /// Returns whether this attempt has sent a fetch such as a `POST`.
+    pub fn has_sent_unsafe_fetch(&self) -> bool {
+        self.has_accepted_fetch || self.fetched.values().any(|reply| reply.source == Source::UnsafeFetch)
+    }
+
     /// Returns the reply that the code must get instead of sending a request.
     pub fn recorded(&mut self, request: RequestKey) -> Option<Observed> {
         if let Some(reply) = self.replies.get(&request).filter(|reply| self.mode == Mode::Replay || !reply.has_failed())

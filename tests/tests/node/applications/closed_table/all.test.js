@@ -20,6 +20,7 @@ export const aOnceStepDoesNotBegin = meets("charge", "before", { status: "comple
 export const aOnceStepThatHasDoneNothingWaits = meets("slowSave", "during", { status: "completed", charges: 0, count: 1 });
 export const aOnceStepNeverRepeatsItsFetch = meets("slowCharge", "during", { status: "failed", charges: 1, count: 0 });
 export const aStepWaitsForItsFunction = meets("nested", "before", { status: "completed", charges: 0, count: 1 });
+export const aStepDoesNotRepeatTheFetchOfItsFunction = meets("nestedCharge", "before", { status: "failed", charges: 1, count: 0 });
 
 export async function aFunctionAnswers503AndItsRetrySucceeds(t) {
   await convert(t, "begin");

@@ -9,6 +9,7 @@ const kinds = {
   slowSave: (flow) => flow.step("pay", () => pause().then(save), { once: true }),
   slowCharge: (flow) => flow.step("pay", () => charge().then(pause).then(save), { once: true }),
   nested: (flow) => flow.step("pay", () => commons.function.call({ name: "save", request: {} }), { retries: 0 }),
+  nestedCharge: (flow) => flow.step("pay", () => commons.function.call({ name: "save", request: { charges: true } }), { retries: 0 }),
 };
 
 export const order = workflow((flow) => kinds[flow.id](flow));
