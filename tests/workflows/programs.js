@@ -190,3 +190,10 @@ add("saga", "finally after a slow step", ["a1", "shipped"], async (c) => {
 const parent = saga((c) => c.child().then(() => c.wait("a")), (c) => c.step("release"), endings.rethrown);
 add("saga", "child that succeeds", ["done refunded", "a1"], parent, saga((c) => c.sleep("done"), refunds.retried, endings.rethrown));
 add("alone", "child that fails", ["failed refunded"], parent, saga(failures["failed step"], refunds.retried, endings.rethrown));
+
+add("alone", "handler sets the input of a child", ["rival resume", "timeout resume", "a1"], async (c) => {
+  let carried;
+  await Promise.race([c.wait("a", "timeout").then((value) => (carried = value)), c.sleep("rival")]);
+  await c.sleep("resume");
+  await c.flow.child("child", "model", { ...c.input, carried, isChild: true });
+}, (c) => c.step("record", c.input.carried));

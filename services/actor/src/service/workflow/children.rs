@@ -31,7 +31,7 @@ const CHILD_CANCELLED: Reason = Reason::conflict("child_cancelled");
 const RUN_EXISTS: Reason = Reason::conflict("run_exists");
 
 /// The child that a function asks for.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, PartialEq, Deserialize)]
 #[serde(default)]
 pub struct WantedChild {
     workflow: String,

@@ -85,7 +85,7 @@ impl Replayed {
     pub fn acts_like(&self, other: &Replayed) -> bool {
         let [own, others] = [self, other].map(|replayed| {
             let wanted = replayed.open.iter().filter(|wanted| !wanted.is_lost);
-            wanted.map(|wanted| (wanted.kind, &wanted.name, wanted.seconds, wanted.until))
+            wanted.map(|wanted| (wanted.kind, &wanted.name, wanted.seconds, wanted.until, &wanted.child))
         });
         self.end == other.end && own.eq(others)
     }
