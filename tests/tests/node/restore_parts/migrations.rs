@@ -82,6 +82,56 @@ async fn a_push_drops_no_field_whose_conversion_a_restore_has_undone() -> Result
 }
 
 #[tokio::test]
+async fn a_renamed_project_repeats_no_conversion_that_a_restore_has_kept() -> Result<()> {
+    let (site, project) = (Site::start().await?, TempDir::new()?);
+    let folder = project.path();
+    let push_as = |name: &str| {
+        fs::write(folder.join("commons.toml"), format!("name = '{name}'\n[databases.app.tables.items]"))?;
+        succeeded(push(&site, &project, &[])?)
+    };
+    push_as("shop")?;
+    call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"id": "a", "price": 1}})).await?;
+    fs::create_dir(folder.join("migrations"))?;
+    let cents = "export const table = 'app/items', convert = ({ price }) => ({ price: 100 * price })";
+    fs::write(folder.join("migrations/1-cents.js"), cents)?;
+    push_as("shop")?;
+    site.back_up()?;
+    push_as("store")?;
+    fs::write(folder.join("migrations/1-cents.js"), format!("{cents};"))?;
+
+    site.restore("--account shop --database app --replace")?;
+    push_as("store")?;
+    let read = call(&site.shop, "db/Read", json!({"table": "app/items"})).await?;
+    ensure!(read["records"] == json!([{"id": "a", "price": 100}]), "{read}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_push_reports_the_undone_conversions_that_it_cannot_repeat() -> Result<()> {
+    let (mut site, project) = (Site::start().await?, TempDir::new()?);
+    let folder = project.path();
+    fs::write(folder.join("commons.toml"), "name = 'shop'\n[databases.app.tables.items]")?;
+    succeeded(push(&site, &project, &[])?)?;
+    site.back_up()?;
+    fs::create_dir(folder.join("migrations"))?;
+    let copy = "export const table = 'app/items', convert = ({ price }) => ({ cents: price })";
+    fs::write(folder.join("migrations/1-copy.js"), copy)?;
+    let scale = "export const table = 'app/items', convert = ({ cents }) => ({ cents: 100 * cents })";
+    fs::write(folder.join("migrations/2-scale.js"), scale)?;
+    succeeded(push(&site, &project, &[])?)?;
+    site.restore("--account shop --database app --replace")?;
+
+    fs::write(folder.join("migrations/1-copy.js"), format!("{copy}, fills = ['cents']"))?;
+    let printed = succeeded(push(&site, &project, &["--dry-run"])?)?;
+    ensure!(printed.contains("2-scale, which does not run again, because it would run out of order"), "{printed}");
+
+    site.shop = site.node.caller().new_token("shop", &["secret", "db:DescribeDatabase", "db:SetSchema"]).await?;
+    let printed = succeeded(push(&site, &project, &["--dry-run"])?)?;
+    ensure!(printed.contains("1-copy, which does not run again, because this token lacks"), "{printed}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_rename_that_is_repeated_after_a_restore_keeps_the_field_in_earlier_events() -> Result<()> {
     let site = Site::start().await?;
     let define = async |field: &str, renamed: Value| {

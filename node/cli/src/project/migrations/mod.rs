@@ -58,6 +58,9 @@ pub struct Progress {
     /// The numbers of the migrations that were just before this one in the folder. They tell a migration whose note was
     /// deleted from one that was inserted later. Notes of 0.1.2 lack them.
     follows: Option<Vec<u64>>,
+    /// Whether the note was copied from an earlier name of the project, so that its time is not that of the migration.
+    /// Notes of 0.1.3 lack this.
+    is_inherited: bool,
 }
 
 impl Progress {

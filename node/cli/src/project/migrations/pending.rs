@@ -1,7 +1,7 @@
 //! Finds the migrations that a push must run, from the folder, the notes and the records in the databases.
 
 use super::converter::LazyEngine;
-use super::databases::Database;
+use super::databases::{Database, database_of};
 use super::restored::{self, Review};
 use super::{EXTENSIONS, FOLDER, Migration, Pending, Progress, cancel_command, now, number};
 use crate::failure::Failure;
@@ -59,7 +59,7 @@ pub fn pending(planner: &Planner, plan: &Plan, rerun: bool) -> Result<Pending> {
     let mut own: Vec<_> = notes.iter().map(|(old, _)| old).filter(|old| names.contains(old.project.as_str())).collect();
     own.sort_by_key(|old| number(&old.name));
     let databases = Database::all(plan);
-    let mut review = Review { planner, databases: &databases, notes: &own, incomplete: BTreeSet::new() };
+    let mut review = Review { planner, databases: &databases, own: &own, notes: &notes, incomplete: BTreeSet::new() };
     let engine = LazyEngine::new();
     for (at, file) in files.iter().enumerate() {
         let (name, path) = (name_of(file), file.display().to_string());
@@ -81,7 +81,7 @@ pub fn pending(planner: &Planner, plan: &Plan, rerun: bool) -> Result<Pending> {
                 return Ok(None);
             };
             let request = planner.context.read_code(file)?.request;
-            let note = own.iter().find(|old| old.key() == progress.key());
+            let note = notes.iter().map(|(old, _)| old).find(|old| old.key() == progress.key());
             let is_edited = note.is_some_and(|old| old.digest != progress.digest);
             let is_repeated = note.is_some_and(|old| old.is_done);
             let databases = databases.iter().map(|database| database.name.clone()).collect();
@@ -97,10 +97,11 @@ pub fn pending(planner: &Planner, plan: &Plan, rerun: bool) -> Result<Pending> {
             };
             let migration = migration.checked(planner, &engine)?;
             let is_same_kind =
-                |old: &&Progress| migration.converts(&old.table) && migration.progress.is_in_place == old.is_in_place;
+                |old: &Progress| migration.converts(&old.table) && migration.progress.is_in_place == old.is_in_place;
             if is_repeated && !note.is_some_and(is_same_kind) {
                 let why = "its table or its kind has changed since it ran, so the restore does not make it run again";
                 pending.warnings.push(format!("{path}: {why}"));
+                review.incomplete.extend(note.map(|old| database_of(&old.table)));
                 return Ok(None);
             }
             Ok(Some(migration))
@@ -208,7 +209,7 @@ fn resumed(
             pending
                 .warnings
                 .push(format!("the migration {name} ran in the project {earlier:?}, and does not run again"));
-            pending.inherited.push(Progress { project: new.project, ..old.clone() });
+            pending.inherited.push(Progress { project: new.project, is_inherited: true, ..old.clone() });
         }
         pending.warnings.extend(
             is_edited.then(|| format!("the migration {} was edited after it ran, and does not run again", old.name)),

@@ -8,6 +8,7 @@ use super::{FOLDER, Migration, Pending, Progress, conversion_scopes, number};
 use crate::project::api::Api;
 use crate::project::plan::Planner;
 use crate::project::{Result, notes};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const WRITTEN_SINCE: &str = "its table has been written since the restore, and it would convert those values too";
@@ -15,8 +16,11 @@ pub const WRITTEN_SINCE: &str = "its table has been written since the restore, a
 pub struct Review<'a> {
     pub planner: &'a Planner<'a>,
     pub databases: &'a [Database],
-    /// The project's notes. A renamed project has one under each name, and a database knows only one of them.
-    pub notes: &'a [&'a Progress],
+    /// The project's notes.
+    pub own: &'a [&'a Progress],
+    /// All notes of the account. A database knows a migration under the name that its project had at the time, and the
+    /// notes under that name stop counting as `own` once a migration is edited.
+    pub notes: &'a [(Progress, Value)],
     /// The databases that lack an earlier migration which is not repeated.
     pub incomplete: BTreeSet<&'a str>,
 }
@@ -26,12 +30,18 @@ impl Review<'_> {
     pub fn repetition(&mut self, done: &Progress, pending: &mut Pending) -> Result<Option<Progress>> {
         let api = self.planner.context.api;
         let may_convert = self.planner.need(&conversion_scopes()).is_ok();
-        let (note, state) = self.as_in_table(done);
+        let is_restored = self.databases.iter().any(|database| database.undone_time().is_some());
+        let (note, state) = match self.as_in_table(done) {
+            Ok(found) => found,
+            Err(why) if may_convert && is_restored => return Err(why),
+            // A push without pending conversions does not need the scope to read them.
+            Err(_) => (done.clone(), None),
+        };
         match state.as_deref() {
             // The table has held or followed every write since.
             Some("running") => return Ok(may_convert.then_some(note)),
             Some("finished") => return Ok(None),
-            None if !note.table.is_empty() => return Ok(None),
+            None if may_convert && !note.table.is_empty() => return Ok(None),
             _ => {}
         }
         for database in self.databases {
@@ -41,7 +51,7 @@ impl Review<'_> {
             let why = if note.table.is_empty() {
                 "a script may also have changed other data"
             } else if !may_convert {
-                "this token lacks the scope db:Convert"
+                "this token lacks the scope db:Convert or db:ReadConversion"
             } else if note.is_in_place && !database.is_as_restored(&note.table) {
                 WRITTEN_SINCE
             } else if self.incomplete.contains(database.name.as_str()) || self.is_overtaken(&note, database)? {
@@ -64,19 +74,20 @@ impl Review<'_> {
     }
 
     fn notes_of(&self, migration: &Progress) -> impl Iterator<Item = &Progress> {
-        self.notes.iter().copied().filter(move |note| note.name == migration.name)
+        let notes = self.notes.iter().map(|(note, _)| note);
+        notes.filter(move |note| note.name == migration.name && note.table == migration.table)
     }
 
     /// Returns the note under which the table knows a conversion, and its state there.
-    fn as_in_table(&self, done: &Progress) -> (Progress, Option<String>) {
+    fn as_in_table(&self, done: &Progress) -> Result<(Progress, Option<String>)> {
         let mut found = (done.clone(), None);
         for note in self.notes_of(done) {
-            match state(self.planner.context.api, note) {
-                Some(state) if !state.is_empty() => return (note.clone(), Some(state)),
+            match state(self.planner.context.api, note)? {
+                Some(state) if !state.is_empty() => return Ok((note.clone(), Some(state))),
                 state => found.1 = state,
             }
         }
-        found
+        Ok(found)
     }
 
     /// A missing record proves nothing by itself, because a table or a database may be newer than the migration.
@@ -89,7 +100,7 @@ impl Review<'_> {
 
     /// Returns whether a later migration has run on the database since its restore.
     fn is_overtaken(&self, migration: &Progress, database: &Database) -> Result<bool> {
-        for later in self.notes.iter().filter(|note| note.is_done && number(&note.name) > number(&migration.name)) {
+        for later in self.own.iter().filter(|note| note.is_done && number(&note.name) > number(&migration.name)) {
             let is_affected = later.table.is_empty() || database_of(&later.table) == database.name;
             if is_affected && self.time_of(later)? > database.undone_time().map(|undone| undone.end) {
                 return Ok(true);
@@ -100,24 +111,26 @@ impl Review<'_> {
 
     /// Returns when a migration has finished.
     fn time_of(&self, migration: &Progress) -> Result<Option<jiff::Timestamp>> {
-        let times = self.notes_of(migration).map(|note| notes::time(self.planner.context.api, &note.key()));
+        let originals = self.notes_of(migration).filter(|note| !note.is_inherited);
+        let times = originals.map(|note| notes::time(self.planner.context.api, &note.key()));
         Ok(times.collect::<Result<Vec<_>>>()?.into_iter().min())
     }
 }
 
-/// Returns the state of a conversion in its table. A push without pending conversions does not need the scope for this.
-fn state(api: &Api, note: &Progress) -> Option<String> {
+/// Returns the state of a conversion in its table, or `None` if there is no such table.
+fn state(api: &Api, note: &Progress) -> Result<Option<String>> {
     if note.table.is_empty() {
-        return None;
+        return Ok(None);
     }
-    api.call("db.ReadConversion", note.address()).ok()?["status"]["state"].as_str().map(String::from)
+    let page = api.find("db.ReadConversion", note.address())?.unwrap_or_default();
+    Ok(page["status"]["state"].as_str().map(String::from))
 }
 
 /// Warns of a finished conversion that is running again, because its database was restored to that moment.
 pub fn half_converted(api: &Api, note: &Progress) -> Option<String> {
     let (name, table) = (&note.name, &note.table);
     let effect = if note.is_in_place { " and takes no writes" } else { "" };
-    (note.is_done && state(api, note)? == "running").then(|| {
+    (note.is_done && state(api, note).ok()?? == "running").then(|| {
         format!(
             "{table} was restored to a moment during the migration {name}, so it may be half converted{effect}. A push \
              with that file and the scope db:Convert finishes it"
