@@ -24,6 +24,7 @@ pub struct RunState {
     outbound_requests: Mutex<Vec<OutboundRequest>>,
     faulty: AtomicBool,
     leapt: AtomicBool,
+    stepped: AtomicBool,
     full_disks: AtomicUsize,
     /// The number of workloads that are still running, not counting invariant checks.
     running_workloads: AtomicUsize,
@@ -45,6 +46,7 @@ impl RunState {
             outbound_requests: Mutex::default(),
             faulty: true.into(),
             leapt: false.into(),
+            stepped: false.into(),
             full_disks: 0.into(),
             running_workloads: 0.into(),
         }
@@ -56,6 +58,10 @@ impl RunState {
 
     pub fn rest(&self) {
         self.faulty.store(false, Ordering::Relaxed);
+    }
+
+    pub(crate) fn record_step(&self) {
+        self.stepped.store(true, Ordering::Relaxed);
     }
 
     pub fn leaps(&self) {
@@ -121,6 +127,11 @@ impl Run {
     /// Returns whether a node has started with its clock far ahead and no other clock to compare it with, or a sole
     /// node has followed a jump of its clock. Anything scheduled since then may be due that much later.
     pub fn leapt(&self) -> bool {
+        self.started_ahead() || self.run_state.stepped.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether a node has started with its clock far ahead. Unlike a step, that can expire request ids.
+    pub(crate) fn started_ahead(&self) -> bool {
         self.run_state.leapt.load(Ordering::Relaxed)
     }
 

@@ -32,7 +32,7 @@ impl World {
         // A sole node follows a wrong clock that lasts (P13).
         let is_sole = host.meta.as_ref().is_some_and(|meta| meta.nodes.len() == 1);
         if is_sole && tasks.router().is_some_and(|router| router.clock().last_step().is_some()) {
-            self.runner.iter().for_each(|runner| runner.record_clock_jump());
+            self.runner.iter().for_each(|runner| runner.record_clock_step());
         }
         while let Some(out) = self.machines[machine].life.as_ref().and_then(|life| life.tasks.as_ref()?.out.take()) {
             match out {

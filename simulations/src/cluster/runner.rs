@@ -64,6 +64,11 @@ impl WorkloadRunner {
         MockOutbound(self.run_state.clone())
     }
 
+    /// Records that a sole node has followed a jump of its clock.
+    pub(crate) fn record_clock_step(&self) {
+        self.run_state.record_step();
+    }
+
     /// Records that a node's clock has jumped ahead. See [`Run::leapt`].
     pub fn record_clock_jump(&self) {
         self.run_state.leaps();

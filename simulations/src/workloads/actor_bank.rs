@@ -117,7 +117,7 @@ impl Bank {
             let (first, second) =
                 try_join(self.call_until_answered(&id, &request), self.call_until_answered(&id, &request)).await?;
             let third = self.call_until_answered(&id, &request).await?;
-            if (first != second || first != third) && !self.run.leapt() {
+            if (first != second || first != third) && !self.run.started_ahead() {
                 return violation(format!("the call {id} was answered with {first:?}, {second:?} and {third:?}"));
             }
             self.run.pause(600).await;
@@ -178,7 +178,7 @@ impl Bank {
         for message in turn.messages.iter().filter(|message| SPENDING.contains(&message.method.as_str())) {
             let call = message.args.0["id"].to_string();
             let earlier = lock(&self.message_ids).insert(call.clone(), message.id.clone());
-            if earlier.is_some_and(|id| id != message.id) && !self.run.leapt() {
+            if earlier.is_some_and(|id| id != message.id) && !self.run.started_ahead() {
                 return violation(format!("workers got the call {call} under two message ids"));
             }
         }
