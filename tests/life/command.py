@@ -14,6 +14,7 @@ from clock import MINUTE, PATIENCE, wait_while
 from cluster import Cluster
 
 STOPPED = b"stopped after "
+TRAFFIC_PAUSE = 0.1
 
 
 @dataclass
@@ -75,9 +76,13 @@ def follow(process: subprocess.Popen[bytes], interference: Interference, probe: 
 def read(process: subprocess.Popen[bytes], traffic: Callable[[], None] | None) -> bytes:
     """Returns the command's next output, which is empty at its end."""
     deadline = time.monotonic() + PATIENCE
-    while not select.select([process.stdout], [], [], 0.1 if traffic else PATIENCE)[0]:
+    pause = TRAFFIC_PAUSE if traffic else PATIENCE
+    while not select.select([process.stdout], [], [], pause)[0]:
         if time.monotonic() > deadline:
             raise TimeoutError("a command hangs")
         if traffic:
+            began = time.monotonic()
             traffic()
+            # On a slow machine, the writes must leave time for the command.
+            pause = TRAFFIC_PAUSE + 3 * (time.monotonic() - began)
     return os.read(process.stdout.fileno(), 1 << 16)

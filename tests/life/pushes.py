@@ -204,6 +204,9 @@ def add_unique_index(shop: Shop, _: str) -> None:
 def roll_back(shop: Shop, variant: str) -> None:
     """With `required`, the rollback must not be refused."""
     releases = shop.oracle.releases
+    if len(releases) == 1 and releases != [Release()]:
+        # The last push followed the restore of a database. Undoing it would put the old schema under the new code.
+        return
     intend(shop, releases[-2:][0])
     if attempt(shop, "rollback"):
         require(len(releases) > 1, "the first release was rolled back", releases)
