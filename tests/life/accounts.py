@@ -119,7 +119,7 @@ def push_after_restore(shop: Shop) -> None:
     oldest_title = min(oracle.head.oldest_title, shop.backup.oracle.live.oldest_title)
     release = replace(oracle.head, oldest_title=oldest_title)
     made = pushes.commit(shop, release)
-    result = pushes.run(shop, "push", "--prune")
+    result = pushes.run(shop, "push", "--prune", "--rerun")
     # The push names the secrets of the migrations that it will not repeat by itself.
     for _ in release.migrations:
         named = migration_secrets(shop) & set(re.findall(r"[\w/-]+", result.output))

@@ -43,6 +43,8 @@ pub struct Push {
     #[arg(long)]
     breaking: bool,
     /// Run an unfinished or earlier migration again, even though some of its writes may then happen twice
+    ///
+    /// It also repeats the conversions that the restore of a database has undone.
     #[arg(long)]
     rerun: bool,
     /// Push despite an old checkout, another environment, a dropped field that may still be needed, or code that may get outdated records

@@ -65,14 +65,16 @@ async fn a_push_drops_no_field_whose_conversion_a_restore_has_undone() -> Result
     succeeded(push(&site, &project, &[])?)?;
 
     ensure!(site.restore("--account shop --database app --replace")?.contains("Push the project"));
-    succeeded(push(&site, &project, &[])?)?;
+    let refusal = push(&site, &project, &[])?.err;
+    ensure!(refusal.contains("would delete the values of price"), "{refusal}");
+    succeeded(push(&site, &project, &["--rerun"])?)?;
     let read = call(&site.shop, "db/Read", json!({"table": "app/items"})).await?;
     ensure!(read["records"] == json!([{"id": "a", "cents": 100}]), "{read}");
 
     // After a write, nobody can tell which values have the new form.
     site.restore("--account shop --database app --replace")?;
     call(&site.shop, "db/Update", json!({"table": "app/items", "id": "a", "record": {"price": 1}})).await?;
-    let refusal = push(&site, &project, &[])?.err;
+    let refusal = push(&site, &project, &["--rerun"])?.err;
     ensure!(refusal.contains("would delete the values of price") && refusal.contains("written since"), "{refusal}");
     delete_the_secret_in(&site, &refusal).await?;
     succeeded(push(&site, &project, &["--rerun"])?)?;
@@ -82,12 +84,34 @@ async fn a_push_drops_no_field_whose_conversion_a_restore_has_undone() -> Result
 }
 
 #[tokio::test]
+async fn a_plain_push_does_not_repeat_a_faulty_conversion_that_a_restore_has_undone() -> Result<()> {
+    let (site, project) = (Site::start().await?, TempDir::new()?);
+    let folder = project.path();
+    fs::write(folder.join("commons.toml"), "name = 'shop'\n[databases.app.tables.items]")?;
+    succeeded(push(&site, &project, &[])?)?;
+    call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"id": "a", "price": 1}})).await?;
+    site.back_up()?;
+    fs::create_dir(folder.join("migrations"))?;
+    let faulty = "export const table = 'app/items', convert = ({ price }) => ({ price: 10 * price })";
+    fs::write(folder.join("migrations/1-faulty.js"), faulty)?;
+    succeeded(push(&site, &project, &[])?)?;
+
+    site.restore("--account shop --database app --replace")?;
+    fs::write(folder.join("migrations/2-corrected.js"), faulty.replace("10", "100"))?;
+    let printed = succeeded(push(&site, &project, &[])?)?;
+    let read = call(&site.shop, "db/Read", json!({"table": "app/items"})).await?;
+    ensure!(read["records"] == json!([{"id": "a", "price": 100}]), "{read}");
+    ensure!(printed.contains("1-faulty. To repeat it, push with --rerun"), "{printed}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_renamed_project_repeats_no_conversion_that_a_restore_has_kept() -> Result<()> {
     let (site, project) = (Site::start().await?, TempDir::new()?);
     let folder = project.path();
     let push_as = |name: &str| {
         fs::write(folder.join("commons.toml"), format!("name = '{name}'\n[databases.app.tables.items]"))?;
-        succeeded(push(&site, &project, &[])?)
+        succeeded(push(&site, &project, &["--rerun"])?)
     };
     push_as("shop")?;
     call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"id": "a", "price": 1}})).await?;
@@ -122,11 +146,11 @@ async fn a_push_reports_the_undone_conversions_that_it_cannot_repeat() -> Result
     site.restore("--account shop --database app --replace")?;
 
     fs::write(folder.join("migrations/1-copy.js"), format!("{copy}, fills = ['cents']"))?;
-    let printed = succeeded(push(&site, &project, &["--dry-run"])?)?;
+    let printed = succeeded(push(&site, &project, &["--rerun", "--dry-run"])?)?;
     ensure!(printed.contains("2-scale, which does not run again, because it would run out of order"), "{printed}");
 
     site.shop = site.node.caller().new_token("shop", &["secret", "db:DescribeDatabase", "db:SetSchema"]).await?;
-    let printed = succeeded(push(&site, &project, &["--dry-run"])?)?;
+    let printed = succeeded(push(&site, &project, &["--rerun", "--dry-run"])?)?;
     ensure!(printed.contains("1-copy, which does not run again, because this token lacks"), "{printed}");
     site.node.check_no_panic()
 }

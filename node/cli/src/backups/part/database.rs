@@ -84,7 +84,7 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         ));
     }
     if !migrations.is_empty() {
-        let advice = "Migrations have run since then. `commons push --dry-run` shows those that the next push repeats. \
+        let advice = "Migrations have run since then. `commons push --rerun --dry-run` shows those that --rerun repeats. \
              A push drops fields even if a script has yet to copy their values again. \
              To repeat another migration, delete the secret that names it, and push with --rerun:";
         report.lines.extend([advice.to_string()].into_iter().chain(migrations));

@@ -59,7 +59,8 @@ pub fn pending(planner: &Planner, plan: &Plan, rerun: bool) -> Result<Pending> {
     let mut own: Vec<_> = notes.iter().map(|(old, _)| old).filter(|old| names.contains(old.project.as_str())).collect();
     own.sort_by_key(|old| number(&old.name));
     let databases = Database::all(plan);
-    let mut review = Review { planner, databases: &databases, own: &own, notes: &notes, incomplete: BTreeSet::new() };
+    let mut review =
+        Review { planner, databases: &databases, rerun, own: &own, notes: &notes, incomplete: BTreeSet::new() };
     let engine = LazyEngine::new();
     for (at, file) in files.iter().enumerate() {
         let (name, path) = (name_of(file), file.display().to_string());

@@ -1,7 +1,8 @@
 //! Finds the migrations that the restore of a database has undone, although their notes still say that they are done.
 //!
-//! A conversion changes only its database, so a push repeats it where that is safe. A script may have changed anything,
-//! so it gets a warning. The note stays as it is until the conversion has ended again, and each push decides anew.
+//! A conversion changes only its database, so a push with `--rerun` repeats it where that is safe. A plain push only
+//! warns, because the restore may have been meant to undo it. A script may have changed anything, so it always gets a
+//! warning. The note stays as it is until the conversion has ended again, and each push decides anew.
 
 use super::databases::{Database, database_of};
 use super::{FOLDER, Migration, Pending, Progress, conversion_scopes, number};
@@ -16,6 +17,8 @@ pub const WRITTEN_SINCE: &str = "its table has been written since the restore, a
 pub struct Review<'a> {
     pub planner: &'a Planner<'a>,
     pub databases: &'a [Database],
+    /// Whether the push has `--rerun`.
+    pub rerun: bool,
     /// The project's notes.
     pub own: &'a [&'a Progress],
     /// All notes of the account. A database knows a migration under the name that its project had at the time, and the
@@ -56,18 +59,27 @@ impl Review<'_> {
                 WRITTEN_SINCE
             } else if self.incomplete.contains(database.name.as_str()) || self.is_overtaken(&note, database)? {
                 "it would run out of order"
-            } else {
+            } else if self.rerun {
                 return Ok(Some(note));
+            } else {
+                pending.warnings.push(format!(
+                    "the database {} was restored to before the migration {}. To repeat it, push with --rerun before \
+                     anything writes to {}. Otherwise run `{}`",
+                    database.name,
+                    note.name,
+                    note.table,
+                    record_command(api, database, done),
+                ));
+                continue;
             };
             self.incomplete.insert(&database.name);
             pending.warnings.push(format!(
-                "the database {database} was restored to before the migration {}, which does not run again, because {why}. \
-                 {}. Otherwise run `commons call {} RecordMigration --database {database} --name {:?}`",
+                "the database {} was restored to before the migration {}, which does not run again, because {why}. \
+                 {}. Otherwise run `{}`",
+                database.name,
                 note.name,
                 advice(done),
-                api.route("db").1,
-                done.full_name(),
-                database = database.name,
+                record_command(api, database, done),
             ));
         }
         Ok(None)
@@ -159,4 +171,10 @@ pub fn lost(api: &Api, table: &str, pending: &[Migration]) -> Result<Option<Stri
 
 fn advice(note: &Progress) -> String {
     format!("If its records still need that migration, delete the secret {}, and push with --rerun", note.key())
+}
+
+/// Returns the command that tells a database that it does not need a migration again.
+fn record_command(api: &Api, database: &Database, note: &Progress) -> String {
+    let service = api.route("db").1;
+    format!("commons call {service} RecordMigration --database {} --name {:?}", database.name, note.full_name())
 }
