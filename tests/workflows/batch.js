@@ -45,6 +45,7 @@ async function deploy(t, code = "plain") {
 /** @param {any} t @param {Operation} operation @param {import("./context.js").Input[]} inputs @param {number} start @returns {Promise<Outcome[]>} */
 async function runWorkflows(t, operation, inputs, start) {
   const { workflow } = t.owner;
+  const { version } = (await workflow.describe({ name: NAME })).workflow;
   /** @type {Map<string, Received[]>} */
   const effects = new Map(inputs.map(({ id }) => [id, []]));
   t.onFetch("https://effects.example/", async (/** @type {Request} */ request) => {
@@ -57,7 +58,7 @@ async function runWorkflows(t, operation, inputs, start) {
     await t.sleep(`${time - Date.now()}ms`);
     if (inputs[0].at.deploy === time) await deploy(t, operation.to);
     if (inputs[0].at.retry === time) {
-      if (operation.to) await workflow.rollback({ name: NAME });
+      if (operation.to) await workflow.rollback({ name: NAME, version });
       await Promise.all(inputs.map(({ id }) => workflow.retry({ name: NAME, id }).catch(allow("run_not_failed"))));
     }
     const calls = inputs.map(({ id, at }) => act(workflow(NAME, id), Object.keys(at).find((instant) => at[instant] === time) ?? ""));
