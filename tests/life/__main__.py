@@ -6,6 +6,7 @@ import os
 import sys
 import tempfile
 import time
+import zlib
 from concurrent.futures import Executor, ProcessPoolExecutor, as_completed
 from functools import partial
 from pathlib import Path
@@ -22,7 +23,7 @@ def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="cargo xtask life", description=__doc__)
     parser.add_argument("lives", nargs="+", help=f"a quoted list of steps, or a family: {', '.join(FAMILIES)}")
     parser.add_argument("--only", default="", metavar="TEXT", help="only the lives that contain this text")
-    parser.add_argument("--part", default="1/1", metavar="K/N", help="only every Nth life, from the Kth on")
+    parser.add_argument("--part", default="1/1", metavar="K/N", help="only the Kth of N parts of the lives")
     parser.add_argument("--range", default="1-", metavar="FIRST-LAST", help="only the lives with these numbers")
     parser.add_argument("--seed", type=int, default=os.environ.get("COMMONS_TEST_SEED", "1"))
     parser.add_argument("--jobs", type=int, default=2 * len(os.sched_getaffinity(0)), help="lives at a time")
@@ -49,7 +50,9 @@ def select(asked: argparse.Namespace, runner: Runner, pool: Executor) -> list[tu
         lives += kills(family, runner, pool) if name == "kills" else family
     first, last = asked.range.split("-")
     part, parts = map(int, asked.part.split("/"))
-    return list(enumerate(lives, 1))[int(first) - 1 : int(last or len(lives))][part - 1 :: parts]
+    in_range = list(enumerate(lives, 1))[int(first) - 1 : int(last or len(lives))]
+    # The number of a command's writes varies a little, so a life's part must not depend on its place in the list.
+    return [(number, life) for number, life in in_range if zlib.crc32(life.encode()) % parts == part - 1]
 
 
 def kills(lives: list[str], runner: Runner, pool: Executor) -> list[str]:

@@ -107,8 +107,8 @@ def push(shop: Shop, release: Release) -> bool:
     return is_done
 
 
-def push_broken(shop: Shop, release: Release) -> None:
-    """Pushes a release that must fail its checks, and uses the application afterwards."""
+def push_broken(shop: Shop, release: Release) -> str:
+    """Pushes a release that must fail its checks, uses the application afterwards, and returns the push's output."""
     commit(shop, release)
     intend(shop, release)
     while (result := run(shop, "push", "--prune")).code is None:
@@ -118,6 +118,7 @@ def push_broken(shop: Shop, release: Release) -> None:
     probe(shop)
     if not shop.refusals:
         invariants.check_records(shop)
+    return result.output
 
 
 def release_change(shop: Shop, variant: str, release: Release) -> bool:
@@ -194,7 +195,8 @@ def add_unique_index(shop: Shop, _: str) -> None:
     head = shop.oracle.head
     if not head.has_unique_index:
         release = replace(head, has_unique_index=True)
-        push_broken(shop, release)
+        output = push_broken(shop, release)
+        require("Remove the duplicates" in output, "a push does not name the duplicates", output)
         push(shop, replace(release, migrations=(*head.migrations, script("migrations/deduplicate"))))
     if shop.oracle.live.has_unique_index:
         twin = shop.account.send("db.Create", {"table": "shop/posts", "record": {"code": "0"}})
