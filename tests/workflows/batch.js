@@ -38,8 +38,9 @@ const allow = (reason) => (error) => error.reason === reason || Promise.reject(e
 
 /** @param {any} t @param {string} code */
 async function deploy(t, code = "plain") {
-  const { source, env_vars } = await t.owner.workflow.describe({ name: NAME });
-  if (code !== (env_vars.CODE ?? "plain")) await t.owner.workflow.deploy({ source, env_vars: { CODE: code } });
+  const { source } = await t.owner.workflow.describe({ name: NAME });
+  // The added line makes this a new version, to which a rollback can return however many batches came before.
+  await t.owner.workflow.deploy({ source: `${source}\n`, env_vars: { CODE: code } });
 }
 
 /** @param {any} t @param {Operation} operation @param {import("./context.js").Input[]} inputs @param {number} start @returns {Promise<Outcome[]>} */
