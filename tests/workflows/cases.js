@@ -27,7 +27,7 @@ export const operations = {
   removeParallelSteps: { families: ["branches"], instants: ["deploy"], from: "moreSteps", to: "plain", mayFail: true, every: 11 },
   pinned: { families: ["sequence"], instants: ["deploy"], from: "pinned", to: "broken", every: 29 },
   failedStep: { families: ["race"], instants: ["failure", "retry"], from: "failing", every: 59, always: /^two (signals|waits).*: failure .* retry$/ },
-  badDeploy: { families: ["race"], instants: ["deploy", "retry"], to: "broken", every: 53 },
+  badDeploy: { families: ["race"], instants: ["deploy", "retry"], to: "broken", every: 53, always: /rival a1 timeout deploy resume retry/ },
 };
 
 /** Yields every order of the instants that keeps the order within each chain. @param {string[][]} chains @returns {Generator<string[]>} */

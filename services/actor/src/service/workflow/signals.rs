@@ -107,8 +107,7 @@ impl Journal {
         let mut copy = self.clone();
         copy.state.checkpoint.clear();
         // The signals come before the results that the function has yet to act on, which may read what a handler sets.
-        let used = self.steps.values().map(|row| if row.draws.is_some() { row.order } else { row.after });
-        let mut order = used.chain(self.state.replayed).max().unwrap_or_default();
+        let mut order = self.last_used_result();
         loop {
             let (key, at) = overdue;
             let (signal, due) = (copy.state.signals.remove(at), copy.steps[&key].due);
@@ -119,6 +118,19 @@ impl Journal {
             let Some(next) = copy.next_overdue() else { return Some(copy) };
             overdue = next;
         }
+    }
+
+    /// Returns the order of the last result that must stay ahead of the overdue waits.
+    fn last_used_result(&self) -> u32 {
+        let deadlines = self.steps.values().filter(|row| row.has_handler).filter_map(|row| row.due);
+        let deadline = deadlines.filter(|due| *due <= self.state.updated).max();
+        // A broken version counts a result as replayed without using it. One from before the deadline keeps its place
+        // even so, because it may have won the race.
+        let is_used = |row: &StoredStep| {
+            row.draws.is_some() || Some(row.order) <= self.state.replayed && row.finished <= deadline
+        };
+        let used = self.steps.values().filter(|row| is_used(row)).map(|row| row.order);
+        used.chain(self.steps.values().map(|row| row.after)).max().unwrap_or_default()
     }
 
     /// Returns the key of the first overdue wait with a handler for which a signal is stored, and that signal's index.
