@@ -1,6 +1,7 @@
 //! The records that a watcher's client holds, for a watch that runs its query again and sends the difference.
 
 use crate::api::NEEDS_INDEX;
+use crate::api::inner::FORM_MARK;
 use sdk::Result;
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,6 +12,13 @@ pub struct Held {
     versions: BTreeMap<String, i64>,
     /// The hashes of the caller's access and of each record's id and version, joined by exclusive or.
     digest: u128,
+    /// The end of the access digest that describes the form of the records, if it has one.
+    form: String,
+}
+
+/// Splits an access digest or a `table_id` before its [`FORM_MARK`].
+pub fn split_form(digest: &str) -> (&str, &str) {
+    digest.split_at(digest.find(FORM_MARK).unwrap_or(digest.len()))
 }
 
 fn hash(text: &str, version: i64) -> u128 {
@@ -30,12 +38,13 @@ pub fn check_size(records: usize) -> Result<()> {
 
 impl Held {
     pub fn new(access: &str) -> Held {
-        Held { versions: BTreeMap::new(), digest: hash(access, 0) }
+        let (access, form) = split_form(access);
+        Held { versions: BTreeMap::new(), digest: hash(access, 0), form: form.into() }
     }
 
     /// Identifies what is held, so that a stream can be resumed if the result is still the same.
     pub fn table_id(&self) -> String {
-        format!("{:032x}", self.digest)
+        format!("{:032x}{}", self.digest, self.form)
     }
 
     /// Notes a record of the result, and returns the operation that brings the client up to date, if one is needed.

@@ -19,6 +19,7 @@
 mod rerun;
 
 use super::feed;
+use super::held::split_form;
 use super::log::SYNC_AFTER;
 use super::subscription::{Subscription, WAIT};
 use crate::api::{inner::*, *};
@@ -205,16 +206,19 @@ impl Watcher {
         Ok(Filter { query: self.req.query.clone(), bindings, records, opened })
     }
 
+    /// Returns whether the request names this `table_id`. A watch that began with `existing` can be resumed without it,
+    /// and the form of the records then no longer matters.
+    fn resumes_from(&self, table_id: &str) -> bool {
+        self.req.table_id == table_id || split_form(&self.req.table_id).0 == table_id
+    }
+
     /// Uses `digest`, which describes the caller's current access to a database's table, as the `table_id`. A position
     /// that was reached under another digest is discarded.
     fn adopt(&mut self, digest: &str) -> Result<()> {
         if self.table_id.is_empty() {
             // If an end user resumes without `table_id`, their earlier access is unknown, and they may hold records
             // that are now hidden.
-            let given = self.req.table_id.as_str();
-            // A watch that began with `existing` can be resumed without it.
-            let without_form = given.split_once(FORM_MARK).map_or(given, |(access, _)| access);
-            let is_same = [given, without_form].contains(&digest) || (given.is_empty() && self.user.is_none());
+            let is_same = self.resumes_from(digest) || (self.req.table_id.is_empty() && self.user.is_none());
             if !is_same && self.position.take().is_some() && !self.req.existing {
                 return Err(CHANGES_GONE.because("after: the table or the caller's access to it has changed"));
             }

@@ -65,7 +65,7 @@ impl Watcher {
         let (mut held, resumes) = (Held::new(&access.digest), is_opening && self.req.after > 0);
         if resumes {
             self.run_query(&mut held, bindings, Sends::Nothing).await?;
-            if held.table_id() == self.req.table_id {
+            if self.resumes_from(&held.table_id()) {
                 return Ok(held);
             }
             if !self.req.existing {
