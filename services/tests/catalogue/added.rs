@@ -622,7 +622,6 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "event.groups",
     "event.delete",
     "event.configuregroup",
-    "event.reservetrigger",
     "event.deletegroup",
     "event.deadletters",
     "event.replaydeadletters",

@@ -14,7 +14,11 @@ const NOT_SET_UP: [(&str, &str); 13] = [
     ("actor", "Call Send Signal Delete ReplayDeadLetters DeleteDeadLetters Rollback Take Commit"),
     ("app", "Reserve Rollback"),
     ("cron", "Trigger Pause Resume RotateSecret"),
-    ("db", "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase Convert"),
+    (
+        "db",
+        "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase Convert \
+         RecordMigration",
+    ),
     ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters ReserveTrigger"),
     ("function", "Call Reserve Rollback"),
     ("image", "Upload Resize Convert Delete Link"),

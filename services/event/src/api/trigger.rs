@@ -34,7 +34,9 @@ wire::api_types! {
         pub max_backoff_ms: i32,
     }
 
-    /// Adds a consumer to its group unless it is a member, and asks for one `Wake` when there is an event for it.
+    /// Adds a consumer to its group unless it is a member.
+    ///
+    /// It also asks for one `Wake` when there is an event for it.
     pub struct SubscribeRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
