@@ -86,6 +86,10 @@ impl RouterGateway {
 
 impl Gateway for RouterGateway {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
+        // A step with `once` asks `db` about closed tables, also in a world without that service.
+        if self.endpoints.iter().all(|endpoint| endpoint.service != call.service) {
+            return Box::pin(async { Err(reasons::NO_SUCH_SERVICE.refuse("this world does not run the service")) });
+        }
         let router = self.router.upgrade().and_then(|slot| slot.get().cloned());
         let endpoint = self.find(&call.service, &call.endpoint).expect("the programs call known endpoints").clone();
         let is_retried = call.guest.starts_with("actor:") || call.guest.starts_with("workflow:");
