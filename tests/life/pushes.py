@@ -165,7 +165,9 @@ def fill(shop: Shop, variant: str) -> None:
 def convert(shop: Shop, variant: str) -> None:
     head = shop.oracle.head
     price = head.form.price + 1
-    added = script("migrations/convert"), script("migrations/fee", fee=f"fee{price}", price_unit=10**price)
+    # A push refuses a migration whose text equals that of an earlier one.
+    conversion = script("migrations/convert") + f"// Unit {price}\n"
+    added = conversion, script("migrations/fee", fee=f"fee{price}", price_unit=10**price)
     release = replace(head, form=replace(head.form, price=price), migrations=head.migrations + added)
     release_change(shop, variant, release)
 
