@@ -4,11 +4,8 @@
 //! `FailedAt` therefore travels as JSON after the error's message, behind a separator. It is detached before the error
 //! reaches the caller of a public endpoint. Nodes do that from format 6 on, so nothing is attached earlier.
 
-use crate::Error;
+use crate::{Error, released_text};
 use serde::{Deserialize, Serialize};
-
-/// The ASCII record separator. JSON escapes it, so the last one in a text starts the attachment.
-const SEPARATOR: char = '\u{1e}';
 
 /// The part of a request at which a call failed. The caller sees it, so it must not reveal whether a record exists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,17 +48,13 @@ impl FailedAt {
         }
         let (mut error, mut failed_at) = FailedAt::detach(error);
         set(&mut failed_at);
-        error.detail.push(SEPARATOR);
-        error.detail.push_str(&serde_json::to_string(&failed_at).expect("numbers and strings are valid JSON"));
+        released_text::append(&mut error, &failed_at);
         error
     }
 
     /// Separates an error from its attachment, which is empty if the error has none.
     pub fn detach(mut error: Error) -> (Error, FailedAt) {
-        let parts = error.detail.rsplit_once(SEPARATOR);
-        let found = parts.and_then(|(message, json)| Some((message.len(), serde_json::from_str(json).ok()?)));
-        let Some((length, failed_at)) = found else { return (error, FailedAt::default()) };
-        error.detail.truncate(length);
+        let failed_at = released_text::take(&mut error).unwrap_or_default();
         (error, failed_at)
     }
 

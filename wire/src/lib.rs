@@ -23,6 +23,7 @@ pub mod limits;
 mod names;
 #[doc(hidden)]
 pub mod parses;
+mod released_text;
 pub mod rpc;
 pub mod slot;
 #[doc(hidden)]

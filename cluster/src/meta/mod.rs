@@ -11,6 +11,7 @@ mod key;
 mod lease;
 pub mod reconciler;
 pub mod recover;
+mod released_text;
 pub mod request;
 mod rows;
 #[cfg(test)]

@@ -4,7 +4,7 @@
 //! includes them ([`wire::format`]). Existing variants keep their fields.
 
 use super::differences::Differences;
-use super::{DesiredState, Meta, NodeRow, desired_state};
+use super::{DesiredState, Meta, NodeRow, desired_state, released_text};
 use crate::consensus::{Conf, GroupView, PeerState, Role};
 use crate::exclusions::Exclusion;
 use crate::meta::eviction::{Eviction, Survey};
@@ -102,7 +102,7 @@ impl MetaResponse {
     /// Converts a response that `node` has received to the newest format.
     pub fn upgraded(self, node: NodeId) -> MetaResponse {
         match self {
-            MetaResponse::Refused(why) if why == desired_state::removed(node) => MetaResponse::Removed,
+            MetaResponse::Refused(why) if released_text::is_removal(&why, node) => MetaResponse::Removed,
             other => other,
         }
     }

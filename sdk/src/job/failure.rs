@@ -1,6 +1,6 @@
 //! Why an attempt failed, which decides what becomes of its job.
 
-use super::JOB_UNKNOWN;
+use super::{JOB_UNKNOWN, released_text};
 use serde::{Deserialize, Serialize};
 use wire::{Error, Outcome, Reason, Source};
 
@@ -60,7 +60,7 @@ impl Failure {
 
     /// Interprets the report of a node of release 0.1.2 or earlier, which consists of a status and a message.
     pub(super) fn from_older_node(code: u16, why: &str) -> Failure {
-        let cause = if why.starts_with(JOB_UNKNOWN.word) { Cause::UnknownEffect } else { Cause::of_status(code) };
+        let cause = if released_text::is_unknown_effect(why) { Cause::UnknownEffect } else { Cause::of_status(code) };
         Failure { cause, had_no_effect: false, postponed_ms: None }
     }
 

@@ -10,6 +10,7 @@
 mod events;
 mod failure;
 mod once;
+mod released_text;
 mod row;
 mod work;
 

@@ -8,8 +8,8 @@ pub fn classified(error: rocksdb::Error) -> Error {
     let message = error.into_string();
     match kind {
         ErrorKind::Corruption => Error::Corrupt(message),
-        // RocksDB has an error code for this, but its C interface exposes only the message.
         ErrorKind::IOError
+            // tidy: text because RocksDB's C interface exposes only the message, and not the error code
             if message.contains("No space left on device") || message.contains("Disk quota exceeded") =>
         {
             Error::Full(message)
