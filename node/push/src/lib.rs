@@ -1,0 +1,1 @@
+//! Pushes a project to an account.
