@@ -5,6 +5,7 @@
 //! the response. So an offset is known to within half the round trip, and only the part beyond that counts as skew. A
 //! slow link or a paused process therefore never makes a clock look wrong.
 
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use wire::ids::NodeId;
@@ -29,6 +30,13 @@ pub struct Exchange {
     pub received: i64,
     pub answered: i64,
     pub away: Duration,
+}
+
+/// A forward jump of the wall clocks that the cluster's time has not followed, as both times at one moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct RefusedJump {
+    pub time_ns: i64,
+    pub wall_ns: i64,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -4,7 +4,7 @@
 use super::{Member, MemberState, now_ns};
 use crate::exclusions::Exclusion;
 use crate::meta::request::{MetaRequest, MetaResponse};
-use crate::skew::{Exchange, Skew, SkewStatus};
+use crate::skew::{Exchange, RefusedJump, Skew, SkewStatus};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -33,16 +33,35 @@ struct ClockState {
     started_ms: Option<i64>,
     /// When this node started according to its peers' clocks, if they have rejected its own.
     estimated_start_ms: Option<i64>,
+    /// The jump that this node refuses.
+    own_jump: Option<RefusedJump>,
+    /// The latest jump that a peer has reported as refused.
+    heard_jump: Option<RefusedJump>,
 }
 
 impl Default for ClockMonitor {
     fn default() -> ClockMonitor {
         let (skew, standing) = (Skew::default(), SkewStatus::Unknown);
-        ClockMonitor(Mutex::new(ClockState { skew, standing, started_ms: None, estimated_start_ms: None }))
+        ClockMonitor(Mutex::new(ClockState {
+            skew,
+            standing,
+            started_ms: None,
+            estimated_start_ms: None,
+            own_jump: None,
+            heard_jump: None,
+        }))
     }
 }
 
 impl ClockMonitor {
+    /// Returns the response to a peer that asks for this node's wall clock.
+    pub(super) fn response(&self, wall_ns: i64) -> MetaResponse {
+        match self.lock().own_jump {
+            Some(refused) => MetaResponse::JumpedClock { wall_ns, refused },
+            None => MetaResponse::Clock { received: wall_ns, answered: wall_ns },
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, ClockState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -64,6 +83,17 @@ impl Member {
     #[doc(hidden)]
     pub fn clock_estimate(&self) -> Option<i64> {
         self.inner.clock.lock().estimated_start_ms.map(|started_ms| self.time_ns(started_ms))
+    }
+
+    /// Sets the jump that this node reports with its wall clock, so that a peer that starts refuses it too.
+    pub fn set_refused_jump(&self, jump: Option<RefusedJump>) {
+        self.inner.clock.lock().own_jump = jump;
+    }
+
+    /// Returns the latest jump that this node or a peer has refused. It may have ended since.
+    pub fn refused_jump(&self) -> Option<RefusedJump> {
+        let known = self.inner.clock.lock();
+        known.own_jump.max(known.heard_jump)
     }
 
     fn time_ns(&self, started_ms: i64) -> i64 {
@@ -120,11 +150,15 @@ impl MemberState {
         let (asked, since) = (now_ns(), Instant::now());
         let answer = timeout(WITHIN, self.call(node, body)).await;
         let away = since.elapsed();
-        if let Ok(Ok(MetaResponse::Clock { received, answered })) = answer {
-            self.lock_lease().answered(node, since.duration_since(self.started));
-            let exchange = Exchange { asked, received, answered, away };
-            self.clock.lock().skew.heard(node, exchange, self.started.elapsed());
-        }
+        let (received, answered, refused) = match answer {
+            Ok(Ok(MetaResponse::Clock { received, answered })) => (received, answered, None),
+            Ok(Ok(MetaResponse::JumpedClock { wall_ns, refused })) => (wall_ns, wall_ns, Some(refused)),
+            _ => return,
+        };
+        self.lock_lease().answered(node, since.duration_since(self.started));
+        let mut known = self.clock.lock();
+        known.heard_jump = known.heard_jump.max(refused);
+        known.skew.heard(node, Exchange { asked, received, answered, away }, self.started.elapsed());
     }
 
     fn update_skew_status(&self, others: &[NodeId], alone: bool, started_ms: i64) -> SkewStatus {

@@ -33,10 +33,7 @@ impl MemberState {
                 let meta = self.current_meta();
                 MetaResponse::Meta((meta.version() > newer_than).then(|| (*meta).clone()))
             }
-            MetaRequest::Clock => {
-                let now = now_ns();
-                MetaResponse::Clock { received: now, answered: now }
-            }
+            MetaRequest::Clock => self.clock.response(now_ns()),
             MetaRequest::Lives(node) => MetaResponse::Lives(self.address_if_alive(node)),
             MetaRequest::Report(report) if self.accepts_reports() => {
                 let meta = self.current_meta();

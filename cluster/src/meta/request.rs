@@ -91,6 +91,11 @@ pub enum MetaResponse {
     Survey(Box<Survey>),
     /// The sender of the request was removed from the cluster. Format 6 introduced it.
     Removed,
+    /// Replaces `Clock` while the node refuses a jump. Format 7 introduced it.
+    JumpedClock {
+        wall_ns: i64,
+        refused: crate::skew::RefusedJump,
+    },
 }
 
 impl MetaResponse {
