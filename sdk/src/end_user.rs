@@ -9,6 +9,7 @@ use crate::{Cx, Endpoint, Format, Reason, Request, Result, Service, Sink};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 use wire::endpoint::{decode, encode, kind};
 
 /// The endpoint is not open to end users.
@@ -149,6 +150,8 @@ impl<R: Request> Request for UserCall<R> {
     const READS: bool = R::READS;
     const BODY_BYTES_MAX: usize = R::BODY_BYTES_MAX + USER_BYTES_MAX;
     const SINCE: Format = Format::V4;
+    // The permissions on the public endpoint's line must not apply to one whose request says who the user is.
+    const TABLE_PROPERTIES: &'static [Property] = R::TABLE_PROPERTIES;
 }
 
 impl UserEntry {

@@ -13,6 +13,7 @@ use serde::Serialize;
 use serde_json::Value;
 use std::future::Future;
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 use wire::endpoint::{decode, encode, kind};
 use wire::error::reasons;
 use wire::extension::{self, Versions};
@@ -362,11 +363,32 @@ impl Service {
         self.entries.iter().find(|(known, _)| known.name == endpoint)
     }
 
+    /// Returns the properties that the service's table declares for all of its endpoints.
+    #[doc(hidden)]
+    pub fn properties(&self) -> &'static [Property] {
+        self.entries.first().map_or(&[], |(endpoint, _)| endpoint.table_properties)
+    }
+
+    /// Gives the table's properties also to the endpoints that are declared outside the table, such as those of jobs,
+    /// whichever are added first.
+    fn share_properties(&mut self, added: &mut Endpoint) {
+        if added.table_properties.is_empty() {
+            added.table_properties = self.properties();
+        } else if self.properties().is_empty() {
+            self.entries.iter_mut().for_each(|(known, _)| known.table_properties = added.table_properties);
+        }
+        assert!(
+            self.entries.is_empty() || added.table_properties == self.properties(),
+            "{}: the tables of one service declare different properties",
+            added.name
+        );
+    }
+
     fn entry<R: Request>(self, run: Run) -> Service {
         self.add(Endpoint::of::<R>(), run)
     }
 
-    pub(crate) fn add(mut self, endpoint: Endpoint, run: Run) -> Service {
+    pub(crate) fn add(mut self, mut endpoint: Endpoint, run: Run) -> Service {
         assert_eq!(endpoint.service, self.name, "endpoint {} belongs to another service", endpoint.name);
         assert!(self.run(endpoint.name).is_none(), "endpoint {} is there twice", endpoint.name);
         let is_one = matches!(endpoint.kind, wire::Kind::Command | wire::Kind::Query);
@@ -382,6 +404,7 @@ impl Service {
                 previous.unwrap_or_else(|| panic!("{}: add the endpoint that it extends first", endpoint.name));
             extension::check(previous, &endpoint).unwrap_or_else(|why| panic!("{why}"));
         }
+        self.share_properties(&mut endpoint);
         self.entries.push((endpoint, run));
         self
     }

@@ -4,8 +4,8 @@ use service_postcode::POSTCODE;
 pub use service_postcode::{INVALID_POSTCODE, POSTCODE_NOT_FOUND};
 use wire::{Format, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { address since(Format::V4):
-    reads Handler LookupPostcode(LookupPostcodeRequest) -> LookupPostcodeResponse;
+endpoints! { address since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads Handler LookupPostcode(LookupPostcodeRequest) -> LookupPostcodeResponse;
 }
 
 api_types! {

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { ai since(Format::V4):
-    reads sensitive body(8 << 20) Handler Chat(ChatRequest) -> ChatResponse;
-    reads sensitive body(8 << 20) Stream Stream(StreamRequest) -> StreamResponse;
-    reads sensitive Handler Complete(CompleteRequest) -> CompleteResponse;
-    reads sensitive Handler Edit(EditRequest) -> EditResponse;
-    reads sensitive Handler Embed(EmbedRequest) -> EmbedResponse;
-    reads sensitive Handler Moderate(ModerateRequest) -> ModerateResponse;
-    reads sensitive Handler Generate(GenerateRequest) -> GenerateResponse;
+endpoints! { ai since(Format::V4)
+    [BuiltIn, SpendsMoney, NeedsApproval, FetchesLinks("images"), FetchesLinks("messages.images")]:
+    [Grantable] reads sensitive body(8 << 20) Handler Chat(ChatRequest) -> ChatResponse;
+    [Grantable] reads sensitive body(8 << 20) Stream Stream(StreamRequest) -> StreamResponse;
+    [Grantable] reads sensitive Handler Complete(CompleteRequest) -> CompleteResponse;
+    [Grantable] reads sensitive Handler Edit(EditRequest) -> EditResponse;
+    [Grantable] reads sensitive Handler Embed(EmbedRequest) -> EmbedResponse;
+    [Grantable] reads sensitive Handler Moderate(ModerateRequest) -> ModerateResponse;
+    [Grantable] reads sensitive Handler Generate(GenerateRequest) -> GenerateResponse;
 }
 
 /// A required field is empty. The detail names it.

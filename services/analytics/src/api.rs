@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, endpoints};
 
-endpoints! { analytics:
-    Command Track(TrackRequest)         -> TrackResponse,   key name;
-    Query   Read(ReadRequest)           -> ReadResponse,    key name;
-    frees Command Delete(DeleteRequest) -> DeleteResponse,  key name;
-    Gather  List(ListRequest)           -> ListResponse,    page(events: Event, 100..1000);
-    Query   Query(QueryRequest)         -> QueryResponse,   key name;
-    Query   Top(TopRequest)             -> TopResponse,     key name;
-    Query   Uniques(UniquesRequest)     -> UniquesResponse, key name;
+endpoints! { analytics [BuiltIn]:
+    [Grantable] Command Track(TrackRequest)         -> TrackResponse,   key name;
+    [Grantable] Query   Read(ReadRequest)           -> ReadResponse,    key name;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse,  key name;
+    [Grantable] Gather  List(ListRequest)           -> ListResponse,    page(events: Event, 100..1000);
+    [Grantable] Query   Query(QueryRequest)         -> QueryResponse,   key name;
+    [Grantable] Query   Top(TopRequest)             -> TopResponse,     key name;
+    [Grantable] Query   Uniques(UniquesRequest)     -> UniquesResponse, key name;
 }
 
 /// No name was given.

@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { answer since(Format::V4):
-    reads Handler Question(QuestionRequest) -> QuestionResponse;
+endpoints! { answer since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Question(QuestionRequest) -> QuestionResponse;
 }
 
 /// The query is empty.

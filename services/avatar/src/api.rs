@@ -8,8 +8,8 @@ use wire::{Reason, endpoints};
 
 pub use service_support_picture::BAD_COLOR;
 
-endpoints! { avatar:
-    Handler Generate(GenerateRequest)    -> GenerateResponse;
+endpoints! { avatar [BuiltIn]:
+    [Grantable] Handler Generate(GenerateRequest) -> GenerateResponse;
     internal reads Handler Serve(ServeRequest) -> Served;
 }
 

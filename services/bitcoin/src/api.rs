@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { bitcoin since(Format::V4):
-    reads Handler Lookup(LookupRequest) -> LookupResponse;
-    reads Handler Price(PriceRequest) -> PriceResponse;
-    reads Handler Balance(BalanceRequest) -> BalanceResponse;
-    reads Handler Transaction(TransactionRequest) -> TransactionResponse;
+endpoints! { bitcoin since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Lookup(LookupRequest) -> LookupResponse;
+    [Grantable] reads Handler Price(PriceRequest) -> PriceResponse;
+    [Grantable] reads Handler Balance(BalanceRequest) -> BalanceResponse;
+    [Grantable] reads Handler Transaction(TransactionRequest) -> TransactionResponse;
 }
 
 /// The address is missing, malformed, or has a wrong checksum.

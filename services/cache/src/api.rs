@@ -7,17 +7,17 @@ use wire::{Format, Reason, endpoints};
 
 pub use service_support_common::versions::{CONTRADICTION, NOT_ABSENT, OTHER_VERSION};
 
-endpoints! { cache:
-    Query   Get(GetRequest)             -> GetResponse,       key key;
-    Command Set(SetRequest)             -> SetResponse,       key key;
-    frees Command Delete(DeleteRequest)       -> DeleteResponse,    key key;
-    Command Increment(IncrementRequest) -> IncrementResponse, key key;
-    Command Decrement(DecrementRequest) -> DecrementResponse, key key;
-    Gather  ListKeys(ListKeysRequest)   -> ListKeysResponse,  page(keys: String, 1000..10000);
-    Command Touch(TouchRequest)         -> TouchResponse,     key key;
-    frees Command GetDelete(GetDeleteRequest) -> GetDeleteResponse, key key;
-    reads Handler GetMany(GetManyRequest)     -> GetManyResponse;
-    Handler SetMany(SetManyRequest)     -> SetManyResponse;
+endpoints! { cache [BuiltIn, InPackages]:
+    [Grantable] Query Get(GetRequest) -> GetResponse, key key;
+    [Grantable] Command Set(SetRequest) -> SetResponse, key key;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key key;
+    [Grantable] Command Increment(IncrementRequest) -> IncrementResponse, key key;
+    [Grantable] Command Decrement(DecrementRequest) -> DecrementResponse, key key;
+    [Grantable] Gather ListKeys(ListKeysRequest) -> ListKeysResponse, page(keys: String, 1000..10000);
+    [Grantable] Command Touch(TouchRequest) -> TouchResponse, key key;
+    [Grantable] frees Command GetDelete(GetDeleteRequest) -> GetDeleteResponse, key key;
+    [Grantable] reads Handler GetMany(GetManyRequest) -> GetManyResponse;
+    [Grantable] Handler SetMany(SetManyRequest) -> SetManyResponse;
     extends(DeleteRequest) since(Format::V7) frees Command DeleteV2(DeleteV2Request) -> DeleteResponse, key key;
 }
 

@@ -3,9 +3,9 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { carbon since(Format::V4):
-    Handler Offset(OffsetRequest) -> OffsetResponse;
-    Query Purchases(PurchasesRequest) -> PurchasesResponse, key(ledger, "the account, which has only one");
+endpoints! { carbon since(Format::V4) [BuiltIn]:
+    [Grantable, SpendsMoney] Handler Offset(OffsetRequest) -> OffsetResponse;
+    [Grantable] Query Purchases(PurchasesRequest) -> PurchasesResponse, key(ledger, "the account, which has only one");
     internal Command Begin(BeginRequest) -> BeginResponse, key(ledger, "the account, which has only one");
     internal Handler Buy(BuyRequest) -> BuyResponse;
     internal Command Finish(FinishRequest) -> FinishResponse, key(ledger, "the account, which has only one");

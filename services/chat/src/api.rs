@@ -6,21 +6,21 @@ use std::collections::BTreeSet;
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, endpoints};
 
-endpoints! { chat:
-    Command Create(CreateRequest)   -> CreateResponse,  key new;
-    Query   History(HistoryRequest) -> HistoryResponse, key group_id;
-    Command Send(SendRequest)       -> SendResponse,    key group_id;
-    Gather  List(ListRequest)       -> ListResponse,    page(groups: Group, 100..1000);
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key group_id;
-    Stream  Join(JoinRequest)       -> JoinResponse;
-    Command Invite(InviteRequest)   -> InviteResponse,  key group_id;
-    frees Command Leave(LeaveRequest) -> LeaveResponse, key group_id;
-    frees Command Kick(KickRequest) -> KickResponse,    key group_id;
-    Command Update(UpdateRequest)   -> UpdateResponse,  key group_id;
-    frees Command DeleteMessage(DeleteMessageRequest) -> DeleteMessageResponse, key group_id;
+endpoints! { chat [BuiltIn]:
+    [Grantable] Command Create(CreateRequest) -> CreateResponse, key new;
+    [Grantable] Query History(HistoryRequest) -> HistoryResponse, key group_id;
+    [Grantable] Command Send(SendRequest) -> SendResponse, key group_id;
+    [Grantable] Gather List(ListRequest) -> ListResponse, page(groups: Group, 100..1000);
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key group_id;
+    [Grantable] Stream Join(JoinRequest) -> JoinResponse;
+    [Grantable] Command Invite(InviteRequest) -> InviteResponse, key group_id;
+    [Grantable] frees Command Leave(LeaveRequest) -> LeaveResponse, key group_id;
+    [Grantable] frees Command Kick(KickRequest) -> KickResponse, key group_id;
+    [Grantable] Command Update(UpdateRequest) -> UpdateResponse, key group_id;
+    [Grantable] frees Command DeleteMessage(DeleteMessageRequest) -> DeleteMessageResponse, key group_id;
 
     internal Command Enter(EnterRequest) -> EnterResponse, key group_id;
-    internal Query   News(NewsRequest)   -> NewsResponse,  key group_id;
+    internal Query News(NewsRequest) -> NewsResponse, key group_id;
 }
 
 /// The most members in a group.

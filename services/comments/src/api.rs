@@ -11,16 +11,17 @@ use wire::limits::Bound;
 use wire::limits::CURSOR_BYTES_MAX;
 use wire::{Reason, Rfc3339, endpoints};
 
-endpoints! { comments:
-    Command Create(CreateRequest)     -> CommentResponse, key new;
-    Query   Read(ReadRequest)         -> CommentResponse, key id;
-    Command Update(UpdateRequest)     -> CommentResponse, key(|r: &UpdateRequest| r.comment.id.clone(), "comment.id");
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    reads Handler List(ListRequest)   -> ListResponse;
-    reads Stream Events(EventsRequest) -> EventsResponse;
-    Command Vote(VoteRequest)         -> CommentResponse, key id;
-    Command Moderate(ModerateRequest) -> CommentResponse, key id;
-    Query   Count(CountRequest)       -> CountResponse,   key topic;
+endpoints! { comments [BuiltIn]:
+    [Grantable] Command Create(CreateRequest) -> CommentResponse, key new;
+    [Grantable] Query Read(ReadRequest) -> CommentResponse, key id;
+    [Grantable]
+    Command Update(UpdateRequest) -> CommentResponse, key(|r: &UpdateRequest| r.comment.id.clone(), "comment.id");
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    [Grantable] reads Handler List(ListRequest) -> ListResponse;
+    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable] Command Vote(VoteRequest) -> CommentResponse, key id;
+    [Grantable] Command Moderate(ModerateRequest) -> CommentResponse, key id;
+    [Grantable] Query Count(CountRequest) -> CountResponse, key topic;
 
     internal Command Tally(TallyRequest) -> CountResponse, key topic;
 }

@@ -8,16 +8,16 @@ use wire::limits::Bound;
 use wire::limits::CURSOR_BYTES_MAX;
 use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { contact:
-    Command Create(CreateRequest) -> ContactResponse, key new;
-    Query   Read(ReadRequest)     -> ContactResponse, key id;
-    Command Update(UpdateRequest) -> ContactResponse, key id;
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    Gather  List(ListRequest)     -> ListResponse,    page(contacts: ContactInfo, 30..1000, offset);
-    Gather  Search(SearchRequest) -> SearchResponse,  page(contacts: ContactInfo, 30..1000);
-    reads Handler Birthdays(BirthdaysRequest) -> BirthdaysResponse;
-    reads Handler Export(ExportRequest)       -> ExportResponse;
-    Handler Import(ImportRequest) -> ImportResponse;
+endpoints! { contact [BuiltIn]:
+    [Grantable] Command Create(CreateRequest) -> ContactResponse, key new;
+    [Grantable] Query Read(ReadRequest) -> ContactResponse, key id;
+    [Grantable] Command Update(UpdateRequest) -> ContactResponse, key id;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    [Grantable] Gather List(ListRequest) -> ListResponse, page(contacts: ContactInfo, 30..1000, offset);
+    [Grantable] Gather Search(SearchRequest) -> SearchResponse, page(contacts: ContactInfo, 30..1000);
+    [Grantable] reads Handler Birthdays(BirthdaysRequest) -> BirthdaysResponse;
+    [Grantable] reads Handler Export(ExportRequest) -> ExportResponse;
+    [Grantable] Handler Import(ImportRequest) -> ImportResponse;
     replaces(ImportRequest) body(IMPORT_BYTES_MAX + 1024) Handler ImportV2(ImportV2Request) -> ImportV2Response;
 
     internal Gather Born(BornRequest) -> BornResponse, page(birthdays: Birthday, 1000..1000);

@@ -3,12 +3,12 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { crypto since(Format::V4):
-    reads Handler News(NewsRequest) -> NewsResponse;
-    reads Handler Quote(QuoteRequest) -> QuoteResponse;
-    reads Handler Price(PriceRequest) -> PriceResponse;
-    reads Handler History(HistoryRequest) -> HistoryResponse;
-    reads Handler Symbols(SymbolsRequest) -> SymbolsResponse;
+endpoints! { crypto since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler News(NewsRequest) -> NewsResponse;
+    [Grantable] reads Handler Quote(QuoteRequest) -> QuoteResponse;
+    [Grantable] reads Handler Price(PriceRequest) -> PriceResponse;
+    [Grantable] reads Handler History(HistoryRequest) -> HistoryResponse;
+    [Grantable] reads Handler Symbols(SymbolsRequest) -> SymbolsResponse;
 }
 
 /// The symbol is missing or malformed.

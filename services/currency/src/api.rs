@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { currency since(Format::V4):
-    Local Codes(CodesRequest) -> CodesResponse;
-    reads Handler Rates(RatesRequest) -> RatesResponse;
-    reads Handler Convert(ConvertRequest) -> ConvertResponse;
-    reads Handler History(HistoryRequest) -> HistoryResponse;
+endpoints! { currency since(Format::V4) [BuiltIn]:
+    [Grantable] Local Codes(CodesRequest) -> CodesResponse;
+    [Grantable] reads Handler Rates(RatesRequest) -> RatesResponse;
+    [Grantable] reads Handler Convert(ConvertRequest) -> ConvertResponse;
+    [Grantable] reads Handler History(HistoryRequest) -> HistoryResponse;
 }
 
 /// A currency code is missing or unknown.

@@ -3,9 +3,9 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { dns since(Format::V4):
-    reads Handler Query(QueryRequest) -> QueryResponse;
-    reads Handler Whois(WhoisRequest) -> WhoisResponse;
+endpoints! { dns since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Query(QueryRequest) -> QueryResponse;
+    [Grantable] reads Handler Whois(WhoisRequest) -> WhoisResponse;
 }
 
 /// The name is missing or malformed.

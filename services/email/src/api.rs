@@ -3,13 +3,14 @@
 use wire::limits::Bound;
 use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { email since(Format::V4):
-    sensitive body(4 << 20) Handler Send(SendRequest) -> SendResponse;
-    Local Parse(ParseRequest) -> ParseResponse;
-    Local Validate(ValidateRequest) -> ValidateResponse;
-    Query Status(StatusRequest) -> StatusResponse, key id;
-    Gather Messages(MessagesRequest) -> MessagesResponse, page(messages: Delivery, 25..1000);
-    sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
+endpoints! { email since(Format::V4) [BuiltIn]:
+    [Grantable, SpendsMoney] sensitive body(4 << 20) Handler Send(SendRequest) -> SendResponse;
+    [Grantable] Local Parse(ParseRequest) -> ParseResponse;
+    [Grantable] Local Validate(ValidateRequest) -> ValidateResponse;
+    [Grantable] Query Status(StatusRequest) -> StatusResponse, key id;
+    [Grantable] Gather Messages(MessagesRequest) -> MessagesResponse, page(messages: Delivery, 25..1000);
+    [Grantable, RevealsCredentials] sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
+    [Grantable]
     frees Command Unsuppress(UnsuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
     internal sensitive Handler Submit(SubmitRequest) -> SendResponse;
     internal sensitive Command Suppress(SuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");

@@ -5,16 +5,16 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { emoji:
-    Local         Find(FindRequest)         -> FindResponse;
-    Local         Flag(FlagRequest)         -> FlagResponse;
-    Local         Print(PrintRequest)       -> TextResponse;
-    reads Handler Demojize(DemojizeRequest) -> TextResponse;
-    reads Handler Strip(StripRequest)       -> TextResponse;
-    Local         Describe(DescribeRequest) -> DescribeResponse;
-    Local         Search(SearchRequest)     -> SearchResponse;
-    Local         Random(RandomRequest)     -> FindResponse;
-    Local         List(ListRequest)         -> ListResponse;
+endpoints! { emoji [BuiltIn]:
+    [Grantable] Local         Find(FindRequest)         -> FindResponse;
+    [Grantable] Local         Flag(FlagRequest)         -> FlagResponse;
+    [Grantable] Local         Print(PrintRequest)       -> TextResponse;
+    [Grantable] reads Handler Demojize(DemojizeRequest) -> TextResponse;
+    [Grantable] reads Handler Strip(StripRequest)       -> TextResponse;
+    [Grantable] Local         Describe(DescribeRequest) -> DescribeResponse;
+    [Grantable] Local         Search(SearchRequest)     -> SearchResponse;
+    [Grantable] Local         Random(RandomRequest)     -> FindResponse;
+    [Grantable] Local         List(ListRequest)         -> ListResponse;
 }
 
 /// There is no such alias or emoji.

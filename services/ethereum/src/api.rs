@@ -3,10 +3,10 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { ethereum since(Format::V4):
-    reads Handler Balance(BalanceRequest) -> BalanceResponse;
-    Handler Broadcast(BroadcastRequest) -> BroadcastResponse;
-    reads Handler Transaction(TransactionRequest) -> TransactionResponse;
+endpoints! { ethereum since(Format::V4) [BuiltIn]:
+    [Grantable, SpendsMoney] reads Handler Balance(BalanceRequest) -> BalanceResponse;
+    [Grantable, SpendsMoney] Handler Broadcast(BroadcastRequest) -> BroadcastResponse;
+    [Grantable, SpendsMoney] reads Handler Transaction(TransactionRequest) -> TransactionResponse;
     internal Command Claim(ClaimRequest) -> ClaimResponse, key(broadcasts, "the account, which has only one");
 }
 

@@ -4,9 +4,9 @@ use crate::types::*;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { evchargers since(Format::V4):
-    reads Handler Search(SearchRequest) -> SearchResponse;
-    reads Handler ReferenceData(ReferenceDataRequest) -> ReferenceDataResponse;
+endpoints! { evchargers since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
+    [Grantable] reads Handler ReferenceData(ReferenceDataRequest) -> ReferenceDataResponse;
 }
 
 /// A box or an id is invalid. The detail names the field.

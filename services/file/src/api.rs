@@ -7,13 +7,14 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Bytes, Reason, Rfc3339, endpoints};
 
-endpoints! { file:
-    Query   Read(ReadRequest)         -> ReadResponse,   key project;
-    Query   List(ListRequest)         -> ListResponse,   key project;
+endpoints! { file [BuiltIn, HoldsReleases("project"), HoldsReleases("file.project")]:
+    [Grantable] Query Read(ReadRequest) -> ReadResponse, key project;
+    [Grantable] Query List(ListRequest) -> ListResponse, key project;
+    [Grantable]
     body(2 << 20) Command Save(SaveRequest) -> SaveResponse, key(|req: &SaveRequest| req.file.project.clone(), "file.project");
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key project;
-    Command Upload(UploadRequest)     -> UploadResponse, key project;
-    reads Stream  Download(DownloadRequest) -> DownloadResponse;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key project;
+    [Grantable] Command Upload(UploadRequest) -> UploadResponse, key project;
+    [Grantable] reads Stream Download(DownloadRequest) -> DownloadResponse;
 
     internal Query Piece(PieceRequest) -> PieceResponse, key project;
     internal frees Command Tidy(TidyRequest) -> DeleteResponse, key project;

@@ -3,10 +3,10 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { forex since(Format::V4):
-    reads Handler Quote(QuoteRequest) -> QuoteResponse;
-    reads Handler Price(PriceRequest) -> PriceResponse;
-    reads Handler History(HistoryRequest) -> HistoryResponse;
+endpoints! { forex since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Quote(QuoteRequest) -> QuoteResponse;
+    [Grantable] reads Handler Price(PriceRequest) -> PriceResponse;
+    [Grantable] reads Handler History(HistoryRequest) -> HistoryResponse;
 }
 
 /// The symbol is missing or malformed.

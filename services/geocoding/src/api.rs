@@ -3,9 +3,9 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { geocoding since(Format::V4):
-    reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
-    reads sensitive Handler Reverse(ReverseRequest) -> LookupResponse;
+endpoints! { geocoding since(Format::V4) [BuiltIn]:
+    [Grantable] reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
+    [Grantable] reads sensitive Handler Reverse(ReverseRequest) -> LookupResponse;
 }
 
 /// Every part of the address is blank.

@@ -4,11 +4,13 @@ use sdk::settings::Setting;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { github since(Format::V4):
-    sensitive Handler Authorize(AuthorizeRequest) -> AuthorizeResponse;
-    reads Handler ListRepos(ListReposRequest) -> ListReposResponse;
-    reads Handler ListBranches(ListBranchesRequest) -> ListBranchesResponse;
+endpoints! { github since(Format::V4) [BuiltIn]:
+    [Grantable, ChangesDefinitions] sensitive Handler Authorize(AuthorizeRequest) -> AuthorizeResponse;
+    [Grantable] reads Handler ListRepos(ListReposRequest) -> ListReposResponse;
+    [Grantable] reads Handler ListBranches(ListBranchesRequest) -> ListBranchesResponse;
+    [Grantable]
     Query Installations(InstallationsRequest) -> InstallationsResponse, key(|_: &InstallationsRequest| ENTITY.to_string(), "the account");
+    [Grantable, ChangesDefinitions]
     frees Command Unlink(UnlinkRequest) -> UnlinkResponse, key(|_: &UnlinkRequest| ENTITY.to_string(), "the account");
 
     internal sensitive Handler Token(TokenRequest) -> TokenResponse;

@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { google since(Format::V4):
-    reads Handler Search(SearchRequest) -> SearchResponse;
+endpoints! { google since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
 }
 
 /// The query is empty.

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { helloworld:
-    Local  Call(CallRequest)     -> CallResponse;
-    reads Stream Stream(StreamRequest) -> StreamResponse;
+endpoints! { helloworld [BuiltIn]:
+    [Grantable] Local  Call(CallRequest)     -> CallResponse;
+    [Grantable] reads Stream Stream(StreamRequest) -> StreamResponse;
 }
 
 /// The name is too long.

@@ -8,15 +8,15 @@ use wire::{Reason, endpoints};
 
 pub use service_support_common::day::INVALID_DATE;
 
-endpoints! { holidays:
-    Local Countries(CountriesRequest)           -> CountriesResponse;
-    Local List(ListRequest)                     -> ListResponse;
-    Local Next(NextRequest)                     -> ListResponse;
-    Local IsHoliday(IsHolidayRequest)           -> IsHolidayResponse;
-    Local WorkingDays(WorkingDaysRequest)       -> WorkingDaysResponse;
-    Local AddWorkingDays(AddWorkingDaysRequest) -> AddWorkingDaysResponse;
-    Local LongWeekends(LongWeekendsRequest)     -> LongWeekendsResponse;
-    Local Export(ExportRequest)                 -> ExportResponse;
+endpoints! { holidays [BuiltIn]:
+    [Grantable] Local Countries(CountriesRequest)           -> CountriesResponse;
+    [Grantable] Local List(ListRequest)                     -> ListResponse;
+    [Grantable] Local Next(NextRequest)                     -> ListResponse;
+    [Grantable] Local IsHoliday(IsHolidayRequest)           -> IsHolidayResponse;
+    [Grantable] Local WorkingDays(WorkingDaysRequest)       -> WorkingDaysResponse;
+    [Grantable] Local AddWorkingDays(AddWorkingDaysRequest) -> AddWorkingDaysResponse;
+    [Grantable] Local LongWeekends(LongWeekendsRequest)     -> LongWeekendsResponse;
+    [Grantable] Local Export(ExportRequest)                 -> ExportResponse;
 }
 
 /// No year was given.

@@ -5,11 +5,11 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { id:
-    Local   Generate(GenerateRequest) -> GenerateResponse;
-    Local   Types(TypesRequest)       -> TypesResponse;
-    Local   Parse(ParseRequest)       -> ParseResponse;
-    Command Sequence(SequenceRequest) -> SequenceResponse, key name;
+endpoints! { id [BuiltIn]:
+    [Grantable] Local   Generate(GenerateRequest) -> GenerateResponse;
+    [Grantable] Local   Types(TypesRequest)       -> TypesResponse;
+    [Grantable] Local   Parse(ParseRequest)       -> ParseResponse;
+    [Grantable] Command Sequence(SequenceRequest) -> SequenceResponse, key name;
 }
 
 /// There is no such type. `Types` lists the supported ones.

@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { ip since(Format::V4):
-    reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
+endpoints! { ip since(Format::V4) [BuiltIn]:
+    [Grantable] reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
 }
 
 /// The text is not an IPv4 or IPv6 address.

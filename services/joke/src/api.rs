@@ -8,12 +8,12 @@ use wire::{Reason, endpoints};
 
 pub use service_support_common::day::INVALID_DATE;
 
-endpoints! { joke:
-    Local Random(RandomRequest)         -> JokesResponse;
-    Local Get(GetRequest)               -> JokeResponse;
-    Local Daily(DailyRequest)           -> JokeResponse;
-    Local Search(SearchRequest)         -> JokesResponse;
-    Local Categories(CategoriesRequest) -> CategoriesResponse;
+endpoints! { joke [BuiltIn]:
+    [Grantable] Local Random(RandomRequest)         -> JokesResponse;
+    [Grantable] Local Get(GetRequest)               -> JokeResponse;
+    [Grantable] Local Daily(DailyRequest)           -> JokeResponse;
+    [Grantable] Local Search(SearchRequest)         -> JokesResponse;
+    [Grantable] Local Categories(CategoriesRequest) -> CategoriesResponse;
 }
 
 /// No joke has this id, or none matches the filters.

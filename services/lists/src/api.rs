@@ -9,21 +9,21 @@ use service_support_common::records::{ANY_ID, VERSION};
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, endpoints};
 
-endpoints! { lists:
-    Command Create(CreateRequest)   -> WholeResponse, key new;
-    Query   Read(ReadRequest)       -> WholeResponse, key id;
-    Command Update(UpdateRequest)   -> WholeResponse, key(|r: &UpdateRequest| r.list.id.clone(), "list.id");
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    Gather  List(ListRequest)       -> ListResponse,  page(lists: List, 100..1000);
-    reads Stream Events(EventsRequest) -> EventsResponse;
-    Query   Range(RangeRequest)     -> ItemsResponse, key id;
-    Command Push(PushRequest)       -> ItemsResponse, key id;
-    destructive Command Pop(PopRequest) -> ItemsResponse, key id;
-    Command Insert(InsertRequest)   -> ItemsResponse, key id;
-    Command Remove(RemoveRequest)   -> ItemsResponse, key id;
-    Command Move(MoveRequest)       -> ItemsResponse, key id;
-    Command Mark(MarkRequest)       -> ItemsResponse, key id;
-    Command Archive(ArchiveRequest) -> WholeResponse, key id;
+endpoints! { lists [BuiltIn]:
+    [Grantable] Command Create(CreateRequest)   -> WholeResponse, key new;
+    [Grantable] Query   Read(ReadRequest)       -> WholeResponse, key id;
+    [Grantable] Command Update(UpdateRequest)   -> WholeResponse, key(|r: &UpdateRequest| r.list.id.clone(), "list.id");
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    [Grantable] Gather  List(ListRequest)       -> ListResponse,  page(lists: List, 100..1000);
+    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable] Query   Range(RangeRequest)     -> ItemsResponse, key id;
+    [Grantable] Command Push(PushRequest)       -> ItemsResponse, key id;
+    [Grantable] destructive Command Pop(PopRequest) -> ItemsResponse, key id;
+    [Grantable] Command Insert(InsertRequest)   -> ItemsResponse, key id;
+    [Grantable] Command Remove(RemoveRequest)   -> ItemsResponse, key id;
+    [Grantable] Command Move(MoveRequest)       -> ItemsResponse, key id;
+    [Grantable] Command Mark(MarkRequest)       -> ItemsResponse, key id;
+    [Grantable] Command Archive(ArchiveRequest) -> WholeResponse, key id;
 }
 
 /// The most items in a list.

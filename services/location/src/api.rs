@@ -6,16 +6,16 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { location:
-    Command Save(SaveRequest)           -> SaveResponse,   key(|r: &SaveRequest| r.entity.id.clone(), "entity.id");
-    Query   Read(ReadRequest)           -> ReadResponse,   key id;
-    Gather  Search(SearchRequest)       -> SearchResponse, page(entities: Entity, 25..1000);
-    Handler SaveBatch(SaveBatchRequest) -> SaveResponse;
-    Query   Track(TrackRequest)         -> TrackResponse,  key id;
-    Command Fence(FenceRequest)         -> FenceResponse,  key id;
-    reads Stream  Follow(FollowRequest)       -> ReadResponse;
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    internal Query Peek(PeekRequest)    -> PeekResponse,   key id;
+endpoints! { location [BuiltIn]:
+    [Grantable] Command Save(SaveRequest) -> SaveResponse, key(|r: &SaveRequest| r.entity.id.clone(), "entity.id");
+    [Grantable] Query Read(ReadRequest) -> ReadResponse, key id;
+    [Grantable] Gather Search(SearchRequest) -> SearchResponse, page(entities: Entity, 25..1000);
+    [Grantable] Handler SaveBatch(SaveBatchRequest) -> SaveResponse;
+    [Grantable] Query Track(TrackRequest) -> TrackResponse, key id;
+    [ChangesDefinitions] Command Fence(FenceRequest) -> FenceResponse, key id;
+    [Grantable] reads Stream Follow(FollowRequest) -> ReadResponse;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    internal Query Peek(PeekRequest) -> PeekResponse, key id;
 }
 
 /// No id was given.

@@ -6,10 +6,10 @@ use wire::{Bytes, Format, Reason, api_types, endpoints};
 
 pub use service_support_picture::{BAD_DATA_URL, TOO_LARGE, UNRECOGNISED};
 
-endpoints! { memegen since(Format::V4):
-    reads Handler Templates(TemplatesRequest) -> TemplatesResponse;
-    Handler Generate(GenerateRequest) -> GenerateResponse;
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+endpoints! { memegen since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Templates(TemplatesRequest) -> TemplatesResponse;
+    [Grantable] Handler Generate(GenerateRequest) -> GenerateResponse;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     internal Command Store(StoreRequest) -> StoreResponse, key id;
     internal Query Serve(ServeRequest) -> Served, key id;
     internal Handler ServeTemplate(ServeTemplateRequest) -> Served;

@@ -3,7 +3,7 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { minecraft since(Format::V4):
+endpoints! { minecraft since(Format::V4) [BuiltIn]:
     reads Handler Ping(PingRequest) -> PingResponse;
 }
 

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{JsonObject, Reason, endpoints};
 
-endpoints! { mq:
-    Handler Publish(PublishRequest)   -> PublishResponse;
-    reads Stream Subscribe(SubscribeRequest) -> SubscribeResponse;
+endpoints! { mq [BuiltIn]:
+    [Grantable] Handler Publish(PublishRequest)   -> PublishResponse;
+    [Grantable] reads Stream Subscribe(SubscribeRequest) -> SubscribeResponse;
 }
 
 /// The largest message, in bytes of JSON.

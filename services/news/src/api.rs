@@ -3,9 +3,9 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { news since(Format::V4):
-    reads Handler Headlines(HeadlinesRequest) -> HeadlinesResponse;
-    reads Handler TopStories(TopStoriesRequest) -> TopStoriesResponse;
+endpoints! { news since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads Handler Headlines(HeadlinesRequest) -> HeadlinesResponse;
+    [Grantable] reads Handler TopStories(TopStoriesRequest) -> TopStoriesResponse;
 }
 
 /// The countries that can be asked for.

@@ -3,12 +3,12 @@
 use wire::limits::Bound;
 use wire::{Bytes, Format, JsonObject, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { nft since(Format::V4):
-    reads Handler Assets(AssetsRequest) -> AssetsResponse;
-    Handler Create(CreateRequest) -> CreateResponse;
-    reads Handler Collections(CollectionsRequest) -> CollectionsResponse;
-    reads Handler Asset(AssetRequest) -> AssetResponse;
-    reads Handler Collection(CollectionRequest) -> CollectionResponse;
+endpoints! { nft since(Format::V4) [BuiltIn]:
+    [Grantable, SpendsMoney] reads Handler Assets(AssetsRequest) -> AssetsResponse;
+    [Grantable] Handler Create(CreateRequest) -> CreateResponse;
+    [Grantable, SpendsMoney] reads Handler Collections(CollectionsRequest) -> CollectionsResponse;
+    [Grantable, SpendsMoney] reads Handler Asset(AssetRequest) -> AssetResponse;
+    [Grantable, SpendsMoney] reads Handler Collection(CollectionRequest) -> CollectionResponse;
 }
 
 /// An address is missing, malformed, or has a wrong checksum.

@@ -11,15 +11,15 @@ pub use service_support_common::records::{STALE_VERSION, UNKNOWN_FIELD};
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, endpoints};
 
-endpoints! { notes:
-    Command Create(CreateRequest) -> NoteResponse, key new;
-    Query   Read(ReadRequest)     -> NoteResponse, key id;
-    Command Update(UpdateRequest) -> NoteResponse, key(|r: &UpdateRequest| r.note.id.clone(), "note.id");
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    Gather  List(ListRequest)     -> ListResponse, page(notes: Note, 100..1000);
-    reads Stream Events(EventsRequest) -> EventsResponse;
-    Query   History(HistoryRequest) -> HistoryResponse, key id;
-    sensitive Command Share(ShareRequest) -> ShareResponse, key id;
+endpoints! { notes [BuiltIn]:
+    [Grantable] Command Create(CreateRequest) -> NoteResponse, key new;
+    [Grantable] Query Read(ReadRequest) -> NoteResponse, key id;
+    [Grantable] Command Update(UpdateRequest) -> NoteResponse, key(|r: &UpdateRequest| r.note.id.clone(), "note.id");
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    [Grantable] Gather List(ListRequest) -> ListResponse, page(notes: Note, 100..1000);
+    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable] Query History(HistoryRequest) -> HistoryResponse, key id;
+    [Grantable, RevealsCredentials] sensitive Command Share(ShareRequest) -> ShareResponse, key id;
 
     internal sensitive Query Serve(ServeRequest) -> Served, key id;
 }

@@ -7,14 +7,19 @@ use service_support_common::hidden;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { otp:
+endpoints! { otp [BuiltIn]:
+    [Grantable, RevealsCredentials, ReplyExpires]
     sensitive Command Generate(GenerateRequest) -> GenerateResponse, key(|r: &GenerateRequest| trimmed(&r.id), "id, trimmed");
+    [Grantable]
     sensitive Command Validate(ValidateRequest) -> ValidateResponse, key(|r: &ValidateRequest| trimmed(&r.id), "id, trimmed");
-    sensitive Command Enroll(EnrollRequest)     -> EnrollResponse,   key(|r: &EnrollRequest| trimmed(&r.id), "id, trimmed");
-    sensitive Command Verify(VerifyRequest)     -> VerifyResponse,   key(|r: &VerifyRequest| trimmed(&r.id), "id, trimmed");
+    [Grantable, RevealsCredentials, ReplyKeptFor(3600)]
+    sensitive Command Enroll(EnrollRequest) -> EnrollResponse, key(|r: &EnrollRequest| trimmed(&r.id), "id, trimmed");
+    [Grantable]
+    sensitive Command Verify(VerifyRequest) -> VerifyResponse, key(|r: &VerifyRequest| trimmed(&r.id), "id, trimmed");
+    [Grantable]
     frees sensitive Command Unenroll(UnenrollRequest) -> UnenrollResponse, key(|r: &UnenrollRequest| trimmed(&r.id), "id, trimmed");
     since(Format::V4) {
-        sensitive Handler Send(SendRequest) -> SendResponse;
+        [Grantable, SpendsMoney, ReplyExpires] sensitive Handler Send(SendRequest) -> SendResponse;
         internal sensitive Command Draw(DrawRequest) -> GenerateResponse, key(|r: &DrawRequest| trimmed(&r.options.id), "id, trimmed");
         internal sensitive Command Store(StoreRequest) -> StoreResponse, key(|r: &StoreRequest| trimmed(&r.id), "id, trimmed");
     }

@@ -6,9 +6,9 @@ use service_support_common::hidden;
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { password:
-    sensitive Local Generate(GenerateRequest) -> GenerateResponse;
-    sensitive Local Strength(StrengthRequest) -> StrengthResponse;
+endpoints! { password [BuiltIn]:
+    [Grantable] sensitive Local Generate(GenerateRequest) -> GenerateResponse;
+    [Grantable] sensitive Local Strength(StrengthRequest) -> StrengthResponse;
 }
 
 /// The length is over 256.

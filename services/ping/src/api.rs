@@ -3,7 +3,7 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
-endpoints! { ping since(Format::V4):
+endpoints! { ping since(Format::V4) [BuiltIn]:
     reads Handler Ip(IpRequest) -> IpResponse;
     Handler Tcp(TcpRequest) -> TcpResponse;
     Handler Url(UrlRequest) -> UrlResponse;

@@ -3,9 +3,9 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { place since(Format::V4):
-    reads sensitive Handler Nearby(NearbyRequest) -> SearchResponse;
-    reads sensitive Handler Search(SearchRequest) -> SearchResponse;
+endpoints! { place since(Format::V4) [BuiltIn]:
+    [Grantable] reads sensitive Handler Nearby(NearbyRequest) -> SearchResponse;
+    [Grantable] reads sensitive Handler Search(SearchRequest) -> SearchResponse;
 }
 
 /// The location is missing, or is not `lat,lng` with both numbers in range.

@@ -3,10 +3,10 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { postcode since(Format::V4):
-    reads Handler Lookup(LookupRequest) -> LookupResponse;
-    reads Handler Random(RandomRequest) -> LookupResponse;
-    reads Handler Validate(ValidateRequest) -> ValidateResponse;
+endpoints! { postcode since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Lookup(LookupRequest) -> LookupResponse;
+    [Grantable] reads Handler Random(RandomRequest) -> LookupResponse;
+    [Grantable] reads Handler Validate(ValidateRequest) -> ValidateResponse;
 }
 
 /// The text does not have the form of a UK postcode.

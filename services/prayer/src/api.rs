@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
-endpoints! { prayer since(Format::V4):
-    reads Handler Times(TimesRequest) -> TimesResponse;
+endpoints! { prayer since(Format::V4) [BuiltIn]:
+    [Grantable] reads Handler Times(TimesRequest) -> TimesResponse;
 }
 
 /// There is neither a location nor coordinates, or the location is out of range.

@@ -3,15 +3,15 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { price since(Format::V4):
-    Command Add(AddRequest) -> AddResponse, key(book, "the account, which has only one");
-    reads Handler Get(GetRequest) -> GetResponse;
-    reads Handler List(ListRequest) -> ListResponse;
-    reads Handler Index(IndexRequest) -> IndexResponse;
-    Command Report(ReportRequest) -> ReportResponse, key(book, "the account, which has only one");
-    Query History(HistoryRequest) -> HistoryResponse, key(book, "the account, which has only one");
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key(book, "the account, which has only one");
-    Query Reports(ReportsRequest) -> ReportsResponse, key(book, "the account, which has only one");
+endpoints! { price since(Format::V4) [BuiltIn]:
+    [Grantable] Command Add(AddRequest) -> AddResponse, key(book, "the account, which has only one");
+    [Grantable, SpendsMoney] reads Handler Get(GetRequest) -> GetResponse;
+    [Grantable, SpendsMoney] reads Handler List(ListRequest) -> ListResponse;
+    [Grantable, SpendsMoney] reads Handler Index(IndexRequest) -> IndexResponse;
+    [Grantable] Command Report(ReportRequest) -> ReportResponse, key(book, "the account, which has only one");
+    [Grantable] Query History(HistoryRequest) -> HistoryResponse, key(book, "the account, which has only one");
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key(book, "the account, which has only one");
+    [Grantable] Query Reports(ReportsRequest) -> ReportsResponse, key(book, "the account, which has only one");
     internal Query Own(OwnRequest) -> OwnResponse, key(book, "the account, which has only one");
 }
 

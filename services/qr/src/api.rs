@@ -8,13 +8,13 @@ use wire::{Bytes, Reason, Rfc3339, endpoints};
 
 pub use service_support_picture::{BAD_COLOR, BAD_DATA_URL, TOO_LARGE, UNRECOGNISED};
 
-endpoints! { qr:
-    Handler Generate(GenerateRequest) -> GenerateResponse;
-    reads Handler Codes(CodesRequest)         -> CodesResponse;
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    internal Command Keep(KeepRequest)  -> Kept,           key new;
-    internal Gather  All(AllRequest)    -> CodesResponse,  page(codes: Code, 100..1000);
-    internal Query   Serve(ServeRequest) -> Served,        key id;
+endpoints! { qr [BuiltIn]:
+    [Grantable] Handler Generate(GenerateRequest) -> GenerateResponse;
+    [Grantable] reads Handler Codes(CodesRequest) -> CodesResponse;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    internal Command Keep(KeepRequest) -> Kept, key new;
+    internal Gather All(AllRequest) -> CodesResponse, page(codes: Code, 100..1000);
+    internal Query Serve(ServeRequest) -> Served, key id;
 }
 
 /// Nothing was given to encode.

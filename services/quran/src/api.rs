@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { quran since(Format::V4):
-    reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;
-    reads Handler Summary(SummaryRequest) -> SummaryResponse;
-    reads Handler Verses(VersesRequest) -> VersesResponse;
-    reads Handler Search(SearchRequest) -> SearchResponse;
+endpoints! { quran since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;
+    [Grantable] reads Handler Summary(SummaryRequest) -> SummaryResponse;
+    [Grantable] reads Handler Verses(VersesRequest) -> VersesResponse;
+    [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
 }
 
 /// The chapter is not a number from 1 to 114.

@@ -3,10 +3,10 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { routing since(Format::V4):
-    reads sensitive Handler Route(RouteRequest) -> RouteResponse;
-    reads sensitive Handler Eta(EtaRequest) -> EtaResponse;
-    reads sensitive Handler Directions(DirectionsRequest) -> DirectionsResponse;
+endpoints! { routing since(Format::V4) [BuiltIn]:
+    [Grantable] reads sensitive Handler Route(RouteRequest) -> RouteResponse;
+    [Grantable] reads sensitive Handler Eta(EtaRequest) -> EtaResponse;
+    [Grantable] reads sensitive Handler Directions(DirectionsRequest) -> DirectionsResponse;
 }
 
 /// The origin, the destination or one of their coordinates is absent.

@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { sentiment:
-    reads Handler Analyze(AnalyzeRequest) -> AnalyzeResponse;
-    reads Handler Batch(BatchRequest)     -> BatchResponse;
+endpoints! { sentiment [BuiltIn]:
+    [Grantable] reads Handler Analyze(AnalyzeRequest) -> AnalyzeResponse;
+    [Grantable] reads Handler Batch(BatchRequest)     -> BatchResponse;
 }
 
 /// The text is empty or only white space.

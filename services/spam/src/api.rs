@@ -6,13 +6,14 @@ use service_support_common::hidden;
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { spam:
-    reads sensitive body(BODY_BYTES_MAX) Handler Classify(ClassifyRequest) -> ClassifyResponse;
-    reads sensitive body(BODY_BYTES_MAX) Handler Batch(BatchRequest) -> BatchResponse;
-    sensitive body(BODY_BYTES_MAX) Handler Train(TrainRequest) -> Counts;
-    frees Command Forget(ForgetRequest) -> DoneResponse, key(only, "the account's filter");
+endpoints! { spam [BuiltIn]:
+    [Grantable] reads sensitive body(BODY_BYTES_MAX) Handler Classify(ClassifyRequest) -> ClassifyResponse;
+    [Grantable] reads sensitive body(BODY_BYTES_MAX) Handler Batch(BatchRequest) -> BatchResponse;
+    [Grantable] sensitive body(BODY_BYTES_MAX) Handler Train(TrainRequest) -> Counts;
+    [Grantable] frees Command Forget(ForgetRequest) -> DoneResponse, key(only, "the account's filter");
+    [Grantable, ChangesDefinitions]
     Command SetLists(SetListsRequest) -> DoneResponse, key(only, "the account's filter");
-    Query Read(ReadRequest) -> ReadResponse, key(only, "the account's filter");
+    [Grantable] Query Read(ReadRequest) -> ReadResponse, key(only, "the account's filter");
     internal sensitive Command Learn(LearnRequest) -> Counts, key(only, "the account's filter");
     internal sensitive Query Recall(RecallRequest) -> RecallResponse, key(only, "the account's filter");
 }

@@ -6,20 +6,20 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, endpoints};
 
-endpoints! { stream:
-    Command CreateChannel(CreateChannelRequest) -> CreateChannelResponse, key name;
-    Command SendMessage(SendMessageRequest)     -> SendMessageResponse,   key channel;
-    Query   ListMessages(ListMessagesRequest)   -> ListMessagesResponse,  key channel;
-    Gather  ListChannels(ListChannelsRequest)   -> ListChannelsResponse,  page(channels: Channel, 1000..1000);
-    reads Stream  Subscribe(SubscribeRequest)         -> SubscribeResponse;
-    frees Command DeleteMessage(DeleteMessageRequest) -> DeleteMessageResponse, key channel;
-    frees Command DeleteChannel(DeleteChannelRequest) -> DeleteChannelResponse, key name;
+endpoints! { stream [BuiltIn]:
+    [Grantable] Command CreateChannel(CreateChannelRequest) -> CreateChannelResponse, key name;
+    [Grantable, FetchesLinks("text")] Command SendMessage(SendMessageRequest) -> SendMessageResponse, key channel;
+    [Grantable] Query ListMessages(ListMessagesRequest) -> ListMessagesResponse, key channel;
+    [Grantable] Gather ListChannels(ListChannelsRequest) -> ListChannelsResponse, page(channels: Channel, 1000..1000);
+    [Grantable] reads Stream Subscribe(SubscribeRequest) -> SubscribeResponse;
+    [Grantable] frees Command DeleteMessage(DeleteMessageRequest) -> DeleteMessageResponse, key channel;
+    [Grantable] frees Command DeleteChannel(DeleteChannelRequest) -> DeleteChannelResponse, key name;
 
-    internal Query   Place(PlaceRequest)   -> PlaceResponse,   key channel;
-    internal Query   After(AfterRequest)   -> AfterResponse,   key channel;
+    internal Query Place(PlaceRequest) -> PlaceResponse, key channel;
+    internal Query After(AfterRequest) -> AfterResponse, key channel;
     internal Handler Preview(PreviewRequest) -> PreviewResponse;
     internal Command Describe(DescribeRequest) -> PreviewResponse, key channel;
-    internal shared Query   Card(CardRequest)     -> CardResponse, key url;
+    internal shared Query Card(CardRequest) -> CardResponse, key url;
     internal shared Command KeepCard(KeepCardRequest) -> PreviewResponse, key url;
 }
 

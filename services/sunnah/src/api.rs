@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { sunnah since(Format::V4):
-    reads Handler Collections(CollectionsRequest) -> CollectionsResponse;
-    reads Handler Books(BooksRequest) -> BooksResponse;
-    reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;
-    reads Handler Hadiths(HadithsRequest) -> HadithsResponse;
+endpoints! { sunnah since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads Handler Collections(CollectionsRequest) -> CollectionsResponse;
+    [Grantable] reads Handler Books(BooksRequest) -> BooksResponse;
+    [Grantable] reads Handler Chapters(ChaptersRequest) -> ChaptersResponse;
+    [Grantable] reads Handler Hadiths(HadithsRequest) -> HadithsResponse;
 }
 
 /// The request names no collection.

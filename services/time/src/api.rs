@@ -5,12 +5,12 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
-endpoints! { time:
-    Local Now(NowRequest)         -> NowResponse;
-    Local Zone(ZoneRequest)       -> ZoneResponse;
-    Local Convert(ConvertRequest) -> ConvertResponse;
-    Local List(ListRequest)       -> ListResponse;
-    Local Batch(BatchRequest)     -> BatchResponse;
+endpoints! { time [BuiltIn]:
+    [Grantable] Local Now(NowRequest) -> NowResponse;
+    [Grantable] Local Zone(ZoneRequest) -> ZoneResponse;
+    [Grantable] Local Convert(ConvertRequest) -> ConvertResponse;
+    [Grantable] Local List(ListRequest) -> ListResponse;
+    [Grantable] Local Batch(BatchRequest) -> BatchResponse;
     replaces(NowRequest) reads Handler NowV2(NowV2Request) -> NowResponse;
     replaces(ZoneRequest) reads Handler ZoneV2(ZoneV2Request) -> ZoneResponse;
     replaces(ConvertRequest) reads Handler ConvertV2(ConvertV2Request) -> ConvertResponse;

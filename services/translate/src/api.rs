@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { translate since(Format::V4):
-    reads sensitive Handler Text(TextRequest) -> TextResponse;
+endpoints! { translate since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads sensitive Handler Text(TextRequest) -> TextResponse;
 }
 
 /// A required field is empty. The detail names it.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, Reason, api_types, endpoints};
 
-endpoints! { tunnel since(Format::V4):
+endpoints! { tunnel since(Format::V4) [BuiltIn, SpendsMoney]:
     sensitive body(REQUEST_BYTES_MAX) Handler Send(SendRequest) -> SendResponse;
 }
 

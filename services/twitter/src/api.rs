@@ -3,11 +3,11 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { twitter since(Format::V4):
-    reads Handler Timeline(TimelineRequest) -> TimelineResponse;
-    reads Handler Search(SearchRequest) -> SearchResponse;
-    reads Handler User(UserRequest) -> UserResponse;
-    reads Handler Trends(TrendsRequest) -> TrendsResponse;
+endpoints! { twitter since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads Handler Timeline(TimelineRequest) -> TimelineResponse;
+    [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
+    [Grantable] reads Handler User(UserRequest) -> UserResponse;
+    [Grantable] reads Handler Trends(TrendsRequest) -> TrendsResponse;
 }
 
 /// The user name is empty.

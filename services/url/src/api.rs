@@ -6,20 +6,21 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { url:
-    Handler Create(CreateRequest)   -> CreateResponse;
-    Handler Shorten(ShortenRequest) -> ShortenResponse;
-    Handler Resolve(ResolveRequest) -> ResolveResponse;
-    Handler Update(UpdateRequest)   -> UpdateResponse;
+endpoints! { url [BuiltIn]:
+    [Grantable] Handler Create(CreateRequest) -> CreateResponse;
+    [Grantable] Handler Shorten(ShortenRequest) -> ShortenResponse;
+    [Grantable] Handler Resolve(ResolveRequest) -> ResolveResponse;
+    [Grantable] Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable]
     frees shared Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| id_of(&r.id, &r.short_url), "id or shortURL");
-    reads Handler List(ListRequest)       -> ListResponse;
-    internal shared Command Make(MakeRequest)     -> URLPair, key id;
-    internal shared Command Visit(VisitRequest)   -> Link, key id;
+    [Grantable, RestoreStep] reads Handler List(ListRequest) -> ListResponse;
+    internal shared Command Make(MakeRequest) -> URLPair, key id;
+    internal shared Command Visit(VisitRequest) -> Link, key id;
     internal shared Command Change(ChangeRequest) -> UpdateResponse, key id;
-    internal shared Query   Look(LookRequest)     -> Link, key id;
-    internal Command Draw(DrawRequest)     -> DrawResponse, key(|_| LINKS.into(), "the caller's list");
-    internal frees Command Note(NoteRequest)     -> Noted, key(|_| LINKS.into(), "the caller's list");
-    internal Query   Mine(MineRequest)     -> MineResponse, key(|_| LINKS.into(), "the caller's list");
+    internal shared Query Look(LookRequest) -> Link, key id;
+    internal Command Draw(DrawRequest) -> DrawResponse, key(|_| LINKS.into(), "the caller's list");
+    [RestoreStep] internal frees Command Note(NoteRequest) -> Noted, key(|_| LINKS.into(), "the caller's list");
+    internal Query Mine(MineRequest) -> MineResponse, key(|_| LINKS.into(), "the caller's list");
     internal Handler Follow(FollowRequest) -> Served;
 
     since(Format::V6) {

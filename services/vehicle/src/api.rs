@@ -3,8 +3,8 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { vehicle since(Format::V4):
-    reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
+endpoints! { vehicle since(Format::V4) [BuiltIn, SpendsMoney]:
+    [Grantable] reads sensitive Handler Lookup(LookupRequest) -> LookupResponse;
 }
 
 /// The registration is blank, or is not 1 to 8 letters and digits.

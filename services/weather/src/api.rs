@@ -4,9 +4,9 @@ use sdk::public::Served;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339 as Time, api_types, endpoints};
 
-endpoints! { weather since(Format::V4):
-    reads Handler Now(NowRequest) -> NowResponse;
-    reads Handler Forecast(ForecastRequest) -> ForecastResponse;
+endpoints! { weather since(Format::V4) [BuiltIn]:
+    [Grantable, SpendsMoney] reads Handler Now(NowRequest) -> NowResponse;
+    [Grantable, SpendsMoney] reads Handler Forecast(ForecastRequest) -> ForecastResponse;
     internal reads Handler Icon(IconRequest) -> Served;
 }
 

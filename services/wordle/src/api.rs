@@ -8,14 +8,15 @@ use wire::{Reason, endpoints};
 
 pub use service_support_common::day::INVALID_DATE;
 
-endpoints! { wordle:
-    Command       Guess(GuessRequest)             -> GuessResponse,       key player or "1";
-    Local         Next(NextRequest)               -> NextResponse;
-    Query         State(StateRequest)             -> GuessResponse,       key player or "1";
-    Query         Stats(StatsRequest)             -> StatsResponse,       key player or "1";
+endpoints! { wordle [BuiltIn]:
+    [Grantable] Command       Guess(GuessRequest)             -> GuessResponse,       key player or "1";
+    [Grantable] Local         Next(NextRequest)               -> NextResponse;
+    [Grantable] Query         State(StateRequest)             -> GuessResponse,       key player or "1";
+    [Grantable] Query         Stats(StatsRequest)             -> StatsResponse,       key player or "1";
+    [Grantable]
     Gather        Leaderboard(LeaderboardRequest) -> LeaderboardResponse, page(players: Standing, 100..1000);
-    Command       Challenge(ChallengeRequest)     -> ChallengeResponse,   key new;
-    frees Command Delete(DeleteRequest)           -> DeleteResponse,      key player or "1";
+    [Grantable] Command       Challenge(ChallengeRequest)     -> ChallengeResponse,   key new;
+    [Grantable] frees Command Delete(DeleteRequest)           -> DeleteResponse,      key player or "1";
 }
 
 /// No word was given.

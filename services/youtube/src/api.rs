@@ -3,9 +3,9 @@
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { youtube since(Format::V4):
-    reads Handler Search(SearchRequest) -> SearchResponse;
-    Local Embed(EmbedRequest) -> EmbedResponse;
+endpoints! { youtube since(Format::V4) [BuiltIn]:
+    [Grantable, SpendsMoney] reads Handler Search(SearchRequest) -> SearchResponse;
+    [Grantable] Local Embed(EmbedRequest) -> EmbedResponse;
 }
 
 /// The query is empty.

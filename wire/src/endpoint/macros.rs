@@ -61,27 +61,37 @@
 ///     }
 /// }
 /// ```
+///
+/// The built-in services also declare *properties*, in brackets at the start of a line or before the table's colon. An
+/// extension has those of the endpoint that it extends. Properties are no part of the released API, and other services
+/// need none. `docs/internals/properties.md` explains them.
 #[macro_export]
 macro_rules! endpoints {
-    ($service:ident $(since($format:expr))?: $($table:tt)*) => {
-        $crate::endpoints!(@lines ($service [$($format)?] []) [] $($table)*);
+    ($service:ident $(since($format:expr))? $([$($properties:tt)*])?: $($table:tt)*) => {
+        $crate::endpoints!(@lines (($service $([$($properties)*])?) [$($format)?] []) [] $($table)*);
     };
-    // The rules below process the table one line at a time. Their first argument holds the service, the format version
-    // of the table or block, and that of the current line. The second accumulates the entries that `endpoints()`
-    // returns.
+    // The rules below process the table one line at a time. Their first argument holds the service with its
+    // properties, the format version of the table or block, and that of the current line. The second accumulates the
+    // entries that `endpoints()` returns.
     (@lines $s:tt [$($done:expr,)*]) => {
         /// Every endpoint of this service, in the order of its table.
         pub fn endpoints() -> Vec<$crate::Endpoint> {
             vec![$($done),*]
         }
     };
-    (@lines ($service:ident $outer:tt $line:tt) $done:tt since($format:expr) {$($block:tt)*} $($rest:tt)*) => {
+    (@lines ($service:tt $outer:tt $line:tt) $done:tt since($format:expr) {$($block:tt)*} $($rest:tt)*) => {
         $crate::endpoints!(@lines ($service [$format] []) $done $($block)* @restore $outer $($rest)*);
     };
-    (@lines ($service:ident $block:tt $line:tt) $done:tt @restore $outer:tt $($rest:tt)*) => {
+    (@lines ($service:tt $block:tt $line:tt) $done:tt @restore $outer:tt $($rest:tt)*) => {
         $crate::endpoints!(@lines ($service $outer []) $done $($rest)*);
     };
-    (@lines ($service:ident $outer:tt $line:tt) $done:tt $($rest:tt)*) => {
+    (@lines ($service:tt $outer:tt $line:tt) $done:tt [$($property:ident $(($value:expr))?),+] $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers ($service $outer $outer) $done {
+            const PROPERTIES: &'static [$crate::endpoint::property::Property] =
+                &[$($crate::endpoint::property::Property::$property $(($value))?),+];
+        } $($rest)*);
+    };
+    (@lines ($service:tt $outer:tt $line:tt) $done:tt $($rest:tt)*) => {
         $crate::endpoints!(@modifiers ($service $outer $outer) $done {} $($rest)*);
     };
     // The modifiers on a line become associated constants of its request type.
@@ -122,13 +132,14 @@ macro_rules! endpoints {
             });
         } $($rest)*);
     };
-    (@modifiers ($service:ident $outer:tt $line:tt) $done:tt $consts:tt since($format:expr) $($rest:tt)*) => {
+    (@modifiers ($service:tt $outer:tt $line:tt) $done:tt $consts:tt since($format:expr) $($rest:tt)*) => {
         $crate::endpoints!(@modifiers ($service $outer [$format]) $done $consts $($rest)*);
     };
     // `EXTENDS` goes first, where `@from_page` looks for it.
     (@modifiers $s:tt [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
         $crate::endpoints!(@modifiers $s [$($done,)*] {
             const EXTENDS: Option<&'static str> = Some(<$released as $crate::Request>::ENDPOINT);
+            const PROPERTIES: &'static [$crate::endpoint::property::Property] = <$released as $crate::Request>::PROPERTIES;
             $($consts)*
         } $($rest)*);
     };
@@ -199,8 +210,8 @@ macro_rules! endpoints {
     (@unkeyed Query) => { compile_error!("a Query needs a key: `, key field` (a pure function is `Local`)"); };
     (@unkeyed Gather) => { compile_error!("a Gather needs a page: `, page(field: Item, default..max)`"); };
     (@unkeyed $kind:ident) => {};
-    (@request ($service:ident $outer:tt [$($since:expr)?]) {$($consts:tt)*}
-        $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, {$($key:tt)*}) => {
+    (@request (($service:ident $([$($property:ident $(($value:expr))?),+])?) $outer:tt [$($since:expr)?])
+        {$($consts:tt)*} $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, {$($key:tt)*}) => {
         impl $crate::Request for $req {
             type Response = $resp;
             type Kind = $crate::endpoint::kind::$kind;
@@ -208,6 +219,8 @@ macro_rules! endpoints {
             const ENDPOINT: &'static str = stringify!($name);
             const KEY: &'static str = $words;
             $(const SINCE: $crate::Format = $since;)?
+            $(const TABLE_PROPERTIES: &'static [$crate::endpoint::property::Property] =
+                &[$($crate::endpoint::property::Property::$property $(($value))?),+];)?
             $($consts)*
             $($key)*
         }

@@ -3,6 +3,8 @@
 
 mod convert;
 mod macros;
+#[doc(hidden)]
+pub mod property;
 
 use crate::codec;
 use crate::error::{Error, reasons};
@@ -10,6 +12,7 @@ use crate::format::Format;
 use crate::limits::{self, Limits};
 use crate::names::has_destructive_verb;
 use convert::{bad_body, from_json, to_json};
+use property::Property;
 use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -127,6 +130,12 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const TEXT: TextCodec = TextCodec::NONE;
     #[doc(hidden)]
     const SET_CONTEXT: Option<SetContext> = None;
+    /// The properties that the table declares for all of its endpoints.
+    #[doc(hidden)]
+    const TABLE_PROPERTIES: &'static [Property] = &[];
+    /// The properties that the endpoint's own line declares.
+    #[doc(hidden)]
+    const PROPERTIES: &'static [Property] = &[];
 
     /// Returns the entity that this request is about.
     fn key(&self) -> Key {
@@ -248,6 +257,9 @@ pub struct Erased {
     pub text: TextCodec,
     #[doc(hidden)]
     pub set_context: Option<SetContext>,
+    #[doc(hidden)]
+    pub table_properties: &'static [Property],
+    line_properties: &'static [Property],
     check: fn(&[u8], &Limits) -> Result<Key, Error>,
     /// The limits are compiled on first use and shared between clones.
     limits: Arc<OnceLock<Limits>>,
@@ -287,6 +299,8 @@ impl Erased {
             response_to_json: to_json::<R::Response>,
             text: R::TEXT,
             set_context: R::SET_CONTEXT,
+            table_properties: R::TABLE_PROPERTIES,
+            line_properties: R::PROPERTIES,
             check: check::<R>,
             limits: Arc::default(),
         }

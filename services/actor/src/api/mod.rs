@@ -25,30 +25,35 @@ use steps::*;
 use wire::limits::Bound;
 use wire::{Format, Reason, endpoints};
 
-endpoints! { actor since(Format::V5):
-    sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
-    fills(context) Handler Call(CallRequest) -> CallResponse;
-    Handler Send(SendRequest) -> SendResponse;
-    reads Stream Watch(WatchRequest) -> Update;
-    Handler Signal(SignalRequest) -> SignalResponse;
-    Gather List(ListRequest) -> ListResponse, page(actors: Actor, 100..1000);
+endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, StartsWork]:
+    [ChangesDefinitions] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
+    [Grantable, RunsActor, KeepsResults, Subject("class")] fills(context) Handler Call(CallRequest) -> CallResponse;
+    [Grantable, RunsActor, Subject("class")] Handler Send(SendRequest) -> SendResponse;
+    [Grantable] reads Stream Watch(WatchRequest) -> Update;
+    [Grantable] Handler Signal(SignalRequest) -> SignalResponse;
+    [Grantable] Gather List(ListRequest) -> ListResponse, page(actors: Actor, 100..1000);
+    [Grantable]
     Query Inspect(InspectRequest) -> InspectResponse, key(|r: &InspectRequest| actor_id(&r.class, &r.key), "key");
+    [Grantable, ForWorkers]
     Query Rows(RowsRequest) -> RowsResponse, key(|r: &RowsRequest| actor_id(&r.class, &r.key), "key");
+    [Grantable]
     frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| actor_id(&r.class, &r.key), "key");
-    Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse,
+    [Grantable] Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse,
         key(|r: &DeadLettersRequest| actor_id(&r.class, &r.key), "key");
-    Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,
+    [Grantable, RunsActor] Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,
         key(|r: &ReplayDeadLettersRequest| actor_id(&r.class, &r.key), "key");
-    frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts,
+    [Grantable] frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts,
         key(|r: &DeleteDeadLettersRequest| actor_id(&r.class, &r.key), "key");
-    Gather Classes(ClassesRequest) -> ClassesResponse, page(classes: Class, 100..1000);
+    [Grantable] Gather Classes(ClassesRequest) -> ClassesResponse, page(classes: Class, 100..1000);
+    [Grantable, RevealsCredentials]
     sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| class_id(&r.class), "class");
-    Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [ChangesDefinitions] Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [ChangesDefinitions]
     frees Command DeleteClass(DeleteClassRequest) -> DeleteResponse, key(|r: &DeleteClassRequest| class_id(&r.class), "class");
-    Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| class_id(&r.class), "class");
-    reads Stream Tail(TailRequest) -> LogLine;
-    fills(context) Handler Take(TakeRequest) -> TakeResponse;
-    body(2 << 20) fills(context) Handler Commit(CommitRequest) -> CommitResponse;
+    [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| class_id(&r.class), "class");
+    [Grantable] reads Stream Tail(TailRequest) -> LogLine;
+    [ForWorkers, LongPoll] fills(context) Handler Take(TakeRequest) -> TakeResponse;
+    [RunsActor, Destroys, ForWorkers] body(2 << 20) fills(context) Handler Commit(CommitRequest) -> CommitResponse;
 
     internal sensitive Query Load(LoadRequest) -> Loaded, key entity;
     internal Query ReadCode(ReadCodeRequest) -> Piece, key entity;
@@ -91,7 +96,7 @@ endpoints! { actor since(Format::V5):
     internal since(Format::V6) Command WakeStep(WakeStepRequest) -> Done, key entity;
     internal since(Format::V6) body(2 << 20) Command StoreResult(StoreResultRequest) -> Done, key entity;
     internal since(Format::V6) frees Command Pin(PinRequest) -> Done, key entity;
-    internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
+    [RestoreStep] internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
     internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
 }
 

@@ -20,45 +20,49 @@ use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Bytes, Format, Rfc3339, api_types, endpoints};
 
-endpoints! { app:
+endpoints! { app [BuiltIn, HostsCode, ServesVisitors, ServesSites]:
     since(Format::V4) {
-        sensitive Handler Run(RunRequest) -> RunResponse;
-        sensitive Handler Update(UpdateRequest) -> UpdateResponse;
-        sensitive reads Handler Get(GetRequest) -> GetResponse;
-        sensitive reads Handler Status(StatusRequest) -> StatusResponse;
-        reads Handler List(ListRequest) -> ListResponse;
+        [RevealsCredentials, ChangesDefinitions] sensitive Handler Run(RunRequest) -> RunResponse;
+        [ChangesDefinitions] sensitive Handler Update(UpdateRequest) -> UpdateResponse;
+        [Grantable, RevealsCredentials] sensitive reads Handler Get(GetRequest) -> GetResponse;
+        [Grantable, RevealsCredentials] sensitive reads Handler Status(StatusRequest) -> StatusResponse;
+        [Grantable, RestoreStep] reads Handler List(ListRequest) -> ListResponse;
+        [ChangesDefinitions]
         frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
-        shared Query Resolve(ResolveRequest) -> ResolveResponse, key id;
-        Local Regions(RegionsRequest) -> RegionsResponse;
-        Handler Reserve(ReserveRequest) -> ReserveResponse;
-        Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+        [Grantable] shared Query Resolve(ResolveRequest) -> ResolveResponse, key id;
+        [Grantable] Local Regions(RegionsRequest) -> RegionsResponse;
+        [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
+        [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+        [ChangesDefinitions]
         Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
+        [Grantable]
         Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-        Handler Rollback(RollbackRequest) -> RollbackResponse;
+        [ChangesDefinitions] Handler Rollback(RollbackRequest) -> RollbackResponse;
     }
     since(Format::V5) {
-        Handler AddDomain(AddDomainRequest) -> AddDomainResponse;
-        reads Handler Domains(DomainsRequest) -> DomainsResponse;
-        frees Handler RemoveDomain(RemoveDomainRequest) -> RemoveDomainResponse;
-        internal shared Command Attach(AttachRequest) -> Done, key(directory, "the domains");
+        [ChangesDefinitions] Handler AddDomain(AddDomainRequest) -> AddDomainResponse;
+        [Grantable] reads Handler Domains(DomainsRequest) -> DomainsResponse;
+        [ChangesDefinitions] frees Handler RemoveDomain(RemoveDomainRequest) -> RemoveDomainResponse;
+        [AuditedRestoreStep] internal shared Command Attach(AttachRequest) -> Done, key(directory, "the domains");
         internal frees shared Command Detach(DetachRequest) -> Done, key(directory, "the domains");
-        internal shared Query Attached(AttachedRequest) -> Attachments, key(directory, "the domains");
+        [RestoreStep] internal shared Query Attached(AttachedRequest) -> Attachments, key(directory, "the domains");
+        [RestoreStep]
         internal shared Query ReadDomains(ReadDomainsRequest) -> Attachments, key(directory, "the domains");
     }
 
     internal Gather Page(PageRequest) -> PageResponse, page(apps: App, 100..1000);
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query Find(FindRequest) -> Found, key name;
-    internal Query ReadContent(ReadContentRequest) -> Piece, key name;
+    [PartOfVisit] internal Query ReadContent(ReadContentRequest) -> Piece, key name;
     internal sensitive Command Store(StoreRequest) -> App, key name;
     internal Command Write(WriteRequest) -> Done, key name;
     internal frees Command Finish(FinishRequest) -> Done, key name;
     internal Command Switch(SwitchRequest) -> RollbackResponse, key name;
     internal frees Command Sweep(SweepRequest) -> Done, key name;
     internal Command Append(AppendRequest) -> Done, key name;
-    internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
-    internal shared Command Claim(ClaimRequest) -> Claimed, key id;
-    internal frees shared Command Bind(BindRequest) -> Done, key id;
+    [RestoreStep] internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
+    [RestoreStep] internal shared Command Claim(ClaimRequest) -> Claimed, key id;
+    [RestoreStep] internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;
     internal since(Format::V4) shared Query Locate(LocateRequest) -> Owned, key id;
     internal body(2 << 20) Handler Serve(ServeRequest) -> HttpResponse;

@@ -10,25 +10,28 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { cron:
+endpoints! { cron [BuiltIn]:
+    [RevealsCredentials, ChangesDefinitions]
     sensitive Command Schedule(ScheduleRequest) -> ScheduleResponse, key id or new;
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    Gather  Jobs(JobsRequest)           -> JobsResponse,    page(jobs: Job, 100..1000);
-    Query   Runs(RunsRequest)           -> RunsResponse,    key id;
-    Command Trigger(TriggerRequest)     -> TriggerResponse, key id;
-    Command Pause(PauseRequest)         -> PauseResponse,   key id;
-    Command Resume(ResumeRequest)       -> ResumeResponse,  key id;
+    [Grantable, ChangesDefinitions] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    [Grantable] Gather Jobs(JobsRequest) -> JobsResponse, page(jobs: Job, 100..1000);
+    [Grantable] Query Runs(RunsRequest) -> RunsResponse, key id;
+    [Grantable] Command Trigger(TriggerRequest) -> TriggerResponse, key id;
+    [Grantable, ChangesDefinitions] Command Pause(PauseRequest) -> PauseResponse, key id;
+    [Grantable, ChangesDefinitions] Command Resume(ResumeRequest) -> ResumeResponse, key id;
+    [RevealsCredentials, ChangesDefinitions]
     since(wire::Format::V4) sensitive Command Create(CreateRequest) -> ScheduleResponse, key id or new;
+    [Grantable, RevealsCredentials, ChangesDefinitions]
     since(wire::Format::V4) sensitive Command RotateSecret(RotateSecretRequest) -> ScheduleResponse, key id;
-    internal Command Fire(FireRequest)           -> Nothing, key id;
+    internal Command Fire(FireRequest) -> Nothing, key id;
     internal Command Delivered(DeliveredRequest) -> Nothing, key id;
-    internal Command Failed(FailedRequest)       -> Nothing, key id;
-    internal Handler Deliver(DeliverRequest)     -> Nothing;
+    internal Command Failed(FailedRequest) -> Nothing, key id;
+    internal Handler Deliver(DeliverRequest) -> Nothing;
     since(wire::Format::V4) {
         internal sensitive Query ReadContent(ReadContentRequest) -> Content, key id;
         internal Command Attempted(AttemptedRequest) -> Nothing, key id;
-        internal Command Retry(RetryRequest)         -> Nothing, key id;
-        internal Handler Attempt(AttemptRequest)     -> Nothing;
+        internal Command Retry(RetryRequest) -> Nothing, key id;
+        internal Handler Attempt(AttemptRequest) -> Nothing;
     }
 }
 

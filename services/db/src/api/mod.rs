@@ -36,90 +36,93 @@ use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, api_types, endpoints};
 
-endpoints! { db:
-    Handler Create(CreateRequest)                     -> CreateResponse;
-    reads Handler Read(ReadRequest)                   -> ReadResponse;
-    Handler Update(UpdateRequest)                     -> UpdateResponse;
-    frees Handler Delete(DeleteRequest)               -> DeleteResponse;
-    frees Handler Truncate(TruncateRequest)           -> TruncateResponse;
-    reads Handler Count(CountRequest)                 -> CountResponse;
-    Command RenameTable(RenameTableRequest)           -> RenameTableResponse, key(directory, "the caller's tables");
-    Query ListTables(ListTablesRequest)               -> ListTablesResponse, key(directory, "the caller's tables");
+endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
+    [Grantable] Handler Create(CreateRequest) -> CreateResponse;
+    [Grantable] reads Handler Read(ReadRequest) -> ReadResponse;
+    [Grantable] Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable] frees Handler Delete(DeleteRequest) -> DeleteResponse;
+    [Grantable] frees Handler Truncate(TruncateRequest) -> TruncateResponse;
+    [Grantable] reads Handler Count(CountRequest) -> CountResponse;
+    [Grantable, ChangesDefinitions, AuditedRestoreStep]
+    Command RenameTable(RenameTableRequest) -> RenameTableResponse, key(directory, "the caller's tables");
+    [Grantable, RestoreStep]
+    Query ListTables(ListTablesRequest) -> ListTablesResponse, key(directory, "the caller's tables");
+    [Grantable, ChangesDefinitions, AuditedRestoreStep]
     frees settles Command DropTable(DropTableRequest) -> DropTableResponse, key(of_dropped, "the caller's tables");
-    Handler Batch(BatchRequest)                       -> BatchResponse;
-    reads Handler Aggregate(AggregateRequest)         -> AggregateResponse;
-    reads Handler Explain(ExplainRequest)             -> ExplainResponse;
-    Handler CreateIndex(CreateIndexRequest)           -> CreateIndexResponse;
-    frees Handler DropIndex(DropIndexRequest)         -> DropIndexResponse;
-    Handler ConfigureTable(ConfigureTableRequest)     -> ConfigureTableResponse;
-    reads Handler DescribeTable(DescribeTableRequest) -> DescribeTableResponse;
-    reads Stream Watch(WatchRequest)                  -> Change;
+    [Grantable, Destroys] Handler Batch(BatchRequest) -> BatchResponse;
+    [Grantable] reads Handler Aggregate(AggregateRequest) -> AggregateResponse;
+    [Grantable] reads Handler Explain(ExplainRequest) -> ExplainResponse;
+    [Grantable, ChangesDefinitions] Handler CreateIndex(CreateIndexRequest) -> CreateIndexResponse;
+    [Grantable, ChangesDefinitions] frees Handler DropIndex(DropIndexRequest) -> DropIndexResponse;
+    [Grantable, ChangesDefinitions] Handler ConfigureTable(ConfigureTableRequest) -> ConfigureTableResponse;
+    [Grantable] reads Handler DescribeTable(DescribeTableRequest) -> DescribeTableResponse;
+    [Grantable] reads Stream Watch(WatchRequest) -> Change;
 
     since(Format::V4) {
-        frees Handler SetRules(SetRulesRequest)         -> SetRulesResponse;
-        reads Handler ReadRules(ReadRulesRequest)       -> Rules;
-        Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
-        reads Handler Search(SearchRequest)             -> SearchResponse;
+        [ChangesDefinitions] frees Handler SetRules(SetRulesRequest) -> SetRulesResponse;
+        [Grantable] reads Handler ReadRules(ReadRulesRequest) -> Rules;
+        [Grantable, ChangesDefinitions] Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
+        [Grantable] reads Handler Search(SearchRequest) -> SearchResponse;
     }
 
-    extends(ReadRequest) reads Handler ReadV2(ReadV2Request)                -> ReadResponse;
-    extends(CountRequest) reads Handler CountV2(CountV2Request)             -> CountResponse;
+    extends(ReadRequest) reads Handler ReadV2(ReadV2Request) -> ReadResponse;
+    extends(CountRequest) reads Handler CountV2(CountV2Request) -> CountResponse;
     extends(AggregateRequest) reads Handler AggregateV2(AggregateV2Request) -> AggregateResponse;
-    extends(ExplainRequest) reads Handler ExplainV2(ExplainV2Request)       -> ExplainResponse;
-    extends(WatchRequest) reads Stream WatchV2(WatchV2Request)              -> ChangeV2;
+    extends(ExplainRequest) reads Handler ExplainV2(ExplainV2Request) -> ExplainResponse;
+    extends(WatchRequest) reads Stream WatchV2(WatchV2Request) -> ChangeV2;
     extends(AggregateRequest) since(Format::V5) reads Handler AggregateV3(AggregateV3Request) -> AggregateV3Response;
     extends(CreateIndexRequest) since(Format::V5) Handler CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse;
-    extends(ReadRequest) since(Format::V6) reads Handler ReadV3(ReadV3Request)                -> ReadV3Response;
-    extends(CountRequest) since(Format::V6) reads Handler CountV3(CountV3Request)             -> CountV3Response;
+    extends(ReadRequest) since(Format::V6) reads Handler ReadV3(ReadV3Request) -> ReadV3Response;
+    extends(CountRequest) since(Format::V6) reads Handler CountV3(CountV3Request) -> CountV3Response;
 
     since(Format::V6) {
-        reads Stream WatchPage(WatchPageRequest) -> ReadV3Response;
+        [Grantable] reads Stream WatchPage(WatchPageRequest) -> ReadV3Response;
         internal Query Expanded(ExpandedRequest) -> Expanded, key(of_table, "table");
     }
 
-    internal Command Open(OpenRequest)     -> Found, key(directory, "the caller's tables");
+    [RestoreStep] internal Command Open(OpenRequest) -> Found, key(directory, "the caller's tables");
     internal frees Command Pin(PinRequest) -> Found, key(directory, "the caller's tables");
-    internal Query Find(FindRequest)       -> Found, key(directory, "the caller's tables");
+    [RestoreStep] internal Query Find(FindRequest) -> Found, key(directory, "the caller's tables");
 
     since(Format::V5) {
-        internal Command Advance(AdvanceRequest)   -> Done, key table;
-        internal settles Command Swap(SwapRequest) -> Done, key(directory, "the caller's tables");
+        [RestoreStep] internal Command Advance(AdvanceRequest) -> Done, key table;
+        [AuditedRestoreStep] internal settles Command Swap(SwapRequest) -> Done, key(directory, "the caller's tables");
     }
 
     since(Format::V6) {
         internal frees Command Label(LabelRequest) -> Done, key table;
-        internal Command Relist(RelistRequest)     -> Done, key(directory, "the caller's tables");
-        internal Command Rejoin(RejoinRequest)     -> Done, key table;
+        internal Command Relist(RelistRequest) -> Done, key(directory, "the caller's tables");
+        internal Command Rejoin(RejoinRequest) -> Done, key table;
     }
 
-    internal settles Command Commit(CommitRequest)           -> BatchResponse, key table;
-    internal frees settles Command Erase(EraseRequest)       -> Done, key table;
-    internal frees settles Command Clear(ClearRequest)       -> Done, key(of_table, "table");
-    internal settles Command AddIndex(AddIndexRequest)       -> CreateIndexResponse, key(of_table, "table");
+    internal settles Command Commit(CommitRequest) -> BatchResponse, key table;
+    internal frees settles Command Erase(EraseRequest) -> Done, key table;
+    internal frees settles Command Clear(ClearRequest) -> Done, key(of_table, "table");
+    internal settles Command AddIndex(AddIndexRequest) -> CreateIndexResponse, key(of_table, "table");
     internal frees settles Command EndIndex(EndIndexRequest) -> Done, key(of_table, "table");
-    internal Command Limit(LimitRequest)                     -> Done, key(of_table, "table");
-    internal Query Changes(ChangesRequest)                   -> Changes, key(of_table, "table");
+    internal Command Limit(LimitRequest) -> Done, key(of_table, "table");
+    internal Query Changes(ChangesRequest) -> Changes, key(of_table, "table");
 
-    internal Command Store(StoreRequest)         -> Done, key part;
+    internal Command Store(StoreRequest) -> Done, key part;
     internal frees Command Remove(RemoveRequest) -> Done, key part;
-    internal frees Command End(EndRequest)       -> Done, key part;
-    internal Command Build(BuildRequest)         -> Done, key(of_table, "part");
-    internal Query Look(LookRequest)             -> Looked, key(of_table, "part");
-    internal Query Step(StepRequest)             -> Stepped, key(of_table, "part");
+    internal frees Command End(EndRequest) -> Done, key part;
+    internal Command Build(BuildRequest) -> Done, key(of_table, "part");
+    internal Query Look(LookRequest) -> Looked, key(of_table, "part");
+    internal Query Step(StepRequest) -> Stepped, key(of_table, "part");
 
     since(Format::V4) {
-        internal Query Await(AwaitRequest)           -> Found, key(directory, "the caller's tables");
-        internal Query Inspect(InspectRequest)       -> Inspected, key(of_table, "table");
-        internal Query Feed(FeedRequest)             -> Feed, key(of_table, "table");
-        internal Command Retain(RetainRequest)       -> Done, key(of_table, "table");
-        internal Query BoundStep(BoundStepRequest)   -> Stepped, key(of_table, "the step's part");
-        internal Query Effects(EffectsRequest)       -> Effects, key part;
-        internal frees Command Judge(JudgeRequest)   -> Judged, key part;
-        internal frees Command Keep(KeepRequest)     -> Done, key part;
+        internal Query Await(AwaitRequest) -> Found, key(directory, "the caller's tables");
+        internal Query Inspect(InspectRequest) -> Inspected, key(of_table, "table");
+        internal Query Feed(FeedRequest) -> Feed, key(of_table, "table");
+        internal Command Retain(RetainRequest) -> Done, key(of_table, "table");
+        internal Query BoundStep(BoundStepRequest) -> Stepped, key(of_table, "the step's part");
+        internal Query Effects(EffectsRequest) -> Effects, key part;
+        internal frees Command Judge(JudgeRequest) -> Judged, key part;
+        internal frees Command Keep(KeepRequest) -> Done, key part;
         internal Command IndexWords(IndexWordsRequest) -> Done, key(of_table, "part");
 
-        internal frees Command StoreRules(StoreRulesRequest)   -> Done, key table;
-        internal settles Command SetSearch(SetSearchRequest)   -> Done, key table;
+        internal frees Command StoreRules(StoreRulesRequest) -> Done, key table;
+        internal settles Command SetSearch(SetSearchRequest) -> Done, key table;
         internal settles Command UserCommit(UserCommitRequest) -> UserCommitted, key table;
         internal frees settles Command UserErase(UserEraseRequest)
             -> UserCommitted, key(table_of_erase, "the commit's table");
@@ -127,55 +130,65 @@ endpoints! { db:
 
     // The endpoints for databases, which hold several tables.
     since(Format::V5) {
-        settles Command SetSchema(SetSchemaRequest)       -> SetSchemaResponse, key(of_database, "database");
-        Command Transact(TransactRequest)                 -> TransactResponse, key(of_database, "database");
-        Query DescribeDatabase(DescribeDatabaseRequest)   -> DescribeDatabaseResponse, key(of_database, "database");
-        Gather ListDatabases(ListDatabasesRequest)        -> ListDatabasesResponse, page(databases: String, 100..1000);
-        Query ExportDatabase(ExportDatabaseRequest)       -> ExportDatabaseResponse, key(of_database, "database");
-        Query ValidateRecords(ValidateRecordsRequest)
+        [ChangesDefinitions, Destroys]
+        settles Command SetSchema(SetSchemaRequest) -> SetSchemaResponse, key(of_database, "database");
+        [Grantable, Destroys, Subject("database")]
+        Command Transact(TransactRequest) -> TransactResponse, key(of_database, "database");
+        [Grantable, RestoreStep]
+        Query DescribeDatabase(DescribeDatabaseRequest) -> DescribeDatabaseResponse, key(of_database, "database");
+        [Grantable]
+        Gather ListDatabases(ListDatabasesRequest) -> ListDatabasesResponse, page(databases: String, 100..1000);
+        [Grantable] Query ExportDatabase(ExportDatabaseRequest) -> ExportDatabaseResponse, key(of_database, "database");
+        [Grantable] Query ValidateRecords(ValidateRecordsRequest)
             -> ValidateRecordsResponse, key(of_table, "the table's database");
-        Query TryRule(TryRuleRequest)                     -> TryRuleResponse, key(of_table, "the table's database");
-        frees Command DeleteWhere(DeleteWhereRequest)     -> DeleteWhereResponse, key(of_table, "the table's database");
-        frees Command DropDatabase(DropDatabaseRequest)   -> DropDatabaseResponse, key(of_database, "database");
+        [Grantable] Query TryRule(TryRuleRequest) -> TryRuleResponse, key(of_table, "the table's database");
+        [Grantable]
+        frees Command DeleteWhere(DeleteWhereRequest) -> DeleteWhereResponse, key(of_table, "the table's database");
+        [Grantable, ChangesDefinitions]
+        frees Command DropDatabase(DropDatabaseRequest) -> DropDatabaseResponse, key(of_database, "database");
 
         internal body(2 << 20) Command Apply(ApplyRequest) -> TransactResponse, key(of_database, "database");
         internal frees body(2 << 20) Command ApplyErasure(ApplyErasureRequest)
             -> TransactResponse, key(of_database, "database");
-        internal Command EditTable(EditTableRequest)         -> SetSchemaResponse, key(of_table, "table");
-        internal Query Access(AccessRequest)                 -> Access, key(of_table, "table");
-        internal Query Lookup(LookupRequest)                 -> LookupResponse, key(of_database, "database");
-        internal Command CheckRecords(CheckRecordsRequest)   -> Done, key(of_table, "table");
+        internal Command EditTable(EditTableRequest) -> SetSchemaResponse, key(of_table, "table");
+        internal Query Access(AccessRequest) -> Access, key(of_table, "table");
+        internal Query Lookup(LookupRequest) -> LookupResponse, key(of_database, "database");
+        internal Command CheckRecords(CheckRecordsRequest) -> Done, key(of_table, "table");
         internal frees Command DeleteMore(DeleteMoreRequest) -> Done, key(of_database, "database");
+        [RestoreStep]
         internal Query LocateDatabase(LocateDatabaseRequest) -> DatabaseLocation, key(of_database, "database");
-        internal Command BeginDatabaseRestore(BeginDatabaseRestoreRequest)
+        [AuditedRestoreStep] internal Command BeginDatabaseRestore(BeginDatabaseRestoreRequest)
             -> DatabaseLocation, key(of_database, "database");
-        internal Command FinishDatabaseRestore(FinishDatabaseRestoreRequest)
+        [RestoreStep] internal Command FinishDatabaseRestore(FinishDatabaseRestoreRequest)
             -> DatabaseLocation, key(of_database, "database");
     }
 
     since(Format::V6) {
-        internal Query CheckedStep(CheckedStepRequest)         -> CheckedStep, key(of_table, "the step's table");
-        internal Query BeginRead(BeginReadRequest)             -> sdk::shortcut::Attempt, key(of_table, "table");
+        internal Query CheckedStep(CheckedStepRequest) -> CheckedStep, key(of_table, "the step's table");
+        internal Query BeginRead(BeginReadRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
         internal reads body(2 << 20) Handler FinishRead(FinishReadRequest) -> ReadV3Response;
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
-        internal Query AwaitCascade(AwaitCascadeRequest)       -> CascadeOutcome, key(of_database, "database");
-        internal Command NoteFiles(NoteFilesRequest)           -> Done, key(of_database, "database");
-        internal Query Interests(InterestsRequest)             -> Interests, key(of_table, "table");
-        internal Query Fingerprints(FingerprintsRequest)       -> Fingerprints, key(of_table, "table");
+        internal Query AwaitCascade(AwaitCascadeRequest) -> CascadeOutcome, key(of_database, "database");
+        internal Command NoteFiles(NoteFilesRequest) -> Done, key(of_database, "database");
+        internal Query Interests(InterestsRequest) -> Interests, key(of_table, "table");
+        internal Query Fingerprints(FingerprintsRequest) -> Fingerprints, key(of_table, "table");
     }
 
     since(Format::V7) {
+        [Grantable, ChangesDefinitions]
         Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
     }
 
     since(Format::V6) {
+        [Grantable, ChangesDefinitions, Destroys]
         body(2 << 20) Command Convert(ConvertRequest) -> ConvertResponse, key(of_table, "the table's database");
-        Query ReadConversion(ReadConversionRequest)   -> ReadConversionResponse, key(of_table, "the table's database");
-        internal Query TryRecords(TryRecordsRequest)  -> TriedRecords, key(of_table, "table");
+        [Grantable, ChecksMigration]
+        Query ReadConversion(ReadConversionRequest) -> ReadConversionResponse, key(of_table, "the table's database");
+        internal Query TryRecords(TryRecordsRequest) -> TriedRecords, key(of_table, "table");
     }
 
     since(Format::V6) {
-        reads Handler Sql(SqlRequest)                   -> SqlResponse;
+        [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
         internal Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
     }
 }

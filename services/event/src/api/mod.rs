@@ -29,68 +29,71 @@ use trigger::{PeekRequest, PeekResponse, SettleRequest, SettleResponse, Subscrib
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, Rfc3339, endpoints};
 
-endpoints! { event:
-    Command Publish(PublishRequest)           -> PublishResponse,      key topic;
-    Stream  Consume(ConsumeRequest)           -> ConsumeResponse;
-    Query   Read(ReadRequest)                 -> ReadResponse,         key topic;
-    Command PublishBatch(PublishBatchRequest) -> PublishBatchResponse, key topic;
-    frees Command Ack(AckRequest)             -> AckResponse,          key topic;
-    Command Nack(NackRequest)                 -> NackResponse,         key topic;
-    Gather  Topics(TopicsRequest)             -> TopicsResponse,       page(topics: Topic, 100..1000);
-    Query   Groups(GroupsRequest)             -> GroupsResponse,       key topic;
-    frees Command Delete(DeleteRequest)       -> DeleteResponse,       key topic;
+endpoints! { event [BuiltIn, InPackages, StartsWork]:
+    [Grantable, PublishesTo("topic")] Command Publish(PublishRequest) -> PublishResponse, key topic;
+    [Grantable] Stream Consume(ConsumeRequest) -> ConsumeResponse;
+    [Grantable] Query Read(ReadRequest) -> ReadResponse, key topic;
+    [Grantable, PublishesTo("topic")] Command PublishBatch(PublishBatchRequest) -> PublishBatchResponse, key topic;
+    [Grantable] frees Command Ack(AckRequest) -> AckResponse, key topic;
+    [Grantable] Command Nack(NackRequest) -> NackResponse, key topic;
+    [Grantable] Gather Topics(TopicsRequest) -> TopicsResponse, page(topics: Topic, 100..1000);
+    [Grantable] Query Groups(GroupsRequest) -> GroupsResponse, key topic;
+    [Grantable, ChangesDefinitions] frees Command Delete(DeleteRequest) -> DeleteResponse, key topic;
 
-    extends(PublishRequest) Command PublishV2(PublishV2Request)                -> PublishResponse,      key topic;
+    extends(PublishRequest) Command PublishV2(PublishV2Request) -> PublishResponse, key topic;
     extends(PublishBatchRequest) Command PublishBatchV2(PublishBatchV2Request) -> PublishBatchResponse, key topic;
-    replaces(ConsumeRequest) Stream ConsumeV2(ConsumeV2Request)                -> ConsumeV2Response;
-    extends(NackRequest) Command NackV2(NackV2Request)                         -> NackResponse,         key topic;
+    replaces(ConsumeRequest) Stream ConsumeV2(ConsumeV2Request) -> ConsumeV2Response;
+    extends(NackRequest) Command NackV2(NackV2Request) -> NackResponse, key topic;
     extends(TopicsRequest) Gather TopicsV2(TopicsV2Request) -> TopicsResponse, page(topics: Topic, 100..1000);
-    extends(GroupsRequest) Query GroupsV2(GroupsV2Request)                     -> GroupsV2Response,     key topic;
+    extends(GroupsRequest) Query GroupsV2(GroupsV2Request) -> GroupsV2Response, key topic;
 
     since(Format::V4) {
-        Command ConfigureGroup(ConfigureGroupRequest)       -> ConfigureGroupResponse, key topic;
-        frees Command DeleteGroup(DeleteGroupRequest)       -> DeleteResponse,         key topic;
-        Query DeadLetters(DeadLettersRequest)               -> DeadLettersResponse,    key topic;
-        Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,       key topic;
-        frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
-        sensitive Command SetWebhook(SetWebhookRequest)     -> SetWebhookResponse,     key topic;
-        frees Command DeleteWebhook(DeleteWebhookRequest)   -> DeleteResponse,         key topic;
+        [Grantable, ChangesDefinitions]
+        Command ConfigureGroup(ConfigureGroupRequest) -> ConfigureGroupResponse, key topic;
+        [Grantable, ChangesDefinitions] frees Command DeleteGroup(DeleteGroupRequest) -> DeleteResponse, key topic;
+        [Grantable] Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse, key topic;
+        [Grantable] Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts, key topic;
+        [Grantable] frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
+        [RevealsCredentials, ChangesDefinitions]
+        sensitive Command SetWebhook(SetWebhookRequest) -> SetWebhookResponse, key topic;
+        [Grantable, ChangesDefinitions] frees Command DeleteWebhook(DeleteWebhookRequest) -> DeleteResponse, key topic;
     }
-    since(Format::V5) Command Extend(ExtendRequest)         -> ExtendResponse,         key topic;
+    [Grantable] since(Format::V5) Command Extend(ExtendRequest) -> ExtendResponse, key topic;
+    [ChangesDefinitions]
     since(Format::V7) Command ReserveTrigger(ReserveTriggerRequest) -> ReserveTriggerResponse, key topic;
 
-    internal Query   Place(PlaceRequest)      -> PlaceResponse,        key topic;
-    internal Query   After(AfterRequest)      -> AfterResponse,        key topic;
-    internal Query   State(StateRequest)      -> StateResponse,        key topic;
-    internal Command Join(JoinRequest)        -> StateResponse,        key topic;
-    internal Command Next(NextRequest)        -> NextResponse,         key topic;
-    internal frees Command Leave(LeaveRequest) -> LeaveResponse,       key topic;
-    internal Command Late(LateRequest)        -> LeaveResponse,        key topic;
-    internal frees Command Trim(TrimRequest)  -> LeaveResponse,        key topic;
+    internal Query Place(PlaceRequest) -> PlaceResponse, key topic;
+    internal Query After(AfterRequest) -> AfterResponse, key topic;
+    internal Query State(StateRequest) -> StateResponse, key topic;
+    internal Command Join(JoinRequest) -> StateResponse, key topic;
+    internal Command Next(NextRequest) -> NextResponse, key topic;
+    internal frees Command Leave(LeaveRequest) -> LeaveResponse, key topic;
+    internal Command Late(LateRequest) -> LeaveResponse, key topic;
+    internal frees Command Trim(TrimRequest) -> LeaveResponse, key topic;
 
     since(Format::V4) {
-        internal Command Watch(WatchRequest)             -> LeaveResponse,  key topic;
-        internal Command NextV2(NextV2Request)           -> NextV2Response, key topic;
-        internal Query Offer(OfferRequest)               -> OfferResponse,  key topic;
-        internal Command PublishDue(PublishDueRequest)   -> LeaveResponse,  key topic;
-        internal Command Retry(RetryRequest)             -> LeaveResponse,  key topic;
-        internal Command Keep(KeepRequest)               -> LeaveResponse,  key topic;
-        internal frees Command Expire(ExpireRequest)     -> LeaveResponse,  key topic;
-        internal Command Dispatch(DispatchRequest)       -> LeaveResponse,  key topic;
-        internal Handler Post(PostRequest)               -> LeaveResponse;
-        internal sensitive Query Sign(SignRequest)       -> SignResponse,   key topic;
-        internal Command Posted(PostedRequest)           -> LeaveResponse,  key topic;
+        internal Command Watch(WatchRequest) -> LeaveResponse, key topic;
+        internal Command NextV2(NextV2Request) -> NextV2Response, key topic;
+        internal Query Offer(OfferRequest) -> OfferResponse, key topic;
+        internal Command PublishDue(PublishDueRequest) -> LeaveResponse, key topic;
+        internal Command Retry(RetryRequest) -> LeaveResponse, key topic;
+        internal Command Keep(KeepRequest) -> LeaveResponse, key topic;
+        internal frees Command Expire(ExpireRequest) -> LeaveResponse, key topic;
+        internal Command Dispatch(DispatchRequest) -> LeaveResponse, key topic;
+        internal Handler Post(PostRequest) -> LeaveResponse;
+        internal sensitive Query Sign(SignRequest) -> SignResponse, key topic;
+        internal Command Posted(PostedRequest) -> LeaveResponse, key topic;
     }
     since(Format::V5) internal Query Holding(HoldingRequest) -> HoldingResponse, key topic;
-    since(Format::V6) internal Query Causes(CausesRequest)   -> Causes,          key topic;
+    since(Format::V6) internal Query Causes(CausesRequest) -> Causes, key topic;
     since(Format::V6) internal Query Lag(LagRequest) -> sdk::survey::Tally, key topic;
     since(Format::V7) {
         internal frees Command UpgradeEvents(UpgradeEventsRequest) -> LeaveResponse, key topic;
-        internal Command Subscribe(SubscribeRequest)     -> LeaveResponse,  key topic;
-        internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse,  key topic;
-        internal Command Proceed(ProceedRequest)         -> LeaveResponse,  key topic;
-        internal Query Peek(PeekRequest)                 -> PeekResponse,   key topic;
-        internal Command Settle(SettleRequest)           -> SettleResponse, key topic;
+        internal Command Subscribe(SubscribeRequest) -> LeaveResponse, key topic;
+        internal Command Unsubscribe(UnsubscribeRequest) -> LeaveResponse, key topic;
+        internal Command Proceed(ProceedRequest) -> LeaveResponse, key topic;
+        internal Query Peek(PeekRequest) -> PeekResponse, key topic;
+        internal Command Settle(SettleRequest) -> SettleResponse, key topic;
         internal frees Command BeginProtecting(BeginProtectingRequest) -> LeaveResponse, key topic;
         internal Handler Protect(ProtectRequest) -> LeaveResponse;
         internal frees Command EndProtecting(EndProtectingRequest) -> LeaveResponse, key topic;

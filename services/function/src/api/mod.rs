@@ -22,25 +22,31 @@ use wire::Format;
 use wire::limits::Bound;
 use wire::{Bytes, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { function:
+endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs, StartsWork]:
     since(Format::V4) {
+        [RevealsCredentials, ChangesDefinitions]
         sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
-        sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
+        [ChangesDefinitions] sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
+        [Grantable, RunsFunction, KeepsResults, Subject("name")]
         body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
+        [Grantable, RevealsCredentials]
         sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| normal(&r.name), "name");
-        Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
+        [Grantable, RestoreStep] Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
+        [ChangesDefinitions]
         frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
-        shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
-        Local Regions(RegionsRequest) -> RegionsResponse;
-        Local Runtimes(RuntimesRequest) -> RuntimesResponse;
-        Handler Reserve(ReserveRequest) -> ReserveResponse;
-        Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
-        reads Stream Tail(TailRequest) -> LogLine;
+        [Grantable] shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
+        [Grantable] Local Regions(RegionsRequest) -> RegionsResponse;
+        [Grantable] Local Runtimes(RuntimesRequest) -> RuntimesResponse;
+        [RevealsCredentials, ChangesDefinitions] Handler Reserve(ReserveRequest) -> ReserveResponse;
+        [Grantable] Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+        [Grantable] reads Stream Tail(TailRequest) -> LogLine;
+        [ChangesDefinitions]
         Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
+        [Grantable]
         Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
-        Handler Rollback(RollbackRequest) -> RollbackResponse;
+        [ChangesDefinitions] Handler Rollback(RollbackRequest) -> RollbackResponse;
     }
-    since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
+    [Grantable] since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
 
     internal sensitive Query Load(LoadRequest) -> Loaded, key name;
     internal Query ReadCode(ReadCodeRequest) -> Piece, key name;
@@ -53,10 +59,10 @@ endpoints! { function:
     internal Command Tick(TickRequest) -> Done, key name;
     internal Command Wake(WakeRequest) -> Done, key name;
     internal Command Advance(AdvanceRequest) -> Done, key name;
-    internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
+    [RestoreStep] internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
     internal since(Format::V6) Query ReadPosition(ReadPositionRequest) -> ConsumeRequest, key name;
-    internal shared Command Claim(ClaimRequest) -> Claimed, key id;
-    internal frees shared Command Bind(BindRequest) -> Done, key id;
+    [RestoreStep] internal shared Command Claim(ClaimRequest) -> Claimed, key id;
+    [RestoreStep] internal frees shared Command Bind(BindRequest) -> Done, key id;
     internal shared Command Hold(HoldRequest) -> Reservation, key name;
     internal since(Format::V4) shared Query Resolve(ResolveRequest) -> Owned, key id;
     internal body(2 << 20) Handler Serve(ServeRequest) -> HttpResponse;

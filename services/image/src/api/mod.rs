@@ -14,25 +14,31 @@ pub use internal::*;
 pub use rules::*;
 pub use service_support_picture::{BAD_DATA_URL, BAD_FORMAT, TOO_LARGE, UNRECOGNISED};
 
-endpoints! { image:
-    body(BODY_BYTES_MAX) Handler Upload(UploadRequest)   -> UploadResponse;
+endpoints! { image [BuiltIn, HasFileRules]:
+    [Grantable, RevealsCredentials, FetchesUrl("url")]
+    body(BODY_BYTES_MAX) Handler Upload(UploadRequest) -> UploadResponse;
     extends(UploadRequest) body(BODY_BYTES_MAX) Handler UploadV2(UploadV2Request) -> UploadResponse;
-    body(BODY_BYTES_MAX) Handler Resize(ResizeRequest)   -> ResizeResponse;
+    [Grantable, RevealsCredentials, FetchesUrl("url")]
+    body(BODY_BYTES_MAX) Handler Resize(ResizeRequest) -> ResizeResponse;
+    [Grantable, RevealsCredentials, FetchesUrl("url")]
     body(BODY_BYTES_MAX) Handler Convert(ConvertRequest) -> ConvertResponse;
+    [Grantable]
     frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| name_in(&r.url), "the name in url");
-    reads body(BODY_BYTES_MAX) Handler Detect(DetectRequest)   -> DetectResponse;
-    reads Handler List(ListRequest) -> ListResponse;
+    [Grantable, FetchesUrl("url")] reads body(BODY_BYTES_MAX) Handler Detect(DetectRequest) -> DetectResponse;
+    [Grantable, RevealsCredentials] reads Handler List(ListRequest) -> ListResponse;
     extends(ListRequest) reads Handler ListV2(ListV2Request) -> ListResponse;
-    Handler Link(LinkRequest) -> LinkResponse;
+    [Grantable, RevealsCredentials] Handler Link(LinkRequest) -> LinkResponse;
+    [ChangesDefinitions]
     since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
+    [Grantable]
     since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
     internal reads Handler Serve(ServeRequest) -> Served;
     internal reads Handler ServeSigned(ServeSignedRequest) -> Served;
     internal reads Handler ServeLink(ServeLinkRequest) -> Served;
-    internal Command Draw(DrawRequest)   -> Drawn,  key new;
-    internal Command Put(PutRequest)     -> Drawn,  key name;
-    internal Query   Piece(PieceRequest) -> Piece,  key name;
-    internal Gather  All(AllRequest)     -> ListResponse, page(images: Image, 100..1000);
+    internal Command Draw(DrawRequest) -> Drawn, key new;
+    internal Command Put(PutRequest) -> Drawn, key name;
+    internal Query Piece(PieceRequest) -> Piece, key name;
+    internal Gather All(AllRequest) -> ListResponse, page(images: Image, 100..1000);
     internal since(Format::V4) Gather Below(BelowRequest) -> BelowResponse, page(images: Image, 100..1000);
     internal frees Command Sweep(SweepRequest) -> DeleteResponse, key name;
 }

@@ -15,13 +15,15 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { package since(Format::V6):
-    Handler Prepare(PrepareRequest) -> PrepareResponse;
-    Handler Activate(ActivateRequest) -> ActivateResponse;
+endpoints! { package since(Format::V6) [BuiltIn, ManagesPackages, RunsWith("function")]:
+    [ChangesDefinitions] Handler Prepare(PrepareRequest) -> PrepareResponse;
+    [ChangesDefinitions] Handler Activate(ActivateRequest) -> ActivateResponse;
     Query Read(ReadRequest) -> ReadResponse, key(|_: &ReadRequest| entity(), "the account");
-    Query List(ListRequest) -> ListResponse, key(|_: &ListRequest| entity(), "the account");
-    reads Handler Describe(DescribeRequest) -> DescribeResponse;
+    [RestoreStep] Query List(ListRequest) -> ListResponse, key(|_: &ListRequest| entity(), "the account");
+    [NeedsNoScope] reads Handler Describe(DescribeRequest) -> DescribeResponse;
+    [ChangesDefinitions]
     frees Command Remove(RemoveRequest) -> RemoveResponse, key(|_: &RemoveRequest| entity(), "the account");
+    [ChangesDefinitions]
     frees Command Erase(EraseRequest) -> EraseResponse, key(|_: &EraseRequest| entity(), "the account");
 
     internal Command Store(StoreRequest) -> PrepareResponse, key(|_: &StoreRequest| entity(), "the account");
@@ -30,7 +32,9 @@ endpoints! { package since(Format::V6):
     internal frees Command BeginSweep(BeginSweepRequest) -> Forgotten, key(|_: &BeginSweepRequest| entity(), "the account");
     internal Handler Sweep(SweepRequest) -> Forgotten;
     internal frees Command Forget(ForgetRequest) -> Forgotten, key(|_: &ForgetRequest| entity(), "the account");
+    [RunsPackage, KeepsResults, Subject("endpoint")]
     internal body(2 << 20) fills(context) Handler Call(CallRequest) -> CallResponse;
+    [RunsPackage, Subject("call.endpoint")]
     internal reads body(2 << 20) fills(call.context) Handler CallReadOnly(CallReadOnlyRequest) -> CallResponse;
 }
 

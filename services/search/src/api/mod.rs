@@ -14,25 +14,26 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, api_types, endpoints};
 
-endpoints! { search:
-    Command Index(IndexRequest)             -> IndexResponse, key index;
-    frees Command Delete(DeleteRequest)     -> DeleteResponse, key index;
-    Query   Search(SearchRequest)           -> SearchResponse, key index;
-    Command CreateIndex(CreateIndexRequest) -> CreateIndexResponse, key index;
-    frees Command DeleteIndex(DeleteIndexRequest) -> DeleteIndexResponse, key index;
-    Command IndexMany(IndexManyRequest)     -> IndexManyResponse, key index;
-    Gather  ListIndexes(ListIndexesRequest) -> ListIndexesResponse, page(indexes: IndexSize, 100..1000);
+endpoints! { search [BuiltIn, InPackages, HasIndexRules]:
+    [Grantable] Command Index(IndexRequest) -> IndexResponse, key index;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key index;
+    [Grantable] Query Search(SearchRequest) -> SearchResponse, key index;
+    [Grantable, ChangesDefinitions] Command CreateIndex(CreateIndexRequest) -> CreateIndexResponse, key index;
+    [Grantable, ChangesDefinitions] frees Command DeleteIndex(DeleteIndexRequest) -> DeleteIndexResponse, key index;
+    [Grantable] Command IndexMany(IndexManyRequest) -> IndexManyResponse, key index;
+    [Grantable] Gather ListIndexes(ListIndexesRequest) -> ListIndexesResponse, page(indexes: IndexSize, 100..1000);
 
     since(Format::V4) {
+        [Grantable, ChangesDefinitions]
         Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
-        Query DescribeIndex(DescribeIndexRequest)     -> DescribeIndexResponse, key index;
-        Command SetRules(SetRulesRequest)             -> SetRulesResponse, key index;
-        Query ReadRules(ReadRulesRequest)             -> ReadRulesResponse, key index;
+        [Grantable] Query DescribeIndex(DescribeIndexRequest) -> DescribeIndexResponse, key index;
+        [ChangesDefinitions] Command SetRules(SetRulesRequest) -> SetRulesResponse, key index;
+        [Grantable] Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key index;
 
-        extends(SearchRequest) reads Handler SearchV2(SearchV2Request)          -> SearchResponse;
+        extends(SearchRequest) reads Handler SearchV2(SearchV2Request) -> SearchResponse;
         extends(CreateIndexRequest) Command CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse, key index;
 
-        internal Query Find(FindRequest)         -> FindResponse, key(searched_index, "the index");
+        internal Query Find(FindRequest) -> FindResponse, key(searched_index, "the index");
         internal Command Reindex(ReindexRequest) -> ReindexResponse, key index;
     }
 }

@@ -15,27 +15,29 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Bytes, Format, Reason, Rfc3339, endpoints};
 
-endpoints! { space:
-    body(11 << 20) Handler Create(CreateRequest) -> CreateResponse;
-    body(11 << 20) Handler Update(UpdateRequest) -> UpdateResponse;
-    frees Command Delete(DeleteRequest) -> DeleteResponse, key name;
-    reads Handler List(ListRequest) -> ListResponse;
-    Query   Head(HeadRequest) -> HeadResponse, key name;
-    reads Handler Read(ReadRequest) -> ReadResponse;
-    sensitive Query   Download(DownloadRequest) -> DownloadResponse, key name;
-    sensitive Command Upload(UploadRequest)     -> UploadResponse, key name;
-    Handler Copy(CopyRequest) -> CreateResponse;
-    Handler Move(MoveRequest) -> CreateResponse;
-    frees Handler DeleteMany(DeleteManyRequest) -> DeleteResponse;
+endpoints! { space [BuiltIn, InPackages, HasFileRules, Visibility("visibility")]:
+    [Grantable] body(11 << 20) Handler Create(CreateRequest) -> CreateResponse;
+    [Grantable] body(11 << 20) Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key name;
+    [Grantable] reads Handler List(ListRequest) -> ListResponse;
+    [Grantable, RestoreStep] Query Head(HeadRequest) -> HeadResponse, key name;
+    [Grantable] reads Handler Read(ReadRequest) -> ReadResponse;
+    [Grantable, RevealsCredentials] sensitive Query Download(DownloadRequest) -> DownloadResponse, key name;
+    [Grantable, RevealsCredentials] sensitive Command Upload(UploadRequest) -> UploadResponse, key name;
+    [Grantable] Handler Copy(CopyRequest) -> CreateResponse;
+    [Grantable, Destroys] Handler Move(MoveRequest) -> CreateResponse;
+    [Grantable] frees Handler DeleteMany(DeleteManyRequest) -> DeleteResponse;
+    [ChangesDefinitions]
     since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
+    [Grantable]
     since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
 
-    internal Command Begin(BeginRequest) -> CreateResponse, key name;
-    internal Command Part(PartRequest)   -> Served, key name;
-    internal Command Pin(PinRequest)     -> HeadResponse, key name;
+    [RestoreStep] internal Command Begin(BeginRequest) -> CreateResponse, key name;
+    [RestoreStep] internal Command Part(PartRequest) -> Served, key name;
+    internal Command Pin(PinRequest) -> HeadResponse, key name;
     internal frees Command Discard(DiscardRequest) -> DeleteResponse, key name;
-    internal Query  Piece(PieceRequest) -> Served, key name;
-    internal Gather Names(NamesRequest) -> NamesResponse, page(objects: ListObject, 100..1000);
+    [RestoreStep] internal Query Piece(PieceRequest) -> Served, key name;
+    [RestoreStep] internal Gather Names(NamesRequest) -> NamesResponse, page(objects: ListObject, 100..1000);
 }
 
 /// The largest object that Create and Update carry, in bytes.

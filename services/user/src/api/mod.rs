@@ -33,86 +33,108 @@ use sdk::{EndUser, Format};
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
-endpoints! { user:
-    sensitive Handler Create(CreateRequest) -> AccountResponse;
-    reads Handler Read(ReadRequest) -> AccountResponse;
-    settles Command Update(UpdateRequest) -> Done, key(|r: &UpdateRequest| of_id(&r.id), "id");
-    frees settles Command Delete(DeleteRequest) -> Done, key(|r: &DeleteRequest| of_id(&r.id), "id");
-    Gather List(ListRequest) -> ListResponse, page(users: Account, 25..1000, offset);
+endpoints! { user [BuiltIn, SignsIn]:
+    [Grantable] sensitive Handler Create(CreateRequest) -> AccountResponse;
+    [Grantable] reads Handler Read(ReadRequest) -> AccountResponse;
+    [Grantable] settles Command Update(UpdateRequest) -> Done, key(|r: &UpdateRequest| of_id(&r.id), "id");
+    [Grantable] frees settles Command Delete(DeleteRequest) -> Done, key(|r: &DeleteRequest| of_id(&r.id), "id");
+    [Grantable] Gather List(ListRequest) -> ListResponse, page(users: Account, 25..1000, offset);
+    [Grantable, RestoreStep]
     Command Suspend(SuspendRequest) -> Done, key(|r: &SuspendRequest| of_id(&r.user_id), "user_id");
-    reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
 
-    sensitive Handler UpdatePassword(UpdatePasswordRequest) -> Done;
-    sensitive Handler Login(LoginRequest) -> LoginResponse;
+    [Grantable] sensitive Handler UpdatePassword(UpdatePasswordRequest) -> Done;
+    [Grantable, RevealsCredentials] sensitive Handler Login(LoginRequest) -> LoginResponse;
+    [Grantable]
     frees sensitive Command Logout(LogoutRequest) -> Done, key(|r: &LogoutRequest| of_token(&r.session_id), "the session's user");
+    [Grantable]
     frees Command LogoutAll(LogoutAllRequest) -> Done, key(|r: &LogoutAllRequest| of_id(&r.user_id), "user_id");
+    [Grantable]
     sensitive Query ReadSession(ReadSessionRequest) -> ReadSessionResponse, key(|r: &ReadSessionRequest| of_token(&r.session_id), "the session's user");
+    [Grantable]
     Query ListSessions(ListSessionsRequest) -> ListSessionsResponse, key(|r: &ListSessionsRequest| of_id(&r.user_id), "user_id");
+    [Grantable]
     frees Command RevokeSession(RevokeSessionRequest) -> Done, key(|r: &RevokeSessionRequest| of_id(&r.user_id), "user_id");
+    [Grantable, RevealsCredentials]
     sensitive Command EnrollTotp(EnrollTotpRequest) -> EnrollResponse, key(|r: &EnrollTotpRequest| of_id(&r.user_id), "user_id");
+    [Grantable]
     sensitive Command VerifyTotp(VerifyTotpRequest) -> VerifyResponse, key(|r: &VerifyTotpRequest| of_id(&r.user_id), "user_id");
+    [Grantable]
     frees Command DisableTotp(DisableTotpRequest) -> Done, key(|r: &DisableTotpRequest| of_id(&r.user_id), "user_id");
 
-    Handler SendVerificationEmail(SendVerificationEmailRequest) -> Done;
+    [Grantable, SpendsMoney] Handler SendVerificationEmail(SendVerificationEmailRequest) -> Done;
+    [Grantable]
     sensitive Command VerifyEmail(VerifyEmailRequest) -> Done, key(|r: &VerifyEmailRequest| of_token(&r.token), "the token's user");
-    Handler SendPasswordResetEmail(SendPasswordResetEmailRequest) -> Done;
-    sensitive Handler ResetPassword(ResetPasswordRequest) -> Done;
-    Handler SendMagicLink(SendMagicLinkRequest) -> Done;
+    [Grantable, SpendsMoney] Handler SendPasswordResetEmail(SendPasswordResetEmailRequest) -> Done;
+    [Grantable] sensitive Handler ResetPassword(ResetPasswordRequest) -> Done;
+    [Grantable, SpendsMoney] Handler SendMagicLink(SendMagicLinkRequest) -> Done;
+    [Grantable, RevealsCredentials]
     sensitive Command VerifyToken(VerifyTokenRequest) -> VerifyTokenResponse, key(|r: &VerifyTokenRequest| of_token(&r.token), "the token's user");
     // This is a command because the mails hold reset codes, which a read-only token must not get.
+    [Grantable, RevealsCredentials]
     sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
 
     since(Format::V4) {
-        sensitive Handler SignUp(SignUpRequest) -> SignInResponse;
-        sensitive Handler SignIn(SignInRequest) -> SignInResponse;
-        sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
+        [Grantable, RevealsCredentials] sensitive Handler SignUp(SignUpRequest) -> SignInResponse;
+        [Grantable, RevealsCredentials] sensitive Handler SignIn(SignInRequest) -> SignInResponse;
+        [Grantable, RevealsCredentials] sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
 
+        [ChangesDefinitions]
         Command SetMailTemplate(SetMailTemplateRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        [Grantable]
         Query ListMailTemplates(ListMailTemplatesRequest) -> ListMailTemplatesResponse, key(|_| SETTINGS.into(), "the settings");
         extends(SendVerificationEmailRequest) Handler SendVerificationEmailV2(SendVerificationEmailV2Request) -> Done;
         extends(SendPasswordResetEmailRequest) Handler SendPasswordResetEmailV2(SendPasswordResetEmailV2Request) -> Done;
 
-        sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
+        [ChangesDefinitions] sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
+        [Grantable]
         Query ListOidcProviders(ListOidcProvidersRequest) -> ListOidcProvidersResponse, key(|_| SETTINGS.into(), "the settings");
+        [ChangesDefinitions]
         frees Command DeleteOidcProvider(DeleteOidcProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
-        Query StartOidc(StartOidcRequest) -> StartOidcResponse, key(|_| SETTINGS.into(), "the settings");
-        sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
+        [Grantable] Query StartOidc(StartOidcRequest) -> StartOidcResponse, key(|_| SETTINGS.into(), "the settings");
+        [Grantable, RevealsCredentials] sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
     }
 
     since(Format::V5) {
+        [ChangesDefinitions]
         Command SetSignInOptions(SetSignInOptionsRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        [Grantable]
         Query GetSignInOptions(GetSignInOptionsRequest) -> GetSignInOptionsResponse, key(|_| SETTINGS.into(), "the settings");
+        [Grantable, RevealsCredentials, SignsInWithoutSecret]
         sensitive Handler SignInAsGuest(SignInAsGuestRequest) -> SignInResponse;
-        sensitive Handler SendSignInLink(SendSignInLinkRequest) -> Done;
-        sensitive Handler SignInWithLink(SignInWithLinkRequest) -> SignInResponse;
-        sensitive Handler LinkProvider(LinkProviderRequest) -> Done;
+        [Grantable, SpendsMoney] sensitive Handler SendSignInLink(SendSignInLinkRequest) -> Done;
+        [Grantable, RevealsCredentials] sensitive Handler SignInWithLink(SignInWithLinkRequest) -> SignInResponse;
+        [Grantable] sensitive Handler LinkProvider(LinkProviderRequest) -> Done;
+        [Grantable]
         Query ListLinkedProviders(ListLinkedProvidersRequest) -> ListLinkedProvidersResponse, key(|r: &ListLinkedProvidersRequest| of_id(&r.user_id), "user_id");
+        [Grantable]
         frees settles Command UnlinkProvider(UnlinkProviderRequest) -> Done, key(|r: &UnlinkProviderRequest| of_id(&r.user_id), "user_id");
-        sensitive Handler Import(ImportRequest) -> ImportResponse;
+        [Grantable] sensitive Handler Import(ImportRequest) -> ImportResponse;
     }
 
     since(Format::V6) {
         // The node allows this only with the scope `admin`.
+        [NeedsAdmin, RevealsCredentials]
         sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
         internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;
-        sensitive Handler SetPassword(SetPasswordRequest) -> Done;
+        [Grantable] sensitive Handler SetPassword(SetPasswordRequest) -> Done;
         internal sensitive Command StorePassword(StorePasswordRequest) -> Done, key key;
     }
 
-    internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
-    internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
-    internal           Query   Find(FindRequest)           -> Found,           key name;
-    internal           Query   Show(ShowRequest)           -> AccountResponse, key key;
-    internal sensitive Command Challenge(ChallengeRequest) -> Challenge,       key key;
-    internal sensitive Command Admit(AdmitRequest)         -> Admitted,        key key;
-    internal sensitive Command Rekey(RekeyRequest)         -> Verdict,         key key;
-    internal sensitive Command Reset(ResetRequest)         -> Verdict,         key key;
-    internal           Command Allow(AllowRequest)         -> Found,           key name;
-    internal sensitive Command Issue(IssueRequest)         -> Issued,          key key;
-    internal           Query   Delivery(DeliveryRequest)   -> Delivery,        key key;
-    internal sensitive Command Posted(PostedRequest)       -> Done,            key key;
-    internal sensitive Command Keep(KeepRequest)           -> Done,            key(|_| OUTBOX.into(), "the outbox");
-    internal sensitive Command Click(ClickRequest)         -> Served,          key(|r: &ClickRequest| of_token(&r.token), "the token's user");
+    internal sensitive Command Draw(DrawRequest) -> Drawn, key new;
+    internal settles Command Insert(InsertRequest) -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
+    internal Query Find(FindRequest) -> Found, key name;
+    internal Query Show(ShowRequest) -> AccountResponse, key key;
+    internal sensitive Command Challenge(ChallengeRequest) -> Challenge, key key;
+    internal sensitive Command Admit(AdmitRequest) -> Admitted, key key;
+    internal sensitive Command Rekey(RekeyRequest) -> Verdict, key key;
+    internal sensitive Command Reset(ResetRequest) -> Verdict, key key;
+    internal Command Allow(AllowRequest) -> Found, key name;
+    internal sensitive Command Issue(IssueRequest) -> Issued, key key;
+    internal Query Delivery(DeliveryRequest) -> Delivery, key key;
+    internal sensitive Command Posted(PostedRequest) -> Done, key key;
+    internal sensitive Command Keep(KeepRequest) -> Done, key(|_| OUTBOX.into(), "the outbox");
+    internal sensitive Command Click(ClickRequest) -> Served, key(|r: &ClickRequest| of_token(&r.token), "the token's user");
     since(Format::V4) {
         internal Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
         internal sensitive Query Grant(GrantRequest) -> SignInResponse, key(|r: &GrantRequest| of_token(&r.session_id), "the session's user");

@@ -17,32 +17,32 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Format, Reason, Rfc3339, endpoints};
 
-endpoints! { wallet:
-    Command Create(CreateRequest)             -> CreateResponse,       key id or new;
-    Query   Read(ReadRequest)                 -> ReadResponse,         key id or "default";
-    Query   Balance(BalanceRequest)           -> BalanceResponse,      key id or "default";
-    Command Credit(CreditRequest)             -> CreditResponse,       key id or "default";
-    Command Debit(DebitRequest)               -> DebitResponse,        key id or "default";
-    settles Command Transfer(TransferRequest) -> TransferResponse,     key from_id;
-    Query   Transactions(TransactionsRequest) -> TransactionsResponse, key id or "default";
-    Gather  List(ListRequest)                 -> ListResponse,         page(accounts: Account, 100..1000);
-    frees Command Delete(DeleteRequest)             -> DeleteResponse,       key id;
-    Command Authorize(AuthorizeRequest)       -> AuthorizeResponse,    key id or "default";
-    Command Capture(CaptureRequest)           -> CaptureResponse,      key id or "default";
-    Command Void(VoidRequest)                 -> VoidResponse,         key id or "default";
-    Query   Holds(HoldsRequest)               -> HoldsResponse,        key id or "default";
-    Query   Statement(StatementRequest)       -> StatementResponse,    key id or "default";
-    internal Command Accept(AcceptRequest)    -> AcceptResponse,       key to_id;
-    internal Command Finish(FinishRequest)    -> FinishResponse,       key from_id;
-    internal Command Refund(RefundRequest)    -> RefundResponse,       key from_id;
+endpoints! { wallet [BuiltIn, InPackages]:
+    [Grantable] Command Create(CreateRequest) -> CreateResponse, key id or new;
+    [Grantable] Query Read(ReadRequest) -> ReadResponse, key id or "default";
+    [Grantable] Query Balance(BalanceRequest) -> BalanceResponse, key id or "default";
+    [Grantable, SpendsMoney] Command Credit(CreditRequest) -> CreditResponse, key id or "default";
+    [Grantable, SpendsMoney] Command Debit(DebitRequest) -> DebitResponse, key id or "default";
+    [Grantable, SpendsMoney] settles Command Transfer(TransferRequest) -> TransferResponse, key from_id;
+    [Grantable] Query Transactions(TransactionsRequest) -> TransactionsResponse, key id or "default";
+    [Grantable] Gather List(ListRequest) -> ListResponse, page(accounts: Account, 100..1000);
+    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
+    [Grantable, SpendsMoney] Command Authorize(AuthorizeRequest) -> AuthorizeResponse, key id or "default";
+    [Grantable, SpendsMoney] Command Capture(CaptureRequest) -> CaptureResponse, key id or "default";
+    [Grantable] Command Void(VoidRequest) -> VoidResponse, key id or "default";
+    [Grantable] Query Holds(HoldsRequest) -> HoldsResponse, key id or "default";
+    [Grantable] Query Statement(StatementRequest) -> StatementResponse, key id or "default";
+    internal Command Accept(AcceptRequest) -> AcceptResponse, key to_id;
+    internal Command Finish(FinishRequest) -> FinishResponse, key from_id;
+    internal Command Refund(RefundRequest) -> RefundResponse, key from_id;
     since(Format::V5) {
         internal Handler AuditLostWrites(AuditLostWritesRequest) -> AuditLostWritesResponse;
-        internal Query Halves(HalvesRequest)           -> HalvesResponse, key id;
-        internal settles Command Flush(FlushRequest)   -> FlushResponse,  key id;
+        internal Query Halves(HalvesRequest) -> HalvesResponse, key id;
+        internal settles Command Flush(FlushRequest) -> FlushResponse, key id;
         internal settles Command Repair(RepairRequest) -> RepairResponse, key id;
     }
     since(Format::V6) {
-        internal Command NoteReport(NoteReportRequest) -> RepairResponse,      key id;
+        internal Command NoteReport(NoteReportRequest) -> RepairResponse, key id;
         internal Query WasReported(WasReportedRequest) -> WasReportedResponse, key id;
     }
 }

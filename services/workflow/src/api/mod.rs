@@ -16,23 +16,23 @@ use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Format, Json, Reason, Rfc3339, api_types, endpoints};
 
-endpoints! { workflow since(Format::V5):
-    sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
-    Handler Start(StartRequest) -> StartResponse;
-    Handler Signal(SignalRequest) -> SignalResponse;
-    reads Handler Status(StatusRequest) -> StatusResponse;
-    reads Handler List(ListRequest) -> ListResponse;
-    frees Handler Cancel(CancelRequest) -> CancelResponse;
-    Handler Retry(RetryRequest) -> RetryResponse;
-    frees Handler Delete(DeleteRequest) -> DeleteResponse;
-    reads Handler Workflows(WorkflowsRequest) -> WorkflowsResponse;
-    sensitive reads Handler Describe(DescribeRequest) -> DescribeResponse;
-    reads Handler Logs(LogsRequest) -> LogsResponse;
-    frees Handler DeleteWorkflow(DeleteWorkflowRequest) -> DeleteResponse;
+endpoints! { workflow since(Format::V5) [BuiltIn, HostsCode, InPackages, StartsWork, KeepsResults, StoresIn("actor")]:
+    [ChangesDefinitions] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
+    [Grantable, RunsWorkflow, Subject("name")] Handler Start(StartRequest) -> StartResponse;
+    [Grantable, RunsWorkflow, Subject("name")] Handler Signal(SignalRequest) -> SignalResponse;
+    [Grantable] reads Handler Status(StatusRequest) -> StatusResponse;
+    [Grantable] reads Handler List(ListRequest) -> ListResponse;
+    [Grantable, RunsWorkflow] frees Handler Cancel(CancelRequest) -> CancelResponse;
+    [Grantable, RunsWorkflow] Handler Retry(RetryRequest) -> RetryResponse;
+    [Grantable] frees Handler Delete(DeleteRequest) -> DeleteResponse;
+    [Grantable] reads Handler Workflows(WorkflowsRequest) -> WorkflowsResponse;
+    [Grantable, RevealsCredentials] sensitive reads Handler Describe(DescribeRequest) -> DescribeResponse;
+    [Grantable] reads Handler Logs(LogsRequest) -> LogsResponse;
+    [ChangesDefinitions] frees Handler DeleteWorkflow(DeleteWorkflowRequest) -> DeleteResponse;
     extends(CancelRequest) since(Format::V6) frees Handler CancelV2(CancelV2Request) -> CancelResponse;
-    since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
-    since(Format::V6) Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
-    since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
+    [ChangesDefinitions] since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
+    [Grantable, RunsWorkflow] since(Format::V6) Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
+    [Grantable] since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
 
     internal Query ReadTriggers(ReadTriggersRequest) -> Triggers, key name;
     internal frees Command SetTriggers(SetTriggersRequest) -> Triggers, key name;

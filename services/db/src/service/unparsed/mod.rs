@@ -15,6 +15,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserializer, Serializer, de, ser};
 use std::borrow::Cow;
 use std::marker::PhantomData;
+use wire::endpoint::property::Property;
 use wire::endpoint::{TextCodec, decode, encode};
 use wire::{Format, Key, Request};
 
@@ -100,6 +101,8 @@ macro_rules! same_endpoints {
             const EXTENDS: Option<&'static str> = <$declared>::EXTENDS;
             const REPLACES: bool = <$declared>::REPLACES;
             const SINCE: Format = <$declared>::SINCE;
+            const TABLE_PROPERTIES: &'static [Property] = <$declared>::TABLE_PROPERTIES;
+            const PROPERTIES: &'static [Property] = <$declared>::PROPERTIES;
             #[allow(clippy::needless_update, reason = "not every endpoint has both functions")]
             const TEXT: TextCodec = TextCodec { $($codec: $convert,)* ..TextCodec::NONE };
 
