@@ -2,6 +2,8 @@
 //!
 //! The encoding is not self-describing. Adding a field to a plain struct makes a new version of the type, which needs a
 //! `From` conversion from the old one. Structs of [`api_types!`](crate::api_types) can grow in place.
+//!
+//! The generic functions here are compiled for thousands of types, so they leave what they can to plain functions.
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
@@ -36,22 +38,35 @@ pub fn is_codec<E>() -> bool {
     [type_name::<bincode::error::EncodeError>(), type_name::<bincode::error::DecodeError>()].contains(&type_name::<E>())
 }
 
+/// Returns false if the size of `E` shows that [`is_codec`] is false. Unlike a type's name, its size can be tested in a
+/// constant, which keeps the compiler from emitting the codec's branch for other formats.
+#[doc(hidden)]
+pub const fn may_be_codec<E>() -> bool {
+    use bincode::error::{DecodeError, EncodeError};
+    size_of::<E>() == size_of::<EncodeError>() || size_of::<E>() == size_of::<DecodeError>()
+}
+
 fn config() -> impl bincode::config::Config {
     bincode::config::standard().with_limit::<DECODED_BYTES_MAX>()
 }
 
 /// Encodes a value, starting with the version byte.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, CodecError> {
+    collect(&|out| encode_into(value, out))
+}
+
+/// Returns the bytes that `write` appends to a new buffer.
+#[inline]
+fn collect(write: &dyn Fn(&mut Vec<u8>) -> Result<(), CodecError>) -> Result<Vec<u8>, CodecError> {
     let mut out = Vec::with_capacity(256);
-    encode_into(value, &mut out)?;
+    write(&mut out)?;
     Ok(out)
 }
 
 /// Encodes a value like [`encode`] and appends it to `out`.
 pub fn encode_into<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
     out.push(VERSION);
-    bincode::serde::encode_into_std_write(value, out, config())?;
-    Ok(())
+    bincode::serde::encode_into_std_write(value, out, config()).map(drop).map_err(CodecError::Encode)
 }
 
 /// Decodes a value. Another version byte and trailing bytes are errors.
@@ -62,15 +77,17 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
 /// Works like [`decode`], for a value that borrows its strings from `bytes`.
 #[doc(hidden)]
 pub fn decode_borrowed<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, CodecError> {
-    let Some((&version, body)) = bytes.split_first() else { return Err(CodecError::Empty) };
-    if version != VERSION {
-        return Err(CodecError::Newer { found: version });
+    let [VERSION, body @ ..] = bytes else { return Err(version_error(bytes)) };
+    match bincode::serde::borrow_decode_from_slice(body, config()) {
+        Ok((value, used)) if used == body.len() => Ok(value),
+        Ok((_, used)) => Err(CodecError::Trailing(body.len() - used)),
+        Err(error) => Err(CodecError::Decode(error)),
     }
-    let (value, used) = bincode::serde::borrow_decode_from_slice(body, config())?;
-    match body.len() - used {
-        0 => Ok(value),
-        left => Err(CodecError::Trailing(left)),
-    }
+}
+
+#[cold]
+fn version_error(bytes: &[u8]) -> CodecError {
+    bytes.first().map_or(CodecError::Empty, |&found| CodecError::Newer { found })
 }
 
 #[cfg(test)]
@@ -93,6 +110,12 @@ mod tests {
         assert!(matches!(decode::<u64>(&bytes[..1]), Err(CodecError::Decode(_))));
         bytes.push(0);
         assert!(matches!(decode::<u32>(&bytes), Err(CodecError::Trailing(1))));
+    }
+
+    #[test]
+    fn json_is_told_from_the_codec_at_compile_time() {
+        assert!(may_be_codec::<bincode::error::EncodeError>() && may_be_codec::<bincode::error::DecodeError>());
+        assert!(!may_be_codec::<serde_json::Error>());
     }
 
     #[test]

@@ -13,6 +13,12 @@ pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
+/// Returns how many fields the codec writes, given which of them have their default value.
+#[inline]
+pub fn written_fields(defaults: &[bool]) -> usize {
+    defaults.iter().rposition(|is_default| !is_default).map_or(0, |last| last + 1)
+}
+
 /// Declares request, response and nested structs to which a later release can append fields.
 ///
 /// Each struct is `#[non_exhaustive]` and `#[serde(default)]`, derives `Clone`, `Debug`, `Default`, `PartialEq`,
@@ -71,16 +77,16 @@ macro_rules! api_types {
 
             impl serde::Serialize for $name {
                 fn serialize<__S: serde::Serializer>(&self, serializer: __S) -> __Result<__S::Ok, __S::Error> {
-                    if !$crate::codec::is_codec::<__S::Error>() {
-                        return $name::serialize(self, serializer);
+                    if const { $crate::codec::may_be_codec::<__S::Error>() } && $crate::codec::is_codec::<__S::Error>() {
+                        let count = $crate::__private::written_fields(&[$($crate::__private::is_default(&self.$field)),*]);
+                        let mut fields = serializer.serialize_seq(Some(count))?;
+                        let mut remaining = 0..count;
+                        $(if remaining.next().is_some() {
+                            fields.serialize_element(&self.$field)?;
+                        })*
+                        return fields.end();
                     }
-                    let defaults: &[bool] = &[$($crate::__private::is_default(&self.$field)),*];
-                    let count = defaults.iter().rposition(|is_default| !is_default).map_or(0, |last| last + 1);
-                    let (mut fields, mut remaining) = (serializer.serialize_seq(Some(count))?, 0..count);
-                    $(if remaining.next().is_some() {
-                        fields.serialize_element(&self.$field)?;
-                    })*
-                    fields.end()
+                    $name::serialize(self, serializer)
                 }
             }
 
@@ -104,10 +110,10 @@ macro_rules! api_types {
 
             impl<'de> serde::Deserialize<'de> for $name {
                 fn deserialize<__D: serde::Deserializer<'de>>(deserializer: __D) -> __Result<Self, __D::Error> {
-                    match $crate::codec::is_codec::<__D::Error>() {
-                        true => deserializer.deserialize_seq(GrowableVisitor),
-                        false => $name::deserialize(deserializer),
+                    if const { $crate::codec::may_be_codec::<__D::Error>() } && $crate::codec::is_codec::<__D::Error>() {
+                        return deserializer.deserialize_seq(GrowableVisitor);
                     }
+                    $name::deserialize(deserializer)
                 }
             }
         };

@@ -40,7 +40,7 @@ pub use value::{Bytes, Json, JsonObject, Rfc3339, UnixSecs};
 /// Items that this crate's macros need in the crate that calls them.
 #[doc(hidden)]
 pub mod __private {
-    pub use crate::growable::is_default;
+    pub use crate::growable::{is_default, written_fields};
     pub use schemars;
     pub use serde;
     pub use serde_json;

@@ -1,5 +1,5 @@
 //! Conversion between JSON and the binary encoding. Generic code here is compiled once for every request and response
-//! type, so there is as little of it as possible.
+//! type, so there is as little of it as possible. It uses `match`, because `?` and `map_err` are generic too.
 
 use super::{decode, encode};
 use crate::error::{Error, reasons};
@@ -8,11 +8,17 @@ use serde::{Deserializer, Serialize, forward_to_deserialize_any};
 use serde_json::{Map, Value};
 
 pub fn from_json<T: DeserializeOwned + Serialize>(json: Value) -> Result<Vec<u8>, Error> {
-    encode(&T::deserialize(Object::of(json)?).map_err(bad_body)?)
+    with_object(json, |object| match T::deserialize(object) {
+        Ok(ref value) => encode(value),
+        Err(error) => Err(bad_body(error)),
+    })
 }
 
 pub fn to_json<T: DeserializeOwned + Serialize>(bytes: &[u8]) -> Result<Value, Error> {
-    serde_json::to_value(decode::<T>(bytes)?).map_err(bad_body)
+    match decode::<T>(bytes) {
+        Ok(ref value) => value.serialize(serde_json::value::Serializer).map_err(bad_body),
+        Err(error) => Err(error),
+    }
 }
 
 #[cold]
@@ -25,13 +31,11 @@ pub fn bad_body(why: impl ToString) -> Error {
 /// an array, and the code for that would add a MiB to the binary.
 struct Object(Map<String, Value>);
 
-impl Object {
-    #[inline(never)]
-    fn of(json: Value) -> Result<Object, Error> {
-        match json {
-            Value::Object(fields) => Ok(Object(fields)),
-            _ => Err(bad_body("the body must be a JSON object")),
-        }
+#[inline(never)]
+fn with_object(json: Value, convert: fn(Object) -> Result<Vec<u8>, Error>) -> Result<Vec<u8>, Error> {
+    match json {
+        Value::Object(fields) => convert(Object(fields)),
+        _ => Err(bad_body("the body must be a JSON object")),
     }
 }
 
