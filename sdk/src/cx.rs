@@ -133,13 +133,22 @@ impl Cx {
 
     /// Calls an endpoint, which may be internal, as the same account.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response> {
-        self.call_as(endpoint::<R>(), request).await
+        let body = wire::endpoint::encode(&request);
+        decode_reply(self.call_encoded(endpoint::<R>(), body).await)
     }
 
     pub(crate) async fn call_as<R: Request>(&self, endpoint: Endpoint, request: R) -> Result<R::Response> {
-        let body = wire::endpoint::encode(&request)?;
-        let reply = self.caller.call(endpoint, body.into()).await.map_err(for_caller::<R>)?;
-        wire::endpoint::decode(&reply)
+        let body = wire::endpoint::encode(&request);
+        decode_reply(self.call_encoded(endpoint, body).await)
+    }
+
+    /// Starts a call at once, unless its request could not be encoded. This is not generic, so that it is not compiled
+    /// again for each endpoint.
+    fn call_encoded(&self, endpoint: Endpoint, body: Result<Vec<u8>>) -> impl Future<Output = Result<Bytes>> + use<> {
+        let is_internal = endpoint.internal;
+        let begun = body.map(|body| self.caller.call(endpoint, body.into()));
+        // Only the error of an internal endpoint keeps its `FailedAt`, so that the service's handler can pass it on.
+        async move { begun?.await.map_err(|error| if is_internal { error } else { FailedAt::strip(error) }) }
     }
 
     /// Waits until the messages that this service has sent to itself so far are delivered. It gives up after a short
@@ -229,11 +238,9 @@ impl Cx {
     /// Makes all calls concurrently, and returns their results in the order of the requests.
     pub async fn call_all<R: Request>(&self, requests: &[R]) -> Vec<Result<R::Response>> {
         // The calls are started here in order, so that the nth inner call of a retried handler is the same call (P12).
-        let begin = |request: &R| Ok(self.caller.call(endpoint::<R>(), wire::endpoint::encode(request)?.into()));
-        let begun: Vec<Result<_>> = requests.iter().map(begin).collect();
-        let answers =
-            begun.into_iter().map(|begun| async { wire::endpoint::decode(&begun?.await.map_err(for_caller::<R>)?) });
-        futures::future::join_all(answers).await
+        let begin = |request: &R| self.call_encoded(endpoint::<R>(), wire::endpoint::encode(request));
+        let begun: Vec<_> = requests.iter().map(begin).collect();
+        futures::future::join_all(begun).await.into_iter().map(decode_reply).collect()
     }
 }
 
@@ -248,7 +255,9 @@ fn endpoint<R: Request>() -> Endpoint {
     cached(TypeId::of::<R>(), Endpoint::of::<R>)
 }
 
-/// Only the error of an internal endpoint keeps its [`FailedAt`], so that the service's handler can pass it on.
-fn for_caller<R: Request>(error: crate::Error) -> crate::Error {
-    if R::INTERNAL { error } else { FailedAt::strip(error) }
+fn decode_reply<T: serde::de::DeserializeOwned>(reply: Result<Bytes>) -> Result<T> {
+    match reply {
+        Ok(ref bytes) => wire::endpoint::decode(bytes),
+        Err(error) => Err(error),
+    }
 }

@@ -3,9 +3,10 @@
 use crate::runtime::keys::RowKey;
 use crate::runtime::{Order, value::Value};
 use crate::section;
-use crate::table::{Layout, Stored, TableKey, key_bytes};
+use crate::table::{RawLayout, SortKeys, TableKey, key_bytes};
 use crate::{Read, Reason, Result, Tx};
 use bytes::Bytes;
+use std::any::Any;
 
 /// A secondary index. On a [`Table`](crate::Table) it orders the rows of one entity ([`Read::scan_by`]). On a
 /// [`Row`](crate::Row) it orders the entities of an account ([`Listing::by`](crate::Listing::by)).
@@ -32,20 +33,21 @@ impl<V, I: TableKey> Index<V, I> {
     }
 }
 
-/// An [`Index`] with the type of its sort key erased.
-pub(crate) trait Sorts<V>: Sync {
+/// An [`Index`] with the types of its rows and its sort key erased.
+pub(crate) trait Sorts: Sync {
     fn name(&self) -> &'static str;
-    fn key(&self, value: &V) -> Option<Vec<u8>>;
+    fn key(&self, value: &dyn Any) -> Option<Vec<u8>>;
     fn taken(&self) -> Option<(Reason, &'static str)>;
     /// Returns what follows the sort key at the front of `entry`.
     fn skip_key<'a>(&self, entry: &'a [u8]) -> Option<&'a [u8]>;
 }
 
-impl<V, I: TableKey> Sorts<V> for Index<V, I> {
+impl<V: 'static, I: TableKey> Sorts for Index<V, I> {
     fn name(&self) -> &'static str {
         self.name
     }
-    fn key(&self, value: &V) -> Option<Vec<u8>> {
+    fn key(&self, value: &dyn Any) -> Option<Vec<u8>> {
+        let value = value.downcast_ref().expect("an index has the same type of rows as its table");
         (self.of)(value).map(|key| key_bytes(&key))
     }
     fn taken(&self) -> Option<(Reason, &'static str)> {
@@ -56,32 +58,44 @@ impl<V, I: TableKey> Sorts<V> for Index<V, I> {
     }
 }
 
-/// A row's value before and after a write.
-pub(crate) struct Change<'v, V> {
-    pub(crate) old: Option<V>,
-    pub(crate) new: Option<&'v V>,
+/// A write or a deletion of a row, with the type of its value erased.
+pub(crate) struct Change<'a> {
+    pub(crate) layout: &'a RawLayout,
+    pub(crate) row_key: &'a [u8],
+    /// Returns the sort keys of the row that is replaced.
+    pub(crate) old_keys: &'a dyn Fn(&Value) -> Result<SortKeys>,
+    pub(crate) new: Option<&'a dyn Any>,
     pub(crate) due_ns: i64,
 }
 
 impl Tx<'_> {
-    /// Updates a row's index entries to match a change of the row.
-    pub(crate) fn reindex<V: Stored>(
-        &mut self,
-        layout: &Layout<V>,
-        row_key: &[u8],
-        change: &Change<'_, V>,
-    ) -> Result<()> {
+    /// Updates the index entries of the row at `key` to match a change of the row.
+    pub(crate) fn reindex(&mut self, key: &RowKey, change: &Change) -> Result<()> {
+        let Change { layout, row_key, .. } = *change;
+        if !layout.is_indexed() {
+            return Ok(());
+        }
+        assert!(
+            !layout.single || self.section.is_empty(),
+            "row {} has an index: keep it outside sections",
+            layout.name
+        );
+        // An expired row that has not been swept yet still has index entries, so it is read too.
+        let old_keys = match self.raw_get(key)? {
+            Some(bytes) => (change.old_keys)(&Value::decode(layout.name, bytes)?)?,
+            None => SortKeys::default(),
+        };
+        let new_keys = change.new.map(|new| layout.sort_keys(new)).unwrap_or_default();
         // Check every unique index before writing, because a command may handle the error and continue.
-        for (index, (reason, detail)) in layout.indexes().filter_map(|index| Some((index, index.taken()?))) {
-            if let Some(new) = change.new.and_then(|new| index.key(new))
-                && self.is_taken(index.name(), &new, row_key)?
+        for (index, new) in layout.indexes().zip(&new_keys) {
+            if let Some((reason, detail)) = index.taken()
+                && let Some(new) = new
+                && self.is_taken(index.name(), new, row_key)?
             {
                 return Err(reason.because(detail));
             }
         }
-        for index in layout.indexes() {
-            let old = change.old.as_ref().and_then(|old| index.key(old));
-            let new = change.new.and_then(|new| index.key(new));
+        for ((index, old), new) in layout.indexes().zip(old_keys).zip(new_keys) {
             if let Some(old) = old.filter(|old| new.as_ref() != Some(old)) {
                 let place = self.index_key(layout.single, index.name(), &old, row_key);
                 self.displace(place, layout.expiring)?;

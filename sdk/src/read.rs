@@ -6,7 +6,7 @@ use crate::runtime::seal::{derive, frame};
 use crate::runtime::{Order, Rows, grace, value::Value};
 use crate::scan::Scan;
 use crate::section;
-use crate::table::{Layout, Stored, key_bytes};
+use crate::table::{RawLayout, Stored, key_bytes};
 use crate::tx::Scope;
 use crate::{Format, Index, Limit, Owner, Reason, Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
@@ -115,7 +115,7 @@ pub trait Read {
     where
         Self: Sized,
     {
-        find(self, &row.layout, &[])?.map(|stored| row.layout.decode(&stored)).transpose()
+        row.layout.decode_found(find(self, &row.layout, &[]))
     }
 
     /// Returns the row, or an error with the reason `absent` if it does not exist.
@@ -156,7 +156,7 @@ pub trait Read {
     where
         Self: Sized,
     {
-        find(self, &table.layout, key)?.map(|stored| table.layout.decode(&stored)).transpose()
+        table.layout.decode_found(find(self, &table.layout, key))
     }
 
     /// Returns when the table's row under `key` expires. See [`Read::due`].
@@ -205,7 +205,7 @@ pub trait Read {
 }
 
 /// Returns a row of the entity, unless it is missing or has expired.
-fn find<V>(read: &impl Read, layout: &Layout<V>, row_key: &[u8]) -> Result<Option<Value>> {
+fn find(read: &dyn Read, layout: &RawLayout, row_key: &[u8]) -> Result<Option<Value>> {
     if !layout.has_grace {
         return read.live(layout.name, row_key);
     }
@@ -214,7 +214,7 @@ fn find<V>(read: &impl Read, layout: &Layout<V>, row_key: &[u8]) -> Result<Optio
     Ok((!has_expired(read, layout, &stored)?).then_some(stored))
 }
 
-pub(crate) fn has_expired<V>(read: &dyn Read, layout: &Layout<V>, stored: &Value) -> Result<bool> {
+pub(crate) fn has_expired(read: &dyn Read, layout: &RawLayout, stored: &Value) -> Result<bool> {
     Ok(stored.is_due(read.now().0) && (!layout.has_grace || stored.is_due(read.retention_time()?.0)))
 }
 

@@ -5,9 +5,11 @@ use crate::read::{has_expired, page_limit};
 use crate::runtime::keys::{RowKey, successor};
 use crate::runtime::{Order, broken_row, cursor, value::Value};
 use crate::section;
-use crate::table::{Stored, key_bytes, whole_key};
+use crate::table::{RawLayout, Stored, key_bytes, whole_key};
 use crate::{Index, Limit, Read, Result, Table, TableKey};
 use bytes::{Buf, Bytes};
+use std::any::Any;
+use std::borrow::Cow;
 use std::marker::PhantomData;
 
 /// How many rows a scan reads in one batch after it has encountered expired rows.
@@ -16,25 +18,37 @@ const READ_ON_ROWS: usize = 16;
 /// A builder for a scan of a table. `S` is the type that the scan is ordered by: the table's key or an index's sort
 /// key.
 pub struct Scan<'a, K, V: 'static, S = K> {
-    reader: &'a dyn Read,
     table: &'a Table<K, V>,
-    /// The index to scan, whose entries hold only row keys. With `None` the table itself is scanned.
-    index: Option<&'static dyn Sorts<V>>,
     /// Extracts the row's key from the bytes after the prefix.
     key_of: fn(&[u8]) -> Option<K>,
+    raw: RawScan<'a>,
+    sort: PhantomData<fn(&S)>,
+}
+
+/// The part of a [`Scan`] that works on bytes, and so is compiled only once.
+struct RawScan<'a> {
+    reader: &'a dyn Read,
+    layout: &'a RawLayout,
+    /// The index to scan, whose entries hold only row keys. With `None` the table itself is scanned.
+    index: Option<&'static dyn Sorts>,
     prefix: RowKey,
     from: Vec<u8>,
     to: Vec<u8>,
     order: Order,
     bytes: usize,
-    sort: PhantomData<fn(&S)>,
 }
 
-/// The rows that were read, and whether more may follow.
-struct Found<K, V> {
-    /// Each row comes with the bytes of its scanned key that follow the scan's prefix. A cursor is made from these
-    /// bytes.
-    rows: Vec<(Bytes, K, V)>,
+/// Decodes and collects the row of a scanned entry, and returns its size, or `None` if the entry has no live row. It
+/// gets the entry's *place*, which is its key without the scan's prefix, and the entry's value.
+type Collect<'a> = &'a mut dyn FnMut(&[u8], Bytes) -> Result<Option<usize>>;
+
+/// Which of the collected rows belong to the result.
+#[derive(Default)]
+struct Found {
+    count: usize,
+    /// The place of the last row of the result, from which a cursor is made.
+    last: Option<Bytes>,
+    /// Whether one more row was collected, which did not fit.
     more: bool,
 }
 
@@ -55,24 +69,21 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
     fn new(
         reader: &'a dyn Read,
         table: &'a Table<K, V>,
-        index: Option<&'static dyn Sorts<V>>,
+        index: Option<&'static dyn Sorts>,
         key_of: fn(&[u8]) -> Option<K>,
     ) -> Self {
-        let prefix = section::row_key(reader, index.map_or(table.name(), |index| index.name()));
-        let (from, to) = (prefix.as_bytes().to_vec(), prefix.end());
-        let (order, bytes) = (Order::Ascending, usize::MAX);
-        Scan { reader, table, index, key_of, prefix, from, to, order, bytes, sort: PhantomData }
+        Scan { table, key_of, raw: RawScan::new(reader, &table.layout, index), sort: PhantomData }
     }
 
     /// Starts at `key`, inclusive.
     pub fn from(mut self, key: &S) -> Self {
-        self.from = self.at(key);
+        self.raw.from = self.at(key);
         self
     }
 
     /// Starts after `key`.
     pub fn after(mut self, key: &S) -> Self {
-        self.from = match self.index {
+        self.raw.from = match self.raw.index {
             // Several rows may have the same sort key, so skip all of them.
             Some(_) => successor(&self.at(key)),
             None => [&self.at(key)[..], &[0]].concat(),
@@ -82,32 +93,34 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
 
     /// Ends before `key`.
     pub fn before(mut self, key: &S) -> Self {
-        self.to = self.at(key);
+        self.raw.to = self.at(key);
         self
     }
 
     /// Reads only the rows whose key equals `part`. If the keys are pairs, `part` is compared with their first element.
     pub fn only(mut self, part: &impl TableKey) -> Self {
-        let part = self.prefix.clone().row(&key_bytes(part));
-        (self.from, self.to) = (part.as_bytes().to_vec(), part.end());
+        let part = self.raw.prefix.clone().row(&key_bytes(part));
+        (self.raw.from, self.raw.to) = (part.as_bytes().to_vec(), part.end());
         self
     }
 
     /// Reads in descending order.
     pub fn backwards(mut self) -> Self {
-        self.order = Order::Descending;
+        self.raw.order = Order::Descending;
         self
     }
 
     /// Stops before the rows exceed `bytes` in total. The first row is always returned.
     pub fn within(mut self, bytes: usize) -> Self {
-        self.bytes = bytes;
+        self.raw.bytes = bytes;
         self
     }
 
     /// Returns up to `limit` rows that have not expired.
     pub fn take(self, limit: usize) -> Result<Vec<(K, V)>> {
-        Ok(self.read(limit)?.rows.into_iter().map(|(_, key, value)| (key, value)).collect())
+        let mut rows = Vec::new();
+        self.read(limit, limit, &mut rows)?;
+        Ok(rows)
     }
 
     /// Returns a page of rows and the cursor of the next page, which is empty at the end. `limit` and `after` come from
@@ -115,20 +128,10 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
     /// limit above the maximum and a cursor of another listing are refused.
     pub fn page(mut self, sizes: Limit, limit: i64, after: &str) -> Result<(Vec<(K, V)>, String)> {
         let limit = page_limit(sizes, limit)?;
-        if !after.is_empty() {
-            let last = cursor::read(after)?;
-            (self.key_of)(&last).ok_or_else(cursor::foreign)?;
-            let last = self.prefix.clone().row(&last).as_bytes().to_vec();
-            match self.order {
-                Order::Ascending => self.from = self.from.max([&last[..], &[0]].concat()),
-                Order::Descending => self.to = self.to.min(last),
-            }
-        }
-        let Found { mut rows, more } = self.read(limit + 1)?;
-        let more = more || rows.len() > limit;
-        rows.truncate(limit);
-        let cursor = rows.last().filter(|_| more).map(|(place, ..)| cursor::write(place)).unwrap_or_default();
-        Ok((rows.into_iter().map(|(_, key, value)| (key, value)).collect(), cursor))
+        self.raw.resume(after, &|place| (self.key_of)(place).is_some())?;
+        let mut rows = Vec::new();
+        let found = self.read(limit + 1, limit, &mut rows)?;
+        Ok((rows, found.cursor()))
     }
 
     /// Returns the first row that has not expired.
@@ -137,70 +140,119 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
     }
 
     fn at(&self, key: &S) -> Vec<u8> {
-        let mut whole = Vec::with_capacity(self.prefix.as_bytes().len() + 96);
-        whole.extend_from_slice(self.prefix.as_bytes());
+        let mut whole = Vec::with_capacity(self.raw.prefix.as_bytes().len() + 96);
+        whole.extend_from_slice(self.raw.prefix.as_bytes());
         key.write(&mut whole);
         whole
     }
 
-    fn read(mut self, limit: usize) -> Result<Found<K, V>> {
-        let mut found = Found { rows: vec![], more: false };
-        let portion = self.table.layout.portion();
-        let (mut wanted, mut bytes) = (limit.min(portion), 0);
+    /// Reads up to `limit` rows, and leaves at most `kept_max` of them in `rows`.
+    fn read(&self, limit: usize, kept_max: usize, rows: &mut Vec<(K, V)>) -> Result<Found> {
+        let found = self.raw.read(limit, kept_max, &mut |place, entry| self.collect(place, entry, rows))?;
+        rows.truncate(found.count);
+        Ok(found)
+    }
+
+    /// See [`Collect`].
+    fn collect(&self, place: &[u8], entry: Bytes, rows: &mut Vec<(K, V)>) -> Result<Option<usize>> {
+        let Some(key) = (self.key_of)(place) else {
+            return Err(broken_row(self.table.name(), "its key does not decode"));
+        };
+        let row_key = if self.raw.index.is_some() { key_bytes(&key) } else { Vec::new() };
+        let Some(stored) = self.raw.live_row(&row_key, entry)? else { return Ok(None) };
+        let value = self.table.layout.decode(&stored)?;
+        if self.raw.is_elsewhere(place, &row_key, &value) {
+            return Ok(None);
+        }
+        rows.push((key, value));
+        Ok(Some(stored.payload.len()))
+    }
+}
+
+impl<'a> RawScan<'a> {
+    fn new(reader: &'a dyn Read, layout: &'a RawLayout, index: Option<&'static dyn Sorts>) -> Self {
+        let prefix = section::row_key(reader, index.map_or(layout.name, |index| index.name()));
+        let (from, to) = (prefix.as_bytes().to_vec(), prefix.end());
+        RawScan { reader, layout, index, prefix, from, to, order: Order::Ascending, bytes: usize::MAX }
+    }
+
+    /// Narrows the range to what follows the cursor `after`, unless that is empty.
+    fn resume(&mut self, after: &str, is_place: &dyn Fn(&[u8]) -> bool) -> Result<()> {
+        if after.is_empty() {
+            return Ok(());
+        }
+        let last = cursor::read(after)?;
+        if !is_place(&last) {
+            return Err(cursor::foreign());
+        }
+        let last = self.prefix.clone().row(&last).as_bytes().to_vec();
+        match self.order {
+            Order::Ascending => self.from = std::mem::take(&mut self.from).max([&last[..], &[0]].concat()),
+            Order::Descending => self.to = std::mem::take(&mut self.to).min(last),
+        }
+        Ok(())
+    }
+
+    fn read(&self, limit: usize, kept_max: usize, collect: Collect) -> Result<Found> {
+        let mut found = Found::default();
+        let (mut from, mut to) = (Cow::from(&self.from), Cow::from(&self.to));
+        let portion = self.layout.portion();
+        let mut wanted = limit.min(portion);
+        let mut bytes = 0;
         // Expired rows stay in storage until they are swept, so keep reading until enough live rows are found.
-        while found.rows.len() < limit && self.from < self.to {
-            let page = self.reader.raw_scan(&self.from, &self.to, self.order, wanted)?;
+        while found.count < limit && from < to {
+            let page = self.reader.raw_scan(&from, &to, self.order, wanted)?;
             let is_last = page.len() < wanted;
             match (page.last(), self.order) {
-                (Some((last, _)), Order::Ascending) => self.from = [&last[..], &[0][..]].concat(),
-                (Some((last, _)), Order::Descending) => self.to = last.to_vec(),
+                (Some((last, _)), Order::Ascending) => from = [&last[..], &[0][..]].concat().into(),
+                (Some((last, _)), Order::Descending) => to = last.to_vec().into(),
                 (None, _) => {}
             }
-            found.rows.reserve(page.len());
-            for (mut place, stored) in page {
+            for (mut place, entry) in page {
                 place.advance(self.prefix.as_bytes().len());
-                let Some((key, value, size)) = self.open(&place, stored)? else { continue };
-                if bytes + size > self.bytes && !found.rows.is_empty() {
+                let Some(size) = collect(&place, entry)? else { continue };
+                if found.count == kept_max || (bytes + size > self.bytes && found.count > 0) {
                     found.more = true;
                     return Ok(found);
                 }
                 bytes += size;
-                found.rows.push((place, key, value));
-                if found.rows.len() == limit {
+                found.count += 1;
+                found.last = Some(place);
+                if found.count == limit {
                     return Ok(found);
                 }
             }
             if is_last {
                 break;
             }
-            wanted = (limit - found.rows.len()).clamp(READ_ON_ROWS, portion);
+            wanted = (limit - found.count).clamp(READ_ON_ROWS, portion);
         }
         Ok(found)
     }
 
-    /// Returns the row for a scanned entry and its size, or `None` if the row is missing or has expired.
-    fn open(&self, place: &[u8], stored: Bytes) -> Result<Option<(K, V, usize)>> {
-        let (name, now) = (self.table.name(), self.reader.scope().now.0);
-        let key = (self.key_of)(place).ok_or_else(|| broken_row(name, "its key does not decode"))?;
+    /// Returns the row for a scanned entry, unless it is missing or has expired. Only an index needs `row_key`.
+    fn live_row(&self, row_key: &[u8], entry: Bytes) -> Result<Option<Value>> {
         let stored = match self.index {
-            None => Value::decode(name, stored)?,
-            Some(index) if !is_live(index.name(), stored, now)? => return Ok(None),
-            Some(_) => match self.reader.live(name, &key_bytes(&key))? {
+            None => Value::decode(self.layout.name, entry)?,
+            Some(index) if !is_live(index.name(), entry, self.reader.scope().now.0)? => return Ok(None),
+            Some(_) => match self.reader.live(self.layout.name, row_key)? {
                 Some(stored) => stored,
                 None => return Ok(None),
             },
         };
-        if has_expired(self.reader, &self.table.layout, &stored)? {
-            return Ok(None);
-        }
-        let (size, value) = (stored.payload.len(), self.table.layout.decode(&stored)?);
-        // Skip an index entry that does not match the row's sort key. That happens if the entry was written by a binary
-        // with a different index function.
-        let is_elsewhere =
-            |index: &dyn Sorts<V>| index.key(&value).is_none_or(|sort| place != [&sort[..], &key_bytes(&key)].concat());
-        if self.index.is_some_and(is_elsewhere) {
-            return Ok(None);
-        }
-        Ok(Some((key, value, size)))
+        Ok((!has_expired(self.reader, self.layout, &stored)?).then_some(stored))
+    }
+
+    /// Returns whether an index entry does not match its row's sort key. That happens if the entry was written by a
+    /// binary with a different index function.
+    fn is_elsewhere(&self, place: &[u8], row_key: &[u8], value: &dyn Any) -> bool {
+        self.index.is_some_and(|index| index.key(value).is_none_or(|sort| place != [&sort[..], row_key].concat()))
+    }
+}
+
+impl Found {
+    /// Returns the cursor of the next page, which is empty at the end.
+    fn cursor(self) -> String {
+        self.last.filter(|_| self.more).map(|place| cursor::write(&place)).unwrap_or_default()
     }
 }

@@ -298,7 +298,7 @@ impl Service {
     /// Adds an example. Tests run the examples in order on a new [`Sandbox`](crate::Sandbox) and compare each whole
     /// reply.
     pub fn example<R: Request>(self, title: &'static str, request: R, response: R::Response) -> Service {
-        self.add_example(title, request, json(&response))
+        self.add_example(title, R::ENDPOINT, encode(&request), json(&request), json(&response))
     }
 
     /// Adds an example of a stream, with all of its items. See [`Service::example`].
@@ -306,12 +306,19 @@ impl Service {
     where
         R: Request<Kind = kind::Stream>,
     {
-        self.add_example(title, request, json(&items))
+        self.add_example(title, R::ENDPOINT, encode(&request), json(&request), json(&items))
     }
 
-    fn add_example<R: Request>(mut self, title: &'static str, request: R, response: Value) -> Service {
-        let body = encode(&request).expect("an example can be serialized");
-        self.examples.push(Example { title, endpoint: R::ENDPOINT, body, request: json(&request), response });
+    fn add_example(
+        mut self,
+        title: &'static str,
+        endpoint: &'static str,
+        body: Result<Vec<u8>>,
+        request: Value,
+        response: Value,
+    ) -> Service {
+        let body = body.expect("an example can be serialized");
+        self.examples.push(Example { title, endpoint, body, request, response });
         self
     }
 
@@ -385,7 +392,12 @@ impl Service {
     }
 
     fn entry<R: Request>(self, run: Run) -> Service {
-        self.add(Endpoint::of::<R>(), run)
+        self.build_and_add(Endpoint::of::<R>, run)
+    }
+
+    /// This is not generic, because the code that moves and drops a service is large.
+    fn build_and_add(self, endpoint: fn() -> Endpoint, run: Run) -> Service {
+        self.add(endpoint(), run)
     }
 
     pub(crate) fn add(mut self, mut endpoint: Endpoint, run: Run) -> Service {

@@ -4,6 +4,7 @@ use crate::index::Sorts;
 use crate::runtime::{broken_row, cursor, keys, value, value::Value};
 use crate::{Bytes, Index, Result};
 use serde::{Serialize, de::DeserializeOwned};
+use std::any::Any;
 use std::marker::PhantomData;
 use wire::codec;
 
@@ -12,8 +13,15 @@ pub trait Stored: Serialize + DeserializeOwned + 'static {}
 
 impl<T: Serialize + DeserializeOwned + 'static> Stored for T {}
 
-/// How a table's values are stored: its name, the version of their type, and how older ones are read.
+/// How a table's values are stored, and how those of older versions are read.
 pub struct Layout<V: 'static> {
+    raw: RawLayout,
+    older: [Option<ReadOlder<V>>; 4],
+}
+
+/// The part of a [`Layout`] that does not depend on the type of the values. Code that needs only this part is compiled
+/// once, and not once for each table.
+pub struct RawLayout {
     pub(crate) name: &'static str,
     pub(crate) version: u8,
     pub(crate) expiring: bool,
@@ -22,28 +30,82 @@ pub struct Layout<V: 'static> {
     /// Whether each entity has a single value.
     pub(crate) single: bool,
     large: bool,
-    older: [Option<(u8, ReadOlder<V>)>; 4],
-    indexes: [Option<&'static dyn Sorts<V>>; 4],
+    /// The version that each function of `Layout::older` reads.
+    older_versions: [Option<u8>; 4],
+    indexes: [Option<&'static dyn Sorts>; 4],
 }
 
 /// Decodes a value of an older version.
 type ReadOlder<V> = fn(&[u8]) -> Result<V, codec::CodecError>;
 
+/// Appends an encoded value to a row's header.
+type WritePayload<'a> = &'a dyn Fn(&mut Vec<u8>) -> Result<(), codec::CodecError>;
+
 impl<V: Stored> Layout<V> {
     const fn new(name: &'static str, single: bool) -> Self {
-        Layout {
+        let raw = RawLayout {
             name,
             version: 1,
             expiring: false,
             has_grace: false,
             single,
             large: false,
-            older: [None; 4],
+            older_versions: [None; 4],
             indexes: [None; 4],
+        };
+        Layout { raw, older: [None; 4] }
+    }
+
+    pub(crate) fn encode(&self, value: &V, due_ns: i64) -> Result<bytes::Bytes> {
+        // A type's size in memory is a rough guide to the size of its strings and lists.
+        self.encode_with(4 * size_of::<V>(), due_ns, &|stored| codec::encode_into(value, stored))
+    }
+
+    pub(crate) fn decode(&self, stored: &Value) -> Result<V> {
+        let decoded = if stored.version == self.version {
+            codec::decode(&stored.payload)
+        } else {
+            let read = self.older[self.older_slot(stored.version)?].expect("each older version has a function");
+            read(&stored.payload)
+        };
+        decoded.map_err(|e| broken_row(self.name, e))
+    }
+
+    /// Decodes a row that may be absent.
+    pub(crate) fn decode_found(&self, found: Result<Option<Value>>) -> Result<Option<V>> {
+        match found {
+            Ok(Some(ref stored)) => self.decode(stored).map(Some),
+            Ok(None) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 
-    pub(crate) fn indexes(&self) -> impl Iterator<Item = &'static dyn Sorts<V>> + use<V> {
+    /// Decodes a row and returns its sort keys.
+    pub(crate) fn stored_sort_keys(&self, stored: &Value) -> Result<SortKeys> {
+        match self.decode(stored) {
+            Ok(ref value) => Ok(self.sort_keys(value)),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl<V> std::ops::Deref for Layout<V> {
+    type Target = RawLayout;
+
+    fn deref(&self) -> &RawLayout {
+        &self.raw
+    }
+}
+
+/// A row's sort key in each index of its table, or `None` where the index leaves the row out.
+pub(crate) type SortKeys = [Option<Vec<u8>>; 4];
+
+impl RawLayout {
+    pub(crate) fn sort_keys(&self, value: &dyn Any) -> SortKeys {
+        self.indexes.map(|index| index?.key(value))
+    }
+
+    pub(crate) fn indexes(&self) -> impl Iterator<Item = &'static dyn Sorts> + use<> {
         self.indexes.into_iter().flatten()
     }
 
@@ -56,10 +118,9 @@ impl<V: Stored> Layout<V> {
         if self.large { value::LARGE_PORTION } else { value::PORTION }
     }
 
-    pub(crate) fn encode(&self, value: &V, due_ns: i64) -> Result<bytes::Bytes> {
-        // A type's size in memory is a rough guide to the size of its strings and lists.
-        let mut stored = Value::header(self.version, due_ns, (4 * size_of::<V>()).clamp(16, 512));
-        codec::encode_into(value, &mut stored).map_err(|e| broken_row(self.name, e))?;
+    fn encode_with(&self, capacity: usize, due_ns: i64, write: WritePayload) -> Result<bytes::Bytes> {
+        let mut stored = Value::header(self.version, due_ns, capacity.clamp(16, 512));
+        write(&mut stored).map_err(|e| broken_row(self.name, e))?;
         let bytes = stored.len() - value::HEADER_BYTES;
         if bytes > if self.large { value::LARGE_ROW_BYTES_MAX } else { value::ROW_BYTES_MAX } {
             return Err(wire::error::reasons::TOO_LARGE
@@ -68,18 +129,13 @@ impl<V: Stored> Layout<V> {
         Ok(stored.into())
     }
 
-    pub(crate) fn decode(&self, stored: &Value) -> Result<V> {
-        let payload = &stored.payload;
-        let older = self.older.iter().flatten().find(|(version, _)| *version == stored.version);
-        match (older, stored.version == self.version) {
-            (_, true) => codec::decode(payload).map_err(|e| broken_row(self.name, e)),
-            (Some((_, read)), _) => read(payload).map_err(|e| broken_row(self.name, e)),
-            (None, _) => {
-                let (found, ours) = (stored.version, self.version);
-                let why = if found > ours { "upgrade it" } else { "declare how it is read with .from()" };
-                Err(broken_row(self.name, format!("it has version {found}, this program reads {ours}: {why}")))
-            }
-        }
+    /// Returns the position of the function that reads rows of the version `found`.
+    fn older_slot(&self, found: u8) -> Result<usize> {
+        self.older_versions.iter().position(|version| *version == Some(found)).ok_or_else(|| {
+            let ours = self.version;
+            let why = if found > ours { "upgrade it" } else { "declare how it is read with .from()" };
+            broken_row(self.name, format!("it has version {found}, this program reads {ours}: {why}"))
+        })
     }
 }
 
@@ -88,7 +144,7 @@ macro_rules! versions {
         /// Sets the version of the value's type. Raise it with every change, and declare with `from` how older versions
         /// are read.
         pub const fn version(mut self, version: u8) -> Self {
-            self.layout.version = version;
+            self.layout.raw.version = version;
             self
         }
 
@@ -101,13 +157,14 @@ macro_rules! versions {
             while self.layout.older[slot].is_some() {
                 slot += 1;
             }
-            self.layout.older[slot] = Some((version, |bytes| codec::decode::<Old>(bytes).map(V::from)));
+            self.layout.raw.older_versions[slot] = Some(version);
+            self.layout.older[slot] = Some(|bytes| codec::decode::<Old>(bytes).map(V::from));
             self
         }
 
         /// Allows rows to expire, which `put_until` needs. Every write then reads the old row first.
         pub const fn expiring(mut self) -> Self {
-            self.layout.expiring = true;
+            self.layout.raw.expiring = true;
             self
         }
 
@@ -115,23 +172,23 @@ macro_rules! versions {
         /// [retention time](crate::runtime::grace), except in indexes, listings of entities and exports.
         #[doc(hidden)]
         pub const fn expiring_with_grace(mut self) -> Self {
-            self.layout.has_grace = true;
+            self.layout.raw.has_grace = true;
             self.expiring()
         }
 
         /// Allows rows of up to 1 MiB instead of 64 KiB. Scans then read fewer rows in each batch.
         pub const fn large(mut self) -> Self {
-            self.layout.large = true;
+            self.layout.raw.large = true;
             self
         }
 
         /// Adds a secondary index.
         pub const fn index<I: TableKey>(mut self, index: &'static Index<V, I>) -> Self {
             let mut slot = 0;
-            while self.layout.indexes[slot].is_some() {
+            while self.layout.raw.indexes[slot].is_some() {
                 slot += 1;
             }
-            self.layout.indexes[slot] = Some(index);
+            self.layout.raw.indexes[slot] = Some(index);
             self
         }
 

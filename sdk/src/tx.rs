@@ -265,38 +265,29 @@ impl<'a> Tx<'a> {
     }
 
     fn write<V: Stored>(&mut self, layout: &Layout<V>, row_key: &[u8], value: &V, due_ns: i64) -> Result<()> {
-        let key = section::row_key(self, layout.name).row(row_key);
-        let stored = layout.encode(value, due_ns)?;
-        self.reindexed(layout, &key, row_key, Some(value), due_ns)?;
-        self.place(key, stored, due_ns, layout.expiring)
+        let old_keys = &|old: &Value| layout.stored_sort_keys(old);
+        self.write_encoded(
+            &Change { layout, row_key, old_keys, new: Some(value), due_ns },
+            layout.encode(value, due_ns),
+        )
+    }
+
+    fn write_encoded(&mut self, change: &Change, stored: Result<Bytes>) -> Result<()> {
+        let key = section::row_key(self, change.layout.name).row(change.row_key);
+        let stored = stored?;
+        self.reindex(&key, change)?;
+        self.place(key, stored, change.due_ns, change.layout.expiring)
     }
 
     fn erase<V: Stored>(&mut self, layout: &Layout<V>, row_key: &[u8]) -> Result<()> {
-        let key = section::row_key(self, layout.name).row(row_key);
-        self.reindexed(layout, &key, row_key, None, 0)?;
-        self.displace(key, layout.expiring)
+        let old_keys = &|old: &Value| layout.stored_sort_keys(old);
+        self.erase_row(&Change { layout, row_key, old_keys, new: None, due_ns: 0 })
     }
 
-    fn reindexed<V: Stored>(
-        &mut self,
-        layout: &Layout<V>,
-        key: &RowKey,
-        row_key: &[u8],
-        new: Option<&V>,
-        due_ns: i64,
-    ) -> Result<()> {
-        if !layout.is_indexed() {
-            return Ok(());
-        }
-        assert!(
-            !layout.single || self.section.is_empty(),
-            "row {} has an index: keep it outside sections",
-            layout.name
-        );
-        // An expired row that has not been swept yet still has index entries, so it is read too.
-        let stored = self.raw_get(key)?.map(|bytes| Value::decode(layout.name, bytes)).transpose()?;
-        let old = stored.map(|stored| layout.decode(&stored)).transpose()?;
-        self.reindex(layout, row_key, &Change { old, new, due_ns })
+    fn erase_row(&mut self, change: &Change) -> Result<()> {
+        let key = section::row_key(self, change.layout.name).row(change.row_key);
+        self.reindex(&key, change)?;
+        self.displace(key, change.layout.expiring)
     }
 
     /// Writes a row and its entry in the expiry index.

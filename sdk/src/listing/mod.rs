@@ -9,9 +9,10 @@ pub use nearest::{CurveIndex, Nearest};
 use crate::index::{Sorts, is_live};
 use crate::runtime::keys::{self, RowKey};
 use crate::runtime::{Order, Rows, broken_row, cursor, value::Value};
-use crate::table::{Layout, Stored};
+use crate::table::{RawLayout, Stored};
 use crate::{Index, Page, Result, Row, TableKey, Time};
 use serde::Serialize;
+use std::any::Any;
 use std::sync::Arc;
 
 /// Lists the entities that have a given row. The runtime handles the limit, the cursor and the merge.
@@ -20,7 +21,7 @@ pub struct Listing<R: Page, V: 'static> {
     item: fn(&str, V, &R) -> Option<R::Item>,
     implicit: Option<Implicit<V>>,
     prefix: fn(&R) -> &str,
-    by: Option<By<V>>,
+    by: Option<&'static dyn Sorts>,
     nearest: Option<Nearest<R, V>>,
     order: Order,
 }
@@ -28,12 +29,18 @@ pub struct Listing<R: Page, V: 'static> {
 /// The id of an entity that is listed even without a row, and a function that returns its default row.
 type Implicit<V> = (&'static str, fn() -> V);
 
-/// An ordering by an index instead of by entity id.
-struct By<V: 'static> {
-    index: &'static dyn Sorts<V>,
-    /// Skips the sort key in an index entry, and returns the bytes after it.
-    rest: fn(&[u8]) -> Option<&[u8]>,
+/// A [`Listing`] for one request, with its types erased so that it is compiled only once.
+struct RawListing<'a> {
+    layout: &'a RawLayout,
+    implicit: Option<&'static str>,
+    by: Option<&'static dyn Sorts>,
+    order: Order,
+    item: EncodeItem<'a>,
 }
+
+/// See [`Listing::encoded_item`].
+type EncodeItem<'a> = &'a dyn Fn(&str, Option<&Value>, RowFilter) -> Result<Option<Vec<u8>>>;
+type RowFilter<'a> = &'a dyn Fn(&dyn Any) -> bool;
 
 impl<R: Page, V: Stored> Listing<R, V> {
     /// Creates a listing of `row`. `item` builds an item from an entity's id and row, or returns `None` to leave it
@@ -55,8 +62,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
             "{} has no such index",
             self.row.name()
         );
-        let by = Some(By { index, rest: |place| Some(I::read(place)?.1) });
-        Listing { by, ..self }
+        Listing { by: Some(index), ..self }
     }
 
     /// Reverses the order.
@@ -84,10 +90,43 @@ impl<R: Page, V: Stored> Listing<R, V> {
 
     /// Returns one group's part of a page: up to `scope.limit` items after `scope.after`.
     pub(crate) fn part(&self, scope: &GatherScope, request: &R) -> Result<Part> {
-        if let Some(nearest) = &self.nearest {
-            return self.nearest_part(nearest, scope, request);
+        let raw = RawListing {
+            layout: &self.row.layout,
+            implicit: self.implicit.map(|(entity, _)| entity),
+            by: self.by,
+            order: self.order,
+            item: &|entity, stored, is_wanted| self.encoded_item(request, entity, stored, is_wanted),
+        };
+        let Some(nearest) = &self.nearest else { return raw.part(scope, (self.prefix)(request)) };
+        let (index, class) = (nearest.among)(request)?;
+        raw.nearest_part(scope, index.name, &class, &|points| (nearest.distances)(request, points))
+    }
+
+    /// Returns an entity's item, or `None` if it is left out. Only the implicit entity has no stored row.
+    fn encoded_item(
+        &self,
+        request: &R,
+        entity: &str,
+        stored: Option<&Value>,
+        is_wanted: RowFilter,
+    ) -> Result<Option<Vec<u8>>> {
+        let row = match (stored, self.implicit) {
+            (Some(stored), _) => self.row.layout.decode(stored)?,
+            (None, Some((_, default))) => default(),
+            (None, None) => return Ok(None),
+        };
+        if !is_wanted(&row) {
+            return Ok(None);
         }
-        let prefix = (self.prefix)(request);
+        match &(self.item)(entity, row, request) {
+            Some(item) => wire::endpoint::encode(item).map(Some),
+            None => Ok(None),
+        }
+    }
+}
+
+impl RawListing<'_> {
+    fn part(&self, scope: &GatherScope, prefix: &str) -> Result<Part> {
         let all = self.all(scope);
         let within = all.clone().beginning(prefix);
         let (mut from, mut to) = (within.as_bytes().to_vec(), within.end());
@@ -99,28 +138,29 @@ impl<R: Page, V: Stored> Listing<R, V> {
             }
         }
         let mut part = Part::default();
-        let mut implicit = self.implicit_here(scope)?.filter(|(entity, _)| entity.starts_with(prefix));
+        let mut implicit = self.implicit_here(scope)?.filter(|entity| entity.starts_with(prefix));
         // Rows are read in batches, because a row may be large even if its listed item is small.
-        let portion = scope.limit.min(self.row.layout.portion());
+        let portion = scope.limit.min(self.layout.portion());
         let (mut looked, mut said) = (0_usize, 0);
         while part.lines.len() < scope.limit && from < to {
             let page = scope.rows.scan(&from, &to, self.order, portion)?;
             let more = page.len() == portion;
             for (key, bytes) in page {
                 let (place, entity) = self.parse(&all, &key)?;
-                if let Some((absent, row)) = implicit.take_if(|(absent, _)| *absent < entity.as_str()) {
-                    self.line(absent.as_bytes(), absent, row, request, &mut part.lines)?;
+                if let Some(absent) = implicit.take_if(|absent| *absent < entity.as_str()) {
+                    part.lines.extend(self.line(absent.as_bytes(), absent, None, &|_| true)?);
                 }
                 match self.order {
                     Order::Ascending => from = [&key[..], &[0][..]].concat(),
                     Order::Descending => to = key.to_vec(),
                 }
-                let (value, bytes) = self.live(scope, &place, &entity, bytes)?;
+                let (value, bytes) = self.live(scope, &entity, bytes)?;
                 looked = looked.saturating_add(1 + bytes / BYTES_AS_A_ROW);
-                if let Some(value) = value {
-                    let before = part.lines.len();
-                    self.line(&place, &entity, value, request, &mut part.lines)?;
-                    said += part.lines[before..].iter().map(Gathered::bytes).sum::<usize>();
+                if let Some(value) = value
+                    && let Some(line) = self.line(&place, &entity, Some(&value), &|row| self.is_at(&place, row))?
+                {
+                    said += line.bytes();
+                    part.lines.push(line);
                 }
                 if looked >= scope.rows_max || said > PAGE_BYTES_MAX {
                     part.looked_to = Some(place);
@@ -134,8 +174,8 @@ impl<R: Page, V: Stored> Listing<R, V> {
                 return Ok(part.cut(scope.limit));
             }
         }
-        if let Some((absent, row)) = implicit {
-            self.line(absent.as_bytes(), absent, row, request, &mut part.lines)?;
+        if let Some(absent) = implicit {
+            part.lines.extend(self.line(absent.as_bytes(), absent, None, &|_| true)?);
         }
         part.looked_to = None;
         Ok(part.cut(scope.limit))
@@ -144,8 +184,8 @@ impl<R: Page, V: Stored> Listing<R, V> {
     /// Returns the key prefix under which the account's entities are stored in this listing's order.
     fn all(&self, scope: &GatherScope) -> RowKey {
         match &self.by {
-            Some(by) => RowKey::ordered(&scope.account, scope.service, by.index.name()),
-            None => RowKey::table(&scope.account, scope.service, self.row.name()),
+            Some(by) => RowKey::ordered(&scope.account, scope.service, by.name()),
+            None => RowKey::table(&scope.account, scope.service, self.layout.name),
         }
     }
 
@@ -153,9 +193,9 @@ impl<R: Page, V: Stored> Listing<R, V> {
     fn key(&self, scope: &GatherScope, place: &[u8]) -> Result<RowKey> {
         let Some(by) = &self.by else {
             let entity = std::str::from_utf8(place).map_err(|_| cursor::foreign())?;
-            return Ok(RowKey::entity(&scope.account, scope.service, self.row.name(), entity));
+            return Ok(RowKey::entity(&scope.account, scope.service, self.layout.name, entity));
         };
-        let entity = (by.rest)(place).and_then(keys::unescape).filter(|(_, rest)| rest.is_empty());
+        let entity = by.skip_key(place).and_then(keys::unescape).filter(|(_, rest)| rest.is_empty());
         entity.ok_or_else(cursor::foreign)?;
         Ok(self.all(scope).row(place))
     }
@@ -164,59 +204,60 @@ impl<R: Page, V: Stored> Listing<R, V> {
     fn parse(&self, all: &RowKey, key: &[u8]) -> Result<(Vec<u8>, String)> {
         let place = &key[all.as_bytes().len()..];
         let name = match &self.by {
-            Some(by) => (by.rest)(place),
+            Some(by) => by.skip_key(place),
             None => Some(place),
         };
         let entity = name.and_then(keys::unescape).and_then(|(entity, _)| String::from_utf8(entity).ok());
-        let entity = entity.ok_or_else(|| broken_row(self.row.name(), "its key does not decode"))?;
+        let entity = entity.ok_or_else(|| broken_row(self.layout.name, "its key does not decode"))?;
         Ok((if self.by.is_some() { place.to_vec() } else { entity.clone().into_bytes() }, entity))
     }
 
     /// Returns the entity's row unless it has expired, and the number of bytes read. `found` is the value that the scan
     /// returned, which is either the row or an index entry.
-    fn live(&self, scope: &GatherScope, place: &[u8], entity: &str, found: bytes::Bytes) -> Result<(Option<V>, usize)> {
+    fn live(&self, scope: &GatherScope, entity: &str, found: bytes::Bytes) -> Result<(Option<Value>, usize)> {
         let Some(by) = &self.by else {
             let bytes = found.len();
-            return Ok((live(&self.row.layout, found, scope.now)?, bytes));
+            return Ok((live(self.layout, found, scope.now)?, bytes));
         };
-        if !is_live(by.index.name(), found, scope.now.0)? {
+        if !is_live(by.name(), found, scope.now.0)? {
             return Ok((None, 0));
         }
-        let sort = place.len() - (by.rest)(place).map_or(0, <[u8]>::len);
-        // Skip the row if its sort key does not match the entry, which happens if a program with another index function
-        // wrote the entry.
-        let is_here = |value: &V| by.index.key(value).is_some_and(|key| key == place[..sort]);
-        let (row, bytes) = self.row_of(scope, entity)?;
-        Ok((row.filter(is_here), bytes))
+        self.row_of(scope, entity)
     }
 
-    fn row_of(&self, scope: &GatherScope, entity: &str) -> Result<(Option<V>, usize)> {
-        let key = RowKey::entity(&scope.account, scope.service, self.row.name(), entity);
+    /// Returns whether a row's sort key matches its index entry. It does not if a program with another index function
+    /// wrote the entry.
+    fn is_at(&self, place: &[u8], row: &dyn Any) -> bool {
+        let Some(by) = self.by else { return true };
+        let sort = place.len() - by.skip_key(place).map_or(0, <[u8]>::len);
+        by.key(row).is_some_and(|key| key == place[..sort])
+    }
+
+    fn row_of(&self, scope: &GatherScope, entity: &str) -> Result<(Option<Value>, usize)> {
+        let key = RowKey::entity(&scope.account, scope.service, self.layout.name, entity);
         let Some(stored) = scope.rows.get(key.as_bytes())? else { return Ok((None, 0)) };
         let bytes = stored.len();
-        Ok((live(&self.row.layout, stored, scope.now)?, bytes))
+        Ok((live(self.layout, stored, scope.now)?, bytes))
     }
 
     /// Returns the entity set with [`Listing::implicit`], if it belongs to this group and page and has no stored row.
-    fn implicit_here(&self, scope: &GatherScope) -> Result<Option<(&'static str, V)>> {
-        let Some((entity, value)) = self.implicit else { return Ok(None) };
+    fn implicit_here(&self, scope: &GatherScope) -> Result<Option<&'static str>> {
+        let Some(entity) = self.implicit else { return Ok(None) };
         if !(scope.owns)(entity) || scope.after.as_deref().is_some_and(|after| after >= entity.as_bytes()) {
             return Ok(None);
         }
-        Ok(self.row_of(scope, entity)?.0.is_none().then(|| (entity, value())))
+        Ok(self.row_of(scope, entity)?.0.is_none().then_some(entity))
     }
 
-    fn line(&self, place: &[u8], entity: &str, row: V, request: &R, found: &mut Vec<Gathered>) -> Result<()> {
-        if let Some(item) = (self.item)(entity, row, request) {
-            found.push(Gathered { place: place.to_vec(), item: wire::Bytes(wire::endpoint::encode(&item)?) });
-        }
-        Ok(())
+    fn line(&self, place: &[u8], entity: &str, row: Option<&Value>, is_wanted: RowFilter) -> Result<Option<Gathered>> {
+        let item = (self.item)(entity, row, is_wanted)?;
+        Ok(item.map(|item| Gathered { place: place.to_vec(), item: wire::Bytes(item) }))
     }
 }
 
-fn live<V: Stored>(layout: &Layout<V>, bytes: bytes::Bytes, now: Time) -> Result<Option<V>> {
+fn live(layout: &RawLayout, bytes: bytes::Bytes, now: Time) -> Result<Option<Value>> {
     let stored = Value::decode(layout.name, bytes)?;
-    if stored.is_due(now.0) { Ok(None) } else { layout.decode(&stored).map(Some) }
+    Ok((!stored.is_due(now.0)).then_some(stored))
 }
 
 /// The most rows that a group scans for one page. The page then ends, even if it has few items or none.

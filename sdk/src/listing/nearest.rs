@@ -4,7 +4,7 @@
 //! range of keys is split only if it may contain the nearest entity, so the cost of a page depends on its size and not
 //! on the number of entities.
 
-use super::{GatherScope, Listing, Part};
+use super::{GatherScope, Listing, Part, RawListing};
 use crate::runtime::keys::{self, RowKey};
 use crate::runtime::{Order, broken_row, cursor};
 use crate::table::{Stored, key_bytes};
@@ -39,17 +39,23 @@ impl<R: Page, V: Stored> Listing<R, V> {
     pub fn nearest(self, nearest: Nearest<R, V>) -> Listing<R, V> {
         Listing { nearest: Some(nearest), ..self }
     }
+}
 
-    pub(super) fn nearest_part(&self, nearest: &Nearest<R, V>, scope: &GatherScope, request: &R) -> Result<Part> {
-        let (index, class) = (nearest.among)(request)?;
-        let distances = |points| (nearest.distances)(request, points);
-        let mut search = Search::new(scope, index.name, &class, &distances)?;
+impl RawListing<'_> {
+    pub(super) fn nearest_part(
+        &self,
+        scope: &GatherScope,
+        index: &'static str,
+        class: &str,
+        distances: Distances,
+    ) -> Result<Part> {
+        let mut search = Search::new(scope, index, class, distances)?;
         let (mut part, mut looked) = (Part::default(), 0);
         while part.lines.len() < scope.limit && part.looked_to.is_none() {
             let Some((distance, entity)) = search.next()? else { break };
             let place = [&distance.to_be_bytes(), entity.as_bytes()].concat();
             if let (Some(row), _) = self.row_of(scope, &entity)? {
-                self.line(&place, &entity, row, request, &mut part.lines)?;
+                part.lines.extend(self.line(&place, &entity, Some(&row), &|_| true)?);
             }
             looked += 1;
             part.looked_to = (looked >= scope.rows_max).then_some(place);

@@ -4,11 +4,16 @@ use super::cache::{CacheKey, Cached};
 use super::errors::{from_json, retry_after, status_error};
 use super::health::{Health, RATE_LIMITS, Rate};
 use super::request::{Lifetime, Prepared};
+use super::state::lock;
 use super::{ALLOWANCE_USED, PROVIDER_FAILED, ProviderRequest, Providers, Reply};
 use crate::fetch::{BAD_ANSWER, Fetch, Fetched, Streamed, UNREACHABLE};
 use crate::{Cx, Error, Result};
+use futures::channel::oneshot;
+use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
-use std::sync::Arc;
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll};
 use std::time::Duration;
 use wire::Outcome;
 
@@ -25,7 +30,17 @@ struct Call<'a> {
     request: &'a ProviderRequest,
     prepared: Prepared,
     providers: Arc<Providers>,
+    unchecked: Mutex<Option<Unchecked>>,
 }
+
+/// A reply that waits for [`Call::poll`] to try the caller's decoder on it.
+struct Unchecked {
+    reply: Arc<Cached>,
+    verdict: oneshot::Sender<Result<()>>,
+}
+
+/// A reply, and whether it is stale.
+type Loaded = Result<(Arc<Cached>, bool)>;
 
 impl ProviderRequest {
     /// Sends the request and parses its JSON reply.
@@ -50,11 +65,8 @@ impl ProviderRequest {
     /// such as a 404 for an empty result, is an answer and is cached like one.
     pub async fn decode<T>(self, cx: &Cx, decode: impl Fn(&Fetched) -> Result<T>) -> Result<Reply<T>> {
         let call = Call::new(cx, &self)?;
-        let check = |response: &Fetched| decode(response).err().filter(is_failure).map_or(Ok(()), Err);
-        let (cached, stale) = match self.lifetime {
-            Some(lifetime) => call.cached(lifetime, &check).await?,
-            None => (call.read(&check).await?, false),
-        };
+        let mut loading = call.load();
+        let (cached, stale) = poll_fn(|task| call.poll(&mut loading, task, &|response| decode(response).err())).await?;
         Ok(Reply { value: decode(&cached.response)?, source: self.provider.name, updated: cached.at, stale })
     }
 
@@ -76,15 +88,49 @@ pub(super) fn is_failure(error: &Error) -> bool {
 impl<'a> Call<'a> {
     fn new(cx: &'a Cx, request: &'a ProviderRequest) -> Result<Call<'a>> {
         let prepared = request.prepare(&cx.settings())?;
-        Ok(Call { cx, request, prepared, providers: cx.node_context().resources().get_or_default() })
+        let providers = cx.node_context().resources().get_or_default();
+        Ok(Call { cx, request, prepared, providers, unchecked: Mutex::default() })
     }
 
     fn name(&self) -> &'static str {
         self.request.provider.name
     }
 
-    /// Returns a reply, and whether it is stale.
-    async fn cached(&self, lifetime: Lifetime, check: &impl Fn(&Fetched) -> Result<()>) -> Result<(Arc<Cached>, bool)> {
+    /// Returns the future of the reply, which must be polled with [`Call::poll`].
+    fn load(&self) -> BoxFuture<'_, Loaded> {
+        Box::pin(async move {
+            match self.request.lifetime {
+                Some(lifetime) => self.cached(lifetime).await,
+                None => Ok((self.read().await?, false)),
+            }
+        })
+    }
+
+    /// Polls `loading`, and checks each reply that it reads with `decoding_error`.
+    ///
+    /// The future does not hold the decoder itself. As a type parameter, the decoder would have this whole module
+    /// compiled for every request of every service. As a trait object it would have to be `Sync`, which it need not be.
+    fn poll(
+        &self,
+        loading: &mut BoxFuture<Loaded>,
+        task: &mut Context,
+        decoding_error: &dyn Fn(&Fetched) -> Option<Error>,
+    ) -> Poll<Loaded> {
+        loop {
+            let polled = loading.as_mut().poll(task);
+            let Some(Unchecked { reply, verdict }) = lock(&self.unchecked).take() else { return polled };
+            let _ = verdict.send(decoding_error(&reply.response).filter(is_failure).map_or(Ok(()), Err));
+        }
+    }
+
+    /// Fails if the caller's decoder finds that the provider has failed.
+    async fn check(&self, reply: Arc<Cached>) -> Result<()> {
+        let (verdict, checked) = oneshot::channel();
+        *lock(&self.unchecked) = Some(Unchecked { reply, verdict });
+        checked.await.expect("`poll` checks every reply")
+    }
+
+    async fn cached(&self, lifetime: Lifetime) -> Loaded {
         let account = if self.request.is_per_account { self.cx.account() } else { "".into() };
         let key = CacheKey::new(&account, &self.prepared.fetch);
         let within = |age: Duration| {
@@ -100,7 +146,7 @@ impl<'a> Call<'a> {
             if let Some(fresh) = within(lifetime.fresh) {
                 return Ok(fresh);
             }
-            let cached = self.read(check).await?;
+            let cached = self.read().await?;
             self.providers.cache.insert(key, cached.clone());
             Ok(cached)
         };
@@ -121,14 +167,15 @@ impl<'a> Call<'a> {
     }
 
     /// Calls the provider and reads its whole reply.
-    async fn read(&self, check: &impl Fn(&Fetched) -> Result<()>) -> Result<Arc<Cached>> {
+    async fn read(&self) -> Result<Arc<Cached>> {
         self.admit().await?;
         let result = async {
             let response = self.open().await?.read().await.map_err(|error| self.transport_error(error))?;
-            check(&response)?;
             // The URL may hold a key, which decoders have no need to see.
             let response = Fetched { url: String::new(), ..response };
-            Ok(Arc::new(Cached { response, at: self.cx.node_context().now() }))
+            let reply = Arc::new(Cached { response, at: self.cx.node_context().now() });
+            self.check(reply.clone()).await?;
+            Ok(reply)
         };
         let result = result.await;
         self.record(result.as_ref().err());

@@ -1,7 +1,7 @@
 //! The type-erased operations on a table that export and import need.
 
 use crate::runtime::value::Value;
-use crate::table::{Layout, whole_key};
+use crate::table::{Layout, RawLayout, SortKeys, whole_key};
 use crate::{Owner, Result, Row, Service, Stored, Table, TableKey};
 use std::sync::Arc;
 
@@ -40,18 +40,21 @@ impl<V: Stored> Values for Layout<V> {
     }
 
     fn orders(&self, stored: &Value) -> Result<Vec<(&'static str, Vec<u8>)>> {
-        let (value, mut orders) = (self.decode(stored)?, vec![]);
-        for index in self.indexes() {
-            if let (true, Some(sort)) = (self.single, index.key(&value)) {
-                orders.push((index.name(), sort));
-            }
-        }
-        Ok(orders)
+        entity_orders(self, self.stored_sort_keys(stored))
     }
 
     fn skip_sort_key<'a>(&self, index: &[u8], entry: &'a [u8]) -> Option<&'a [u8]> {
-        self.indexes().find(|known| self.single && known.name().as_bytes() == index)?.skip_key(entry)
+        skip_sort_key(self, index, entry)
     }
+}
+
+fn entity_orders(layout: &RawLayout, keys: Result<SortKeys>) -> Result<Vec<(&'static str, Vec<u8>)>> {
+    let indexes = layout.indexes().zip(keys?).filter(|_| layout.single);
+    Ok(indexes.filter_map(|(index, sort)| Some((index.name(), sort?))).collect())
+}
+
+fn skip_sort_key<'a>(layout: &RawLayout, index: &[u8], entry: &'a [u8]) -> Option<&'a [u8]> {
+    layout.indexes().find(|known| layout.single && known.name().as_bytes() == index)?.skip_key(entry)
 }
 
 impl TableType {
