@@ -93,6 +93,7 @@ pub(super) fn only_message(commit: &Value) -> Option<Value> {
 pub(super) fn after_refusal(message: Option<Value>, error: &Error) -> Value {
     match (message, error.answer()) {
         (Some(id), Some(answer)) if matches!(answer.code, 400 | 413) => {
+            // tidy: text because this only leaves out a position that the actor's caller does not know
             let detail = shorten(answer.detail.trim_start_matches("outcomes[0]."));
             json!({"outcomes": [{"id": id, "error": {"code": 500, "reason": "limit_exceeded", "detail": detail}}]})
         }

@@ -42,13 +42,16 @@ impl From<rusqlite::Error> for Failure {
                 "the query reached its memory limit of {} MiB. Name only the columns that you need",
                 MEMORY_BYTES_MAX >> 20
             ))),
+            // tidy: text because SQLite has no error code for this
             _ if message.starts_with("no such column") => {
                 bad(format!("sql: {message}. Only declared fields are columns; read others with _record ->> 'name'"))
             }
+            // tidy: text because SQLite has no error code for this
             _ if message.starts_with("no such table") => bad(format!(
                 "sql: {message}. Use a table's short name, with _ for -, and give its database if it has one"
             )),
             // `cargo install --git` does not read `.cargo/config.toml`, which sets this variable.
+            // tidy: text because SQLite has no error code for this
             _ if message.starts_with("no such function") && option_env!("LIBSQLITE3_FLAGS").is_none() => bad(format!(
                 "sql: {message}. This binary was built without LIBSQLITE3_FLAGS, so it lacks functions such as floor, \
                  sqrt and median; see docs/operations/install.md"

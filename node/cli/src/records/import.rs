@@ -159,6 +159,7 @@ impl Writer<'_> {
             };
             let (sent, exists) = (rows.len(), &*error.reason == "already_exists");
             if let [row] = &rows[..] {
+                // tidy: text because this only leaves out a position that the line number replaces
                 let why = error.detail.trim_start_matches("writes[0].");
                 match exists {
                     true => tally.existing += 1,

@@ -11,6 +11,7 @@ use service_support_common::inner;
 pub async fn commit_or_fail(cx: &Cx, request: ApplyRequest, ran: Ran) -> Result<Applied> {
     match commit(cx, request.clone(), ran).await {
         Err(error) if [400, 413].contains(&error.code) => {
+            // tidy: text because this only leaves out a position that the actor's caller does not know
             let output = Err(problem(LIMIT_EXCEEDED, error.detail.trim_start_matches("outcomes[0].")));
             commit(cx, request, Ran { output, logs: vec![] }).await
         }

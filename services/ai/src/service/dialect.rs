@@ -76,6 +76,7 @@ where
         let result = send(request.costs(&TOKENS, std::mem::take(&mut prompt.tokens))).await;
         match &result {
             Err(error) if error.is(&PROVIDER_REFUSED) => {
+                // tidy: text because the detail quotes the provider, which names the parameter in its message
                 let mut named = QUIRKS.into_iter().filter(|(_, word)| error.detail.contains(word));
                 if let Some((quirk, _)) = named.find(|(quirk, _)| quirk.adapt(&mut prompt)) {
                     quirks.insert(quirk);

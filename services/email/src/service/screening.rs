@@ -71,6 +71,7 @@ pub async fn refuse_spam(cx: &Cx, mail: &SendRequest) -> Result<()> {
 /// Adds up the points of all but the commercial rules, in tenths. Each detail has the form `NAME, description, points`.
 fn score_without_commercial_rules(details: &[String]) -> i64 {
     let points = |detail: &String| {
+        // tidy: text because these are the rules that `spam.Classify` lists, and not errors
         let (name, points) = (detail.split(", ").next()?, detail.rsplit(", ").next()?.parse::<f64>().ok()?);
         (!COMMERCIAL_RULES.contains(&name)).then(|| (points * 10.0).round() as i64)
     };

@@ -56,6 +56,7 @@ async fn view(cx: &Cx, contract: &str, data: String) -> Result<Reply<Vec<u8>>> {
 }
 
 fn is_of_contract(message: &str) -> bool {
+    // tidy: text because the message is that of an Ethereum node
     ["opcode", "gas", "jump"].iter().any(|word| message.to_ascii_lowercase().contains(word))
 }
 

@@ -121,6 +121,7 @@ async fn in_time<T>(cx: &Cx, limit: Duration, work: impl Future<Output = Result<
 /// Converts a failure of the target to a status text. If this node itself rejected the check, the error is returned
 /// unchanged.
 fn reason(error: Error) -> Result<String> {
+    // tidy: text because this only leaves out the host, and the reason decides the status
     let cause = error.detail.split_once(": ").map_or(&*error.detail, |(_host, cause)| cause);
     match error.code {
         _ if error.is(&UNKNOWN_HOST) => Ok("no such host".into()),

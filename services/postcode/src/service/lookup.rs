@@ -56,6 +56,7 @@ async fn find(cx: &Cx, postcode: &str) -> Result<(Found<Option<Place>>, bool)> {
         match from_json(POSTCODES_IO.name(), &response.body)? {
             Envelope { result: Some(entry), .. } if response.is_success() => Ok(Some(entry.into())),
             // A wrong base URL gives 404 too, with another message.
+            // tidy: text because the message is the provider's
             Envelope { error: Some(error), .. } if error.to_lowercase().contains("postcode") => Ok(None),
             _ => Err(PROVIDER_FAILED.refuse("failed to lookup postcode: postcodes.io returned no result")),
         }

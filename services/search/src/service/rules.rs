@@ -56,5 +56,6 @@ fn parse(rule: &str, user: &str) -> Result<Option<Written>> {
     }
     query::parse_rule(rule, user)
         .map(Some)
+        // tidy: text because this only renames the field, which the released parser always calls `query`
         .map_err(|error| Error { detail: error.detail.replacen("query", "read", 1), ..error })
 }

@@ -103,6 +103,7 @@ pub fn refuse_blocked(settings: &Settings, req: &SendRequest) -> Result<()> {
         return Err(BLOCKED.because(format!("sender blocked: {} contains {name:?}", BLOCKED_SENDERS.key)));
     }
     let message = words(&req.message);
+    // tidy: text because the message is an SMS, and not an error
     if let Some(word) = entries(settings, &BLOCKED_WORDS)?.iter().find(|word| message.contains(&words(word))) {
         return Err(BLOCKED.because(format!("message blocked: {} contains {word:?}", BLOCKED_WORDS.key)));
     }

@@ -74,6 +74,7 @@ impl Body {
     fn check(&self) -> Result<()> {
         let rejected = || PROVIDER_UNAUTHORIZED.refuse("alphavantage rejected the key in stock.key");
         match (&self.error, self.notice.as_ref().map(|notice| notice.to_lowercase())) {
+            // tidy: text because the message is the provider's
             (Some(error), _) if error.contains("apikey") => Err(rejected()),
             (Some(_), _) => Err(not_found()),
             (_, Some(notice)) if ["rate limit", "frequency", "per day"].iter().any(|part| notice.contains(part)) => {

@@ -112,6 +112,7 @@ pub async fn reverse(cx: &Cx, point: LatLng) -> Result<Reply<Option<Feature>>> {
     let convert = |answer: Answer| match answer {
         Answer::Found(feature) => Ok(Some(feature)),
         // This is how Nominatim reports, with status 200, that there is no result.
+        // tidy: text because the message is the provider's
         Answer::Failed { error } if error == "Unable to geocode" => Ok(None),
         Answer::Failed { .. } => Err(PROVIDER_FAILED.refuse("nominatim reported an error")),
     };

@@ -61,6 +61,7 @@ pub fn result<T: DeserializeOwned>(response: &Fetched) -> Result<T> {
 impl Refusal {
     /// Returns whether a contract has rejected the call.
     pub fn is_revert(&self) -> bool {
+        // tidy: text because the message is that of an Ethereum node
         self.code == 3 || self.message.to_ascii_lowercase().contains("revert")
     }
 

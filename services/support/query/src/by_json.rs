@@ -10,6 +10,7 @@ pub trait ByJson {
     #[track_caller]
     fn refuses<R: Request>(&self, request: Value, reason: Reason, words: &str) {
         let Err(error) = self.ask::<R>(request) else { panic!("expected an error with {words:?}, got success") };
+        // tidy: text because this is an assertion for the services' tests
         assert!(error.is(&reason) && error.detail.contains(words), "expected {words:?}, got {error:?}");
         assert_eq!(error.id, wire::Endpoint::of::<R>().id());
     }

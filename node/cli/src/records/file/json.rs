@@ -58,6 +58,7 @@ pub fn items(
             (Ok(_), _) => Err("the row is not a JSON object".into()),
             (Err(error), _) => {
                 let why = error.to_string();
+                // tidy: text because serde_json has no message without the position
                 let why = format!("invalid JSON: {}", why.rsplit_once(" at line").map_or(&*why, |(why, _)| why));
                 if layout != Layout::Lines {
                     return Err(format!("line {}: {why}", line + error.line().saturating_sub(1) as u64));
