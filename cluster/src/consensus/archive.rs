@@ -10,29 +10,6 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 use wire::ids::Index;
 
-/// How long a hold lasts. This is long enough for another node to take over the archiving.
-const HOLD_MAX: Duration = Duration::from_secs(120);
-
-/// The entries after `after` are not purged before `until`.
-#[derive(Clone, Copy)]
-pub(super) struct ArchiveHold {
-    pub(super) after: u64,
-    until: Duration,
-}
-
-impl ArchiveHold {
-    pub(super) fn new(after: Index, now: Duration) -> ArchiveHold {
-        ArchiveHold { after: after.0, until: now + HOLD_MAX }
-    }
-
-    /// Returns a temporary hold for a replica that opens with an unusually long log, because the archive may have been
-    /// retaining that log before the restart.
-    pub(super) fn at_start(log_bytes: usize, now: Duration, settings: &Settings) -> Option<ArchiveHold> {
-        let is_held = log_bytes > settings.window_bytes_max && !settings.archive_start_hold.is_zero();
-        is_held.then(|| ArchiveHold { after: 0, until: now + settings.archive_start_hold })
-    }
-}
-
 impl Replica {
     pub(super) fn read_log(&self, indexes: RangeInclusive<u64>, settings: &Settings) -> LogSlice {
         let (first, entries) = self.node.store().slice(indexes, settings.message_bytes_max as usize);

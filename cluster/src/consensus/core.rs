@@ -1,15 +1,17 @@
 //! [`Core`] holds all replicas of a node. Each call of [`Core::turn`] takes a batch of inputs and produces a list of
 //! effects.
 
-use super::archive::{self, ArchiveHold};
+use super::archive;
 use super::commits::Commits;
-use super::effect::{BatchId, Effect, Outcome, Sync};
-use super::input::{Input, Ticket};
+use super::effect::{Effect, Outcome, Sync};
+use super::in_progress::ArchiveHold;
+use super::input::{BatchId, Input, Ticket};
 use super::mutants::Mutant;
 use super::replica::Replica;
+use super::role::Role;
 use super::seed::{Damage, LogHealth, ReplicaSeed};
 use super::settings::Settings;
-use super::view::{GroupView, Role};
+use super::view::GroupView;
 use super::windows;
 use crate::group::LogSlice;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,15 +1,11 @@
 //! The outputs of the core: effects that the driver must carry out, and the outcomes of requests.
 
-use super::input::{Generation, SnapshotId, Ticket};
+use super::input::{BatchId, Generation, SnapshotId, Ticket};
+use super::role::Role;
 use super::seed::Conf;
-use super::view::Role;
 use bytes::Bytes;
 use storage::log::{LogBatch, Start};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
-
-/// The sequence number of a log batch. It starts at 1 each time the core opens, and has no gaps.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct BatchId(pub u64);
 
 /// Whether a batch needs its own fsync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,6 +4,7 @@
 //! vote was split. An early campaign is an ordinary pre-vote, which a voter that still has a leader ignores. It changes
 //! only when an election starts, never who may win it.
 
+use super::in_progress::{Failover, NextCampaign};
 use super::mutants::{Mutant, Mutants};
 use super::replica::Replica;
 use super::settings::Settings;
@@ -35,22 +36,6 @@ impl FailedDial {
         (self.is_refused || mutants.has(Mutant::DownWithoutRefusal))
             && (!self.has_inbound || mutants.has(Mutant::DownDespiteInbound))
     }
-}
-
-/// The state of a replica's early campaigns, which are elections that do not wait for the election timeout.
-#[derive(Default)]
-pub(super) struct Failover {
-    next: Option<NextCampaign>,
-    /// The number of early campaigns since the replica last had a leader.
-    campaigns: u32,
-}
-
-struct NextCampaign {
-    /// The campaign is cancelled if the replica leaves this term, because an election is then in progress.
-    term: u64,
-    ticks_left: usize,
-    /// The number of ticks that it takes for every voter to campaign once.
-    round_ticks: usize,
 }
 
 impl Replica {

@@ -1,10 +1,13 @@
 //! The inputs of the core: messages, requests, ticks, and notices that an effect has completed.
 
-use super::effect::BatchId;
 use super::seed::{Conf, ReplicaSeed};
 use bytes::Bytes;
 use std::time::Duration;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
+
+/// The sequence number of a log batch. It starts at 1 each time the core opens, and has no gaps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct BatchId(pub u64);
 
 /// Identifies a request, which is answered exactly once. The driver chooses it, and keeps it unique while it is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

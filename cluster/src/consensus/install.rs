@@ -4,8 +4,9 @@
 //! Then the state engine *flips* to that generation, and only after that is the log reset.
 
 use super::convert::conf_from_raft;
-use super::effect::{BatchId, Effect};
-use super::input::{Generation, StagedSnapshot};
+use super::effect::Effect;
+use super::in_progress::{Install, InstallPhase};
+use super::input::{BatchId, Generation, StagedSnapshot};
 use super::mutants::Mutant;
 use super::replica::Replica;
 use super::restart::empty_append;
@@ -14,27 +15,6 @@ use protobuf::Message as _;
 use raft::eraftpb as pb;
 use storage::log::Start;
 use wire::ids::{Index, Term};
-
-/// A snapshot that raft-rs has accepted and whose log reset is not durable yet.
-pub(super) struct Install {
-    pub(super) start: Start,
-    generation: Generation,
-    phase: InstallPhase,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum InstallPhase {
-    /// The driver is making the generation live. All writes of this group are held.
-    Flipping,
-    /// The log reset is being written in this log batch.
-    Resetting(BatchId),
-}
-
-impl Install {
-    pub(super) fn holds_writes(&self) -> bool {
-        self.phase == InstallPhase::Flipping
-    }
-}
 
 impl Replica {
     /// Passes the message of a fully staged snapshot to raft-rs. If the library rejects it, its rows are discarded.

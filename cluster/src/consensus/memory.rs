@@ -2,8 +2,8 @@
 //! the replica opens.
 
 use super::convert::{conf_to_raft, entry_to_log};
+use super::outgoing::SnapshotCache;
 use super::seed::Conf;
-use super::snapshot::SnapshotCache;
 use bytes::Bytes;
 use raft::eraftpb as pb;
 use raft::{Error, GetEntriesContext, RaftState, Storage, StorageError};

@@ -1,100 +1,14 @@
 //! Linearizable reads through ReadIndex, and the leases that a completed round grants (Raft §5, §6). Each group has at
 //! most one round in flight, which serves all reads that were waiting when it began.
 
-use super::effect::{Effect, Outcome};
-use super::input::Ticket;
+use super::effect::Effect;
 use super::mutants::Mutant;
+use super::read_queue::ReadRound;
 use super::replica::Replica;
 use super::settings::Settings;
 use raft::{ReadState, StateRole};
-use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::{Index, ReplicaId};
-
-struct PendingRead {
-    ticket: Ticket,
-    since: Duration,
-}
-
-struct ReadRound {
-    context: Vec<u8>,
-    reads: Vec<PendingRead>,
-    started: Duration,
-    /// The term and role in which the round began. If either changes, raft-rs may have dropped the round silently
-    /// (Raft §5).
-    term: u64,
-    role: StateRole,
-}
-
-/// A replica's reads.
-#[derive(Default)]
-pub(super) struct Reads {
-    waiting: Vec<PendingRead>,
-    round: Option<ReadRound>,
-    /// Reads whose index is known but not applied yet.
-    confirmed: BTreeMap<u64, Vec<Ticket>>,
-    rounds: u64,
-}
-
-/// A period in which no other replica can lead, as proven by a ReadIndex round.
-#[derive(Default)]
-pub(super) struct Lease {
-    term: u64,
-    until: Duration,
-    /// No lease is valid in this term, because leadership was or may be transferred (Raft §6).
-    pub(super) forfeited_in: Option<u64>,
-}
-
-impl Reads {
-    pub(super) fn add(&mut self, ticket: Ticket, now: Duration) {
-        self.waiting.push(PendingRead { ticket, since: now });
-    }
-
-    /// Answers the confirmed reads up to `index`, which is now applied.
-    pub(super) fn applied(&mut self, index: u64, out: &mut Vec<Effect>) {
-        while let Some(entry) = self.confirmed.first_entry() {
-            let at = *entry.key();
-            if at > index {
-                break;
-            }
-            for ticket in entry.remove() {
-                out.push(Effect::Answer { ticket, outcome: Outcome::ReadAt(Index(at)) });
-            }
-        }
-    }
-
-    /// Answers `NotRun` to all reads, because the replica is gone.
-    pub(super) fn abandon(&mut self, out: &mut Vec<Effect>) {
-        let round = self.round.take().map(|round| round.reads).unwrap_or_default();
-        let waiting = std::mem::take(&mut self.waiting);
-        let unconfirmed = round.into_iter().chain(waiting).map(|read| read.ticket);
-        let confirmed = std::mem::take(&mut self.confirmed).into_values().flatten();
-        out.extend(unconfirmed.chain(confirmed).map(|ticket| Effect::Answer { ticket, outcome: Outcome::NotRun }));
-    }
-
-    /// Returns the reads of the current round to the waiting queue, ahead of the newer reads.
-    fn return_round(&mut self) {
-        if let Some(mut round) = self.round.take() {
-            round.reads.append(&mut self.waiting);
-            self.waiting = round.reads;
-        }
-    }
-
-    /// Retries a round that is overdue, and answers `NotRun` to reads that have waited too long. raft-rs never reports
-    /// a lost round (Raft §5).
-    pub(super) fn expire(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
-        if self.round.as_ref().is_some_and(|round| now >= round.started + settings.read_round_max) {
-            self.return_round();
-        }
-        self.waiting.retain(|read| {
-            let keep = now < read.since + settings.read_max;
-            if !keep {
-                out.push(Effect::Answer { ticket: read.ticket, outcome: Outcome::NotRun });
-            }
-            keep
-        });
-    }
-}
 
 /// Returns a read context that is unique across replicas and restarts. A repeated context would let a late response
 /// serve a stale read (P26).

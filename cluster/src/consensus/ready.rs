@@ -17,7 +17,8 @@
 //! (Raft §1.6, P28).
 
 use super::convert::hard_state_to_log;
-use super::effect::{BatchId, Committed, Effect, EntryPayload};
+use super::effect::{Committed, Effect, EntryPayload};
+use super::input::BatchId;
 use super::memory::Memory;
 use super::mutants::Mutant;
 use super::replica::Replica;

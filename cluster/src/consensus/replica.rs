@@ -1,22 +1,19 @@
 //! One replica: the `RawNode` of raft-rs, and the additional state that our own rules need.
 
-use super::archive::ArchiveHold;
 use super::effect::{Effect, Outcome};
-use super::failover::Failover;
+use super::in_progress::{ArchiveHold, Failover, Install, Shrink};
 use super::input::{Generation, Ticket};
-use super::install::Install;
 use super::logger::logger;
 use super::memory::Memory;
 use super::mutants::Mutant;
+use super::outgoing::Outgoing;
 use super::proposals::Proposals;
-use super::reads::{Lease, Reads};
+use super::read_queue::{Lease, Reads};
 use super::restart::{empty_append, recover};
+use super::role::{Role, role_of};
 use super::seed::{Conf, Damage, ReplicaSeed};
 use super::settings::Settings;
-use super::shrink::Shrink;
-use super::snapshot::Outgoing;
 use super::unsynced::Unsynced;
-use super::view::{Role, role_of};
 use crate::invariants::indexes_in_order;
 use bytes::Bytes;
 use raft::{RawNode, ReadOnlyOption};
@@ -285,5 +282,13 @@ impl Replica {
     /// Whether a snapshot has been accepted and its log reset is not durable yet.
     pub(super) fn installing(&self) -> bool {
         self.install.is_some() || self.staged_generation.is_some()
+    }
+
+    /// Releases all snapshots, because the replica is gone.
+    fn release_snapshots(&mut self, out: &mut Vec<Effect>) {
+        let group = self.group;
+        let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
+        snapshot_cache.retire();
+        out.extend(snapshot_cache.retired.drain(..).map(|snapshot| Effect::Release { group, snapshot }));
     }
 }

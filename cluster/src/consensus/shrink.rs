@@ -6,21 +6,12 @@
 //! entry.
 
 use super::effect::{ChangeRejection, Effect, Outcome};
+use super::in_progress::Shrink;
 use super::input::{Change, Ticket};
 use super::replica::Replica;
 use super::settings::Settings;
 use std::time::Duration;
 use wire::ids::ReplicaId;
-
-/// A change that waits until a quorum of the remaining voters has responded.
-pub(super) struct Shrink {
-    pub ticket: Ticket,
-    change: Change,
-    leaver: ReplicaId,
-    /// The index of the empty entry.
-    index: u64,
-    until: Duration,
-}
 
 impl Replica {
     /// Returns the voter that `change` removes or demotes without a replacement, if there is one.

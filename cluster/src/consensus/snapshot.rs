@@ -1,114 +1,18 @@
 //! The leader's side of snapshots (Raft §3, P16). The leader has a snapshot built on demand, has it streamed, retains
 //! the log that follows it in the meantime, and gives up at a deadline.
 
-use super::convert::conf_to_raft;
 use super::effect::Effect;
 use super::input::{SnapshotHandle, SnapshotId};
 use super::mutants::Mutant;
+use super::outgoing::PeerTransfer;
 use super::replica::Replica;
 use super::settings::Settings;
 use bytes::Bytes;
 use protobuf::Message as _;
 use raft::eraftpb as pb;
 use raft::{ProgressState, SnapshotStatus, StateRole};
-use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::ReplicaId;
-
-/// Caches one built snapshot, which can be sent to any peer that needs it.
-#[derive(Default)]
-pub(super) struct SnapshotCache {
-    built: Option<SnapshotHandle>,
-    /// The peer that last needed a snapshot when the cached one was unsuitable.
-    wanted: Option<ReplicaId>,
-    retired: Vec<SnapshotId>,
-}
-
-impl SnapshotCache {
-    /// Returns a snapshot that reaches index `needed`. Its membership must contain `to`, or the receiver would ignore
-    /// it (Raft §3).
-    pub(super) fn take_for(&mut self, to: ReplicaId, needed: u64) -> Option<pb::Snapshot> {
-        let fits = |handle: &&SnapshotHandle| handle.index.0 >= needed && handle.conf.contains(to);
-        let Some(handle) = self.built.as_ref().filter(fits) else {
-            self.wanted = Some(to);
-            return None;
-        };
-        let mut snapshot = pb::Snapshot::default();
-        let metadata = snapshot.mut_metadata();
-        metadata.index = handle.index.0;
-        metadata.term = handle.term.0;
-        metadata.set_conf_state(conf_to_raft(&handle.conf));
-        // The data is only the id of the snapshot to stream, and is removed before the message is sent.
-        snapshot.data = Bytes::copy_from_slice(&handle.id.0.to_be_bytes());
-        Some(snapshot)
-    }
-
-    fn retire(&mut self) {
-        self.retired.extend(self.built.take().map(|handle| handle.id));
-    }
-}
-
-/// [`super::GroupView::pressure`] reaches its maximum when this much log is retained for peers, even if the node has
-/// the memory for more.
-const FULL_PRESSURE_BYTES: usize = 128 << 20;
-
-/// A peer that is catching up from a snapshot. It is tracked until it has nearly the whole log.
-struct PeerTransfer {
-    /// The log after this index is retained for the peer. It starts at the snapshot's index and follows the peer's
-    /// progress. It is `None` once the log has grown too long to retain.
-    hold: Option<u64>,
-    index: u64,
-    /// The transfer must show progress by this time.
-    deadline: Duration,
-    /// Once the snapshot is delivered, the peer must have installed it by this time.
-    install_deadline: Option<Duration>,
-}
-
-/// A replica's outgoing snapshots.
-#[derive(Default)]
-pub(super) struct Outgoing {
-    /// The peer for which a snapshot is being built, and the deadline for progress.
-    building: Option<(ReplicaId, Duration)>,
-    /// When the cached snapshot was built.
-    built_at: Duration,
-    streams: BTreeMap<ReplicaId, PeerTransfer>,
-    /// The log exceeded its retention limit before the peers had caught up.
-    outrun: bool,
-}
-
-impl Outgoing {
-    /// Returns the index beyond which the log must not be purged, because a peer needs the later entries.
-    pub(super) fn hold(&self) -> Option<u64> {
-        self.streams.values().filter_map(|stream| stream.hold).min()
-    }
-
-    /// Stops retaining the log for peers, because it has grown too long. Returns whether it was retained for any.
-    pub(super) fn release_holds(&mut self) -> bool {
-        let was_held = self.hold().is_some();
-        self.streams.values_mut().for_each(|stream| stream.hold = None);
-        self.outrun |= was_held;
-        was_held
-    }
-
-    pub(super) fn moved(&mut self, to: ReplicaId, deadline: Duration) {
-        if let Some((_, building)) = self.building.as_mut().filter(|(of, _)| *of == to) {
-            *building = deadline;
-        }
-        if let Some(stream) = self.streams.get_mut(&to) {
-            stream.deadline = deadline;
-        }
-    }
-
-    /// See [`super::GroupView::pressure`]. After the retention limit was exceeded, the pressure stays at its maximum
-    /// until all peers have caught up. Otherwise the log would exceed the limit during the next snapshot transfer too.
-    pub(super) fn pressure(&self, log_bytes: usize, settings: &Settings) -> u8 {
-        match (self.streams.is_empty(), self.outrun) {
-            (true, _) => 0,
-            (false, true) => 8,
-            (false, false) => (log_bytes * 8 / settings.held_bytes_max.clamp(1, FULL_PRESSURE_BYTES)).min(8) as u8,
-        }
-    }
-}
 
 impl Replica {
     /// Turns a snapshot message of raft-rs into an [`Effect::Stream`]. The message's data holds the snapshot's id.
@@ -216,13 +120,5 @@ impl Replica {
         if !leads || idle {
             self.node.store().snapshot_cache.borrow_mut().retire();
         }
-    }
-
-    /// Releases all snapshots, because the replica is gone.
-    pub(super) fn release_snapshots(&mut self, out: &mut Vec<Effect>) {
-        let group = self.group;
-        let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
-        snapshot_cache.retire();
-        out.extend(snapshot_cache.retired.drain(..).map(|snapshot| Effect::Release { group, snapshot }));
     }
 }

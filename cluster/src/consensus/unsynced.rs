@@ -1,7 +1,7 @@
 //! The queue of raft-rs `Ready` values whose write is in flight, with the messages that may be sent only after that
 //! write (Raft §1.6).
 
-use super::effect::BatchId;
+use super::input::BatchId;
 use raft::eraftpb as pb;
 use std::collections::VecDeque;
 

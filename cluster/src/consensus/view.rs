@@ -1,21 +1,11 @@
 //! Read-only views of a replica and its peers, for status reports and membership decisions.
 
 use super::replica::Replica;
+use super::role::{Role, role_of};
 use super::seed::Conf;
 use super::settings::Settings;
 use raft::{ProgressState, StateRole};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
-
-/// The role of a replica in its group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    Follower,
-    /// The replica is in a pre-vote or an election.
-    Candidate,
-    Leader,
-    /// The replica's log is damaged, so it takes no part in its group (P17).
-    Damaged,
-}
 
 /// The state of a local replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,14 +53,6 @@ pub enum PeerState {
     Probe,
     Replicate,
     Snapshot,
-}
-
-pub(super) fn role_of(state: StateRole) -> Role {
-    match state {
-        StateRole::Follower => Role::Follower,
-        StateRole::PreCandidate | StateRole::Candidate => Role::Candidate,
-        StateRole::Leader => Role::Leader,
-    }
 }
 
 impl Replica {

@@ -6,15 +6,9 @@
 //! A node publishes its groups as a bit set in hexadecimal digits. The first digit holds groups 0 to 3, with group 0 in
 //! its lowest bit.
 
-use super::member::{Liveness, MemberStatus};
+use super::member::{DIGITS_MAX, Liveness, MemberStatus};
 use std::collections::BTreeMap;
 use wire::ids::{GroupId, Incarnation, NodeId};
-
-/// The key under which a node publishes the groups that it leads. It is missing from chitchat's state until the node
-/// has led a group, and nodes of format 3 never set it.
-pub(super) const LEADS: &str = "leads";
-/// Enough digits for the meta group and 1,024 others.
-pub(super) const DIGITS_MAX: usize = 257;
 
 /// The published bit set of each process.
 pub(super) type Claims = BTreeMap<(NodeId, Incarnation), String>;

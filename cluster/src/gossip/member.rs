@@ -1,10 +1,15 @@
 //! The state that a node publishes about itself through gossip, and the limits on its fields.
 
 use super::GossipError;
-use super::leaders::{DIGITS_MAX, LEADS};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::{Incarnation, NodeId};
+
+/// The key under which a node publishes the groups that it leads. It is missing from chitchat's state until the node
+/// has led a group, and nodes of format 3 never set it.
+pub(super) const LEADS: &str = "leads";
+/// Enough digits for the meta group and 1,024 others.
+pub(super) const DIGITS_MAX: usize = 257;
 
 /// The information that a node publishes about itself.
 #[derive(Clone, Debug, PartialEq, Eq)]

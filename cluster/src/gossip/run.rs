@@ -3,8 +3,8 @@
 
 use super::counters::{DropReason, Stats};
 use super::failure_detector::{DuplicateNode, FailureDetector, InstanceId, Observation};
-use super::leaders::{Claims, LEADS};
-use super::member::{Liveness, Member, MemberStatus, TOPOLOGY};
+use super::leaders::Claims;
+use super::member::{LEADS, Liveness, Member, MemberStatus, TOPOLOGY};
 use super::seeds::{ContactRotation, Seeds, keep_resolving};
 use super::session::{Identity, Keys, Session};
 use super::socket::{BoundTransport, EncryptedSocket};

@@ -9,9 +9,11 @@ pub mod differences;
 pub mod eviction;
 mod key;
 mod lease;
+mod planning;
 pub mod reconciler;
 pub mod recover;
 mod released_text;
+mod report;
 pub mod request;
 mod rows;
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Test fixtures that build node rows and metadata.
 
-use super::controller::{join, plan, register};
+use super::controller::{join, register};
+use super::planning::plan;
 use super::{DataKey, Meta, NodeRow, Services};
 use crate::topology::Topology;
 use wire::Formats;

@@ -7,8 +7,7 @@
 
 use super::notify::Notify;
 use super::outbox::Outbox;
-use super::threads::OnFatal;
-use super::{ApplyJob, Fatal, LogJob, LoopJob, LoopRequest, PeerSenderCell, ReadyLoop, SnapshotJob};
+use super::{ApplyJob, Fatal, LogJob, LoopJob, LoopRequest, OnFatal, PeerSenderCell, ReadyLoop, SnapshotJob};
 use crate::consensus::{BatchId, Input, Sync};
 use crossbeam_channel::{Receiver, Sender, unbounded};
 use std::panic::{AssertUnwindSafe, catch_unwind};

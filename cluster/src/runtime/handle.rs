@@ -2,7 +2,7 @@
 //! the leadership directly.
 
 use super::leadership::Leadership;
-use super::ready_loop::LoopRequest;
+use super::request::LoopRequest;
 use crate::consensus::Input;
 use crate::entry::Entry;
 use crate::group::{Done, Group, LogDone, NotLeading, ReadDone, Settled};

@@ -20,9 +20,11 @@ mod open;
 mod outbox;
 mod ready_loop;
 mod rebuild;
+mod rebuild_mark;
 mod receive;
 mod recovery;
 mod replica_cell;
+mod request;
 mod slow_disk;
 mod snapshots;
 #[cfg(test)]
@@ -39,15 +41,18 @@ pub use handle::{GroupHandle, SendRequest};
 pub use history::begin_history;
 pub use leadership::Leadership;
 pub use open::{OpenError, Origin, RuntimeParts, join};
-pub use outbox::{PeerSender, PeerSenderCell, messages, node_down};
-pub use ready_loop::{ChangeDone, LoopJob, LoopRequest, ReadyLoop, TailDone, ViewsDone};
-pub use rebuild::{Survivor, rebuild, rebuild_count};
+pub use outbox::{PeerSender, PeerSenderCell, SendSnapshot, messages, node_down};
+pub use ready_loop::{LoopJob, ReadyLoop};
+pub use rebuild::{Survivor, rebuild};
+pub use rebuild_mark::rebuild_count;
 pub use receive::{ReceiveError, Receiver, SnapshotHead, SnapshotName};
 pub use recovery::{CopiedReplica, SoleReplica, SurvivingReplica, surviving_replicas};
 pub use replica_cell::{ChangeListener, ReplicaCell};
-pub use snapshots::{SendSnapshot, SnapshotJob};
+pub use request::{ChangeDone, LoopRequest, TailDone, ViewsDone};
+pub use snapshots::SnapshotJob;
 pub use writer::{LogJob, LogWriter};
 
+use std::sync::Arc;
 use wire::ids::GroupId;
 
 /// Why a node must stop at once. If it continued, it could acknowledge writes that are not durable.
@@ -73,3 +78,6 @@ pub enum Fatal {
     #[error("the {0} thread panicked; see its message above")]
     Panicked(&'static str),
 }
+
+/// The callback for a thread that cannot continue. It must end the process.
+pub type OnFatal = Arc<dyn Fn(Fatal) + Send + Sync>;

@@ -184,7 +184,7 @@ pub(super) fn seed(
     let log = match recovered.replicas.get(&replica) {
         Some(found) => LogSeed { start: found.start, entries: found.entries.clone(), hard_state: found.hard_state },
         // The replica was created, but the node stopped before it began the log.
-        None if state.applied <= BOOTSTRAP_START.index || super::rebuild::is_unused(store)? => LogSeed::default(),
+        None if state.applied <= BOOTSTRAP_START.index || super::rebuild_mark::is_unused(store)? => LogSeed::default(),
         None => return Err(OpenError::LogLost(replica)),
     };
     let state = StateSeed { applied: state.applied, applied_term: state.applied_term, conf };

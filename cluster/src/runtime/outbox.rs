@@ -5,10 +5,14 @@
 
 use crate::consensus::Input;
 use crate::topology::Topology;
+use crate::transport::OutgoingSnapshot;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use wire::ids::{GroupId, NodeId, ReplicaId};
+
+/// Sends a snapshot to a replica's node, and finally calls back with whether it was accepted.
+pub type SendSnapshot = Arc<dyn Fn(GroupId, ReplicaId, OutgoingSnapshot, Box<dyn FnOnce(bool) + Send>) + Send + Sync>;
 
 /// How the runtime sends to other nodes.
 #[derive(Clone)]
@@ -18,7 +22,7 @@ pub struct PeerSender {
     /// Sends a frame. It may drop the frame, and never blocks.
     pub send: Arc<dyn Fn(NodeId, Bytes) + Send + Sync>,
     /// Sends a snapshot to a replica's node.
-    pub ship: super::SendSnapshot,
+    pub ship: SendSnapshot,
 }
 
 /// Holds the [`PeerSender`] once the network has started.

@@ -5,23 +5,19 @@
 //! it stopped.
 
 use super::Fatal;
-use super::applier::{encode_members, members};
-use super::fence::{self, Mark, mark};
+use super::applier::encode_members;
+use super::fence::{self, Mark};
 use super::history::begin_history;
+use super::rebuild_mark::{WRITER, is_unused};
 use super::recovery::{apply_tail, copy_rows};
 use crate::consensus::{Conf, LogHealth, LogSeed, ReplicaSeed, StateSeed};
 use crate::meta::eviction::{Rebuild, SKIPPED};
 use crate::meta::{self, Meta};
-use bytes::Bytes;
 use std::sync::Arc;
 use storage::log::Entry;
 use storage::replica::{Applied, Error, ReplicaState, ReplicaStore, Round};
 use storage::state::Engine;
 use wire::ids::{GroupId, Index, Term};
-
-/// A group's latest rebuild is recorded in the fencing mark of this writer. The mark's epoch is the rebuild's number,
-/// and its `n` is the rebuild's first log index.
-const WRITER: &str = "~rebuild";
 
 /// The replica that a group is rebuilt from.
 pub struct Survivor {
@@ -71,17 +67,4 @@ pub fn rebuild(
     let state = StateSeed { applied, applied_term, conf };
     let seed = ReplicaSeed { group, replica: rebuild.into, log: LogSeed::default(), state, health: LogHealth::Whole };
     Ok((seed, store))
-}
-
-/// Whether the replica is a complete rebuild that has applied nothing since. Such a replica may have no log yet.
-pub(super) fn is_unused(store: &ReplicaStore) -> Result<bool, Error> {
-    let state = store.state();
-    let is_sole = members(&state).is_ok_and(|(_, conf)| conf.voters == [store.replica()]);
-    Ok(is_sole && mark(store, WRITER)?.is_some_and(|mark| mark.n == state.applied.0))
-}
-
-/// Returns how often a group has been rebuilt. `get` reads one of its rows.
-pub fn rebuild_count<E>(get: impl FnOnce(&[u8]) -> Result<Option<Bytes>, E>) -> Result<u64, E> {
-    let row = get(&fence::key(WRITER))?;
-    Ok(row.and_then(|row| row.first_chunk().copied()).map_or(0, u64::from_be_bytes))
 }

@@ -34,9 +34,6 @@ pub enum SnapshotJob {
 /// The number of chunks that are read before the receiver needs them.
 const CHUNKS_AHEAD: usize = 2;
 
-/// Sends a snapshot to a replica's node, and finally calls back with whether it was accepted.
-pub type SendSnapshot = Arc<dyn Fn(GroupId, ReplicaId, OutgoingSnapshot, Box<dyn FnOnce(bool) + Send>) + Send + Sync>;
-
 /// A replica on another node.
 type Peer = (GroupId, ReplicaId);
 
@@ -268,6 +265,7 @@ fn send_input(send: &SendRequest, input: Input) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::runtime::SendSnapshot;
     use crate::runtime::{PeerSender, join};
     use storage::state::{Engine, Memory};
 

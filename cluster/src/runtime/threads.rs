@@ -3,6 +3,8 @@
 //! The queues between the threads are unbounded on purpose. Work is limited where it is admitted, at the ingress and in
 //! the shards, and a thread that blocked on a full queue could stop the ticks of every group.
 
+pub use super::OnFatal;
+
 use super::driver::{JobQueues, LoopDriver, RequestSender};
 use super::open::RuntimeParts;
 use super::snapshots::Snapshots;
@@ -26,9 +28,6 @@ use wire::ids::{GroupId, Index, ReplicaId};
 const LOG_QUIET: Duration = Duration::from_millis(200);
 /// State is flushed after this long even without a request, so that a restart has little to replay.
 const FLUSH_EVERY: Duration = Duration::from_secs(30);
-
-/// The callback for a thread that cannot continue. It must end the process.
-pub type OnFatal = Arc<dyn Fn(Fatal) + Send + Sync>;
 
 /// The handles of a running runtime.
 pub struct Running {

@@ -8,12 +8,11 @@ use super::link::Link;
 use super::peer::Peer;
 use super::rejection::Rejection;
 use super::resolver::RESOLVER;
-use super::shared::{NetworkState, check_formats};
+use super::shared::{Dial, NetworkState, check_formats};
 use super::socket::{Socket, tune};
 use crate::consensus::{FailedDial, Mutants};
 use crate::trust::{Keyring, SERVER_NAME};
 use bytes::Bytes;
-use futures::future::BoxFuture;
 use rustls::pki_types::ServerName;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -22,9 +21,6 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use wire::ids::NodeId;
-
-/// Opens a stream to `host:port`.
-pub type Dial = Arc<dyn Fn(String) -> BoxFuture<'static, Result<Box<dyn Socket>, ConnectError>> + Send + Sync>;
 
 /// Dials over TLS. It reads the keyring at each dial, because secrets rotate.
 pub fn over_tls(keyring: Keyring) -> Dial {

@@ -18,6 +18,7 @@
 
 mod accept;
 mod backoff;
+mod call_queue;
 mod calls;
 mod connection_guard;
 mod control;
@@ -29,6 +30,7 @@ mod link;
 mod network;
 mod one_shot;
 mod peer;
+mod peer_tasks;
 mod quality;
 mod queue;
 mod reachability;
@@ -49,7 +51,7 @@ pub use counters::Counters;
 pub use frame::BODY_BYTES_MAX;
 pub use network::{Network, PeerStatus};
 pub use one_shot::{ask, knock};
-pub use reachability::LinkStatus;
+pub use peer::LinkStatus;
 pub use rejection::{OTHER_FORMAT, OTHER_SECRET, Rejection, RejectionRecord};
 pub use snapshots::{NOT_TAKEN, OutgoingSnapshot, SnapshotData};
 pub use socket::Socket;

@@ -2,9 +2,9 @@
 
 use super::connection_guard::Secrets;
 use super::counters::{AtomicCounters, Counters, count};
-use super::dial::{self, Dial};
+use super::dial;
 use super::rejection::{RejectionLog, RejectionRecord};
-use super::shared::{Limits, NetworkState};
+use super::shared::{Dial, Limits, NetworkState};
 use super::socket::Socket;
 use super::throttle::Throttle;
 use super::wait_queue::WaitQueue;

@@ -1,10 +1,11 @@
 //! Makes a single call to an address. The caller need not be a member of the cluster.
 
 use super::calls::answer_in;
-use super::dial::{self, Dial};
+use super::dial;
 use super::frame::{BODY_BYTES_MAX, Frame, Kind};
 use super::hello::ConnectError;
 use super::link::{Link, LinkError};
+use super::shared::Dial;
 use super::{CallError, Me, Rejection};
 use crate::trust::Keyring;
 use bytes::Bytes;

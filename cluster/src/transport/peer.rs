@@ -1,17 +1,34 @@
 //! The state kept for one peer: what is queued for it, and when something last arrived from it.
 
-use super::calls::Calls;
+use super::call_queue::Calls;
 use super::connection_guard::PeerLifecycle;
 use super::locked;
 use super::quality::Quality;
 use super::queue::Queue;
-use super::reachability::Report;
 use super::wait_queue::WaitQueue;
-use std::sync::Mutex;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, watch};
 use wire::ids::NodeId;
+
+/// How one node reaches another.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LinkStatus {
+    /// The nodes that relay the connection. The list is empty for a direct connection, and `None` without a connection.
+    pub relays: Option<Vec<NodeId>>,
+    /// Why the direct connection fails, if it does although the peer is running.
+    pub fault: Option<String>,
+    /// What is wrong with the lookup of the peer's name.
+    pub dns_fault: Option<String>,
+    /// Why the link is unreliable, if it is.
+    pub unreliable: Option<String>,
+}
+
+pub type Report = Arc<BTreeMap<NodeId, LinkStatus>>;
 
 pub struct Peer {
     pub node: NodeId,

@@ -2,12 +2,10 @@
 //! connections whenever it changes. The reports are used to find relays, and to tell operators what is broken.
 
 use super::locked;
-use super::peer::Peer;
+use super::peer::{LinkStatus, Peer, Report};
 use super::resolver::RESOLVER;
 use super::shared::NetworkState;
 use crate::routes::{self, Graph};
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 use tokio::time::{MissedTickBehavior, interval};
 use wire::ids::NodeId;
@@ -15,22 +13,6 @@ use wire::ids::NodeId;
 /// A link counts as broken after this many checks in a row have found the peer running and not connected. A peer that
 /// is starting or stopping is in that state for a moment.
 const FAILED_CHECKS: u32 = 6;
-
-/// How one node reaches another.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct LinkStatus {
-    /// The nodes that relay the connection. The list is empty for a direct connection, and `None` without a connection.
-    pub relays: Option<Vec<NodeId>>,
-    /// Why the direct connection fails, if it does although the peer is running.
-    pub fault: Option<String>,
-    /// What is wrong with the lookup of the peer's name.
-    pub dns_fault: Option<String>,
-    /// Why the link is unreliable, if it is.
-    pub unreliable: Option<String>,
-}
-
-pub type Report = Arc<BTreeMap<NodeId, LinkStatus>>;
 
 impl NetworkState {
     /// Changes this node's report. It stays the same allocation unless its content changes.

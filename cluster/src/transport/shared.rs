@@ -1,20 +1,16 @@
 //! The state that all connections of a node share: its identity, its peers, its limits and its counters.
 
-use super::calls::{self, Calls};
 use super::connection_guard::Secrets;
 use super::counters::{AtomicCounters, count};
-use super::dial::Dial;
 use super::hello::{ConnectError, ConnectionClass, Hello};
-use super::peer::Peer;
-use super::queue::Queue;
-use super::reachability::Report;
+use super::peer::{Peer, Report};
 use super::rejection::{Rejection, RejectionLog};
+use super::socket::Socket;
 use super::throttle::Throttle;
 use super::wait_queue::WaitQueue;
-use super::{AddressLookup, Inbound, Me, control};
-use futures::FutureExt;
+use super::{AddressLookup, Inbound, Me};
+use futures::future::BoxFuture;
 use std::collections::BTreeMap;
-use std::panic::AssertUnwindSafe;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::thread::{self, JoinHandle};
@@ -23,6 +19,9 @@ use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use wire::ids::NodeId;
 use wire::{Format, Formats};
+
+/// Opens a stream to `host:port`.
+pub type Dial = Arc<dyn Fn(String) -> BoxFuture<'static, Result<Box<dyn Socket>, ConnectError>> + Send + Sync>;
 
 /// The limits and timeouts of the transport. Tests use smaller ones.
 #[derive(Clone, Debug)]
@@ -70,10 +69,6 @@ impl Default for Limits {
         }
     }
 }
-
-/// The most concurrent snapshots to one peer. Sending more than the peer accepts at once would only hold connections
-/// open.
-const SNAPSHOTS_TO_A_PEER: usize = 2;
 
 pub struct NetworkState {
     pub me: Me,
@@ -155,71 +150,6 @@ impl NetworkState {
 
     pub fn known(&self, node: NodeId) -> Option<Arc<Peer>> {
         self.peers.read().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
-    }
-
-    /// Returns the peer, if it is known or has an address.
-    pub fn reachable(self: &Arc<Self>, node: NodeId) -> Option<Arc<Peer>> {
-        self.known(node).or_else(|| (self.address_of)(node).and_then(|_| self.peer(node)))
-    }
-
-    /// Returns the peer. An unknown peer is added first, and a Raft connection to it is kept open from then on. Returns
-    /// `None` for this node itself and after a stop.
-    pub fn peer(self: &Arc<Self>, node: NodeId) -> Option<Arc<Peer>> {
-        let mut peers = self.peers.write().unwrap_or_else(PoisonError::into_inner);
-        if node == self.me.node || *self.stopped.borrow() {
-            return None;
-        }
-        if let Some(peer) = peers.get(&node) {
-            return Some(peer.clone());
-        }
-        let (calls, asked) = Calls::new(self.limits.calls, self.limits.call_bytes);
-        let queue = Queue::new(self.limits.raft_queue_bytes);
-        let peer = Arc::new(Peer::new(node, queue, calls, WaitQueue::new(SNAPSHOTS_TO_A_PEER)));
-        peers.insert(node, peer.clone());
-        self.supervise(&self.peers_runtime, &peer, control::keep(self.clone(), peer.clone()));
-        self.supervise(&self.runtime, &peer, calls::keep(self.clone(), peer.clone(), asked));
-        Some(peer)
-    }
-
-    /// Spawns a peer's task. If the task panics, the peer is dropped and added again, so that its connections restart.
-    fn supervise(
-        self: &Arc<Self>,
-        runtime: &Handle,
-        peer: &Arc<Peer>,
-        task: impl Future<Output = ()> + Send + 'static,
-    ) {
-        let (shared, peer) = (self.clone(), peer.clone());
-        runtime.spawn(async move {
-            if AssertUnwindSafe(task).catch_unwind().await.is_err() {
-                tracing::error!(node = %peer.node, "a connection task panicked; see the panic message above");
-                let mut peers = shared.peers.write().unwrap_or_else(PoisonError::into_inner);
-                let known = peers.get(&peer.node).is_some_and(|known| Arc::ptr_eq(known, &peer));
-                if known {
-                    peers.remove(&peer.node);
-                }
-                drop(peers);
-                peer.lifecycle.leave();
-                if known {
-                    shared.peer(peer.node);
-                }
-            }
-        });
-    }
-
-    /// Replaces the set of known peers.
-    pub fn set_peers(self: &Arc<Self>, nodes: &[NodeId]) {
-        let mut left = Vec::new();
-        self.peers.write().unwrap_or_else(PoisonError::into_inner).retain(|node, peer| {
-            let stays = nodes.contains(node);
-            if !stays {
-                left.push(peer.clone());
-            }
-            stays
-        });
-        left.iter().for_each(|peer| peer.lifecycle.leave());
-        for &node in nodes {
-            self.peer(node);
-        }
     }
 
     /// Ends every connection and prevents new ones.

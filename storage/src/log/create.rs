@@ -1,12 +1,11 @@
 //! Creation of a new log. A crash part of the way through leaves either no log or a complete one.
 
-use super::damage::DamageKind;
+use super::damage::{DamageKind, damage};
 use super::error::{OpenError, io_error};
-use super::manifest::{self, Manifest, ManifestFile, PagePosition};
-use super::open::{damage, list};
+use super::manifest::{self, Manifest, ManifestFile};
 use super::options::Options;
-use super::page::{PAGE, PageState, classify};
-use super::segment;
+use super::page::{PAGE, PagePosition, PageState, classify};
+use super::segment::{self, list};
 use crate::disk::Disk;
 
 /// Creates the log if it does not exist and the options allow it. Returns true if it was created.

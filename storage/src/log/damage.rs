@@ -1,6 +1,6 @@
 //! The description of damage in a log: its kind, its position and the entries that may be lost with it.
 
-use super::manifest::PagePosition;
+use super::page::PagePosition;
 use std::collections::BTreeMap;
 use std::fmt;
 use wire::ids::{Index, ReplicaId};
@@ -83,4 +83,8 @@ fn list(f: &mut fmt::Formatter<'_>, ends: &BTreeMap<ReplicaId, Index>) -> fmt::R
         write!(f, " and {} more", ends.len() - SHOWN)?;
     }
     Ok(())
+}
+
+pub(super) fn damage(place: PagePosition, found: DamageKind) -> Box<Damage> {
+    Box::new(Damage { place, found, whole: BTreeMap::new(), behind: BTreeMap::new() })
 }

@@ -6,9 +6,8 @@
 //! read from its copy.
 
 use super::error::{OpenError, io_error};
-use super::page::{PAGE, array};
+use super::page::{PAGE, PagePosition, array};
 use crate::disk::{Disk, File};
-use std::fmt;
 use wire::ids::{ClusterId, NodeId};
 
 pub(super) const NAME: &str = "MANIFEST";
@@ -21,19 +20,6 @@ const MAGIC: [u8; 8] = *b"commlog\0";
 const MARKS_KEPT: usize = 32;
 const FIXED: usize = 106;
 const MARK: usize = 21;
-
-/// A page of a segment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct PagePosition {
-    pub segment: u64,
-    pub page: u32,
-}
-
-impl fmt::Display for PagePosition {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "segment {}, page {}", self.segment, self.page)
-    }
-}
 
 /// Why the end of the log was cut off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,16 +5,15 @@ use super::batch::{Entry, HardState, Start};
 use super::counters::Counters;
 use super::create::{ensure, has_written_pages};
 use super::cut;
-use super::damage::{Damage, DamageKind};
+use super::damage::{DamageKind, damage};
 use super::error::{OpenError, io_error};
-use super::manifest::{self, CutReason, CutRecord, Manifest, ManifestFile, PagePosition};
+use super::manifest::{self, CutReason, CutRecord, Manifest, ManifestFile};
 use super::options::Options;
-use super::page::{PAGE, WriteGroupKind};
+use super::page::{PAGE, PagePosition, WriteGroupKind};
 use super::payload::PageBuffer;
-use super::preallocate::SpareSegments;
 use super::replay::{self, Replay, replay};
 use super::scan::End;
-use super::segment;
+use super::segment::{self, SpareSegments, list};
 use super::writer::{Log, Tail};
 use crate::disk::{Disk, Lock};
 use std::collections::BTreeMap;
@@ -196,14 +195,6 @@ fn remove_leftovers(disk: &dyn Disk, options: &Options, manifest: &ManifestFile)
         }
     }
     Ok(spares)
-}
-
-pub(super) fn list(disk: &dyn Disk) -> Result<Vec<String>, OpenError> {
-    disk.list().map_err(io_error("list the log directory"))
-}
-
-pub(super) fn damage(place: PagePosition, found: DamageKind) -> Box<Damage> {
-    Box::new(Damage { place, found, whole: BTreeMap::new(), behind: BTreeMap::new() })
 }
 
 fn missing(segment: u64) -> replay::ReplayError {

@@ -1,5 +1,7 @@
 //! The format of a page. The log assumes that a disk writes a page atomically, and validates each page separately.
 
+use std::fmt;
+
 /// Every page has this size on disk, its header included.
 pub(super) const PAGE: usize = 4096;
 pub(super) const HEADER: usize = 40;
@@ -7,6 +9,19 @@ pub(super) const HEADER: usize = 40;
 pub(super) const PAYLOAD_MAX: usize = PAGE - HEADER;
 
 static ZERO: [u8; PAGE] = [0; PAGE];
+
+/// A page of a segment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct PagePosition {
+    pub segment: u64,
+    pub page: u32,
+}
+
+impl fmt::Display for PagePosition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "segment {}, page {}", self.segment, self.page)
+    }
+}
 
 /// The purpose of a write group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

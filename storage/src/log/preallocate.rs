@@ -3,41 +3,12 @@
 
 use super::error::{LogError, is_full};
 use super::page::PAGE;
-use super::segment;
+use super::segment::{self, SpareSegment};
 use super::writer::Log;
-use crate::disk::File;
-use std::collections::VecDeque;
 use std::io;
 
 /// The bytes that are zeroed and synced in one step. This is small enough not to delay an append for long.
 const STEP: u64 = 1 << 20;
-
-/// A file that is being prepared as the next segment.
-#[derive(Debug)]
-pub(super) struct SpareSegment {
-    pub name: String,
-    pub file: Box<dyn File>,
-    pub recycled: bool,
-    /// The offset up to which the file is durably zeroed. It is kept only in memory, so after a restart every spare is
-    /// zeroed again from its beginning.
-    zeroed: u64,
-}
-
-/// The files of freed segments that have not been zeroed yet, and at most one file that is being prepared.
-#[derive(Debug, Default)]
-pub(super) struct SpareSegments {
-    pub used: VecDeque<String>,
-    pub ready: Option<SpareSegment>,
-    pub max: usize,
-    /// Whether preallocation found the disk full. It is not tried again until the log needs its next segment.
-    blocked: bool,
-}
-
-impl SpareSegments {
-    pub(super) fn new(max: usize) -> SpareSegments {
-        SpareSegments { max, ..SpareSegments::default() }
-    }
-}
 
 impl Log {
     fn segment_len(&self) -> u64 {

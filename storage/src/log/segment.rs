@@ -1,9 +1,10 @@
-//! The names of segment files, and loading a segment into memory.
+//! The names of segment files, loading a segment into memory, and the list of spare files.
 
 use super::damage::DamageKind;
 use super::error::{OpenError, io_error};
 use super::page::PAGE;
 use crate::disk::{Disk, File};
+use std::collections::VecDeque;
 use std::io;
 
 const SUFFIX: &str = ".seg";
@@ -62,4 +63,35 @@ pub(super) fn load(disk: &dyn Disk, segment: u64, pages: u32) -> Result<Option<L
         }
     }
     Ok(Some(Loaded { file, bytes, short }))
+}
+
+/// A file that is being prepared as the next segment.
+#[derive(Debug)]
+pub(super) struct SpareSegment {
+    pub name: String,
+    pub file: Box<dyn File>,
+    pub recycled: bool,
+    /// The offset up to which the file is durably zeroed. It is kept only in memory, so after a restart every spare is
+    /// zeroed again from its beginning.
+    pub(super) zeroed: u64,
+}
+
+/// The files of freed segments that have not been zeroed yet, and at most one file that is being prepared.
+#[derive(Debug, Default)]
+pub(super) struct SpareSegments {
+    pub used: VecDeque<String>,
+    pub ready: Option<SpareSegment>,
+    pub max: usize,
+    /// Whether preallocation found the disk full. It is not tried again until the log needs its next segment.
+    pub(super) blocked: bool,
+}
+
+impl SpareSegments {
+    pub(super) fn new(max: usize) -> SpareSegments {
+        SpareSegments { max, ..SpareSegments::default() }
+    }
+}
+
+pub(super) fn list(disk: &dyn Disk) -> Result<Vec<String>, OpenError> {
+    disk.list().map_err(io_error("list the log directory"))
 }

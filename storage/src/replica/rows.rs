@@ -1,7 +1,7 @@
 //! A consistent view of one replica's rows.
 
 use super::keys::{self, ROWS_PREFIX};
-use super::{Error, ReplicaState, layout, snapshot};
+use super::{Error, ReplicaState, layout};
 use crate::state::{self, Order, View};
 use bytes::{Buf, Bytes};
 use std::ops::{ControlFlow, Range};
@@ -29,17 +29,6 @@ impl<'a> Rows<'a> {
     /// Returns the applied position, membership and generation of these rows.
     pub fn state(&self) -> &ReplicaState {
         &self.state
-    }
-
-    /// Streams this view as a snapshot, starting at chunk `from`. It is [`super::ReplicaStore::snapshot`] for a caller
-    /// that already holds a view. The skipped chunks are still read, because the last chunk holds a hash of all rows.
-    pub fn snapshot(
-        &self,
-        chunk_bytes: usize,
-        from: u32,
-        send: &mut dyn FnMut(Bytes) -> ControlFlow<()>,
-    ) -> Result<bool, Error> {
-        snapshot::write(self, chunk_bytes, from, send)
     }
 
     /// Calls `row` for every row in key order, until it returns `Break`.

@@ -1,11 +1,10 @@
 //! The handle of one replica, which opens, reads and destroys it. Writes go through [`Round`](super::Round) and
 //! snapshots.
 
-use super::{Error, Generation, ReplicaState, Rows, Staged, Staging, StateHash, hash, keys, layout, snapshot};
+use super::{Error, Generation, ReplicaState, Rows, StateHash, hash, keys, layout};
 use crate::state::{Batch, Engine, Op, Order, View};
 use bytes::Bytes;
 use std::fmt;
-use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use wire::ids::ReplicaId;
 
@@ -90,7 +89,7 @@ impl ReplicaStore {
         Ok(row.map(|row| layout::state(replica, row)).transpose()?.is_some_and(|state| state.is_none()))
     }
 
-    fn new(engine: Arc<dyn Engine>, replica: ReplicaId, state: ReplicaState) -> ReplicaStore {
+    pub(super) fn new(engine: Arc<dyn Engine>, replica: ReplicaId, state: ReplicaState) -> ReplicaStore {
         let stagings = Mutex::new(Stagings { newest: state.generation, destroyed: false });
         ReplicaStore { shared: Arc::new(Shared { engine, replica, state: Mutex::new(state), stagings }) }
     }
@@ -122,25 +121,17 @@ impl ReplicaStore {
         self.view(hash::of)
     }
 
-    /// Passes the chunks of a consistent snapshot to `send` until it stops, and returns whether the end was reached.
-    /// Each chunk has about `chunk_bytes` (see [`super::CHUNK_BYTES`]). This blocks as long as `send` does, holding one
-    /// engine snapshot and one chunk, so do not call it on the consensus thread or an async one.
-    pub fn snapshot(&self, chunk_bytes: usize, send: &mut dyn FnMut(Bytes) -> ControlFlow<()>) -> Result<bool, Error> {
-        self.view(|rows| snapshot::write(rows, chunk_bytes, 0, send))
-    }
-
     /// Returns the approximate size of the replica's rows, as [`Engine::bytes_in`] estimates it.
     pub fn bytes(&self) -> u64 {
         let rows = keys::rows(self.replica(), self.state().generation);
         self.shared.engine.bytes_in(&rows.start..&rows.end)
     }
 
-    /// Starts receiving a snapshot into a new generation. The current generation continues to serve reads and apply
-    /// entries.
-    pub fn stage(&self) -> Result<Staging, Error> {
+    /// Assigns a generation to an incoming snapshot.
+    pub(super) fn next_generation(&self) -> Result<Generation, Error> {
         let mut stagings = self.stagings()?;
         stagings.newest.0 = stagings.newest.0.checked_add(1).expect("a replica gets fewer than 2^32 snapshots");
-        Ok(Staging::new(self.clone(), stagings.newest))
+        Ok(stagings.newest)
     }
 
     /// Writes rows of an incoming snapshot, unless its generation has been superseded.
@@ -158,20 +149,8 @@ impl ReplicaStore {
         Ok(self.shared.engine.write(Batch { ops: vec![Op::DeleteRange { from: rows.start, to: rows.end }] })?)
     }
 
-    /// Discards a completely staged snapshot.
-    pub fn abandon(&self, staged: Staged) -> Result<(), Error> {
-        assert_eq!(staged.replica(), self.replica(), "the snapshot was staged for another replica");
-        self.drop_staged(staged.state().generation)
-    }
-
-    /// Makes a staged snapshot the replica's state and deletes the previous state, in one batch that is durable when
-    /// this returns.
-    ///
-    /// Nothing may be applied to the replica meanwhile (Raft §3). A snapshot that is not ahead of the replica is
-    /// rejected and stays staged.
-    pub fn flip(&self, staged: &Staged) -> Result<ReplicaState, Error> {
-        assert_eq!(staged.replica(), self.replica(), "the snapshot was staged for another replica");
-        let state = staged.state();
+    /// Durably replaces the state with that of a complete incoming snapshot, and deletes the earlier generations.
+    pub(super) fn install_staged(&self, state: ReplicaState) -> Result<ReplicaState, Error> {
         let held = self.stagings()?;
         self.require_newer(state.generation)?;
         let current = self.state();

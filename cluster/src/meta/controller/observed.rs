@@ -4,7 +4,7 @@ use super::{PlacementController, raise_active_format, reconcile};
 use crate::consensus::Conf;
 use crate::meta::absence::{self, Absence};
 use crate::meta::eviction::record_voters;
-use crate::meta::request::{GroupReport, Report};
+use crate::meta::report::{GroupReport, Report};
 use crate::meta::{DesiredState, Meta, NodeRow};
 use crate::topology::{Placement, ReplicaStage};
 use std::collections::{BTreeMap, BTreeSet};

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::meta::tests::{meta, row};
+use crate::topology::Placement;
 
 #[test]
 fn a_new_meta_leader_has_enough_reports_once_all_nodes_report_or_time_out() {

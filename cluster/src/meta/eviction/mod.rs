@@ -22,7 +22,8 @@ pub use electorate::{NextVoters, Voters, record_voters};
 pub use lease::{LEASE, NodeLease, SILENCE};
 pub use plan::{Holding, Survey, plan};
 
-use crate::meta::{Meta, controller, desired_state};
+use super::planning;
+use crate::meta::{Meta, desired_state};
 use crate::topology::Placement;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,7 +105,7 @@ impl Eviction {
             let into = meta.topology.place(*group, source.node);
             meta.rebuilds.insert(*group, Rebuild { number, from: source.replica, into });
         }
-        controller::plan(meta)
+        planning::plan(meta)
     }
 
     /// Returns the next version of meta when the meta group itself is rebuilt. Only the node that rebuilds it may call

@@ -2,7 +2,7 @@
 
 use super::{Electorates, Eviction, SILENCE, Source, is_majority, names, rebuild_on, remedy};
 use crate::consensus::{Conf, GroupView, Role};
-use crate::meta::request::Report;
+use crate::meta::report::Report;
 use crate::meta::{DesiredState, Meta};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;

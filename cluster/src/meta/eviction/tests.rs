@@ -3,7 +3,8 @@
 use super::*;
 use crate::consensus::Conf;
 use crate::contact::{Contact, CutOff};
-use crate::meta::request::Report;
+use crate::meta::controller;
+use crate::meta::report::Report;
 use crate::meta::tests::meta;
 use crate::topology::ReplicaStage;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! The task that owns the call connection to one peer. It sends calls and matches the responses to them.
 
-use super::{Call, CallCommand, CallPermits, late};
 use crate::transport::CallError;
 use crate::transport::backoff::Backoff;
+use crate::transport::call_queue::{Call, CallCommand, CallPermits, late};
 use crate::transport::connection_guard::ConnectionGuard;
 use crate::transport::dial;
 use crate::transport::frame::{Frame, Kind};

@@ -10,8 +10,8 @@ mod relays;
 mod snapshots;
 mod trusted;
 
-use super::dial::{self, Dial};
-use super::shared::Limits;
+use super::dial;
+use super::shared::{Dial, Limits};
 use super::socket::Socket;
 use super::{AddressLookup, Inbound, Me, Network};
 use async_trait::async_trait;

@@ -18,7 +18,6 @@ mod write;
 
 pub use read::SnapshotHeader;
 pub use stage::{Staged, Staging};
-pub(super) use write::write;
 
 /// The target size of a chunk's body. The last row of a chunk may exceed it.
 pub const CHUNK_BYTES: usize = 256 << 10;

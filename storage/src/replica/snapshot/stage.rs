@@ -41,7 +41,7 @@ pub struct Staged {
 }
 
 impl Staging {
-    pub(in crate::replica) fn new(store: ReplicaStore, generation: Generation) -> Staging {
+    fn new(store: ReplicaStore, generation: Generation) -> Staging {
         Staging { store, generation, next: 0, progress: Progress::Head }
     }
 
@@ -139,5 +139,29 @@ impl Staged {
     pub fn state(&self) -> ReplicaState {
         let SnapshotHeader { applied, applied_term, conf_state } = self.header.clone();
         ReplicaState { generation: self.generation, applied, applied_term, conf_state }
+    }
+}
+
+impl ReplicaStore {
+    /// Starts receiving a snapshot into a new generation. The current generation continues to serve reads and apply
+    /// entries.
+    pub fn stage(&self) -> Result<Staging, Error> {
+        Ok(Staging::new(self.clone(), self.next_generation()?))
+    }
+
+    /// Discards a completely staged snapshot.
+    pub fn abandon(&self, staged: Staged) -> Result<(), Error> {
+        assert_eq!(staged.replica(), self.replica(), "the snapshot was staged for another replica");
+        self.drop_staged(staged.state().generation)
+    }
+
+    /// Makes a staged snapshot the replica's state and deletes the previous state, in one batch that is durable when
+    /// this returns.
+    ///
+    /// Nothing may be applied to the replica meanwhile (Raft §3). A snapshot that is not ahead of the replica is
+    /// rejected and stays staged.
+    pub fn flip(&self, staged: &Staged) -> Result<ReplicaState, Error> {
+        assert_eq!(staged.replica(), self.replica(), "the snapshot was staged for another replica");
+        self.install_staged(staged.state())
     }
 }

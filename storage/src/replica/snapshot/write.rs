@@ -2,13 +2,14 @@
 
 use super::{END, HEAD, ROWS, VERSION};
 use crate::replica::hash::RowHasher;
+use crate::replica::store::ReplicaStore;
 use crate::replica::{Error, ReplicaState, Rows};
 use bytes::{BufMut, Bytes, BytesMut};
 use std::ops::ControlFlow;
 
 /// Sends the chunks from `from` on, until `send` stops it. Returns true if it reached the end. The same view always
 /// produces the same chunks.
-pub fn write(
+fn write(
     rows: &Rows<'_>,
     chunk_bytes: usize,
     from: u32,
@@ -68,5 +69,27 @@ impl Chunks<'_> {
         let sum = crc32fast::hash(&chunk);
         chunk.put_u32(sum);
         (self.send)(chunk.freeze())
+    }
+}
+
+impl ReplicaStore {
+    /// Passes the chunks of a consistent snapshot to `send` until it stops, and returns whether the end was reached.
+    /// Each chunk has about `chunk_bytes` (see [`super::CHUNK_BYTES`]). This blocks as long as `send` does, holding one
+    /// engine snapshot and one chunk, so do not call it on the consensus thread or an async one.
+    pub fn snapshot(&self, chunk_bytes: usize, send: &mut dyn FnMut(Bytes) -> ControlFlow<()>) -> Result<bool, Error> {
+        self.view(|rows| write(rows, chunk_bytes, 0, send))
+    }
+}
+
+impl<'a> Rows<'a> {
+    /// Streams this view as a snapshot, starting at chunk `from`. It is [`ReplicaStore::snapshot`] for a caller
+    /// that already holds a view. The skipped chunks are still read, because the last chunk holds a hash of all rows.
+    pub fn snapshot(
+        &self,
+        chunk_bytes: usize,
+        from: u32,
+        send: &mut dyn FnMut(Bytes) -> ControlFlow<()>,
+    ) -> Result<bool, Error> {
+        write(self, chunk_bytes, from, send)
     }
 }
