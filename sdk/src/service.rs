@@ -212,8 +212,7 @@ impl Service {
         service.jobs.push(job::erased::<R, F, Fut>(f));
         let own = job::add(service.name, service.jobs.clone());
         service.entries.retain(|(endpoint, _)| own.iter().all(|(own, _)| own.name != endpoint.name));
-        service.entries.extend(own);
-        service
+        own.into_iter().fold(service, |service, (endpoint, run)| service.add(endpoint, run))
     }
 
     /// Registers the async function of a stream. The endpoint's response type is the type of each item.

@@ -47,6 +47,8 @@ pub enum Property {
     NeedsAdmin,
     /// Every token may call.
     NeedsNoScope,
+    /// A token may also call if it may make all of these writes, each given as `service:Endpoint`.
+    AlsoAllowedWith(&'static [&'static str]),
     /// The endpoint of `account` does not need `admin`, as the others do.
     SelfService,
     /// MCP clients are told to ask their user before a call, although it only reads.

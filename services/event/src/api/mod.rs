@@ -59,7 +59,13 @@ endpoints! { event [BuiltIn, InPackages, StartsWork]:
         [Grantable, ChangesDefinitions] frees Command DeleteWebhook(DeleteWebhookRequest) -> DeleteResponse, key topic;
     }
     [Grantable] since(Format::V5) Command Extend(ExtendRequest) -> ExtendResponse, key topic;
-    [ChangesDefinitions]
+    // This is a part of deploying a trigger, and the tokens for that may be older than this endpoint.
+    [
+        ChangesDefinitions,
+        AlsoAllowedWith(&["event:Consume", "function:Deploy"]),
+        AlsoAllowedWith(&["event:Consume", "function:Update"]),
+        AlsoAllowedWith(&["event:Consume", "workflow:Deploy"])
+    ]
     since(Format::V7) Command ReserveTrigger(ReserveTriggerRequest) -> ReserveTriggerResponse, key topic;
 
     internal Query Place(PlaceRequest) -> PlaceResponse, key topic;
