@@ -130,6 +130,19 @@ impl<'a> CallId<'a> {
         self.key.split(' ').next().filter(|_| self.origin == Origin::Caller)
     }
 
+    /// Returns prefixes that cover the ids of all calls that the same handlers have made before this one.
+    pub(crate) fn earlier_calls(&self) -> Vec<String> {
+        let (mut id, mut prefixes) = (self.key(), vec![]);
+        while let Some((outer, number)) = id.rsplit_once(' ')
+            && let Ok(number) = number.parse::<u32>()
+        {
+            // The ten digits cover every number.
+            prefixes.extend((0..number.min(10)).map(|earlier| format!("{outer} {earlier}")));
+            id = outer;
+        }
+        prefixes
+    }
+
     /// Returns whether the id needs a tag, because its key alone would imply a different origin.
     pub(crate) fn is_tagged(&self) -> bool {
         self.origin != Origin::of_key(&self.key)

@@ -9,6 +9,19 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 const DAY_NS: i64 = 86_400_000_000_000;
+/// The mark of [`unless_refused`]. No request id contains this character.
+const UNLESS_REFUSED: char = '\0';
+
+/// Marks a prefix under which a refusal keeps its usual retention, so that the refused write can be made later. Do not
+/// mark a write whose refusal another write has followed, because that write may be its fallback.
+pub fn unless_refused(prefix: &str) -> String {
+    format!("{UNLESS_REFUSED}{prefix}")
+}
+
+/// Returns a prefix without the mark of [`unless_refused`].
+pub fn unmarked(prefix: &str) -> &str {
+    prefix.strip_prefix(UNLESS_REFUSED).unwrap_or(prefix)
+}
 
 /// The request of `_.~Retain`, which only services can call. It reaches an account and all its installations.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
@@ -18,6 +31,9 @@ pub struct RetainRequest {
     /// Services, each with an entity of the calling account on which its hook runs.
     pub entities: Vec<(String, String)>,
     pub until: Time,
+    /// Whether the cluster has changed the input of the work. A retry then gets the stored replies even if its requests
+    /// differ from the first ones.
+    pub has_new_input: bool,
 }
 
 impl RetainRequest {
@@ -39,11 +55,16 @@ impl wire::Request for RetainRequest {
 }
 
 /// Why a [`Hook`] runs.
+#[derive(Default)]
 pub struct Retained<'a> {
     /// The command whose record is extended, and its reply. Both are empty for an entity that the request names.
     pub endpoint: &'a str,
     pub reply: &'a [u8],
     pub until: Time,
+    /// See [`RetainRequest::has_new_input`].
+    pub has_new_input: bool,
+    /// Whether the record was found under a prefix without the mark of [`unless_refused`].
+    pub keeps_refusals: bool,
 }
 
 impl Retained<'_> {

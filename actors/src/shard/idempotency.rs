@@ -28,6 +28,8 @@ const WITH_HASHED: u8 = 3;
 pub(super) const FIXED_EXPIRY: u64 = 1;
 /// The flag of a record whose request id comes from a visitor or an end user.
 const OF_VISITOR: u64 = 2;
+/// The flag of a record that a retry with another payload also gets, because the cluster has changed its work's input.
+pub(super) const ANY_PAYLOAD: u64 = 4;
 
 /// The stored result of a claim, which reserves a request id for one version of an endpoint. No caller sees it.
 pub(crate) const CLAIMED: Reason = Reason::conflict("request_id_claimed");
@@ -328,7 +330,7 @@ pub(crate) fn is_exempt(stored: Bytes) -> bool {
     record.is_ok_and(|record| record.low & (OF_VISITOR | FIXED_EXPIRY) != 0)
 }
 
-fn is_claim(result: &CommandResult) -> bool {
+pub(super) fn is_claim(result: &CommandResult) -> bool {
     result.as_ref().is_err_and(|error| error.is(&CLAIMED))
 }
 

@@ -3,7 +3,7 @@
 //! The account, request id, public endpoint and entity *identify* a call. Everything else is covered by the hash in its
 //! idempotency record. A call with the same identity never runs again, and gets the reply only if the hash matches.
 
-use super::idempotency::{self, IdempotencyRecord};
+use super::idempotency::{self, ANY_PAYLOAD, IdempotencyRecord};
 use super::{Command, Shard};
 use crate::mutants::Mutant;
 use bytes::Bytes;
@@ -64,6 +64,9 @@ impl Shard {
     /// The hash of every format is tried, because the record may be older than the active format, or come from a leader
     /// that learned of a new format before this node did.
     fn repeats(&self, command: &Command, key: &[u8], record: &IdempotencyRecord) -> Result<bool, Error> {
+        if record.low & ANY_PAYLOAD != 0 && idempotency::call_id(command).is_some() {
+            return Ok(true);
+        }
         let entity = record.hashed.as_ref().map_or(&*command.entity, |hashed| hashed.entity.as_str());
         let imported = record.imported_hash_key(key, &self.cipher)?;
         let matches = |format, key| record.hash == self.hash(command, entity, format, key);

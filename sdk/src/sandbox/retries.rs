@@ -3,7 +3,7 @@
 
 use super::{Sandbox, later};
 use crate::public::Links;
-use crate::retain::{RetainRequest, Retained};
+use crate::retain::{RetainRequest, Retained, unmarked};
 use crate::runtime::{Caller, Subscription};
 use crate::{Key, Kind, Result, Tx};
 use bytes::Bytes;
@@ -28,20 +28,22 @@ pub(super) struct Record {
 impl Sandbox {
     /// Answers a [`RetainRequest`]. A sandbox's records never expire, so this only runs the hooks on the entities that
     /// the request names.
-    pub(super) fn retain(&self, RetainRequest { mut prefixes, entities, until }: RetainRequest) -> Result<Vec<String>> {
+    pub(super) fn retain(&self, request: RetainRequest) -> Result<Vec<String>> {
+        let RetainRequest { mut prefixes, entities, until, has_new_input } = request;
         for (service, entity) in entities {
             let target = self.neighbour(&service).unwrap_or_else(|| self.clone());
             let mut inner = target.lock();
             let (service, seed) = (inner.service.clone(), inner.seed());
             let scope = inner.scope(&self.account, &self.account, &entity);
             let run = move |tx: &mut Tx, _: &[u8]| {
-                service.retain(tx, &Retained { endpoint: "", reply: &[], until }).map(|_| vec![])
+                service.retain(tx, &Retained { until, has_new_input, ..Retained::default() }).map(|_| vec![])
             };
             inner.command(scope, &run, &[], seed, |_| {})?;
         }
         let kept = &self.lock().kept;
-        prefixes
-            .retain(|prefix| kept.keys().any(|[account, id, ..]| **account == *self.account && id.starts_with(prefix)));
+        prefixes.retain(|prefix| {
+            kept.keys().any(|[account, id, ..]| **account == *self.account && id.starts_with(unmarked(prefix)))
+        });
         Ok(prefixes)
     }
 }

@@ -7,6 +7,7 @@ use crate::router::rules::Extension;
 use crate::shard::{Command, Step};
 use crate::test_service::{self, BumpRequest, WhisperRequest};
 use cluster::group::Settled;
+use sdk::retain::RetainRequest;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Format;
@@ -44,7 +45,8 @@ fn retain(fixture: &mut TestShard, time: Duration) -> usize {
             body: Default::default(),
             stale_ok: false,
         };
-        let (call, run) = found.command(&service, &outer, fixture.now.time.plus(time), &[3; 32]).unwrap();
+        let request = RetainRequest { until: fixture.now.time.plus(time), ..RetainRequest::default() };
+        let (call, run) = found.command(&service, &outer, &request, &[3; 32]).unwrap();
         changed += usize::from(writes(fixture, Command { account: call.account, run, ..command }));
     }
     changed

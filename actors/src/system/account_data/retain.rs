@@ -12,9 +12,9 @@ use crate::shard::{RunCommand, retention};
 use crate::system::System;
 use bytes::Bytes;
 use futures::future::try_join_all;
-use sdk::retain::RetainRequest;
+use sdk::retain::{RetainRequest, unmarked};
 use sdk::runtime::{Rows, keys};
-use sdk::{Error, Service, Time};
+use sdk::{Error, Service};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Instant;
@@ -33,11 +33,12 @@ pub struct Extension {
     pub entity: String,
     account: Arc<str>,
     record: Option<Bytes>,
+    keeps_refusals: bool,
 }
 
 impl Extension {
     pub fn of_entity(account: &Arc<str>, (service, entity): (String, String)) -> Extension {
-        Extension { service, entity, account: account.clone(), record: None }
+        Extension { service, entity, account: account.clone(), record: None, keeps_refusals: false }
     }
 
     /// Finds some of a group's records under `prefixes`, in the host of `account` and in all its installations. Returns
@@ -53,14 +54,17 @@ impl Extension {
         let accounts = installed.iter().map(|id| installation::account(host, id)).chain([host.to_string()]);
         let accounts: BTreeMap<Vec<u8>, Arc<str>> = accounts.map(|name| (keys::once_of(&name), name.into())).collect();
         // A request id contains no zero byte, so it needs no escaping.
-        let ranges = accounts.keys().flat_map(|start| prefixes.iter().map(move |id| [start, id.as_bytes()].concat()));
+        let ranges =
+            accounts.keys().flat_map(|start| prefixes.iter().map(move |id| [start, unmarked(id).as_bytes()].concat()));
         let mut found = vec![];
         let next = walk(rows, ranges.collect(), from, &mut |key, stored| {
             if let Some(entity) = retention::entity_of(&key, stored)?
                 && let Some((_, account)) = accounts.range(..key.to_vec()).next_back()
             {
                 let service = keys::service_of(&key).unwrap_or_default();
-                found.push(Extension { service, entity, account: account.clone(), record: Some(key) });
+                // Only a prefix without a mark matches here.
+                let keeps_refusals = keys::once_id(&key).is_some_and(|id| prefixes.iter().any(|it| id.starts_with(it)));
+                found.push(Extension { service, entity, account: account.clone(), record: Some(key), keeps_refusals });
             }
             Ok(0)
         })?;
@@ -70,7 +74,7 @@ impl Extension {
     /// Returns the prefix under which the record was found.
     pub fn prefix<'a>(&self, prefixes: &'a [String]) -> Option<&'a String> {
         let id = keys::once_id(self.record.as_ref()?)?;
-        prefixes.iter().find(|prefix| id.starts_with(*prefix))
+        prefixes.iter().find(|prefix| id.starts_with(unmarked(prefix)))
     }
 
     /// Returns the command for the shard of `service`. Its reply is a list of further prefixes.
@@ -78,7 +82,7 @@ impl Extension {
         &self,
         service: &Arc<Service>,
         call: &Call,
-        until: Time,
+        request: &RetainRequest,
         cluster_key: &[u8; 32],
     ) -> Result<(Call, RunCommand), Error> {
         let mut call = shard_call(call, service.endpoints().next().ok_or_else(no_leader)?, "~Retain");
@@ -86,16 +90,18 @@ impl Extension {
         call.endpoint.shared = false;
         // The command adds no row, and a full disk may be the reason why the work has failed.
         call.endpoint.frees = true;
-        Ok((call, retention::command(service.clone(), self.record.clone(), until, cluster_key)))
+        let RetainRequest { until, has_new_input, .. } = *request;
+        let terms = retention::Terms { until, has_new_input, keeps_refusals: self.keeps_refusals };
+        Ok((call, retention::command(service.clone(), self.record.clone(), terms, cluster_key)))
     }
 }
 
 pub(in crate::system) async fn retain(system: &System, call: Call) -> Result<Vec<u8>, Error> {
     call.endpoint.check_format(system.cluster.meta().active)?;
-    let RetainRequest { mut prefixes, entities, until } = decode(&call.body)?;
+    let RetainRequest { mut prefixes, entities, until, has_new_input } = decode(&call.body)?;
     let account = call.account.clone();
     let tasks = AccountTasks::new(system, Call { trace: sdk::trace::NONE, ..call }, &account)?;
-    let nothing = RetainRequest { until, ..RetainRequest::default() };
+    let nothing = RetainRequest { until, has_new_input, ..RetainRequest::default() };
     let mut by_group: BTreeMap<GroupId, RetainRequest> = BTreeMap::new();
     for (service, entity) in entities {
         let group = system.cluster.group_of(&account, &service, &entity);
@@ -140,7 +146,7 @@ pub(super) async fn step(
         for extension in chunk {
             // The calls of a service that this binary lacks cannot be repeated.
             let Some(service) = system.services.get(&extension.service) else { continue };
-            let (call, run) = extension.command(&service.definition, call, request.until, &system.local.key)?;
+            let (call, run) = extension.command(&service.definition, call, request, &system.local.key)?;
             commands.push(system.local.command(service, group, call, extension.entity.as_str().into(), run));
         }
         for reply in try_join_all(commands).await? {

@@ -13,7 +13,8 @@ use wire::ids::GroupId;
 
 impl World {
     pub async fn retain(&self, call: &Call) -> Result<Vec<u8>> {
-        let RetainRequest { prefixes, entities, until } = decode(&call.body)?;
+        let request: RetainRequest = decode(&call.body)?;
+        let RetainRequest { prefixes, entities, .. } = request.clone();
         let mut pending = self.find_records(&call.account, &prefixes)?;
         let found: BTreeSet<_> = pending.iter().filter_map(|(_, record)| record.prefix(&prefixes)).collect();
         for (service, entity) in entities {
@@ -23,7 +24,7 @@ impl World {
         let mut searched = BTreeSet::new();
         while let Some((group, extension)) = pending.pop() {
             let service = &self.program.services[extension.service.as_str()];
-            let (command, run) = extension.command(service, call, until, &KEY)?;
+            let (command, run) = extension.command(service, call, &request, &KEY)?;
             let reply = self.command_at(command, extension.entity.into(), (service.name(), group), run).await?;
             let mut further: Vec<String> = decode(&reply)?;
             further.retain(|prefix| searched.insert(prefix.clone()));

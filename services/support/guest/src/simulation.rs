@@ -252,9 +252,9 @@ crate::attempts::requests! { Format::V5;
 }
 
 fn service() -> Service {
-    replies::declare::<World>(Service::new(World::NAME, "")).handler(enter).command(|tx, _: Extend<World>| {
-        rows::retain::<World>(tx, &Retained { endpoint: "", reply: &[], until: Default::default() })
-    })
+    replies::declare::<World>(Service::new(World::NAME, ""))
+        .handler(enter)
+        .command(|tx, _: Extend<World>| rows::retain::<World>(tx, &Retained::default()))
 }
 
 async fn enter(cx: Cx, _: Enter<World>) -> Result<()> {
