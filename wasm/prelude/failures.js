@@ -24,6 +24,7 @@ export class StepError extends Error {
     const thrown = json ? JSON.parse(json) : undefined;
     const what = is_unknown ? `the outcome of the step "${step}" is unknown` : `the step "${step}" failed`;
     const cause = thrown?.reason.startsWith(reason) ? rebuild(thrown.chain) : undefined;
+    // tidy: text because this only leaves out the stack of the user's exception
     super(`${what}: ${message.split(/\n\s+at /)[0]}`, cause === undefined ? {} : { cause });
     this.step = step;
     this.reason = reason;

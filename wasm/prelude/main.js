@@ -21,7 +21,7 @@ import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTim
 import { endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
-import { TEST_ENTRYPOINT, runTest } from "./test.js";
+import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
 import { Delivery, departure, requestBody } from "./visitor.js";
 import { WORKFLOW_ENTRYPOINT, answerWorkflowRequest, resumeReplay } from "./workflow.js";
 
@@ -66,6 +66,8 @@ let isHandling = true;
 /** Whether the host must be asked, before the first wait, to report that the visitor has left. */
 let needsWatch = false;
 let reportsTimers = false;
+/** Whether the script is a test file of `commons test`. */
+let isTestFile = false;
 /** How many promises of `waitUntil` have not settled. */
 let extensions = 0;
 
@@ -142,7 +144,7 @@ async function invoke(entrypoint, flags, body) {
     const module = loaded ?? (await exported);
     if (entrypoint === WORKFLOW_ENTRYPOINT) return answer(await answerWorkflowRequest(module.exports, decode(body)));
     if (entrypoint === ACTOR_ENTRYPOINT) return answer(await answerActorRequest(module.exports, decode(body), environment()));
-    if (flags & IS_TESTED && entrypoint === TEST_ENTRYPOINT) return answer(await runTest(module.exports, decode(body)));
+    if (isTestFile) return answer(await runTest(module.exports, decode(body)));
     if (entrypoint === ENDPOINTS_ENTRYPOINT) {
       if (!(flags & HAS_REQUEST)) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
       return void (response = await answerEndpoint(module.exports, decode(body)));
@@ -197,6 +199,7 @@ export function start(lines, body = NO_BODY) {
   }
   if (!(flags & HAS_ENV)) env ??= {};
   reportsTimers = entrypoint !== TEST_ENTRYPOINT;
+  isTestFile = (flags & IS_TESTED) !== 0 && entrypoint === TEST_ENTRYPOINT;
   invoke(entrypoint, flags, body);
 }
 
@@ -227,6 +230,7 @@ export function step() {
   const isOpen = visitor && delivery?.isStreamed && !delivery.isDone && !delivery.hasLeft;
   if (hasRequests() || hasTimers() || isOpen) return advance();
   if (delivery?.isDone || delivery?.hasLeft) return finish(delivery);
+  if (isTestFile && !unhandled.size) return finish(blankDelivery.ofText(TEST_HANGS));
   const why = delivery ? "the body of the response never ends" : "the handler ended without a response";
   fail(unhandled.size ? [...unhandled.values()][0] : why);
 }

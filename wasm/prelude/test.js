@@ -10,6 +10,8 @@ import { failureOf, jsonOf } from "./network.js";
 
 /** The entrypoint of a test file. It is also the service that the harness calls. */
 export const TEST_ENTRYPOINT = "commons:test";
+/** The result of a test file that waits although no request or timer is left to wake it. */
+export const TEST_HANGS = '{"hangs":true}';
 
 /**
  * Makes a request of the command line. Any number may be in flight, and the invocation does not wait for them.

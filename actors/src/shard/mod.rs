@@ -24,6 +24,7 @@ pub(crate) mod parked;
 pub(crate) mod portable;
 mod quarantine;
 mod reconcile;
+mod released_text;
 mod replies;
 pub(crate) mod retention;
 mod retries;

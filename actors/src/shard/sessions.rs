@@ -10,6 +10,7 @@
 //! original call can never claim it again.
 
 use super::idempotency;
+use super::released_text;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
 use sdk::{Error, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,18 +23,16 @@ const IDLE_NS: i64 = 10 * 60 * 1_000_000_000;
 const SESSIONS_MAX: usize = 65_536;
 /// The reason by which a router recognises that a shard has too many sessions. Callers get `overloaded` instead.
 const FULL: Reason = Reason::too_many("too_many_sessions");
-/// Before format 6, only this detail identifies that error.
-const FULL_DETAIL: &str = "too many clients";
 
 /// Returns the error for a client that does not fit into the shard, in the form that `format` has for it.
 pub(crate) fn sessions_full(format: Format) -> Error {
     let reason = if format >= Format::V6 { FULL } else { reasons::OVERLOADED };
-    reason.refuse(FULL_DETAIL).retry_after_ms(1000)
+    reason.refuse(released_text::SESSIONS_FULL).retry_after_ms(1000)
 }
 
 /// Returns whether `error` is a [`sessions_full`] of any format.
 pub(crate) fn is_sessions_full(error: &Error) -> bool {
-    !error.is_refusal() && (error.is(&FULL) || (error.is(&reasons::OVERLOADED) && error.detail == FULL_DETAIL))
+    !error.is_refusal() && (error.is(&FULL) || released_text::is_sessions_full(error))
 }
 
 #[derive(Default)]

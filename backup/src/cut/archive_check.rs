@@ -1,8 +1,9 @@
 //! Checks that the newest restore point can still be restored, at intervals and whenever `commons doctor` asks. The
 //! check runs beside the archiver's other loops, so a backlog of entries does not delay it.
 
-use super::archiver::{Archiver, MISSING_FILE, Report};
+use super::archiver::{Archiver, Report};
 use super::holder::lock;
+use super::released_text::MISSING_FILE;
 use super::{Agent, PeerRequest};
 use crate::Error;
 use crate::archive::bases::Bases;

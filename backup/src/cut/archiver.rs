@@ -6,6 +6,7 @@
 
 use super::holder::lock;
 use super::points::{EntriesRequest, Point};
+use super::released_text::{self, MISSING_FILE};
 use super::{Agent, Mutant, PAUSE_MAX, PeerRequest, Snapshots};
 use crate::Error;
 use crate::archive::bases::Bases;
@@ -67,9 +68,9 @@ pub struct Gap {
 }
 
 impl Gap {
-    /// Whether files that had been stored are gone. The reason is text, because older nodes read the report too.
+    /// Whether files that had been stored are gone.
     pub fn is_damage(&self) -> bool {
-        self.why == MISSING_FILE
+        released_text::is_missing_file(&self.why)
     }
 }
 
@@ -111,7 +112,6 @@ enum Failure {
     Broken(&'static str),
 }
 
-pub(super) const MISSING_FILE: &str = "one of its files, or the backup that it continues, is missing";
 const LOST_WRITES: &str = "the cluster has lost writes that were archived";
 
 const REBUILT: Failure = Failure::Broken("a group was rebuilt");

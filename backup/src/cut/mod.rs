@@ -19,6 +19,7 @@ mod gate;
 mod holder;
 mod points;
 mod reader;
+mod released_text;
 mod reports;
 mod snapshot;
 

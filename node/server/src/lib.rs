@@ -53,6 +53,7 @@ pub mod ingress;
 pub mod limiter;
 mod log_throttle;
 pub mod recovery;
+mod released_text;
 pub mod replicas;
 pub mod request;
 pub mod settings;

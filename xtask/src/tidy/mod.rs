@@ -6,6 +6,8 @@
 mod build;
 mod citations;
 mod cycles;
+mod error_text;
+mod gates;
 mod layers;
 mod links;
 mod manifest;
@@ -51,6 +53,9 @@ const RULES: &[fn(&Workspace) -> Vec<Finding>] = &[
     text::biased_select,
     text::named_only_at_home,
     text::length,
+    error_text::not_read,
+    error_text::one_reader_per_crate,
+    gates::one_per_feature,
     links::resolve,
     citations::resolve,
 ];

@@ -61,6 +61,12 @@ impl File {
         self.path.split('/').next().unwrap_or_default()
     }
 
+    /// Whether the file is part of what users run, as opposed to a test, a simulation or a developer's tool.
+    pub fn is_product(&self) -> bool {
+        let is_tool = ["benchmarks", "fuzz", "simulations", "xtask"].contains(&self.layer());
+        !is_tool && !is_test_file(&self.path) && !self.path.ends_with("/simulation.rs")
+    }
+
     pub fn lines(&self) -> Vec<Line<'_>> {
         scan::lines(&self.text, is_test_file(&self.path))
     }

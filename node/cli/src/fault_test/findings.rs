@@ -31,6 +31,26 @@ pub struct Expected {
     optional: bool,
 }
 
+/// Why the findings fail a test.
+pub enum Violation {
+    /// No failure has the text that the test expects.
+    Missing(String),
+    Unexpected(Finding),
+}
+
+impl std::fmt::Display for Violation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Violation::Missing(text) => {
+                write!(f, "expected a failed run or a dead letter with {text:?}, but there was none")
+            }
+            Violation::Unexpected(found) => {
+                write!(f, "{}\nIf that is intended, declare it with t.expectFailure.", found.text)
+            }
+        }
+    }
+}
+
 /// The findings of one run of a test.
 #[derive(Default)]
 pub struct Findings {
@@ -48,13 +68,13 @@ impl Findings {
     }
 
     /// Returns an error if an expected failure has not happened or, with `is_strict`, if another one has.
-    pub fn check(&self, is_strict: bool) -> Result<(), String> {
+    pub fn check(&self, is_strict: bool) -> Result<(), Violation> {
         let is_missing = |one: &&Expected| !one.optional && !self.all.iter().any(|found| one.matches(found));
         if let Some(Expected { text, .. }) = self.expected.iter().find(is_missing) {
-            return Err(format!("expected a failed run or a dead letter with {text:?}, but there was none"));
+            return Err(Violation::Missing(text.clone()));
         }
         match self.unexpected().iter().find(|found| is_strict && found.is_failure) {
-            Some(found) => Err(format!("{}\nIf that is intended, declare it with t.expectFailure.", found.text)),
+            Some(found) => Err(Violation::Unexpected(found.clone())),
             None => Ok(()),
         }
     }

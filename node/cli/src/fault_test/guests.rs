@@ -19,6 +19,7 @@ use service_support_guest::engine::{Delivery, Replay, StreamCall, StreamReply};
 use service_support_guest::engine::{
     Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report,
 };
+use service_support_guest::reasons::STEP_NOT_REACHED;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, mpsc};
@@ -93,7 +94,7 @@ impl World {
         };
         match &result {
             Ok(_) => {}
-            Err(Failure::Unavailable(why)) if why == service_support_guest::engine::STEP_MISSED => {}
+            Err(failure) if Error::from(failure.clone()).is(&STEP_NOT_REACHED) => {}
             Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_) | Failure::Crashed(_))) => {
                 self.broken.get_or_init(|| failure.to_string());
             }

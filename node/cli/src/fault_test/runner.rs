@@ -3,7 +3,7 @@
 use super::chance::{CALM_SEED, Chance, Points};
 use super::client::Client;
 use super::executor::{Role, Stall, lock};
-use super::findings::add_warnings_of_runs;
+use super::findings::{Violation, add_warnings_of_runs};
 use super::session::{self, Script};
 use super::world::{Program, Snapshot, World};
 use crate::failure::Failure;
@@ -112,13 +112,13 @@ impl Runner {
         check_engine(&client.world)?;
         let too_long =
             || format!("the test did not finish within {:?} of real time; --timeout allows more", self.timeout);
+        let hangs = || "the test hangs: it waits for something that can never happen".to_string();
         Ok(match ran {
+            Err(Stall::Deadlock) => Err(hangs()),
+            Ok(Ok(result)) if result["hangs"] == true => Err(hangs()),
             Ok(Ok(result)) => result["failure"].as_str().map(String::from).map_or(Ok(result), Err),
             Ok(Err(engine::Failure::Time(_))) | Err(Stall::Timeout) => Err(too_long()),
-            Ok(Err(engine::Failure::Threw(why))) if why != "the handler ended without a response" => Err(why),
-            Ok(Err(engine::Failure::Threw(_))) | Err(Stall::Deadlock) => {
-                Err("the test hangs: it waits for something that can never happen".into())
-            }
+            Ok(Err(engine::Failure::Threw(why))) => Err(why),
             Ok(Err(failure)) => Err(failure.to_string()),
         })
     }
@@ -189,9 +189,10 @@ impl Runner {
                 calm = world.chance().points.clone();
             }
             let (findings, is_finding) = (lock(&world.findings), result.is_ok());
-            let result = result.and_then(|result| findings.check(self.is_strict).map(|()| result));
+            let violation = findings.check(self.is_strict).err().filter(|_| is_finding);
+            let result = violation.as_ref().map_or(result, |violation| Err(violation.to_string()));
             for found in findings.unexpected() {
-                let is_shown = result.as_ref().is_err_and(|why| why.starts_with(&found.text));
+                let is_shown = matches!(&violation, Some(Violation::Unexpected(shown)) if shown.cause == found.cause);
                 if causes.len() < WARNINGS_MAX && causes.insert(found.cause) && !is_shown {
                     verdict.warnings.push(Warning { seed, text: found.text });
                 }

@@ -4,6 +4,7 @@
 //! An *order* lasts until the authority has issued or refused a certificate. An *attempt* is one node's work on it. A
 //! new attempt continues the stored order and fences the previous attempt, so a node failure causes no second order.
 
+use crate::released_text;
 use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
@@ -42,8 +43,6 @@ const DAY: Duration = Duration::from_hours(24);
 const WAITS_S: [u64; 7] = [10, 60, 300, 1200, 3600, 3 * 3600, 6 * 3600];
 /// The longest `Retry-After` that is followed, so that one odd reply cannot stop renewals for weeks.
 const RETRY_AFTER_MAX: Duration = Duration::from_hours(48);
-/// How [`Summary::error`] begins if the authority has asked for fewer requests. Stored rows contain this text.
-pub const RATE_LIMITED: &str = "a rate limit was reached: ";
 /// Let's Encrypt advises renewing a certificate with a shorter life than this after half of it.
 const SHORT_LIFE: Duration = Duration::from_hours(240);
 /// The limit on new orders of all accounts together. Let's Encrypt allows 300 orders in three hours. The remaining 100
@@ -200,7 +199,7 @@ impl Summary {
 
     /// Returns whether the last attempt failed because of the authority's rate limits.
     pub fn is_rate_limited(&self) -> bool {
-        self.error.starts_with(RATE_LIMITED)
+        released_text::is_rate_limit(&self.error)
     }
 }
 
@@ -412,7 +411,9 @@ mod tests {
         let end = || EndAttemptRequest::default().name("a.test".into()).attempt(begin().unwrap().id);
         // The account may place only two orders a day.
         for _ in 0..3 {
-            sandbox.call(end().error(RATE_LIMITED.into()).keeps_order(true).retry_after_s(7200)).unwrap();
+            sandbox
+                .call(end().error(released_text::RATE_LIMITED.into()).keeps_order(true).retry_after_s(7200))
+                .unwrap();
             sandbox.advance(HOUR);
             assert!(begin().is_none());
             sandbox.advance(HOUR);

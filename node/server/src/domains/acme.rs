@@ -3,7 +3,8 @@
 use super::validity::Validity;
 use super::{Node, deadline};
 use crate::accounts::ask;
-use crate::accounts::certificates::{Attempt, RATE_LIMITED, SaveOrderRequest};
+use crate::accounts::certificates::{Attempt, SaveOrderRequest};
+use crate::released_text::RATE_LIMITED;
 use axum::http::{Request, Response, header};
 use bytes::Bytes;
 use futures::future::BoxFuture;

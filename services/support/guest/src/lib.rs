@@ -33,6 +33,7 @@ pub mod logs;
 mod outbound;
 mod outdated;
 pub mod reasons;
+mod released_text;
 pub mod replies;
 mod resources;
 pub mod run;

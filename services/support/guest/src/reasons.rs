@@ -1,6 +1,7 @@
 //! The errors of deploying and running a guest.
 
-use crate::engine::{Failure, STEP_MISSED};
+use crate::engine::Failure;
+use crate::released_text;
 use wire::{Error, Outcome, Reason};
 
 /// The name is empty.
@@ -48,8 +49,7 @@ impl From<Failure> for Error {
             Failure::Time(why) => TIME_LIMIT.because(why),
             Failure::Busy(why) => TOO_BUSY.refuse(why).retry_after_ms(100),
             Failure::Compiling => COMPILING.refuse("this node is still compiling the code").retry_after_ms(1000),
-            // The released `Failure` cannot gain a variant.
-            Failure::Unavailable(why) if why == STEP_MISSED => STEP_NOT_REACHED.refuse(why),
+            Failure::Unavailable(why) if released_text::is_step_missed(&why) => STEP_NOT_REACHED.refuse(why),
             Failure::Unavailable(why) => ENGINE_DOWN.refuse(why).retry_after_ms(200),
             Failure::Crashed(why) => ENGINE_DOWN.refuse(why).with_outcome(Outcome::Unknown),
         }

@@ -10,6 +10,7 @@ use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
 use crate::outdated::MIGRATING;
 use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP};
+use crate::released_text;
 use crate::resources::engine;
 use crate::settings::{Settings, USUAL_TIME, language};
 use crate::visit::Visitor;
@@ -21,6 +22,8 @@ use std::pin::pin;
 use std::time::Duration;
 use wire::Outcome;
 
+pub use crate::released_text::FAILED_WITH_STATUS;
+
 /// The longest allowed chain of guests that call one another.
 pub const DEPTH_MAX: u32 = 8;
 /// How often an attempt starts again because a concurrent one has appended to the journal.
@@ -31,9 +34,6 @@ const REPLY_TIME: Duration = Duration::from_millis(300);
 const COMPILE_TIME: Duration = Duration::from_secs(600);
 /// The room in a step's response for what it reports beside a result of the greatest size.
 const REPORT_BYTES: usize = 64 << 10;
-
-/// The start of an error's detail when a guest has responded with an error status. The status code follows this text.
-pub const FAILED_WITH_STATUS: &str = "function failed: status ";
 
 type Logged = Vec<(String, String)>;
 
@@ -324,5 +324,5 @@ pub fn hide_details(error: Error, detail: &str) -> Error {
 /// Returns whether an error only reports that a guest has refused its caller with a 4xx status. It reads the
 /// message, and remains for programs of release 0.1.2. Nodes read `FailedAt::status`.
 pub fn is_refusal_by_guest(error: &Error) -> bool {
-    error.is(&FAILED) && error.detail.strip_prefix(FAILED_WITH_STATUS).is_some_and(|status| status.starts_with('4'))
+    error.is(&FAILED) && released_text::names_4xx_status(&error.detail)
 }

@@ -92,6 +92,20 @@ fn the_test_helper_object_works_as_the_guide_says() -> Result<()> {
 }
 
 #[test]
+fn a_test_file_that_hangs_is_told_apart_from_one_that_throws() -> Result<()> {
+    let project = corrected("fundraiser")?;
+    for (top_level, message) in [
+        ("await new Promise(() => {});", "the test hangs"),
+        ("throw 'the handler ended without a response';", "the handler ended without a response"),
+    ] {
+        std::fs::write(project.path().join("top.test.js"), format!("{top_level}\nexport const test = () => {{}};"))?;
+        let output = run(project.path(), &["top.test.js"])?;
+        ensure!(output.code == Some(2) && output.err.contains(message), "{top_level}: {output:#?}");
+    }
+    Ok(())
+}
+
+#[test]
 fn faulty_application_tests_fail_with_a_message_that_names_the_cause() -> Result<()> {
     let source = std::fs::read_to_string(path(HARNESS).join("failing.test.js"))?;
     let results = results(&path(HARNESS), &["failing.test.js", "--seeds", "1"])?;

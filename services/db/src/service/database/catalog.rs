@@ -146,7 +146,8 @@ pub fn edit_table(tx: &mut Tx, req: EditTableRequest) -> Result<SetSchemaRespons
         source.tables[&table.name][key] = part;
     }
     let mut reply = replace(tx, Some(&old), source)?;
-    reply.warnings.retain(|warning| warning.starts_with(&format!("tables.{}.rules", table.name)));
+    let new = load(tx)?;
+    reply.warnings = review::of_rules(&new, defined(tx, &new, &req.table)?)?;
     Ok(reply)
 }
 

@@ -51,6 +51,16 @@ pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<
     Ok([problems, remarks].concat())
 }
 
+/// Returns the warnings about the four access rules of one table.
+pub fn of_rules(schema: &Schema, table: &TableSchema) -> Result<Vec<String>> {
+    let rules = format!("tables.{}.rules.", table.name);
+    let mut reviewed = conditions(schema)?;
+    reviewed.retain(|one| one.place.starts_with(&rules));
+    let problems = reviewed.iter().flat_map(|one| &one.findings.problems).map(|error| &error.detail);
+    let remarks = reviewed.iter().flat_map(|one| &one.remarks);
+    Ok(problems.chain(remarks).chain(&table.rule_warnings).cloned().collect())
+}
+
 /// Refuses what an older node would fail to parse or would misread, unless the stored schema has it already.
 fn check_supported(old: Option<&Schema>, schema: &Schema, reviewed: &[Reviewed]) -> Result<()> {
     if schema.source.strict && old.is_none_or(|old| !old.source.strict) {

@@ -6,6 +6,7 @@ use super::validator::{Measure, Validator};
 use crate::api::{inner::*, *};
 use crate::service::index::{definition, postings};
 use crate::service::query::lookup::Lookup;
+use crate::service::query::released_text;
 use crate::service::query::rule::{self, User};
 use crate::service::record::field;
 use crate::service::table::kind::is_name;
@@ -92,6 +93,8 @@ pub struct TableSchema {
     /// The validator for `json_schema`. It is compiled on first use, because reads do not need it.
     validator: OnceCell<Result<Validator, String>>,
     pub rules: Rules,
+    /// Those of the schema's warnings that are about `rules`.
+    pub rule_warnings: Vec<String>,
     pub fields: BTreeMap<String, Setter>,
     pub references: BTreeMap<String, Reference>,
     /// The name of each index and whether it is unique. The indexes that the definition lists come first, in that
@@ -313,7 +316,7 @@ impl Parser<'_> {
         }
         let names: Vec<&str> = self.source.lookups.keys().map(String::as_str).collect();
         rule::parse(text.trim(), &User::default(), &names)
-            .map_err(|error| bad(place, error.detail.trim_start_matches("query: ")))?;
+            .map_err(|error| BAD_SCHEMA.because(released_text::at_field(&error, place)))?;
         for (name, written) in &self.source.lookups {
             let lookup = written.as_str().and_then(|written| Lookup::parse(written).ok());
             let keeps_case = lookup.is_some_and(|lookup| field::lower_path(&lookup.field).is_none());
@@ -344,11 +347,13 @@ impl Parser<'_> {
             self.warn_of_unlisted(&place, &table.declared, schema);
             table.declared.json_schema(&format!("{place}.schema"), &written["schema"], schema)?;
         }
+        let earlier_warnings = self.warnings.len();
         table.rules = Rules::default()
             .read(self.rule(&format!("{place}.rules.read"), &rules.read)?)
             .create(self.rule(&format!("{place}.rules.create"), &rules.create)?)
             .update(self.rule(&format!("{place}.rules.update"), &rules.update)?)
             .delete(self.rule(&format!("{place}.rules.delete"), &rules.delete)?);
+        table.rule_warnings = self.warnings[earlier_warnings..].to_vec();
         for (field, text) in table.declared.by_current_name(&format!("{place}.fields"), fields)? {
             let setter = self.setter(&format!("{place}.fields.{field}"), &field, &text)?;
             table.fields.insert(field, setter);

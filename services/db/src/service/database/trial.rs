@@ -14,7 +14,7 @@ pub fn try_rule(view: &View, req: TryRuleRequest) -> Result<TryRuleResponse> {
     let tried = routing::by_kind(view, req, |_, req| standalone(&req), |view, req| with_schema(view, &req));
     match tried {
         Ok(reply) => Ok(reply),
-        Err(error) if error.is(&BAD_QUERY) => Err(BAD_RULE.because(error.detail.replacen("query", "rule", 1))),
+        Err(error) if error.is(&BAD_QUERY) => Err(BAD_RULE.because(query::released_text::at_field(&error, "rule"))),
         Err(error) => Err(explained(error, false)),
     }
 }

@@ -26,7 +26,7 @@ pub async fn set_rules(cx: Cx, req: SetRulesRequest) -> Result<SetRulesResponse>
         let rule = rule.trim();
         if !rule.is_empty() {
             let parsed = query::parse_unsimplified("", rule, &Params::new())
-                .map_err(|error| BAD_RULE.because(error.detail.replacen("query", name, 1)))?;
+                .map_err(|error| BAD_RULE.because(query::released_text::at_field(&error, name)))?;
             query::check_supported(&parsed, cx.is_active(Format::V5))?;
             warnings.extend(lint::warnings(name, &parsed, |is| field::path_of(&is.field)));
             if query::has_contains_user(&parsed) {

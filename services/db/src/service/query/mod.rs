@@ -20,6 +20,7 @@ pub mod page;
 pub mod plan;
 mod ranges;
 pub mod related;
+pub(crate) mod released_text;
 pub mod rule;
 pub mod step;
 pub mod terms;

@@ -315,3 +315,21 @@ fn checks_of_a_large_hidden_record_do_not_reveal_that_it_exists() {
     let checks = vec![json!({"table": "t", "id": "hidden"}); 100];
     call::<TransactRequest>(&s, Some("ann"), json!({"database": "app", "checks": checks})).unwrap();
 }
+
+#[test]
+fn setting_rules_returns_only_the_warnings_about_the_rules_of_that_table() {
+    let read = "titel == 'a' and $user.email in $invited and members.id == $user and members.role == 'owner'";
+    let properties = json!({"title": {"type": "string", "format": "uri"}, "members": {}});
+    let table = json!({"schema": {"properties": properties}, "rules": {"read": read}});
+    let lookups = json!({"invited": "invites.email where sender == $user"});
+    let s = Sandbox::new(service());
+    let schema = json!({"lookups": lookups, "tables": {"a": table, "ab": table, "invites": {}}});
+    let mut expected = set_schema(&s, schema).unwrap().warnings;
+    expected.retain(|warning| warning.starts_with("tables.a.rules"));
+    for part in ["titel", "several comparisons", "lower case"] {
+        assert!(expected.concat().contains(part), "{part}: {expected:?}");
+    }
+    let warnings = |read| s.ask::<SetRulesRequest>(json!({"table": "app/a", "read": read})).unwrap().warnings;
+    assert!(warnings("true").is_empty());
+    assert_eq!(warnings(read), expected);
+}

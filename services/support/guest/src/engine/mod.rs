@@ -5,6 +5,7 @@ pub mod lockstep;
 pub mod slots;
 
 use crate::http::{HttpRequest, HttpResponse};
+use crate::released_text;
 use futures::future::BoxFuture;
 use lockstep::Lockstep;
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use wire::error::reasons::BAD_BODY;
 use wire::{Bytes, Error};
+
+pub use crate::released_text::{MEMORY_IN_USE, STEP_MISSED};
 
 /// The most host calls that one invocation has in flight. Further ones wait.
 pub const CONCURRENT_CALLS_MAX: usize = 8;
@@ -239,12 +242,6 @@ impl From<Failure> for Report {
     }
 }
 
-/// The text of a [`Failure::Limit`] when other guests have used up the shared memory. A retry may succeed later.
-pub const MEMORY_IN_USE: &str = "the functions that are running on this node have used up the memory that they share";
-/// The text of the [`Failure::Unavailable`] with which a workflow's attempt ends before its step has begun. The step's
-/// journal would take a response for the end of an attempt that has left out its earlier writes.
-pub const STEP_MISSED: &str = "the replay did not reach the step";
-
 /// Why an invocation has no response. Each text is a full explanation for the guest's author.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failure {
@@ -271,7 +268,7 @@ impl Failure {
     /// of engines has no variant for it, only [`MEMORY_IN_USE`].
     pub fn busy_if_memory_in_use(self) -> Failure {
         match self {
-            Failure::Limit(why) if why == MEMORY_IN_USE => Failure::Busy(why),
+            Failure::Limit(why) if released_text::is_memory_in_use(&why) => Failure::Busy(why),
             other => other,
         }
     }

@@ -1,0 +1,75 @@
+//! Allows each feature one test of the cluster's format, which is called its gate.
+//!
+//! A gate can never be deleted, because a cluster may skip a release. See `docs/internals/compatibility.md`.
+
+use super::Finding;
+use super::workspace::Workspace;
+use std::collections::BTreeMap;
+
+/// The branches on earlier formats were released before this rule.
+const FIRST_CHECKED: u32 = 7;
+const DEFINITIONS: &str = "wire/src/format.rs";
+
+pub fn one_per_feature(workspace: &Workspace) -> Vec<Finding> {
+    let mut gates = BTreeMap::new();
+    let mut findings = Vec::new();
+    for file in workspace.rust().filter(|file| file.is_product() && file.path != DEFINITIONS) {
+        let lines = file.lines();
+        for (at, line) in lines.iter().enumerate().filter(|(_, line)| !line.test && tests_new_format(&line.code)) {
+            let feature = lines[..at].last().and_then(|above| above.raw.trim().strip_prefix("// Gate: "));
+            let problem = match feature {
+                _ if line.says("const") => Some("a constant hides the tests of a format: test it in one place".into()),
+                None => Some(
+                    "declare the format with `since`, or use the feature's gate. If this is its only test, put \
+                     `// Gate: NAME OF THE FEATURE.` on the line above"
+                        .into(),
+                ),
+                Some(feature) => gates
+                    .insert(feature.trim_end_matches('.').to_lowercase(), format!("{}:{}", file.path, line.number))
+                    .map(|other| format!("this feature has a gate at {other}: use its result")),
+            };
+            findings.extend(problem.map(|problem| Finding::new(&file.path, line.number, problem)));
+        }
+    }
+    findings
+}
+
+/// Returns whether the code names a checked format, other than to declare what an endpoint needs.
+fn tests_new_format(code: &str) -> bool {
+    let mut mentions = code.match_indices("Format::V").chain(code.match_indices("Format("));
+    mentions.any(|(at, name)| {
+        let digits: String = code[at + name.len()..].chars().take_while(char::is_ascii_digit).collect();
+        let before = code[..at].trim_end_matches("sdk::").trim_end_matches("wire::");
+        let is_declaration = before.ends_with("since(") || before.contains("const SINCE:");
+        !is_declaration && digits.parse().is_ok_and(|format: u32| format >= FIRST_CHECKED)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{clean, found};
+    use super::*;
+
+    #[test]
+    fn a_test_of_a_new_format_names_its_feature() {
+        let text = "tx.is_active(Format::V7);\nactive < sdk::Format::V12;\nactive >= Format(8);\n\
+                    // Gate: clock steps.\nactive >= Format::V7;\n\
+                    // Gate: labels.\nconst LABELS: Format = Format::V7;\n";
+        assert_eq!(found(one_per_feature, "actors/src/a.rs", text), [1, 2, 3, 7]);
+        clean(one_per_feature, "actors/src/tests/a.rs", text);
+    }
+
+    #[test]
+    fn declarations_and_older_formats_are_not_gates() {
+        let text = "since(Format::V7) {\nconst SINCE: wire::Format = wire::Format::V7;\ntx.is_active(Format::V6);\n";
+        clean(one_per_feature, "services/db/src/api.rs", text);
+    }
+
+    #[test]
+    fn a_second_gate_of_a_feature_is_reported_with_the_first() {
+        let text = "// Gate: clock steps.\nactive >= Format::V7\n";
+        let findings = one_per_feature(&Workspace::of(&[("actors/src/a.rs", text), ("node/src/b.rs", text)]));
+        let shown: Vec<_> = findings.iter().map(Finding::to_string).collect();
+        assert_eq!(shown, ["node/src/b.rs:2: this feature has a gate at actors/src/a.rs:2: use its result"]);
+    }
+}
