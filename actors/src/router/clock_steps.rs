@@ -53,8 +53,14 @@ impl Router {
     }
 }
 
+/// Returns whether every node can vote on a step, and read its record.
+fn can_step(cluster: &ClusterView) -> bool {
+    // Gate: steps of the clock.
+    cluster.meta().active >= Format::V7
+}
+
 async fn run_round(cluster: &ClusterView, by_operator: bool) {
-    if let Some(began) = cluster.clock.begin_round(cluster.meta().active >= Format::V7) {
+    if let Some(began) = cluster.clock.begin_round(can_step(cluster)) {
         let votes = join_all(cluster.other_nodes().into_iter().map(|node| ask(cluster, node))).await;
         cluster.clock.end_round(began, &votes, by_operator);
     }
@@ -68,7 +74,7 @@ async fn ask(cluster: &ClusterView, node: NodeId) -> Option<Vote> {
 
 /// Proposes what the groups have not recorded yet. If a proposal fails, the next call repeats it.
 fn record(cluster: &ClusterView) {
-    if cluster.meta().active < Format::V7 || cluster.peers.clock_off().is_some() {
+    if !can_step(cluster) || cluster.peers.clock_off().is_some() {
         return;
     }
     let has_lag = cluster.clock.lag().is_some();

@@ -86,6 +86,7 @@ impl Survey {
             }
         }
         probes.sort_by(|one, other| one.0.cmp(&other.0));
+        let active = self.router.meta().active;
         for (prefix, service, table, examine) in probes {
             self.from = prefix.as_bytes().max(self.from.as_slice()).to_vec();
             while self.from < prefix.end() {
@@ -112,7 +113,7 @@ impl Survey {
                         tables: service.tables.clone(),
                     };
                     // One entity that cannot be read must not hide the others.
-                    let Ok(Some(observation)) = examine(&View::new(scope, rows)) else { continue };
+                    let Ok(Some(observation)) = examine(&View::new(scope, rows).with_format(active)) else { continue };
                     // The triggers of an account whose code is paused are meant to wait.
                     if observation.measure != Measure::TriggerBacklog
                         || !matches!(parts.local.holds.of(account, service.name()), Hold::All | Hold::AllButFreeing)
@@ -133,9 +134,7 @@ impl Survey {
                 Source::Counted(tally) => tally,
                 Source::Query(endpoint, body) => self.query(account.clone(), *endpoint, body).await.unwrap_or_default(),
             };
-            // An older node could not decode a report with this measure.
-            let is_known = measure != Measure::ClosedTables || self.router.meta().active >= sdk::Format::V7;
-            if tally.count > 0 && is_known {
+            if tally.count > 0 {
                 found.push((measure, tally, format!("{subject} of the account {account}")));
             }
         }

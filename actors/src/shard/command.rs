@@ -253,6 +253,7 @@ impl Shard {
                     IdempotencyRecord::of(command.endpoint.sensitive, &key, hash, &result, &self.cipher, || nonce(seed))
                 }
             };
+            // Gate: the flags of idempotency records.
             let low = if self.format >= Format::V7 { idempotency::flags(&command, now.time, until) } else { 0 };
             let record = IdempotencyRecord { hashed, low, ..record };
             // A pending record stays until its saga has ended, however long that takes.

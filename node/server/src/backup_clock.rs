@@ -31,6 +31,7 @@ impl BackupClock {
     }
 
     pub(crate) fn now_ns(&self) -> i64 {
+        // Gate: the cluster's time in the dates of backups.
         let clock = self.clock.get().filter(|_| self.meta.borrow().active >= Format::V7);
         clock.map_or_else(|| SystemEnv.wall_ns(), |clock| clock.now().0)
     }

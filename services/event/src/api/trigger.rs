@@ -162,6 +162,7 @@ impl TriggerSettings {
             let detail = format!("backoff_ms: {backoff_ms} exceeds max_backoff_ms ({max_backoff_ms})");
             return Err(BAD_TRIGGER.because(detail));
         }
+        // Gate: the settings of triggers.
         if *self != TriggerSettings::default() && !cx.is_active(Format::V7) {
             return Err(UPGRADE_PENDING.refuse("a trigger's group and retries need format 7: upgrade every node first"));
         }

@@ -141,8 +141,7 @@ pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCo
     let seqs = select(tx, &group, &req.ids, req.all)?;
     let mut lapsed = BTreeMap::new();
     for seq in &seqs {
-        // An older node could not decode a stored reply that lists any.
-        if tx.is_active(sdk::Format::V7)
+        if protection::is_available(tx)
             && let Some(dead) = tx.get_at(&DEAD, &(group.clone(), *seq))?
             && protection::has_lapsed(tx, &group, &dead.open, dead.failed_at)?
         {

@@ -69,7 +69,7 @@ fn starts_runs(group: &str) -> bool {
 impl GroupTx<'_, '_> {
     /// Protects the writes of an attempt that has ended without success. `origin` is the group that first had the event.
     pub fn protect(&mut self, open: &Open, origin: &str) -> Result<()> {
-        if !self.tx.is_active(Format::V7) || self.queue.webhook.is_some() || starts_runs(&self.group) {
+        if !is_available(self.tx) || self.queue.webhook.is_some() || starts_runs(&self.group) {
             return Ok(());
         }
         let mut protection = self.take_protection(open.seq)?.unwrap_or_default();
@@ -107,6 +107,12 @@ impl GroupTx<'_, '_> {
         let Some(protection) = self.tx.get_at(&PROTECTIONS, &key)? else { return Ok(None) };
         remove(self.tx, &key, &protection).map(|()| Some(protection))
     }
+}
+
+/// Returns whether every node knows the rows of protections, and the replies that mention them.
+pub fn is_available(rows: &impl Read) -> bool {
+    // Gate: the protection of failed events' writes.
+    rows.is_active(Format::V7)
 }
 
 /// Returns whether the replay of a dead letter may repeat the writes of its attempts.

@@ -88,6 +88,7 @@ pub fn groups_v2(view: &View, req: GroupsV2Request) -> Result<GroupsV2Response> 
         found.extend(last.into_iter().filter(|(name, _)| names::is_trigger(name)));
     }
     let groups = found.iter().map(|(name, progress)| describe(view, name, &log, progress)).collect::<Result<_>>()?;
+    // Gate: the listing of triggers' groups.
     let triggers = req.triggers && view.is_active(sdk::Format::V7);
     Ok(GroupsV2Response { groups, delayed: view.get_or_default(&DELAYS)?.events as i64, triggers })
 }

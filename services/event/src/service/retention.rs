@@ -76,12 +76,18 @@ pub fn limit_size(tx: &mut Tx, mut log: Log) -> Result<()> {
     Ok(())
 }
 
+/// Returns whether idle groups are kept, and configured ones keep the events that they have not handled.
+fn keeps_groups(rows: &impl Read) -> bool {
+    // Gate: groups that outlast the retention of events.
+    rows.is_active(Format::V7)
+}
+
 /// Returns the groups of triggers and the configured groups, each with the end of the events that it wants.
 fn protected_groups(tx: &Tx) -> Result<Vec<(String, u64)>> {
     let triggers = tx.scan(&TRIGGERS).take(usize::MAX)?.into_iter();
     let mut groups: Vec<_> = triggers.map(|(name, trigger)| (name, trigger.wanted_before())).collect();
     groups.retain(|(_, end)| *end > 0);
-    if tx.is_active(Format::V7) {
+    if keeps_groups(tx) {
         for (name, queue) in tx.scan(&QUEUES).take(usize::MAX)? {
             if !super::names::is_trigger(&name) && (queue.policy.is_some() || queue.webhook.is_some()) {
                 groups.push((name, u64::MAX));
@@ -130,7 +136,7 @@ pub fn keep_group(tx: &mut Tx, group: &str) -> Result<()> {
 /// Before format 7, deletes the groups that have no recent consumers, unfinished events, dead letters or settings.
 /// Returns `true` if no group remains.
 fn drop_idle(tx: &mut Tx) -> Result<bool> {
-    if tx.is_active(Format::V7) {
+    if keeps_groups(tx) {
         return Ok(tx.scan(&GROUPS).first()?.is_none());
     }
     let mut others = false;

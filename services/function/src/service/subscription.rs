@@ -27,10 +27,16 @@ impl Func {
     }
 }
 
+/// Returns whether triggers read their topics through consumer groups.
+pub fn uses_groups(tx: &Tx) -> bool {
+    // Gate: consumer groups for functions.
+    tx.is_active(Format::V7)
+}
+
 /// Moves the function's own position to its group, if it has one. Returns whether the record has changed.
 pub fn convert(tx: &mut Tx, record: &mut Record) -> Result<bool> {
     let shown = &record.shown;
-    if shown.topic.is_empty() || shown.version == 0 || shown.is_in_group() || !tx.is_active(Format::V7) {
+    if shown.topic.is_empty() || shown.version == 0 || shown.is_in_group() || !uses_groups(tx) {
         return Ok(false);
     }
     // The group delivers the events of an unfinished batch again, under the same request ids.

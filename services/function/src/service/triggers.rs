@@ -43,7 +43,7 @@ pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
         start_schedule(tx, &shown.schedule, TickRequest::default().name(tx.key().into()))?;
     }
     // A new leader may not know yet that format 7 is active, but a group or a setting proves it.
-    let has_groups = tx.is_active(Format::V7) || shown.is_in_group() || new.settings != TriggerSettings::default();
+    let has_groups = subscription::uses_groups(tx) || shown.is_in_group() || new.settings != TriggerSettings::default();
     let (is_moved, is_reconfigured) = (is_first || shown.topic != new.topic, shown.trigger_settings() != new.settings);
     if is_moved {
         subscription::end(tx, record)?;

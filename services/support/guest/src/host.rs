@@ -218,6 +218,7 @@ impl GuestHost<'_, '_> {
         let mut call =
             GuestCall { request_id: invoker.request_id(&begun.write.request_id(&id, self.id_label())), ..call };
         let is_for_visitor = invoker == Invoker::Caller && effects.store.as_ref().is_some_and(|store| store.is_visitor);
+        // Gate: the tag of visitors' request ids.
         if is_for_visitor && self.cx.is_active(Format::V7) {
             call.request_id.insert_str(0, FOR_VISITOR);
         }
@@ -388,6 +389,7 @@ impl GuestHost<'_, '_> {
             Ok(reply) => {
                 let reply: Value = serde_json::from_str(&reply).unwrap_or_default();
                 let value = reply["value"].as_str().unwrap_or_default();
+                // Gate: secrets in journals.
                 if self.cx.is_active(Format::V7) {
                     self.fetches.secrets().insert(name, value);
                 }

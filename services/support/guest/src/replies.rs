@@ -206,6 +206,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         F: Future<Output = Result<HttpResponse>>,
     {
         self.announcement = self.announcement_for(Invoker::Caller);
+        // Gate: `~Start` for functions that jobs call.
         if self.cx.is_active(Format::V7) {
             self.job_announcement = self.announcement_for(Invoker::Trigger);
         }
@@ -283,6 +284,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     /// Keeps the journal and the request ids of its writes for at least `time`, and returns whether it could.
     #[doc(hidden)]
     pub async fn retain(&self, time: Duration) -> bool {
+        // Gate: longer retention of journals.
         if !self.cx.is_active(Format::V7) {
             return false;
         }

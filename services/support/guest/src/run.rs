@@ -141,6 +141,7 @@ impl<'code> Guest<'code> {
         let (mut has_sent, mut has_recovered, mut has_fetched) = (false, false, false);
         loop {
             let host = host();
+            // Gate: labels in journals.
             if cx.is_active(sdk::Format::V7) {
                 effects.lock().pass.set_label(host.id_label());
             }

@@ -14,9 +14,15 @@ pub fn consumer(name: &str) -> String {
     format!("{WORKFLOW_WATCHER}{name}")
 }
 
+/// Returns whether triggers read their topics through consumer groups.
+pub fn uses_groups(tx: &Tx) -> bool {
+    // Gate: consumer groups for workflows.
+    tx.is_active(Format::V7)
+}
+
 /// Moves the workflow's own position to its group, if it has one. Returns whether `triggers` has changed.
 pub fn convert(tx: &mut Tx, triggers: &mut Triggers) -> Result<bool> {
-    if triggers.topic.is_empty() || triggers.is_in_group || !tx.is_active(Format::V7) {
+    if triggers.topic.is_empty() || triggers.is_in_group || !uses_groups(tx) {
         return Ok(false);
     }
     // The group delivers the events of an unfinished batch again, whose runs then exist already.

@@ -9,7 +9,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
-use sdk::{Format, Retry};
+use sdk::Retry;
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
@@ -44,7 +44,8 @@ pub fn set(tx: &mut Tx, req: SetTriggersRequest) -> Result<Triggers> {
         tx.cancel_timer(EVENTS)?;
     }
     // A new leader may not know yet that format 7 is active, but a group or a setting proves it.
-    let has_groups = tx.is_active(Format::V7) || old.is_in_group || triggers.settings != TriggerSettings::default();
+    let has_groups =
+        subscription::uses_groups(tx) || old.is_in_group || triggers.settings != TriggerSettings::default();
     triggers.is_in_group = has_groups && !triggers.topic.is_empty();
     if triggers != old {
         watch(tx, &triggers)?;

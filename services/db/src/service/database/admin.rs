@@ -3,7 +3,7 @@
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
 use super::conversion::hold::Hold;
 use super::tombstones::{self, Replaced};
-use super::{deletion, migrations, misfits};
+use super::{deletion, events, migrations, misfits};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
@@ -43,9 +43,9 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         deletions,
         strict,
         retired: JsonObject(retired.collect()),
-        migrations: view.is_active(sdk::Format::V7).then_some(view.get_or_default(&migrations::RECORDED)?),
+        migrations: migrations::are_recorded(view).then_some(view.get_or_default(&migrations::RECORDED)?),
         restored: view.get(&migrations::RESTORED)?,
-        upgrades_events: view.is_active(sdk::Format::V7),
+        upgrades_events: events::can_upgrade(view),
     })
 }
 
@@ -104,7 +104,7 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
         tx.put(&tombstones::REPLACED, &replaced)?;
         warnings.extend(replaced.warning());
     }
-    if let Some(point) = req.point.filter(|_| tx.is_active(sdk::Format::V7)) {
+    if let Some(point) = req.point.filter(|_| migrations::are_recorded(tx)) {
         tx.put(&migrations::RESTORING_TO, &point)?;
     }
     tx.put(&RESTORE, &()).map(|()| DatabaseLocation { entity: tx.key().into(), warnings })

@@ -76,10 +76,16 @@ impl Events {
     }
 }
 
+/// Returns whether topics can apply an alteration to their events.
+pub fn can_upgrade(rows: &impl Read) -> bool {
+    // Gate: upgrades of waiting events.
+    rows.is_active(sdk::Format::V7)
+}
+
 /// Has the table's topic apply an alteration to the events that it holds. `SetSchema` waits for these messages, so
 /// code that is deployed after it gets no event in the old form.
 pub fn upgrade(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, alteration: &Alteration) -> Result<()> {
-    if !tx.is_active(sdk::Format::V7) {
+    if !can_upgrade(tx) {
         return Ok(());
     }
     let request = UpgradeEventsRequest::default().table(format!("{}{}", tx.key(), table.name));

@@ -20,6 +20,12 @@ pub static RESTORED_VERSION: Row<i64> = Row::new("restored_version");
 /// Beyond this number, the oldest names are forgotten.
 const RECORDED_MAX: usize = 1000;
 
+/// Returns whether the rows of this module may be written.
+pub fn are_recorded(rows: &impl Read) -> bool {
+    // Gate: a database's record of migrations and restores.
+    rows.is_active(sdk::Format::V7)
+}
+
 pub fn record(tx: &mut Tx, req: RecordMigrationRequest) -> Result<RecordMigrationResponse> {
     catalog::load(tx)?;
     let mut names = tx.get_or_default(&RECORDED)?;

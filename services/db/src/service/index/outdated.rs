@@ -23,6 +23,7 @@ impl FieldIndex {
         let has_arrays = layout.iter().any(|key| key.has_items || (is_filled(key) && field::is_nested(&key.field)));
         let is_plain = !has_arrays && !self.unique && !field::is_search(&self.field);
         let is_complete = self.state == State::Ready && is_plain && arrays::extra(rows, self)? != Extra::Missing;
+        // Gate: outdated indexes.
         if !is_complete || !rows.is_active(Format::V7) {
             return Ok(false);
         }

@@ -31,14 +31,14 @@ impl Hold {
         Ok(Some(Hold { table: format!("{}{table}", rows.key()), migration, last_step: section.get(&LAST_STEP)? }))
     }
 
-    fn is_interrupted(&self, now: Time) -> bool {
-        self.last_step.is_none_or(|time| time.plus(INTERRUPTED_AFTER) <= now)
+    fn is_interrupted(&self, rows: &impl Read) -> bool {
+        notes_steps(rows) && self.last_step.is_none_or(|time| time.plus(INTERRUPTED_AFTER) <= rows.now())
     }
 
     /// Names the table, the migration and the remedy.
     pub fn explain(&self, rows: &impl Read) -> String {
         let Hold { table, migration, .. } = self;
-        let state = if rows.is_active(Format::V7) && self.is_interrupted(rows.now()) {
+        let state = if self.is_interrupted(rows) {
             "was interrupted. Run"
         } else {
             "is changing it until the release is live. If that push has stopped, run"
@@ -49,9 +49,15 @@ impl Hold {
     }
 }
 
+/// Until this is true, no push counts as interrupted, so older nodes get no report of [`Measure::ClosedTables`].
+fn notes_steps(rows: &impl Read) -> bool {
+    // Gate: the detection of interrupted pushes.
+    rows.is_active(Format::V7)
+}
+
 /// Notes that a conversion of the table in this section has taken a step.
 pub fn note_step(section: &mut Tx, running: &[Conversion]) -> Result<()> {
-    if !section.is_active(Format::V7) {
+    if !notes_steps(section) {
         return Ok(());
     }
     let now = section.now();
@@ -62,7 +68,7 @@ pub fn note_step(section: &mut Tx, running: &[Conversion]) -> Result<()> {
 pub fn closed_tables(view: &View) -> Result<Option<Observation>> {
     let mut closed = vec![];
     for table in catalog::load(view)?.names() {
-        closed.extend(Hold::of(view, table)?.filter(|hold| hold.is_interrupted(view.now())));
+        closed.extend(Hold::of(view, table)?.filter(|hold| hold.is_interrupted(view)));
     }
     let time = closed.iter().filter_map(|hold| hold.last_step).max().unwrap_or_default();
     let names: Vec<_> = closed.iter().map(|hold| format!("{} (migration {:?})", hold.table, hold.migration)).collect();

@@ -182,6 +182,7 @@ impl Watcher {
             reader: self.user.as_ref().map(rules::database_reader),
             query,
             params,
+            // Gate: the form of records in a watch's digest.
             with_form: self.req.existing && self.cx.is_active(Format::V7),
         }
     }
