@@ -6,10 +6,10 @@
 
 use super::{runs, subscription};
 use crate::api::*;
+use sdk::Retry;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
-use sdk::Retry;
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
