@@ -57,7 +57,7 @@ def waits() -> list[str]:
     return [
         *[f"order:0s wait:{wait} order" for wait in WAITS],
         *[f"order:{wait} order:{wait} outage" for wait in ["25h", "170h", "29d"]],
-        *[f"configure-worker order order suspend:{wait}" for wait in ["170h", "15d"]],
+        *[f"order order suspend:{wait}" for wait in ["170h", "15d"]],
         *[f"order outage {operation}" for operation in OPERATIONS if operation != "rollback"],
         *[f"order backup wait:170h {restore}" for restore in ["restore-account", "restore-database"]],
         "order quota",

@@ -53,11 +53,6 @@ def add_records(shop: Shop, count: str) -> None:
     shop.account.call("db.SetSchema", database="shop", tables=schema)
 
 
-def configure_worker(shop: Shop, _: str) -> None:
-    """Only a group with settings gets dead letters for the events that expire while its worker cannot connect."""
-    shop.account.call("event.ConfigureGroup", **carriers.WORKER, **RETRIES)
-
-
 def start_traffic(shop: Shop, _: str) -> None:
     shop.has_traffic = True
 
@@ -88,7 +83,6 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "old-checkout": pushes.push_old_checkout,
     "push-newest": pushes.push_newest,
     "unique-index": pushes.add_unique_index,
-    "configure-worker": configure_worker,
     "records": add_records,
     "traffic": start_traffic,
 }

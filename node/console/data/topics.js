@@ -58,10 +58,11 @@ async function askToReplay(title, request, replay) {
   /** @type {Row[]} */
   const groups = request.trigger ? (await call("event/Groups", { topic: request.topic, triggers: true })).groups : [];
   const active = groups.filter((group) => group.consumer).map((group) => group.name);
+  const options = [h("option", { value: "" }, "Choose a trigger"), active.map((name) => h("option", name))];
   const content = active.length === 0 || active.includes(request.group)
     ? h("p", `Only the group ${request.group} receives a replayed event.`)
-    : field("Replay to", h("select", { name: "to" }, active.map((name) => h("option", name))),
-      `${request.group} was removed. Choose its successor. The dead letters of events that it has received itself are deleted.`);
+    : field("Replay to", h("select", { name: "to", required: true }, ...options),
+      `${request.group} was removed. Choose its successor. The dead letters of events that it has received itself stay here.`);
   ask(title, "Replay", content, ({ to }) => replay({ ...request, to }));
 }
 
@@ -116,7 +117,7 @@ function groupGrid(signal, topic, changed) {
       left -= Number(reply.events);
       replies.push(reply);
     }
-    warnOfLateReplays(replies);
+    warnAfterReplay(replies);
   };
   return grid(signal, {
     label: "Groups",
@@ -171,7 +172,7 @@ function deadGrid(signal, topic, changed) {
     actions: (row) => [
       ["View", () => showJson("Dead letter", row)],
       ["Replay", attempt(() => askToReplay("Replay this event?", address(row), (request) =>
-        call("event/ReplayDeadLetters", request).then((reply) => warnOfLateReplays([reply])).then(changed)))],
+        call("event/ReplayDeadLetters", request).then((reply) => warnAfterReplay([reply])).then(changed)))],
       ["Delete", () => askToDelete("this dead letter", "The event can no longer be replayed.", () =>
         call("event/DeleteDeadLetters", address(row)).then(changed))],
     ],
@@ -201,8 +202,11 @@ function eventGrid(signal, topic) {
 }
 
 /** @param {Row[]} replies The replies of `event.ReplayDeadLetters`. */
-function warnOfLateReplays(replies) {
+function warnAfterReplay(replies) {
   const ids = replies.flatMap((reply) => reply.unprotected_ids ?? []);
   const warning = `The request ids of these events may have expired, so their writes can repeat: ${ids.join(", ")}`;
-  showWarnings("Replayed", ids.length > 0 ? [warning] : []);
+  const warnings = ids.length > 0 ? [warning] : [];
+  const duplicates = Number(replies.at(-1)?.duplicates ?? 0);
+  if (duplicates > 0) warnings.push(`Dead letters that stay, because that trigger has received their events itself: ${count(duplicates)}`);
+  showWarnings("Replayed", warnings);
 }

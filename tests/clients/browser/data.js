@@ -375,6 +375,7 @@ async function aDeadLetterIsReplayed() {
   await press("Replay all the trigger function:old-sender");
   await see("function:old-sender was removed");
   await look("topic-replay");
+  await modal().locator("select:invalid").selectOption("function:new-sender");
   await confirm("Replay");
   await see("There are no dead letters");
   await api("function/Delete", { name: "new-sender" });

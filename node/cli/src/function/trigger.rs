@@ -76,26 +76,26 @@ impl DeadLetters {
             }
         };
         (request["all"], request["ids"]) = (id.is_none().into(), json!(id.as_slice()));
-        let (mut events, mut duplicates, mut limit) = (0, 0, None);
-        let remaining = loop {
+        let (mut events, mut limit) = (0, None);
+        let (duplicates, remaining) = loop {
             let reply = client.call_json("event", endpoint, &request).await?;
-            let [changed, dropped, remaining] =
+            let [changed, duplicates, remaining] =
                 ["events", "duplicates", "remaining"].map(|it| text(&reply, it).parse().unwrap_or(0_u64));
             for late in reply["unprotected_ids"].as_array().into_iter().flatten() {
                 output::remark(&format!("the request ids of the event {late} have expired, so its writes can repeat"));
             }
-            (events, duplicates) = (events + changed, duplicates + dropped);
+            events += changed;
             // Events can fail again meanwhile, so this stops at the number that there were at first.
             if id.is_some() || changed == 0 || events >= *limit.get_or_insert(changed + remaining) {
-                break remaining;
+                break (duplicates, remaining);
             }
         };
         let counts = json!({ "events": events, "duplicates": duplicates, "remaining": remaining });
-        let dropped = match duplicates {
+        let left = match duplicates {
             0 => String::new(),
-            _ => format!(", dropped {duplicates} that {} has received itself", self.name),
+            _ => format!(", left {duplicates} that {} has received itself", self.name),
         };
-        output::show(format, &counts, |_| format!("{done} {}{dropped}, and {remaining} remain", events - duplicates))
+        output::show(format, &counts, |_| format!("{done} {events}{left}, and {remaining} remain"))
     }
 }
 

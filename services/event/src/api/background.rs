@@ -92,7 +92,7 @@ wire::api_types! {
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
         /// The name of the group.
-        #[schemars(transform = NAME.on())]
+        #[schemars(transform = STORED_NAME.on())]
         pub group: String,
         /// The sequence number of the event.
         #[schemars(transform = SEQ.on())]
@@ -105,7 +105,7 @@ wire::api_types! {
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
         /// The name of the group.
-        #[schemars(transform = NAME.on())]
+        #[schemars(transform = STORED_NAME.on())]
         pub group: String,
         /// The sequence number of the event.
         #[schemars(transform = SEQ.on())]
@@ -118,7 +118,7 @@ wire::api_types! {
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
         /// The name of the group.
-        #[schemars(transform = NAME.on())]
+        #[schemars(transform = STORED_NAME.on())]
         pub group: String,
         /// The sequence number of the event.
         #[schemars(transform = SEQ.on())]
@@ -132,7 +132,7 @@ wire::api_types! {
         #[schemars(transform = TOPIC.on())]
         pub topic: String,
         /// The stored name of the group.
-        #[schemars(transform = NAME.on())]
+        #[schemars(transform = STORED_NAME.on())]
         pub group: String,
         /// Whether the time for which a group without a consumer is kept has passed.
         pub is_expired: bool,

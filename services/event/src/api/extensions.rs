@@ -113,7 +113,5 @@ wire::api_types! {
         pub groups: Vec<GroupState>,
         /// The number of delayed events that have not entered the topic yet.
         pub delayed: i64,
-        /// Whether the groups of triggers are listed. Triggers have none until every node runs release 0.1.4.
-        pub triggers: bool,
     }
 }

@@ -148,12 +148,15 @@ pub const DEAD_LETTER_BATCH_MAX: usize = 500;
 pub const WEBHOOK_CONCURRENCY_MAX: u32 = 16;
 /// The longest description of a failure, in bytes.
 pub const DETAIL_BYTES_MAX: usize = 1024;
+/// The longest name of a group. It cannot change, because the stored names of triggers are the longer ones.
+pub(crate) const NAME_BYTES_MAX: usize = 256;
 
 /// The limits of the request fields. A node enforces them, and the API description shows them.
 const TOPIC: Bound = Bound::bytes(1, 256).missing(TOPIC_BLANK, "topic is blank");
 const DELAY: Bound = Bound::range(0, PUBLISH_DELAY_MS_MAX);
-const NAME: Bound = Bound::bytes(0, 256);
-const GROUP: Bound = Bound::bytes(1, 256).missing(NO_GROUP, "group is blank");
+const NAME: Bound = Bound::bytes(0, NAME_BYTES_MAX);
+const STORED_NAME: Bound = Bound::bytes(0, 3 * NAME_BYTES_MAX);
+const GROUP: Bound = Bound::bytes(1, NAME_BYTES_MAX).missing(NO_GROUP, "group is blank");
 const DETAIL: Bound = Bound::bytes(0, DETAIL_BYTES_MAX);
 const RETRY_DELAY: Bound = Bound::range(0, 7 * 86_400_000);
 const ID: Bound = Bound::bytes(0, 64);

@@ -20,7 +20,7 @@ wire::api_types! {
     /// An event whose request ids are to be extended.
     pub struct ProtectedEvent {
         /// The stored name of its group.
-        #[schemars(transform = NAME.on())]
+        #[schemars(transform = STORED_NAME.on())]
         pub group: String,
         /// Its sequence number.
         #[schemars(transform = SEQ.on())]

@@ -40,8 +40,8 @@ wire::api_types! {
 
     /// Collects events for a function or a workflow that is about to get this topic.
     ///
-    /// It then starts with the events since this call. `commons push` does this for you. The call changes nothing if the
-    /// group has a consumer or a reservation. A reservation ends after 30 days.
+    /// It then starts with the events since this call. `commons push` does this for you. A group that has a consumer or a
+    /// reservation keeps its position. A reservation ends after 30 days.
     pub struct ReserveTriggerRequest {
         /// The name of the topic. It does not have to exist.
         #[schemars(transform = TOPIC.on())]
@@ -49,10 +49,14 @@ wire::api_types! {
         /// The trigger's group: `function:NAME` or `workflow:NAME`.
         #[schemars(transform = Bound::bytes(1, 128).missing(NO_GROUP, "group is blank").on())]
         pub group: String,
-        /// Whether it starts where the group's last consumer stopped, if there was one.
+        /// Whether it starts where the group's last consumer stopped, unless another group has replaced that one.
         pub resume: bool,
-        /// Whether to end the reservation instead.
+        /// Whether to end the reservation instead. With `resume`, the group's consumer is being rolled back, and the
+        /// next reservation within 30 days starts where it stops.
         pub cancel: bool,
+        /// The group of the trigger that it replaces. That one handles the events until then, so none are collected.
+        #[schemars(transform = NAME.on())]
+        pub replaces: String,
     }
 
     /// The reservation is made or has ended.
@@ -201,7 +205,7 @@ wire::api_types! {
         pub events: i32,
         /// How many dead letters the group still has.
         pub remaining: i64,
-        /// How many of the `events` were only removed, because the group `to` has received them from the topic itself.
+        /// How many dead letters were left where they are, because the group `to` has received their events itself.
         pub duplicates: i32,
         /// The replayed events whose earlier writes may be repeated, because their request ids may have expired.
         pub unprotected_ids: Vec<String>,

@@ -6,15 +6,12 @@
 use super::groups::{GROUPS, GroupTx, Open};
 use super::log::{Event, REPLY_BYTES, after_grace, event_bytes, id_of};
 use super::names;
-use super::protection;
 use super::retry::{DEAD_KEPT_FOR, Failure, dead_topic_of, read_event};
-use super::triggers::transfer;
 use super::unhandled::{Cause, LOST, UNHANDLED};
 use super::upgrades;
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::show_id;
-use std::collections::BTreeMap;
 
 /// The dead letters, by group and sequence number.
 pub static DEAD: Table<(String, u64), Dead> = Table::new("dead");
@@ -23,7 +20,7 @@ pub static DEAD_IDS: Table<(String, u128), u64> = Table::new("dead_ids");
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Dead {
-    open: Open,
+    pub open: Open,
     reason: FailureReason,
     detail: String,
     pub failed_at: Time,
@@ -89,7 +86,7 @@ impl GroupTx<'_, '_> {
 
 /// Returns the stored name of the group that a request means. A program that passes on the `group` of a listed dead
 /// letter reaches a trigger's group too, unless an ordinary one has that name.
-fn stored_name(rows: &impl Read, group: String, is_trigger: bool) -> Result<String> {
+pub fn stored_name(rows: &impl Read, group: String, is_trigger: bool) -> Result<String> {
     let of_trigger = names::of_trigger(&group);
     let is_only_match = rows.get_at(&GROUPS, &group)?.is_none() && rows.get_at(&GROUPS, &of_trigger)?.is_some();
     Ok(if (is_trigger && !group.is_empty()) || is_only_match { of_trigger } else { group })
@@ -136,42 +133,6 @@ pub fn list(view: &View, mut req: DeadLettersRequest) -> Result<DeadLettersRespo
     Ok(page)
 }
 
-pub fn replay(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result<DeadLetterCounts> {
-    let group = stored_name(tx, req.group, req.trigger)?;
-    let seqs = select(tx, &group, &req.ids, req.all)?;
-    let mut lapsed = BTreeMap::new();
-    for seq in &seqs {
-        if protection::is_available(tx)
-            && let Some(dead) = tx.get_at(&DEAD, &(group.clone(), *seq))?
-            && protection::has_lapsed(tx, &group, &dead.open, dead.failed_at)?
-        {
-            lapsed.insert(*seq, dead.open.id);
-        }
-    }
-    let mut counts = deliver(tx, &req.topic, &group, &req.to, seqs)?;
-    for (seq, id) in lapsed {
-        // A replay to another trigger may leave some of the letters for the next call.
-        counts.unprotected_ids.extend(tx.get_at(&DEAD, &(group.clone(), seq))?.is_none().then(|| show_id(id)));
-    }
-    Ok(counts)
-}
-
-fn deliver(tx: &mut Tx, topic: &str, group: &String, to: &str, seqs: Vec<u64>) -> Result<DeadLetterCounts> {
-    if !to.is_empty() && names::of_trigger(to) != *group {
-        return transfer::replay(tx, topic, group, &names::of_trigger(to), seqs);
-    }
-    if names::is_trigger(group) && !seqs.is_empty() {
-        transfer::need_consumer(tx, group)?;
-    }
-    take_each(tx, topic, group, seqs, |work, open| {
-        // A group that was reset to an earlier position is going to read the event anyway.
-        if open.seq >= work.progress.next.max(work.log.first) {
-            return Ok(());
-        }
-        work.deliver_again(open)
-    })
-}
-
 pub fn delete(tx: &mut Tx, req: DeleteDeadLettersRequest) -> Result<DeadLetterCounts> {
     let group = stored_name(tx, req.group, req.trigger)?;
     let seqs = select(tx, &group, &req.ids, req.all)?;
@@ -190,7 +151,7 @@ pub fn expire(tx: &mut Tx, req: ExpireRequest) -> Result<LeaveResponse> {
 }
 
 /// Returns the sequence numbers of the dead letters that a request names.
-fn select(tx: &Tx, group: &String, ids: &[String], all: bool) -> Result<Vec<u64>> {
+pub fn select(tx: &Tx, group: &String, ids: &[String], all: bool) -> Result<Vec<u64>> {
     match (ids, all) {
         ([], true) => {
             Ok(tx.scan(&DEAD).only(group).take(DEAD_LETTER_BATCH_MAX)?.into_iter().map(|((_, seq), _)| seq).collect())
@@ -204,7 +165,7 @@ fn select(tx: &Tx, group: &String, ids: &[String], all: bool) -> Result<Vec<u64>
 }
 
 /// Removes the dead letters with these sequence numbers, and calls `then` with the event of each.
-fn take_each(
+pub fn take_each(
     tx: &mut Tx,
     topic: &str,
     group: &str,

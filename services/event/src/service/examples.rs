@@ -124,7 +124,7 @@ fn work_queue(service: Service) -> Service {
         .example(
             "Show the lag and the dead letters of the groups",
             GroupsV2Request::default().topic(topic()),
-            GroupsV2Response { groups: vec![GroupState { lag: 1, ..state }], delayed: 2, triggers: false },
+            GroupsV2Response { groups: vec![GroupState { lag: 1, ..state }], delayed: 2 },
         )
         .example(
             "List the dead letters of a topic",

@@ -141,6 +141,9 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         if names::is_trigger(&self.group) && self.stored.as_ref().is_some_and(|old| old.freed != self.progress.freed) {
             self.wake_trigger()?;
         }
+        if names::is_trigger(&self.group) && self.queue.dead < self.stored_queue.dead {
+            self.use_freed_room()?;
+        }
         for (member, (stored, mut held)) in std::mem::take(&mut self.held) {
             self.set_deadline(&member, &mut held)?;
             let row_key = (self.group.clone(), member);

@@ -13,7 +13,8 @@ mod positions;
 mod protection;
 pub mod publish;
 mod queue;
-mod retention;
+mod replay;
+pub mod retention;
 mod retry;
 mod settings;
 pub mod share;
@@ -51,12 +52,12 @@ pub fn service() -> Service {
             .command(queue::configure)
             .command(queue::delete)
             .query(dead::list)
-            .command(dead::replay)
+            .command(replay::replay)
             .command(dead::delete)
             .command(webhook::set)
             .command(webhook::delete)
             .command(share::extend)
-            .command(triggers::members::reserve)
+            .command(triggers::reservations::reserve)
             .query(log::place)
             .query(log::after)
             .query(share::state)
@@ -152,6 +153,8 @@ pub fn without_endpoints() -> Service {
         .table(&triggers::TRIGGERS)
         .table(&triggers::SUBSCRIBERS)
         .table(&retry::ORIGINS)
+        .table(&retry::LAST_ERRORS)
+        .table(&unhandled::EXAMINED)
         .table(&unhandled::UNHANDLED)
         .table(&unhandled::UNHANDLED_BYTES)
         .table(&unhandled::LOST)

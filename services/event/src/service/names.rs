@@ -1,35 +1,34 @@
 //! The two namespaces of groups: the ordinary ones, and those of triggers.
 //!
-//! They share their tables. The *stored name* of a trigger's group has a prefix that begins with the last Unicode
-//! noncharacter, which is reserved for a program's internal use. These names therefore sort after the ordinary ones.
+//! They share their tables. The *stored name* of a trigger's group has a prefix that is longer than any ordinary name,
+//! so no request can name it. The prefix repeats the last Unicode character, so these names sort after all others.
 
-use crate::api::{NO_GROUP, NO_TRIGGER};
+use crate::api::{NAME_BYTES_MAX, NO_TRIGGER};
 use sdk::Result;
 
-const TRIGGER_PREFIX: &str = "\u{10ffff}trigger/";
+const PREFIX_CHARACTER: &str = "\u{10ffff}";
+const PREFIX_CHARACTERS: usize = NAME_BYTES_MAX / PREFIX_CHARACTER.len() + 1;
 
 /// Returns the stored name of a trigger's group, such as `function:pay`.
 pub fn of_trigger(group: &str) -> String {
-    format!("{TRIGGER_PREFIX}{group}")
+    PREFIX_CHARACTER.repeat(PREFIX_CHARACTERS) + group
 }
 
 pub fn is_trigger(stored: &str) -> bool {
-    stored.starts_with(TRIGGER_PREFIX)
+    stored.len() > NAME_BYTES_MAX
 }
 
 /// Returns the name under which the API shows a group.
 pub fn shown(stored: &str) -> String {
-    stored.strip_prefix(TRIGGER_PREFIX).unwrap_or(stored).into()
-}
-
-/// Keeps callers from reaching a trigger's group by its stored name.
-pub fn check_ordinary(group: &str) -> Result<()> {
-    if is_trigger(group) { Err(NO_GROUP.because("group: this name is reserved")) } else { Ok(()) }
+    if is_trigger(stored) { stored.chars().skip(PREFIX_CHARACTERS).collect() } else { stored.into() }
 }
 
 pub fn check_trigger(group: &str) -> Result<()> {
     match group.split_once(':') {
         Some(("function" | "workflow", name)) if !name.is_empty() => Ok(()),
-        _ => Err(NO_TRIGGER.because("group: the group of a trigger is named function:NAME or workflow:NAME")),
+        _ => {
+            Err(NO_TRIGGER
+                .because(format!("{group:?} is not the group of a trigger: use function:NAME or workflow:NAME")))
+        }
     }
 }

@@ -6,7 +6,8 @@ use super::groups::{GROUPS, GroupTx, Progress};
 use super::log::{self, Log, TOPIC};
 use super::names;
 use super::protection::PROTECTIONS;
-use super::retry::{COPIES, ORIGINS};
+use super::retention::RECENT_GROUPS;
+use super::retry::{COPIES, LAST_ERRORS, ORIGINS};
 use super::settings::{Policy, QUEUES};
 use super::triggers::{TRIGGERS, Trigger};
 use super::unhandled::{LOST, UNHANDLED, UNHANDLED_BYTES};
@@ -14,7 +15,6 @@ use crate::api::*;
 use sdk::prelude::*;
 
 pub fn configure(tx: &mut Tx, req: ConfigureGroupRequest) -> Result<ConfigureGroupResponse> {
-    names::check_ordinary(&req.group)?;
     log::create(tx)?;
     let mut work = GroupTx::on_any(tx, &req.topic, &req.group)?;
     if !work.exists() {
@@ -57,7 +57,9 @@ impl GroupTx<'_, '_> {
         self.clear(&COPIES);
         self.clear(&PROTECTIONS);
         self.clear(&ORIGINS);
+        self.clear(&LAST_ERRORS);
         self.clear(&UNHANDLED);
+        self.tx.delete_at(&RECENT_GROUPS, &self.group)?;
         self.tx.delete_at(&UNHANDLED_BYTES, &self.group)?;
         self.tx.delete_at(&LOST, &self.group)?;
         self.tx.delete_at(&TRIGGERS, &self.group)?;
@@ -84,13 +86,10 @@ pub fn groups_v2(view: &View, req: GroupsV2Request) -> Result<GroupsV2Response> 
     let mut found = view.scan(&GROUPS).take(1000)?;
     found.retain(|(name, _)| !names::is_trigger(name));
     if req.triggers {
-        let last = view.scan(&GROUPS).from(&names::of_trigger("")).take(1000)?;
-        found.extend(last.into_iter().filter(|(name, _)| names::is_trigger(name)));
+        found.extend(view.scan(&GROUPS).from(&names::of_trigger("")).take(1000)?);
     }
     let groups = found.iter().map(|(name, progress)| describe(view, name, &log, progress)).collect::<Result<_>>()?;
-    // Gate: the listing of triggers' groups.
-    let triggers = req.triggers && view.is_active(sdk::Format::V7);
-    Ok(GroupsV2Response { groups, delayed: view.get_or_default(&DELAYS)?.events as i64, triggers })
+    Ok(GroupsV2Response { groups, delayed: view.get_or_default(&DELAYS)?.events as i64 })
 }
 
 fn describe(view: &View, name: &String, log: &Log, progress: &Progress) -> Result<GroupState> {
@@ -111,7 +110,7 @@ fn describe(view: &View, name: &String, log: &Log, progress: &Progress) -> Resul
         webhook_url: queue.webhook.as_ref().map(|webhook| webhook.url.clone()).unwrap_or_default(),
         trigger: trigger.is_some(),
         consumer: trigger.as_ref().and_then(Trigger::active).unwrap_or_default().into(),
-        reserved: trigger.as_ref().is_some_and(|trigger| trigger.is_reserved),
+        reserved: trigger.as_ref().is_some_and(Trigger::is_collecting),
         lost: view.get_at(&LOST, name)?.map_or(0, |lost| lost.count as i64),
     })
 }

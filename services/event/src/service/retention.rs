@@ -8,19 +8,35 @@ use super::positions::{JUMPS, delete_topic};
 use super::retry::COPIES;
 use super::settings::{QUEUES, Queue};
 use super::triggers::{TRIGGERS, members};
-use super::unhandled::{Budget, Cause};
+use super::unhandled::{self, Budget, EXAMINED};
 use super::upgrades;
 use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// The groups that a consumer has left within [`GROUP_KEPT_FOR`]. A worker that connects now and then would otherwise
+/// The groups that a consumer has left recently. A worker that connects now and then would otherwise
 /// lose its position in a quiet week, and skip the events that are published before it returns. Since format 7,
-/// every group keeps its position.
+/// every group keeps its position, and these ones also get dead letters for the events that expire.
 pub static RECENT_GROUPS: Table<String, ()> = Table::new("recent_groups").expiring_with_grace();
 /// It is longer than events are kept, so a consumer that stays away for this long can miss events anyway.
 const GROUP_KEPT_FOR: Duration = Duration::from_secs(14 * 86_400);
+/// It takes the place of that time since format 7, and outlasts an event together with its dead letter.
+const GROUP_PROTECTED_FOR: Duration = Duration::from_secs(38 * 86_400);
+
+/// A group whose events must not expire unnoticed.
+struct Protected {
+    group: String,
+    /// The end of the events that it wants.
+    end: u64,
+    /// The size limit of their dead letters.
+    bytes_max: u64,
+}
+
+fn keeps_groups(tx: &Tx) -> bool {
+    // Gate: groups that outlast the retention of events.
+    tx.is_active(Format::V7)
+}
 
 /// Runs when the oldest event has passed the retention period, or the topic is too large.
 pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
@@ -68,7 +84,7 @@ pub fn limit_size(tx: &mut Tx, mut log: Log) -> Result<()> {
     let first = first_not_before(tx, &log, |event| is_excess(&log, event))?;
     cut(tx, &mut log, first)?;
     tx.put(&TOPIC, &log)?;
-    for (group, _) in groups {
+    for Protected { group, .. } in groups {
         let mut work = GroupTx::on_any(tx, &topic, &group)?;
         work.skip_deleted()?;
         work.end()?;
@@ -76,38 +92,44 @@ pub fn limit_size(tx: &mut Tx, mut log: Log) -> Result<()> {
     Ok(())
 }
 
-/// Returns whether idle groups are kept, and configured ones keep the events that they have not handled.
-fn keeps_groups(rows: &impl Read) -> bool {
-    // Gate: groups that outlast the retention of events.
-    rows.is_active(Format::V7)
-}
-
-/// Returns the groups of triggers and the configured groups, each with the end of the events that it wants.
-fn protected_groups(tx: &Tx) -> Result<Vec<(String, u64)>> {
-    let triggers = tx.scan(&TRIGGERS).take(usize::MAX)?.into_iter();
-    let mut groups: Vec<_> = triggers.map(|(name, trigger)| (name, trigger.wanted_before())).collect();
-    groups.retain(|(_, end)| *end > 0);
-    if keeps_groups(tx) {
-        for (name, queue) in tx.scan(&QUEUES).take(usize::MAX)? {
-            if !super::names::is_trigger(&name) && (queue.policy.is_some() || queue.webhook.is_some()) {
-                groups.push((name, u64::MAX));
-            }
+/// Returns the groups of triggers, the configured groups, and the others that have been read recently.
+fn protected_groups(tx: &Tx) -> Result<Vec<Protected>> {
+    let bytes_max = unhandled::BYTES_MAX.get();
+    let mut groups = vec![];
+    for (group, trigger) in tx.scan(&TRIGGERS).take(usize::MAX)? {
+        groups.push(Protected { group, end: trigger.wanted_before(), bytes_max });
+    }
+    groups.retain(|protected| protected.end > 0);
+    if !keeps_groups(tx) {
+        return Ok(groups);
+    }
+    let mut others = vec![];
+    for (group, progress) in tx.scan(&GROUPS).before(&super::names::of_trigger("")).take(usize::MAX)? {
+        if tx.get_at(&QUEUES, &group)?.is_some_and(|queue| queue.policy.is_some() || queue.webhook.is_some()) {
+            groups.push(Protected { group, end: u64::MAX, bytes_max });
+        } else if progress.members > 0 || tx.get_at(&RECENT_GROUPS, &group)?.is_some() {
+            others.push(group);
         }
     }
+    // These share one limit, because a program may use a new name each time it starts.
+    let bytes_max = bytes_max / others.len().max(1) as u64;
+    groups.extend(others.into_iter().map(|group| Protected { group, end: u64::MAX, bytes_max }));
     Ok(groups)
 }
 
 /// Saves the events before `first` for the groups that have not handled them. Returns `false` if some remain.
 fn save_unhandled(tx: &mut Tx, first: u64) -> Result<bool> {
     let (topic, mut budget) = (tx.key().to_string(), Budget::default());
-    for (group, end) in protected_groups(tx)? {
+    for Protected { group, end, bytes_max } in protected_groups(tx)? {
         let mut work = GroupTx::on_any(tx, &topic, &group)?;
-        let end = end.min(first);
-        let is_done = work.copy_held(end, &mut budget)? && work.save_unhandled(end, Cause::Expired, &mut budget)?;
+        let is_done = work.save_expiring(end.min(first), bytes_max, &mut budget)?;
         work.end()?;
         if !is_done {
             return Ok(false);
         }
+    }
+    if tx.scan(&EXAMINED).first()?.is_some() {
+        tx.delete_table(&EXAMINED);
     }
     Ok(true)
 }
@@ -130,7 +152,8 @@ pub fn keep_group(tx: &mut Tx, group: &str) -> Result<()> {
     if !tx.is_active(Format::V6) {
         return Ok(());
     }
-    tx.put_at_until(&RECENT_GROUPS, &group.to_string(), &(), tx.now().plus(GROUP_KEPT_FOR))
+    let kept_for = if keeps_groups(tx) { GROUP_PROTECTED_FOR } else { GROUP_KEPT_FOR };
+    tx.put_at_until(&RECENT_GROUPS, &group.to_string(), &(), tx.now().plus(kept_for))
 }
 
 /// Before format 7, deletes the groups that have no recent consumers, unfinished events, dead letters or settings.

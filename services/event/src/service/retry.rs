@@ -26,6 +26,8 @@ pub static COPIES: Table<(String, u64), Event> = Table::new("copies").large().ex
 
 /// The group that first received an event, if the event was replayed to another trigger. It exists since format 7.
 pub static ORIGINS: Table<(String, u64), String> = Table::new("origins");
+/// The last error of each event that a trigger has not finished. It exists since format 7.
+pub static LAST_ERRORS: Table<(String, u64), String> = Table::new("last_errors");
 
 /// How long a dead letter is kept.
 pub const DEAD_KEPT_FOR: Duration = Duration::from_secs(30 * 86_400);
@@ -129,8 +131,10 @@ impl GroupTx<'_, '_> {
         if self.tx.timer(&timer)?.is_some() {
             self.tx.cancel_timer(&timer)?;
         }
-        if names::is_trigger(&self.group) && self.tx.get_at(&ORIGINS, &key)?.is_some() {
-            self.tx.delete_at(&ORIGINS, &key)?;
+        for table in [&ORIGINS, &LAST_ERRORS] {
+            if names::is_trigger(&self.group) && self.tx.get_at(table, &key)?.is_some() {
+                self.tx.delete_at(table, &key)?;
+            }
         }
         if self.tx.due_at(&COPIES, &key)?.is_some() {
             self.tx.delete_at(&COPIES, &key)?;

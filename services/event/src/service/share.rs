@@ -27,7 +27,6 @@ pub fn holding(view: &View, req: HoldingRequest) -> Result<HoldingResponse> {
 
 /// The first consumer sets the group's starting position.
 pub fn join(tx: &mut Tx, req: JoinRequest) -> Result<StateResponse> {
-    super::names::check_ordinary(&req.group)?;
     let mut work = GroupTx::on_any(tx, &req.topic, &req.group)?;
     if work.queue.webhook.is_some() {
         return Err(GROUP_HAS_WEBHOOK.because("this group has a webhook: delete the webhook or use another group"));

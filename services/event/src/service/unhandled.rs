@@ -5,14 +5,14 @@
 
 use super::groups::{FREE, GroupTx, HELD, Open};
 use super::log::{EVENT_BYTES, EVENTS, Event, KEPT_FOR, TRIMMED_EVERY, event_bytes};
-use super::retry::{COPIES, DEAD_KEPT_FOR, read_event};
+use super::retry::{COPIES, DEAD_KEPT_FOR, LAST_ERRORS, read_event};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::survey::Tally;
 use service_support_common::test_limits::Limit;
 
 /// The size limit of one group's dead letters of this kind.
-const BYTES_MAX: Limit<u64> = Limit { normal: 128 << 20, in_tests: 2 << 20 };
+pub const BYTES_MAX: Limit<u64> = Limit { normal: 128 << 20, in_tests: 2 << 20 };
 /// The least size with which a letter counts, because it also needs several small rows and a timer.
 const LETTER_BYTES_MIN: u64 = 1024;
 /// The most events that one command turns into dead letters, or back.
@@ -22,6 +22,8 @@ pub const BATCH_EVENTS: usize = DEAD_LETTER_BATCH_MAX;
 pub static UNHANDLED: Table<(String, u64), Unhandled> = Table::new("unhandled");
 /// Their total size, by group.
 pub static UNHANDLED_BYTES: Table<String, u64> = Table::new("unhandled_bytes");
+/// While a topic is trimmed in several commands, the last free event of each group whose copy was found to last.
+pub static EXAMINED: Table<String, u64> = Table::new("examined");
 /// The number of each group's lost events, and the time of the last loss.
 pub static LOST: Table<String, Tally> = Table::new("lost").expiring();
 
@@ -49,46 +51,110 @@ impl Budget {
         bytes
     }
 
+    /// Counts an event that was not copied.
+    fn spend_least(&mut self) {
+        self.0 += LETTER_BYTES_MIN;
+    }
+
     pub fn is_spent(&self) -> bool {
         self.0 >= BATCH_EVENTS as u64 * LETTER_BYTES_MIN
     }
 }
 
+/// Why a command has stopped making dead letters.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Stop {
+    Done,
+    BudgetSpent,
+    /// The next unread event would exceed the size limit.
+    Full,
+}
+
 impl GroupTx<'_, '_> {
-    /// Turns the free and unread events before `end` into dead letters. Returns `false` if the budget did not suffice.
-    pub fn save_unhandled(&mut self, end: u64, cause: Cause, budget: &mut Budget) -> Result<bool> {
-        let (group, end) = (self.group.clone(), end.min(self.log.next));
-        let free = self.tx.scan(&FREE).only(&group).before(&(group.clone(), end));
-        // Every abandoned event spends budget, so one more than a batch shows whether any remain.
-        let limit =
-            (self.progress.free as usize).min(if cause == Cause::Abandoned { BATCH_EVENTS + 1 } else { usize::MAX });
-        for (_, open) in if limit > 0 { free.take(limit)? } else { vec![] } {
-            if cause == Cause::Expired && self.has_lasting_copy(open.seq)? {
-                continue;
-            }
-            if budget.is_spent() {
-                return Ok(false);
-            }
-            self.release("", &open)?;
-            let event = read_event(self.tx, &group, open.seq)?;
-            self.save(open, event, cause, budget)?;
+    /// Saves the events before `end`, which are about to expire. Returns `false` if the budget did not suffice.
+    pub fn save_expiring(&mut self, end: u64, bytes_max: u64, budget: &mut Budget) -> Result<bool> {
+        if !self.copy_held(end, budget)? {
+            return Ok(false);
         }
-        while self.progress.next.max(self.log.first) < end {
+        let from = self.tx.get_at(&EXAMINED, &self.group)?.map_or(0, |last| last + 1);
+        for open in self.free_batch(from, end)? {
             if budget.is_spent() {
                 return Ok(false);
+            }
+            if self.has_lasting_copy(open.seq)? {
+                budget.spend_least();
+                self.tx.put_at(&EXAMINED, &self.group, &open.seq)?;
+            } else {
+                self.save_free(open, Cause::Expired, bytes_max, budget)?;
+            }
+        }
+        let stop = self.save_unread(end, Cause::Expired, bytes_max, budget)?;
+        if stop == Stop::Full {
+            self.lose_unread(end)?;
+        }
+        Ok(stop != Stop::BudgetSpent)
+    }
+
+    /// Saves a batch of the events before `end`, whose trigger has been removed.
+    pub fn save_abandoned(&mut self, end: u64) -> Result<Stop> {
+        let mut budget = Budget::default();
+        for open in self.free_batch(0, end)? {
+            if budget.is_spent() {
+                return Ok(Stop::BudgetSpent);
+            }
+            // A trigger has copies of its free events already, so they need no more room.
+            self.save_free(open, Cause::Abandoned, u64::MAX, &mut budget)?;
+        }
+        self.save_unread(end, Cause::Abandoned, BYTES_MAX.get(), &mut budget)
+    }
+
+    /// Returns the first free events in `from..end`: one more than a budget can cover, which shows whether any remain.
+    fn free_batch(&self, from: u64, end: u64) -> Result<Vec<Open>> {
+        if self.progress.free == 0 || from >= end {
+            return Ok(vec![]);
+        }
+        let range = self.tx.scan(&FREE).from(&(self.group.clone(), from)).before(&(self.group.clone(), end));
+        let found = range.take((self.progress.free as usize).min(BATCH_EVENTS + 1))?;
+        Ok(found.into_iter().map(|(_, open)| open).collect())
+    }
+
+    fn save_free(&mut self, open: Open, cause: Cause, bytes_max: u64, budget: &mut Budget) -> Result<()> {
+        let seq = open.seq;
+        self.release("", &open)?;
+        if let Some(event) = read_event(self.tx, &self.group, seq)?
+            && self.save(open, &event, cause, bytes_max, budget)?
+        {
+            return Ok(());
+        }
+        budget.spend_least();
+        self.drop_copy(seq)?;
+        self.count_lost(1)
+    }
+
+    fn save_unread(&mut self, end: u64, cause: Cause, bytes_max: u64, budget: &mut Budget) -> Result<Stop> {
+        while self.progress.next.max(self.log.first) < end.min(self.log.next) {
+            if budget.is_spent() {
+                return Ok(Stop::BudgetSpent);
             }
             if let Some((open, event)) = self.read_next()?
-                && !self.save(open, Some(event), cause, budget)?
+                && !self.save(open, &event, cause, bytes_max, budget)?
             {
-                self.count_lost(end - self.progress.next)?;
-                self.progress.next = end;
+                self.progress.next -= 1;
+                return Ok(Stop::Full);
             }
         }
-        Ok(true)
+        Ok(Stop::Done)
+    }
+
+    /// Gives up the events before `end` that a [`Stop::Full`] has left.
+    pub fn lose_unread(&mut self, end: u64) -> Result<()> {
+        let events = end.min(self.log.next) - self.progress.next;
+        self.progress.next += events;
+        self.count_lost(events)
     }
 
     /// Copies the held events before `end`, whose attempts may yet fail. Returns `false` if the budget did not suffice.
-    pub fn copy_held(&mut self, end: u64, budget: &mut Budget) -> Result<bool> {
+    fn copy_held(&mut self, end: u64, budget: &mut Budget) -> Result<bool> {
         let held =
             if self.progress.given > 0 { self.tx.scan(&HELD).only(&self.group).take(usize::MAX)? } else { vec![] };
         for open in held.into_iter().flat_map(|(_, held)| held.open).filter(|open| open.seq < end) {
@@ -125,25 +191,25 @@ impl GroupTx<'_, '_> {
         Ok(self.tx.get_at(&EVENTS, &seq)?.map(|event| (Open::new(seq, &event), event)))
     }
 
-    /// Makes a dead letter, or returns `false` if the event is lost.
-    fn save(&mut self, open: Open, event: Option<Event>, cause: Cause, budget: &mut Budget) -> Result<bool> {
-        self.progress.gap |= cause == Cause::Expired;
-        let bytes = event.as_ref().map_or(LETTER_BYTES_MIN, |event| budget.spend(event));
+    /// Makes a dead letter, or returns `false` if there is no room for it.
+    fn save(&mut self, open: Open, event: &Event, cause: Cause, bytes_max: u64, budget: &mut Budget) -> Result<bool> {
+        let bytes = budget.spend(event);
         let total = self.tx.get_at(&UNHANDLED_BYTES, &self.group)?.unwrap_or_default() + bytes;
-        let Some(event) = event.filter(|_| total <= BYTES_MAX.get()) else {
-            budget.0 += LETTER_BYTES_MIN;
-            self.drop_copy(open.seq)?;
-            return self.count_lost(1).map(|()| false);
-        };
-        self.store_copy(open.seq, &event)?;
+        if total > bytes_max {
+            return Ok(false);
+        }
+        self.progress.gap |= cause == Cause::Expired;
+        self.store_copy(open.seq, event)?;
         self.renew_protection(open.seq)?;
         self.tx.put_at(&UNHANDLED, &(self.group.clone(), open.seq), &Unhandled { cause, bytes })?;
         self.tx.put_at(&UNHANDLED_BYTES, &self.group, &total)?;
-        let detail = match cause {
+        let what = match cause {
             Cause::Expired => "it expired before the group had handled it",
             Cause::Abandoned => "its trigger was removed before it had handled it",
         };
-        self.store_dead_letter(open, FailureReason::TimedOut, detail).map(|()| true)
+        let error = self.tx.get_at(&LAST_ERRORS, &(self.group.clone(), open.seq))?;
+        let detail = error.map_or(what.into(), |error| format!("{what}. Its last error: {error}"));
+        self.store_dead_letter(open, FailureReason::TimedOut, &detail).map(|()| true)
     }
 
     /// Gives back the room of a dead letter that is being removed.

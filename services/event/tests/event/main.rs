@@ -4,6 +4,7 @@ mod groups;
 mod model;
 mod offers;
 mod protection;
+mod releases;
 mod retries;
 mod signature;
 mod triggers;

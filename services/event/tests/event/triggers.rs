@@ -11,25 +11,25 @@ fn subscription(events: &Sandbox, name: &str, group: &str) -> SubscribeRequest {
     SubscribeRequest::default().topic(topic()).consumer(format!("function:{name}")).settings(settings).after(after)
 }
 
-fn join(events: &Sandbox, name: &str, group: &str) {
+pub fn join(events: &Sandbox, name: &str, group: &str) {
     events.call(subscription(events, name, group)).unwrap();
 }
 
-fn leave(events: &Sandbox, name: &str) {
+pub fn leave(events: &Sandbox, name: &str) {
     events.call(UnsubscribeRequest::default().topic(topic()).consumer(format!("function:{name}"))).unwrap();
 }
 
-fn next(events: &Sandbox, name: &str) -> Option<Delivery> {
+pub fn next(events: &Sandbox, name: &str) -> Option<Delivery> {
     events.call(PeekRequest::default().topic(topic()).consumer(format!("function:{name}"))).unwrap().delivery
 }
 
-fn settle(events: &Sandbox, delivery: Delivery, fails: bool) {
+pub fn settle(events: &Sandbox, delivery: Delivery, fails: bool) {
     let request = SettleRequest::default().topic(topic()).group(delivery.group).id(delivery.event.id);
     events.call(request.seq(delivery.seq).attempt(delivery.attempt).error(fails.then(|| "no".into()))).unwrap();
 }
 
 /// Handles all events that a function gets, once a removed predecessor has stopped.
-fn drain(events: &Sandbox, name: &str) -> String {
+pub fn drain(events: &Sandbox, name: &str) -> String {
     events.advance(Duration::from_secs(10));
     let mut handled = String::new();
     while let Some(delivery) = next(events, name) {
@@ -39,8 +39,59 @@ fn drain(events: &Sandbox, name: &str) -> String {
     handled
 }
 
-fn replay(group: &str) -> ReplayDeadLettersRequest {
+pub fn replay(group: &str) -> ReplayDeadLettersRequest {
     ReplayDeadLettersRequest::default().topic(topic()).group(group.into()).all(true)
+}
+
+pub fn reservation(group: &str) -> ReserveTriggerRequest {
+    ReserveTriggerRequest::default().topic(topic()).group(format!("function:{group}"))
+}
+
+#[test]
+fn every_name_is_free_for_ordinary_groups() {
+    for name in ["\u{10ffff}trigger/function:pay".to_string(), "\u{10ffff}".repeat(64)] {
+        let events = events();
+        join(&events, "pay", "");
+        events.call(ConfigureGroupRequest::default().topic(topic()).group(name.clone())).unwrap();
+        publish(&events, "a");
+        let ordinary = ConsumeRequest { group: name.clone(), ..Default::default() };
+        assert_eq!(values(&consume(&events, ordinary).unwrap()), "a");
+        let groups = events.call(GroupsV2Request::default().topic(topic()).triggers(true)).unwrap().groups;
+        assert_eq!(Vec::from_iter(groups.iter().map(|group| group.name.as_str())), [name.as_str(), "function:pay"]);
+        events.call(DeleteGroupRequest::default().topic(topic()).group(name)).unwrap();
+        assert_eq!(drain(&events, "pay"), "a");
+    }
+}
+
+#[test]
+fn an_abandoned_event_keeps_its_last_error() {
+    let events = events();
+    join(&events, "pay", "");
+    publish(&events, "a");
+    settle(&events, next(&events, "pay").unwrap(), true);
+    leave(&events, "pay");
+    assert_eq!(dead_letters(&events)[0].detail, "its trigger was removed before it had handled it. Its last error: no");
+}
+
+#[test]
+fn a_backlog_beyond_the_size_limit_waits_for_a_rollback_or_a_replay() {
+    for name in ["pay", "charge"] {
+        let events = events();
+        join(&events, "pay", "");
+        for _ in 0..3 {
+            events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 700] }).unwrap();
+        }
+        leave(&events, "pay");
+        events.advance(DAY);
+        let first = || events.call(GroupsV2Request::default().topic(topic()).triggers(true)).unwrap().groups.remove(0);
+        assert_eq!((first().dead_letters, first().lag, first().lost), (2048, 52, 0));
+        events.call(reservation(name).resume(true)).unwrap();
+        join(&events, name, "");
+        while name == "charge" && events.call(replay("function:pay").to("function:charge".into())).unwrap().events > 0 {
+        }
+        events.advance(DAY);
+        assert_eq!((first().lag, dead_letters(&events)), (2100, vec![]), "{name}");
+    }
 }
 
 #[test]
@@ -89,7 +140,7 @@ fn a_replay_to_another_trigger_leaves_out_what_that_one_has_received() {
     refused(events.call(replay("function:old")), "event.replaydeadletters", NO_TRIGGER);
     refused(events.call(replay("function:old").to("function:typo".into())), "event.replaydeadletters", NO_TRIGGER);
     let counts = events.call(replay("function:old").to("function:new".into())).unwrap();
-    assert_eq!((counts.events, counts.duplicates, counts.remaining), (2, 1, 0));
+    assert_eq!((counts.events, counts.duplicates, counts.remaining), (1, 1, 1));
     assert_eq!(next(&events, "new").unwrap().origin, "function:old");
     assert_eq!(drain(&events, "new"), "a");
 }

@@ -1,7 +1,8 @@
-//! Tests of the events that expire before a configured group has handled them.
+//! Tests of the events that expire before a group has handled them.
 
 use super::retries::{MS, configure, dead_letters, group, replay_all, state, take};
 use super::*;
+use service_event::internals::retention::trim;
 
 #[test]
 fn unread_blocked_and_held_events_survive_their_expiry_without_a_dead_message() {
@@ -80,4 +81,40 @@ fn format_6_makes_no_such_dead_letters() {
     publish(&events, "a");
     events.advance(DAY * 8);
     assert_eq!((dead_letters(&events), state(&events).lost), (vec![], 0));
+}
+
+#[test]
+fn groups_without_settings_share_one_size_limit_until_they_are_no_longer_read() {
+    let events = events();
+    for group in ["g", "h"] {
+        consume(&events, ConsumeRequest { group: group.into(), ..Default::default() }).unwrap();
+    }
+    for _ in 0..2 {
+        events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600] }).unwrap();
+    }
+    events.advance(DAY * 15);
+    assert_eq!((state(&events).dead_letters, state(&events).lost), (1024, 176));
+    events.advance(DAY * 31);
+    publish(&events, "a");
+    events.advance(DAY * 8);
+    assert_eq!(dead_letters(&events), []);
+}
+
+#[test]
+fn one_command_examines_only_a_batch_of_the_free_events() {
+    let events = Sandbox::new(service().reconcile(EVENTS.name(), |tx| {
+        trim(tx, TrimRequest::default())?;
+        assert_eq!(tx.timer("trim")?, Some(tx.now()), "another command must follow");
+        Ok(vec!["trimmed".into()])
+    }));
+    configure(&events, 1, 1, 1);
+    events.call(PublishBatchRequest { topic: topic(), events: vec![News::default(); 600] }).unwrap();
+    events.advance(DAY * 8);
+    assert_eq!([replay_all(&events), replay_all(&events)], [(500, 100), (100, 0)]);
+    publish(&events, "a");
+    assert_eq!(events.reconcile().unwrap(), ["trimmed"]);
+    events.advance(DAY * 8);
+    assert_eq!((state(&events).lag, state(&events).dead_letters), (600, 1));
+    events.advance(DAY * 20);
+    assert_eq!(state(&events).dead_letters, 601);
 }

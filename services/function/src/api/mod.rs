@@ -57,7 +57,8 @@ endpoints! { function [BuiltIn, HostsCode, ServesVisitors, InPackages, LongJobs,
     internal frees Command Sweep(SweepRequest) -> Done, key name;
     internal Command Append(AppendRequest) -> Done, key name;
     internal Command Tick(TickRequest) -> Done, key name;
-    internal Command Wake(WakeRequest) -> Done, key name;
+    // Its timers also fire while the account is paused, so that a trigger joins its group before its events expire.
+    internal frees Command Wake(WakeRequest) -> Done, key name;
     internal Command Advance(AdvanceRequest) -> Done, key name;
     [RestoreStep] internal since(Format::V6) Command SetId(SetIdRequest) -> Done, key name;
     internal since(Format::V6) Query ReadPosition(ReadPositionRequest) -> ConsumeRequest, key name;

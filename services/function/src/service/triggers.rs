@@ -12,7 +12,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
-use sdk::{Format, Retry, is_account_blocked};
+use sdk::{Format, JobState, Retry, is_account_blocked};
 use serde_json::json;
 use service_event::trigger::{EarlierForm, TriggerSettings, peek};
 use service_event::{
@@ -101,16 +101,19 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
     }
     if tx.fired().is_some() {
         report_long_pause(tx, &record)?;
+        if !record.shown.is_in_group() {
+            rewatch_later(tx, &record)?;
+        }
     }
     if !req.why.is_empty() {
         wake_after(tx, BLOCKED_WAIT)?;
-    } else if !is_waiting && !is_running(tx, EVENTS)? {
+    } else if !is_waiting && tx.job(EVENTS)? != Some(JobState::Running) {
         if subscription::convert(tx, &mut record)? {
             tx.put(&FUNCTION, &record)?;
-            return rewatch_later(tx, &record).map(|()| Done {});
+            rewatch_later(tx, &record)?;
+        } else if !is_running(tx, EVENTS)? {
+            tx.start(EVENTS, position_of(record), Retry::never())?.if_failed(req)?;
         }
-        let consume = position_of(record);
-        tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
     }
     Ok(Done {})
 }

@@ -156,6 +156,21 @@ fn an_event_whose_call_meets_a_suspension_keeps_its_retries_and_continues_at_onc
 }
 
 #[test]
+fn a_trigger_that_is_paused_during_the_upgrade_joins_its_group_before_its_events_expire() {
+    assert!(wire::Endpoint::of::<WakeRequest>().frees, "a node would hold its timer");
+    let mut both = Both::new(Format::V6);
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.functions.provide(Arc::new(SharedGateway(Arc::new(Suspended))));
+    both.publish(json!({"calls": ["Debit"], "fail": true}));
+    (0..3).for_each(|_| both.run(3600));
+    both.set_format(Format::V7);
+    both.run(3600);
+    both.events.advance(Duration::from_secs(8 * 86_400));
+    let listed = both.events.call(service_event::DeadLettersRequest::default().topic("orders".into())).unwrap();
+    assert_eq!(listed.dead_letters.len(), 1);
+}
+
+#[test]
 fn an_attempt_that_a_suspension_interrupts_keeps_its_journal_for_60_days() {
     for (format, days, is_kept) in [(Format::V6, 8, false), (Format::V7, 60, true), (Format::V7, 62, false)] {
         let mut both = Both::new(format);

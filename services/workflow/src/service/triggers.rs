@@ -80,12 +80,17 @@ pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
     if tx.fired().is_some() {
         report_long_pause(tx, &triggers)?;
     }
-    if triggers.topic.is_empty() || is_running(tx, EVENTS)? {
+    if triggers.topic.is_empty() {
         return Ok(Done {});
+    }
+    if tx.fired().is_some() && !triggers.is_in_group {
+        rewatch_later(tx)?;
     }
     if subscription::convert(tx, &mut triggers)? {
         tx.put(&TRIGGERS, &triggers)?;
         rewatch_later(tx)?;
+    } else if is_running(tx, EVENTS)? {
+        return Ok(Done {});
     } else if req.why.is_empty() {
         let Triggers { topic, position, is_in_group, .. } = triggers;
         let consume = ConsumeRequest { name: req.name.clone(), topic, after: position, is_in_group };

@@ -103,13 +103,14 @@ async fn a_rollback_to_a_consumer_with_a_group_skips_what_its_replacement_has_ha
 }
 
 #[tokio::test]
-async fn a_replay_to_another_consumer_says_what_it_has_dropped() -> Result<()> {
+async fn a_replay_to_another_consumer_leaves_the_dead_letters_of_events_that_it_has_received() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "dropped").await?;
     let other = "[functions.charge]\nfile = 'f.js'\ntopic = 'orders'\nscopes = ['wallet']";
     project.push_consumer("pay", &format!("max_attempts = 1\nenv.DOWN = 'yes'\n{other}"))?;
     project.order(1).await?;
     project.reaches("2", 1).await?;
-    assert_has(&project.dead_letters("charge --from pay --replay")?, &["replayed 0, dropped 1 that charge has"]);
+    assert_has(&project.dead_letters("charge --from pay --replay")?, &["replayed 0, left 1 that charge has"]);
+    project.reaches("2", 1).await?;
     node.check_no_panic()
 }

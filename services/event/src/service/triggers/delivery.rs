@@ -4,7 +4,7 @@ use super::{SUBSCRIBERS, Trigger};
 use crate::api::*;
 use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING};
 use crate::service::log::{EVENTS, Event, Log, TOPIC, id_of, to_response};
-use crate::service::retry::{Failure, NextAttempt, origin_of, read_event};
+use crate::service::retry::{Failure, LAST_ERRORS, NextAttempt, origin_of, read_event};
 use crate::service::settings::QUEUES;
 use crate::service::unhandled::BATCH_EVENTS;
 use crate::service::{causes, names, upgrades};
@@ -74,6 +74,7 @@ pub fn settle(tx: &mut Tx, req: SettleRequest) -> Result<SettleResponse> {
         Some(detail) => {
             unread.map(|(open, _)| work.store_free(open)).transpose()?;
             if let Some(open) = work.find("", req.seq)?.filter(|open| open.attempt() == req.attempt) {
+                work.tx.put_at(&LAST_ERRORS, &(group, req.seq), detail)?;
                 work.failed("", open, Failure { reason: FailureReason::Rejected, detail, next: NextAttempt::BackOff })?;
             }
         }

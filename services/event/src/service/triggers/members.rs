@@ -4,20 +4,21 @@
 //! |---|---|
 //! | a group that has a consumer | where that one stops |
 //! | a group in place of another one of this topic | at the end of the topic |
-//! | a reserved group, or one that it names with `group` | at the group's position, with the abandoned events |
+//! | a reserved group, or one without a successor that it names with `group` | at the group's position, with the abandoned events |
 //! | in a conversion | at the position that it has kept itself |
 //! | otherwise | at the end of the topic |
 //!
-//! When the last consumer leaves, its unfinished events are *abandoned*: they become dead letters.
+//! When the last consumer leaves, its unfinished events are *abandoned*: they become dead letters. Those beyond the
+//! size limit stay in the topic, until there is room or a consumer resumes.
 
 use super::delivery::head;
-use super::{Handover, Pending, SUBSCRIBERS, TRIGGERS, Trigger};
+use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger};
 use crate::api::*;
 use crate::service::groups::{GROUPS, GroupTx, NOBODY, Open, WAITING};
 use crate::service::positions::JUMPS;
 use crate::service::retry::{DEAD_KEPT_FOR, origin_of};
 use crate::service::settings::Policy;
-use crate::service::unhandled::{BATCH_EVENTS, Budget, Cause, UNHANDLED};
+use crate::service::unhandled::{BATCH_EVENTS, Cause, Stop, UNHANDLED};
 use crate::service::{log, names, watch};
 use crate::trigger::{SubscribeRequest, UnsubscribeRequest};
 use sdk::prelude::*;
@@ -38,17 +39,20 @@ pub fn subscribe(tx: &mut Tx, mut req: SubscribeRequest) -> Result<LeaveResponse
     }
     // Position 0 means that the topic did not exist.
     let mut start = if req.after == 0 { 0 } else { tx.get_or_default(&JUMPS)?.seq(req.after) + 1 };
-    let mut change = TriggerTx::on(tx, &req.topic, &group)?;
     // A consumer that changes its group has had every event so far in the old one.
-    let has_moved = earlier.is_some_and(|earlier| earlier != group) && !req.is_conversion;
-    change.trigger.is_reserved &= !has_moved;
+    let left = earlier.filter(|earlier| *earlier != group && !req.is_conversion);
+    let has_moved = left.is_some();
+    if let Some(left) = left {
+        replace(tx, &req.topic, &left, &group)?;
+    }
+    let mut change = TriggerTx::on(tx, &req.topic, &group)?;
     if start > change.work.log.next || has_moved {
         start = change.work.log.next;
     }
     if !std::mem::take(&mut req.is_busy) {
         change.end_handover(|handover| handover.consumer == req.consumer);
     }
-    change.join(&req, start, !req.settings.group.is_empty() && !has_moved)?;
+    change.join(&req, start)?;
     change.work.drop_missing()?;
     let (trigger, work) = (&change.trigger, &mut change.work);
     if trigger.delivers_to(&req.consumer) && work.queue.waiting == 0 {
@@ -78,26 +82,17 @@ pub fn unsubscribe(tx: &mut Tx, req: UnsubscribeRequest) -> Result<LeaveResponse
     change.end()
 }
 
-pub fn reserve(tx: &mut Tx, req: ReserveTriggerRequest) -> Result<ReserveTriggerResponse> {
-    names::check_trigger(&req.group)?;
-    if !req.cancel {
-        log::create(tx)?;
+/// Records that the work of the group `old` passes to `new`. Neither then resumes where its last consumer stopped.
+pub(super) fn replace(tx: &mut Tx, topic: &str, old: &String, new: &String) -> Result<()> {
+    for (group, other) in [(old, new), (new, old)] {
+        let mut change = TriggerTx::on(tx, topic, group)?;
+        if change.work.exists() {
+            change.end_reservation();
+            change.trigger.successor = Some(other.clone());
+            change.end()?;
+        }
     }
-    let mut change = TriggerTx::on(tx, &req.topic, &names::of_trigger(&req.group))?;
-    // The first reservation stays, so that a push which is repeated keeps the events since its first attempt.
-    if change.trigger.active().is_some() || change.trigger.is_reserved != req.cancel {
-        return Ok(ReserveTriggerResponse {});
-    }
-    if req.cancel && change.is_unused() && change.work.queue.dead == 0 {
-        return change.work.delete().map(|()| ReserveTriggerResponse {});
-    }
-    let resumes = req.resume && change.work.exists();
-    if !req.cancel && !resumes {
-        change.skip_to(change.work.log.next);
-    }
-    change.trigger.is_reserved = !req.cancel;
-    change.forget_later()?;
-    change.end().map(|_| ReserveTriggerResponse {})
+    Ok(())
 }
 
 /// Continues the pending work of a group, and ends a handover whose time has passed.
@@ -111,7 +106,10 @@ pub fn proceed(tx: &mut Tx, req: ProceedRequest) -> Result<LeaveResponse> {
         if may_delete && change.work.queue.dead == 0 && change.trigger.pending.is_none() {
             return change.work.delete().map(|()| LeaveResponse {});
         }
-        change.trigger.is_reserved &= !may_delete;
+        if may_delete {
+            change.end_reservation();
+            change.trigger.is_rolled_back = false;
+        }
         change.forget_later()?;
     }
     change.end_handover(|handover| handover.until <= Some(now));
@@ -130,24 +128,25 @@ pub fn rewind(tx: &mut Tx, next: u64) -> Result<()> {
 }
 
 /// A change to the group of a trigger.
-struct TriggerTx<'t, 'a> {
-    work: GroupTx<'t, 'a>,
-    trigger: Trigger,
+pub(super) struct TriggerTx<'t, 'a> {
+    pub work: GroupTx<'t, 'a>,
+    pub trigger: Trigger,
     stored: Trigger,
 }
 
 impl<'t, 'a> TriggerTx<'t, 'a> {
-    fn on(tx: &'t mut Tx<'a>, topic: &str, group: &String) -> Result<Self> {
+    pub fn on(tx: &'t mut Tx<'a>, topic: &str, group: &String) -> Result<Self> {
         let stored = Trigger::read(tx, group)?;
         Ok(TriggerTx { work: GroupTx::on_any(tx, topic, group)?, trigger: stored.clone(), stored })
     }
 
     /// Returns whether the group has never had a consumer.
-    fn is_unused(&self) -> bool {
+    pub fn is_unused(&self) -> bool {
         self.work.queue.policy.is_none()
     }
 
-    fn join(&mut self, req: &SubscribeRequest, start: u64, resumes: bool) -> Result<()> {
+    fn join(&mut self, req: &SubscribeRequest, start: u64) -> Result<()> {
+        let resumes = !req.settings.group.is_empty() && self.trigger.successor.is_none();
         let place = self.trigger.consumers.iter().position(|member| member.consumer == req.consumer);
         let has_others = self.trigger.consumers.len() > usize::from(place.is_some());
         match (req.is_conversion, has_others) {
@@ -163,15 +162,17 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             None if req.is_conversion => self.trigger.consumers.insert(0, member),
             None => self.trigger.consumers.push(member),
         }
-        self.trigger.is_reserved = false;
+        if place.is_none() {
+            (self.trigger.reservation, self.trigger.is_rolled_back, self.trigger.successor) = (None, false, None);
+        }
         Ok(())
     }
 
     /// Sets the position for the consumer of a group that has none.
     fn start(&mut self, start: u64, resumes: bool) -> Result<()> {
-        if self.is_unused() && !(self.trigger.is_reserved && self.work.progress.next <= start) {
+        if self.is_unused() && !(self.trigger.reservation.is_some() && self.work.progress.next <= start) {
             self.restart(start);
-        } else if self.trigger.is_reserved || resumes {
+        } else if self.trigger.reservation.is_some() || resumes {
             let from = self.latest_start();
             // The events from before the latest start stay dead letters, and may still have to become them.
             if !matches!(self.trigger.pending, Some(Pending::AbandonBefore(end)) if end <= from) {
@@ -195,6 +196,10 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             self.work.protect(&open, &origin)?;
             self.work.keep_copy(open.seq)?;
             self.work.store_free(Open { tries: failures, ..open })?;
+        } else if let Some((open, _)) = head(self.work.tx, &self.work.group, &self.work.progress, &self.work.log)? {
+            // A pause may have interrupted its first attempt.
+            let origin = self.work.group.clone();
+            self.work.protect_interrupted(&open, &origin)?;
         }
         Ok(())
     }
@@ -212,17 +217,27 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
     }
 
     /// Leaves out the events that were published while the group had no consumer.
-    fn skip_to(&mut self, start: u64) {
+    pub fn skip_to(&mut self, start: u64) {
         let next = self.work.progress.next;
         let from = match self.trigger.pending {
             _ if !self.work.exists() => return self.restart(start),
-            Some(Pending::AbandonBefore(end)) => end,
+            Some(Pending::AbandonBefore(end)) => end.max(next),
             _ => std::mem::replace(&mut self.work.progress.next, start.max(next)),
         };
         let skipped = &mut self.trigger.skipped;
         skipped.push((from, start.max(from)));
         if skipped.len() > SKIPPED_RANGES_MAX {
-            skipped[0].1 = skipped.remove(1).1;
+            skipped.remove(0);
+        }
+    }
+
+    /// Ends the reservation, and returns to the earlier position unless collected events have become dead letters.
+    pub fn end_reservation(&mut self) {
+        let next = &mut self.work.progress.next;
+        if self.trigger.reservation.take() == Some(Reservation::Skips)
+            && let Some((from, _)) = self.trigger.skipped.pop_if(|(_, to)| *next <= *to)
+        {
+            *next = from.min(*next);
         }
     }
 
@@ -252,20 +267,25 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         }
     }
 
-    /// Abandons a batch of events, and returns the work that remains.
-    fn abandon(&mut self, end: u64) -> Result<Option<Pending>> {
+    /// Abandons a batch of events, and returns whether another can follow at once.
+    fn abandon(&mut self, end: u64) -> Result<bool> {
         for (_, waiting) in self.work.tx.scan(&WAITING).only(&self.work.group).take(usize::MAX)? {
             self.work.free(NOBODY, waiting.open)?;
         }
-        if !self.work.save_unhandled(end, Cause::Abandoned, &mut Budget::default())? {
-            return Ok(Some(Pending::AbandonBefore(end)));
+        match self.work.save_abandoned(end)? {
+            Stop::BudgetSpent => return Ok(true),
+            Stop::Full if self.latest_start() < end => return Ok(false),
+            // The group has to move on to a later start.
+            Stop::Full => self.work.lose_unread(end)?,
+            Stop::Done => {}
         }
+        self.trigger.pending = None;
         self.work.progress.next = self.work.progress.next.max(self.latest_start().min(self.work.log.next));
-        Ok(None)
+        Ok(false)
     }
 
-    /// Takes back a batch of abandoned events, and returns the work that remains.
-    fn resume(&mut self, from: u64) -> Result<Option<Pending>> {
+    /// Takes back a batch of abandoned events, and returns whether another follows.
+    fn resume(&mut self, from: u64) -> Result<bool> {
         let group = self.work.group.clone();
         let batch = self.work.tx.scan(&UNHANDLED).only(&group).from(&(group.clone(), from)).take(BATCH_EVENTS)?;
         for ((_, seq), _) in batch.iter().filter(|(_, letter)| letter.cause == Cause::Abandoned) {
@@ -273,31 +293,28 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
                 self.work.deliver_again(open)?;
             }
         }
-        Ok(batch.get(BATCH_EVENTS - 1).map(|((_, last), _)| Pending::ResumeFrom(last + 1)))
+        self.trigger.pending = batch.get(BATCH_EVENTS - 1).map(|((_, last), _)| Pending::ResumeFrom(last + 1));
+        Ok(self.trigger.pending.is_some())
     }
 
-    fn forget_later(&mut self) -> Result<()> {
+    pub fn forget_later(&mut self) -> Result<()> {
         let (name, due) = (format!("forget/{}", self.work.group), self.work.tx.now().plus(DEAD_KEPT_FOR));
-        let request = self.timer_request().is_expired(true);
+        let request = self.work.proceed_request().is_expired(true);
         self.work.tx.set_timer(&name, due, request)
     }
 
-    fn timer_request(&self) -> ProceedRequest {
-        ProceedRequest::default().topic(self.work.topic.clone()).group(self.work.group.clone())
-    }
-
-    fn end(mut self) -> Result<LeaveResponse> {
+    pub fn end(mut self) -> Result<LeaveResponse> {
+        let mut due = self.trigger.handover.as_ref().and_then(|handover| handover.until);
         if let Some(pending) = self.trigger.pending {
-            self.trigger.pending = match pending {
+            let has_more = match pending {
                 Pending::AbandonBefore(end) => self.abandon(end)?,
                 Pending::ResumeFrom(from) => self.resume(from)?,
             };
+            due = has_more.then(|| self.work.tx.now()).or(due);
             self.work.progress.freed += u64::from(self.trigger.pending.is_none());
         }
-        let handover_ends = self.trigger.handover.as_ref().and_then(|handover| handover.until);
-        if let Some(due) = self.trigger.pending.map(|_| self.work.tx.now()).or(handover_ends) {
-            let request = self.timer_request();
-            self.work.tx.set_timer(&format!("proceed/{}", self.work.group), due, request)?;
+        if let Some(due) = due {
+            self.work.proceed_at(due)?;
         }
         if let Some(active) = self.trigger.consumers.last() {
             self.work.queue.policy = Some(Policy::of_trigger(active));

@@ -5,10 +5,12 @@
 
 pub mod delivery;
 pub mod members;
+pub mod reservations;
 pub mod transfer;
 
 use super::groups::GroupTx;
 use super::watch;
+use crate::api::ProceedRequest;
 use crate::trigger::SubscribeRequest;
 use sdk::prelude::*;
 
@@ -21,8 +23,12 @@ pub static SUBSCRIBERS: Table<String, String> = Table::new("subscribers");
 pub struct Trigger {
     /// The consumers, in the order in which they joined. Only the last one gets events.
     pub consumers: Vec<SubscribeRequest>,
-    /// Whether the group has no consumer, but collects events for the next one.
-    pub is_reserved: bool,
+    /// It is set if the group has no consumer, but a release is about to deploy one.
+    reservation: Option<Reservation>,
+    /// Whether a rollback takes or has taken its last consumer away, so that the next reservation resumes.
+    is_rolled_back: bool,
+    /// The stored name of the group that does its work in place of its last consumer. It must then not resume.
+    successor: Option<String>,
     /// The ranges `from..to` of the events that were published before the group began, or between its consumers.
     skipped: Vec<(u64, u64)>,
     /// The work that remains after the last consumer has left or a new one has come. No event is delivered meanwhile.
@@ -31,8 +37,15 @@ pub struct Trigger {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+enum Reservation {
+    Resumes,
+    /// It has added the last of the skipped ranges.
+    Skips,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 enum Pending {
-    /// The unfinished events before this sequence number become dead letters.
+    /// The unfinished events before this sequence number become dead letters, as far as there is room.
     AbandonBefore(u64),
     /// The dead letters that were made in that way return to the group, from this sequence number on.
     ResumeFrom(u64),
@@ -62,10 +75,15 @@ impl Trigger {
         self.active() == Some(consumer) && self.pending.is_none() && is_handed_over
     }
 
-    /// Returns the end of the events that must not expire unnoticed. A group that has no consumer wants no new events.
+    /// Returns whether the group has no consumer, but collects events for the next one.
+    pub fn is_collecting(&self) -> bool {
+        self.consumers.is_empty() && (self.reservation.is_some() || (self.is_rolled_back && self.successor.is_none()))
+    }
+
+    /// Returns the end of the events that must not expire unnoticed.
     pub fn wanted_before(&self) -> u64 {
         match self.pending {
-            _ if self.active().is_some() || self.is_reserved => u64::MAX,
+            _ if self.active().is_some() || self.is_collecting() => u64::MAX,
             Some(Pending::AbandonBefore(end)) => end,
             _ => 0,
         }
@@ -73,6 +91,20 @@ impl Trigger {
 }
 
 impl GroupTx<'_, '_> {
+    /// Lets further abandoned events become dead letters, after some have been removed.
+    pub fn use_freed_room(&mut self) -> Result<()> {
+        if Trigger::read(self.tx, &self.group)?.pending.is_some() { self.proceed_at(self.tx.now()) } else { Ok(()) }
+    }
+
+    fn proceed_at(&mut self, due: Time) -> Result<()> {
+        let request = self.proceed_request();
+        self.tx.set_timer(&format!("proceed/{}", self.group), due, request)
+    }
+
+    fn proceed_request(&self) -> ProceedRequest {
+        ProceedRequest::default().topic(self.topic.clone()).group(self.group.clone())
+    }
+
     pub fn wake_trigger(&mut self) -> Result<()> {
         let trigger = Trigger::read(self.tx, &self.group)?;
         trigger.active().map_or(Ok(()), |consumer| watch::wake(self.tx, watch::watcher_of(consumer)))

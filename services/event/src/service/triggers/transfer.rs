@@ -2,7 +2,8 @@
 
 use super::Trigger;
 use crate::api::*;
-use crate::service::groups::{GroupTx, NOBODY, Open};
+use crate::service::dead::DEAD;
+use crate::service::groups::{FREE, GroupTx, Open, WAITING};
 use crate::service::log::Event;
 use crate::service::names;
 use crate::service::protection::Protection;
@@ -31,15 +32,30 @@ pub fn need_consumer(tx: &Tx, group: &String) -> Result<Trigger> {
     Ok(trigger)
 }
 
-/// Moves as many of the dead letters `seqs` as fit into one command.
+/// Returns whether a group has read an event, but has not finished it.
+fn is_unfinished(rows: &impl Read, group: &str, seq: u64) -> Result<bool> {
+    let key = (group.to_string(), seq);
+    Ok(rows.get_at(&FREE, &key)?.is_some()
+        || rows.get_at(&WAITING, &key)?.is_some()
+        || rows.get_at(&DEAD, &key)?.is_some())
+}
+
+/// Moves as many of the dead letters `seqs` as fit into one command. Those whose event `to` has received itself stay,
+/// because it may do other work than `from`.
 pub fn replay(tx: &mut Tx, topic: &str, from: &str, to: &String, seqs: Vec<u64>) -> Result<DeadLetterCounts> {
     let trigger = need_consumer(tx, to)?;
     let Some(mut source) = GroupTx::on(tx, topic, from)?.filter(|_| names::is_trigger(from)) else {
         return Err(NO_TRIGGER.because("group: with `to`, it must be the group of a trigger of this topic"));
     };
     let (mut letters, mut budget) = (vec![], Budget::default());
+    let mut duplicates = 0;
     for seq in seqs {
         let origin = origin_of(source.tx, from, seq)?;
+        let is_new = origin == *to || trigger.skipped.iter().any(|(from, to)| (*from..*to).contains(&seq));
+        if !is_new || is_unfinished(source.tx, to, seq)? {
+            duplicates += 1;
+            continue;
+        }
         let Some(open) = source.take_dead_letter(seq)? else { continue };
         match read_event(source.tx, from, seq)? {
             Some(event) => {
@@ -53,24 +69,16 @@ pub fn replay(tx: &mut Tx, topic: &str, from: &str, to: &String, seqs: Vec<u64>)
             break;
         }
     }
-    let mut counts = DeadLetterCounts::default().events(letters.len() as i32).remaining(source.queue.dead as i64);
+    let counts = DeadLetterCounts::default().events(letters.len() as i32).remaining(source.queue.dead as i64);
     source.end()?;
 
     let mut target = GroupTx::on_any(tx, topic, to)?;
     for Letter { open, event, origin, protection } in letters {
         let seq = open.seq;
-        let is_open = target.find("", seq)?.is_some() || target.find(NOBODY, seq)?.is_some();
-        let is_new = origin == *to || trigger.skipped.iter().any(|(from, to)| (*from..*to).contains(&seq));
-        if let Some(own) = target.take_dead_letter(seq)? {
-            target.deliver_again(own)?;
-        } else if is_new && !is_open {
-            target.store_copy(seq, &event)?;
-            target.tx.put_at(&ORIGINS, &(to.clone(), seq), &origin)?;
-            target.deliver_again(open)?;
-            protection.map(|protection| target.store_protection(seq, protection)).transpose()?;
-        } else {
-            counts.duplicates += 1;
-        }
+        target.store_copy(seq, &event)?;
+        target.tx.put_at(&ORIGINS, &(to.clone(), seq), &origin)?;
+        target.deliver_again(open)?;
+        protection.map(|protection| target.store_protection(seq, protection)).transpose()?;
     }
-    target.end().map(|_| counts)
+    target.end().map(|_| counts.duplicates(duplicates))
 }

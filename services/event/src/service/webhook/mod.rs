@@ -34,7 +34,6 @@ const OVERLAP: Duration = Duration::from_secs(86_400);
 pub static HOOKED: Row<Vec<String>> = Row::new("hooked");
 
 pub fn set(tx: &mut Tx, req: SetWebhookRequest) -> Result<SetWebhookResponse> {
-    super::names::check_ordinary(&req.group)?;
     Url::parse(&req.url).map_err(|why| BAD_WEBHOOK.because(format!("url: {why}")))?;
     let mut hooked = tx.get_or_default(&HOOKED)?;
     if !hooked.contains(&req.group) {
