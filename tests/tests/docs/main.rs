@@ -1,17 +1,20 @@
 //! Runs the examples of the README and the manual against real nodes, and compares their output.
 //!
-//! In a `console` block, `$ ` starts a command and the lines after it are its output; blocks that cannot run use `sh`.
-//! `…` matches any text, white space is ignored, and a last line `^C` marks a command that does not end by itself.
+//! `CONTRIBUTING.md` describes how a page shows commands, files, diffs and scripts, under "The manual".
 //! Each page gets one bash and a fresh `commons dev` of one node, or of N (0 for none) with `<!-- test nodes: N -->`.
 //!
 //! Set `DOCS_PAGE` to a part of a file name to run only that page.
 
+mod diff;
+mod markdown;
+mod mechanism;
 mod page;
+mod reader;
+mod scripts;
 mod shell;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use page::Page;
-use shell::Shell;
 use std::path::{Path, PathBuf};
 
 /// These pages show commands that build or measure the source tree, which the test cannot run.
@@ -88,24 +91,10 @@ async fn check_with(commons: &Path, paths: Vec<PathBuf>) -> Result<()> {
     let (mut examples, mut failures) = (0, Vec::new());
     for path in paths {
         let name = path.strip_prefix(root())?.display().to_string();
-        let page = Page::parse(&std::fs::read_to_string(&path)?).with_context(|| name.clone())?;
-        examples += page.examples.len();
-        if page.examples.is_empty() || !name.contains(&only) {
-            continue;
-        }
-        let mut shell =
-            Shell::start(commons, page.nodes).await.with_context(|| format!("{name}: starting the nodes"))?;
-        for example in &page.examples {
-            let at = format!("{name}:{}\n$ {}", example.line, example.command);
-            match shell.run(example).await {
-                Ok(None) => {}
-                Ok(Some(actual)) => failures.push(format!("{at}\nexpected:\n{}actual:\n{actual}", example.output)),
-                Err(error) => {
-                    // The shell is stuck or gone, so the rest of the page cannot run.
-                    failures.push(format!("{at}\n{error:#}"));
-                    break;
-                }
-            }
+        let page = Page::parse(&name, &std::fs::read_to_string(&path)?)?;
+        examples += page.steps.len();
+        if !page.steps.is_empty() && name.contains(&only) {
+            failures.extend(reader::follow(commons, &name, &page).await?);
         }
     }
     ensure!(examples > 0, "no examples were found");

@@ -1,13 +1,40 @@
 //! Finds the examples in a Markdown page, and decides whether an output matches the one that the page shows.
 
-use anyhow::{Context, Result, ensure};
+use crate::markdown::{self, Block};
+use anyhow::{Context, Result, bail, ensure};
+use std::path::{Component, Path};
 use std::process::{Command, Stdio};
 
 /// The runnable part of a page.
 pub struct Page {
     /// The size of the `commons dev` cluster that runs before the first command.
     pub nodes: u16,
-    pub examples: Vec<Example>,
+    pub steps: Vec<Step>,
+}
+
+/// Something that the reader of a page does.
+pub enum Step {
+    Command(Example),
+    Edit(Edit),
+    Script(Script),
+}
+
+/// A file to save, or a diff to apply to it.
+pub struct Edit {
+    /// The line of the opening fence.
+    pub line: usize,
+    /// The path, relative to the shell's current directory.
+    pub file: String,
+    pub text: String,
+    pub is_diff: bool,
+}
+
+/// JavaScript to run, and the output that the page shows for it.
+pub struct Script {
+    /// The line of the opening fence.
+    pub line: usize,
+    pub code: String,
+    pub output: String,
 }
 
 /// A command and the output that the page shows for it.
@@ -21,21 +48,45 @@ pub struct Example {
 }
 
 impl Page {
-    pub fn parse(text: &str) -> Result<Page> {
-        let mut page = Page { nodes: 1, examples: Vec::new() };
-        let mut lines = (1..).zip(text.lines());
-        while let Some((_, line)) = lines.next() {
-            if let Some(nodes) = line.strip_prefix("<!-- test nodes: ") {
-                page.nodes = nodes.trim_end_matches(" -->").parse().context("invalid number of test nodes")?;
-            } else if line.trim() == "```console" {
-                page.examples.extend(block(lines.by_ref().take_while(|(_, line)| line.trim() != "```"))?);
-            }
+    pub fn parse(name: &str, text: &str) -> Result<Page> {
+        let mut page = Page { nodes: 1, steps: Vec::new() };
+        if let Some(nodes) = text.lines().find_map(|line| line.strip_prefix("<!-- test nodes: ")) {
+            let nodes = nodes.trim_end_matches(" -->").parse();
+            page.nodes = nodes.with_context(|| format!("{name}: invalid number of test nodes"))?;
+        }
+        for block in markdown::blocks(name, text)? {
+            let line = block.line;
+            page.add(block).with_context(|| format!("{name}:{line}"))?;
         }
         Ok(page)
     }
+
+    fn add(&mut self, Block { line, words, file, text }: Block) -> Result<()> {
+        match (file, &words[..]) {
+            (Some(_), ["console"] | [_, _, ..]) => bail!("a block with a file name is saved, so it cannot also run"),
+            (Some(file), _) => {
+                let is_inside = Path::new(file).components().all(|part| matches!(part, Component::Normal(_)));
+                ensure!(is_inside, "the file must be in or below the current directory");
+                self.steps.push(Step::Edit(Edit { line, file: file.into(), text, is_diff: words == ["diff"] }));
+            }
+            (None, ["diff"]) => bail!("a diff needs the name of its file above it"),
+            (None, ["console"]) => {
+                let examples = commands((line + 1..).zip(text.lines()))?;
+                self.steps.extend(examples.into_iter().map(Step::Command));
+            }
+            (None, ["js", "run"]) => self.steps.push(Step::Script(Script { line, code: text, output: String::new() })),
+            (None, [_, "output"]) => match self.steps.last_mut() {
+                Some(Step::Script(script)) if script.output.is_empty() => script.output = text,
+                _ => bail!("this output follows no `js run` block"),
+            },
+            (None, [] | [_]) => {}
+            (None, _) => bail!("unknown kind of block: {}", words.join(" ")),
+        }
+        Ok(())
+    }
 }
 
-fn block<'a>(mut lines: impl Iterator<Item = (usize, &'a str)>) -> Result<Vec<Example>> {
+fn commands<'a>(mut lines: impl Iterator<Item = (usize, &'a str)>) -> Result<Vec<Example>> {
     let mut examples: Vec<Example> = Vec::new();
     while let Some((line, text)) = lines.next() {
         if let Some(first) = text.trim_start().strip_prefix("$ ") {
@@ -96,11 +147,12 @@ fn only_the_wildcard_and_white_space_may_differ() {
 #[test]
 fn commands_span_lines_and_other_fences_are_skipped() -> Result<()> {
     let text = "```sh\n$ no\n```\n```console\n$ for i in 1; do\n  echo\ndone\n  out\n$ tail \\\n -f x\n^C\n```\n";
-    let page = Page::parse(text)?;
-    let found: Vec<_> = page.examples.iter().map(|e| (e.line, &*e.command, &*e.output, e.is_endless)).collect();
+    let page = Page::parse("page.md", text)?;
+    let [Step::Command(first), Step::Command(second)] = &page.steps[..] else { bail!("expected two commands") };
+    let found = [first, second].map(|e| (e.line, &*e.command, &*e.output, e.is_endless));
     assert_eq!(found, [(5, "for i in 1; do\n  echo\ndone", "  out\n", false), (9, "tail \\\n -f x", "", true)]);
     for wrong in ["output first", "$ echo 'open", "$ commons start --data d"] {
-        assert!(Page::parse(&format!("```console\n{wrong}\n```\n")).is_err(), "{wrong}");
+        assert!(Page::parse("page.md", &format!("```console\n{wrong}\n```\n")).is_err(), "{wrong}");
     }
     Ok(())
 }

@@ -6,6 +6,7 @@
 
 use crate::page::{self, Example};
 use anyhow::{Context, Result, ensure};
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;
 use std::net::Ipv4Addr;
@@ -18,7 +19,7 @@ use tests::port::Port;
 use tests::{binary, is_alive, signal, wait};
 
 /// The longest that one command may take on a slow, busy machine.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
+pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 /// Where `cargo xtask dev` keeps its nodes, relative to the home directory.
 const DEV_DATA: &str = ".cache/commons/dev";
 
@@ -66,8 +67,38 @@ impl Shell {
         for port in 8080..8080 + nodes {
             command += &format!("\nuntil curl -f localhost:{port}/readyz &>/dev/null; do sleep 0.1; done");
         }
-        let started = self.run(&Example { line: 0, command, output: String::new(), is_endless: false }).await;
-        let difference = started.with_context(|| self.read(".dev.log"))?;
+        let started = self.run_silent(command).await;
+        started.with_context(|| self.read(".dev.log"))
+    }
+
+    pub fn home(&self) -> &Path {
+        self.home.path()
+    }
+
+    /// Returns the loopback address that stands for `localhost`.
+    pub fn ip(&self) -> Ipv4Addr {
+        self.ip
+    }
+
+    /// Returns the exported variables, among which `PWD` is the current directory.
+    pub async fn environment(&mut self) -> Result<BTreeMap<String, String>> {
+        self.run_silent("env -0 >~/.environment".into()).await?;
+        let text = fs::read_to_string(self.home().join(".environment"))?;
+        let variables = text.split('\0').filter_map(|variable| variable.split_once('='));
+        Ok(variables.map(|(name, value)| (name.into(), value.into())).collect())
+    }
+
+    /// Returns a command whose process ends together with the shell, even if the test is killed.
+    pub fn companion(&self, program: &str) -> Result<Command> {
+        let mut command = Command::new(program);
+        command.env_clear().env("PATH", std::env::var("PATH")?).env("HOME", self.home());
+        command.process_group(self.bash.id().try_into()?);
+        Ok(command)
+    }
+
+    /// Runs a command of the test's own, which must succeed and print nothing.
+    async fn run_silent(&mut self, command: String) -> Result<()> {
+        let difference = self.run(&Example { line: 0, command, output: String::new(), is_endless: false }).await?;
         ensure!(difference.is_none(), "unexpected output: {difference:?}");
         Ok(())
     }
@@ -96,17 +127,23 @@ impl Shell {
 
     /// Sends a command to bash, with the page's addresses replaced by this shell's addresses.
     fn send(&mut self, command: &str) -> Result<()> {
-        let mut command = with_built_example(command)?;
-        for (shown, real) in self.addresses() {
-            for host in ["localhost", "127.0.0.1"] {
-                command = command.replace(&format!("{host}:{shown}"), &real);
-            }
-        }
+        let command = self.with_real_addresses(&with_built_example(command)?);
         Ok(writeln!(self.bash.stdin.as_mut().context("bash has no stdin pipe")?, "{command}")?)
     }
 
+    /// Replaces the page's addresses by this shell's addresses.
+    pub fn with_real_addresses(&self, text: &str) -> String {
+        let mut text = text.to_string();
+        for (shown, real) in self.addresses() {
+            for host in ["localhost", "127.0.0.1"] {
+                text = text.replace(&format!("{host}:{shown}"), &real);
+            }
+        }
+        text
+    }
+
     /// Reads a file in the home directory, with this shell's addresses replaced by the page's.
-    fn read(&self, name: &str) -> String {
+    pub fn read(&self, name: &str) -> String {
         let text = String::from_utf8_lossy(&fs::read(self.home.path().join(name)).unwrap_or_default()).into_owned();
         self.addresses().fold(text, |text, (shown, real)| text.replace(&real, &format!("127.0.0.1:{shown}")))
     }

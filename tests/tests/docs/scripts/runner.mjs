@@ -1,0 +1,61 @@
+// Runs the JavaScript blocks of one page, each as a module. Every line of stdin describes a block. The runner creates the
+// block's status file when the block has finished, and exits at the first error that nothing catches.
+
+import dns from "node:dns";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { register } from "node:module";
+import { createInterface } from "node:readline";
+import { setImmediate } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+
+/** @typedef {{ source: string, status: string, edits: number, env: Record<string, string> }} Job */
+
+/**
+ * Makes a block's top-level variables visible to later blocks. A module cannot list its variables, so this tries each
+ * word of its code.
+ * @param {string} code
+ * @param {(code: string, value?: unknown) => unknown} evaluate Evaluates code in the scope of the block.
+ */
+function shareVariables(code, evaluate) {
+  for (const name of new Set(code.match(/[\p{ID_Start}_$][\p{ID_Continue}$]*/gu))) {
+    let value;
+    try {
+      value = evaluate(name);
+    } catch {
+      continue;
+    }
+    if (name in globalThis && Object.is(value, Reflect.get(globalThis, name))) continue;
+    Object.defineProperty(globalThis, name, {
+      configurable: true,
+      get: () => evaluate(name),
+      set: (next) => {
+        evaluate(`${name} = __value`, next);
+      },
+    });
+  }
+}
+
+/** @param {Job} job */
+async function run({ source, status, edits, env }) {
+  process.chdir(env.PWD);
+  process.env = env;
+  const code = readFileSync(source, "utf8");
+  appendFileSync(source, "export const __evaluate = (__code, __value) => eval(__code);\n");
+  // The block appears to be a file in the shell's directory, so that it imports the files that the page has saved there.
+  const block = await import(`${pathToFileURL("block.mjs")}?${new URLSearchParams({ source, edits: String(edits) })}`);
+  shareVariables(code, block.__evaluate);
+  // A rejection that the block has left unhandled ends the process here.
+  await setImmediate();
+  writeFileSync(status, "");
+}
+
+// The links that a node generates name `localhost`, but each page's nodes have a loopback address of their own.
+const lookup = dns.lookup;
+dns.lookup = (/** @type {string} */ host, /** @type {unknown[]} */ ...rest) => {
+  if (!/(^|\.)localhost$/.test(host)) throw new Error(`an example may not look up ${host}`);
+  return lookup(process.argv[2], ...rest);
+};
+
+register("./imports.mjs", import.meta.url);
+for await (const line of createInterface({ input: process.stdin })) await run(JSON.parse(line));
+process.exit();
