@@ -42,6 +42,8 @@ mod records;
 mod recover;
 mod report;
 mod rotate;
+#[cfg(test)]
+mod secrecy_tests;
 mod secret;
 mod serve;
 mod settings;

@@ -30,11 +30,6 @@
 //! | [`limiter`], [`deadline`], [`shutdown`] | node-wide admission limits; call deadlines; the shutdown signal |
 //! | `suggest` | the nearest name to one that is unknown |
 
-// `testing::live_node` is shared with the tests of `node-cli` and refers to this crate as `node_server`, so that name
-// must resolve here too.
-#[cfg(test)]
-extern crate self as node_server;
-
 pub mod accounts;
 pub mod admin;
 pub mod assembly;

@@ -19,8 +19,6 @@ mod open_files;
 mod own_name;
 mod readiness;
 mod removed;
-#[cfg(test)]
-mod secrecy_tests;
 mod serve;
 
 pub use budget::MEMORY_MIN;

@@ -1,7 +1,9 @@
-//! Test fixtures: an ingress in front of a scripted runtime, the [`demo`] service that it offers, and a real node.
+//! Test fixtures: an ingress in front of a scripted runtime, and the [`demo`] service that it offers.
+//!
+//! Everything that a unit test can reach is compiled a second time. Tests that start a whole node are therefore in
+//! `node-cli`, which links the library that is already built.
 
 mod demo;
-pub mod live_node;
 
 pub use demo::*;
 

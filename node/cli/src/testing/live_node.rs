@@ -1,26 +1,17 @@
-//! A real single-node cluster on loopback, inside the test process. The tests of `node-cli` include this file too, so it
-//! names the server as `node_server`.
+//! A real single-node cluster on loopback, inside the test process.
 
 use cluster::meta::Services;
 use cluster::trust::{Keyring, file};
 use node_server::ingress::IngressState;
 use node_server::shutdown;
 use node_server::start::{Config, Mode, run};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub const TIMEOUT: Duration = Duration::from_secs(60);
-
-pub struct TempDir(pub PathBuf);
-
-impl Drop for TempDir {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
-    }
-}
 
 pub fn keyring(data: &Path) -> Keyring {
     file::load(&data.join(file::FILE)).unwrap().keyring().unwrap()

@@ -1,15 +1,15 @@
 //! Tests that a node stores the cluster's key only encrypted with the cluster secret, both from its first start and
 //! after a rotation.
 
-use crate::bootstrap::cached_meta::{self, CachedMeta};
-use crate::bootstrap::formats;
-use crate::testing::live_node::{TIMEOUT, TempDir, keyring, live};
+use crate::testing::live_node::{TIMEOUT, keyring, live};
 use cluster::member::kind;
 use cluster::meta::DataKey;
 use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::transport::{self, Me};
 use cluster::trust::rotation::Begin;
 use cluster::trust::{Keyring, Secret, file};
+use node_server::bootstrap::cached_meta::{self, CachedMeta};
+use node_server::bootstrap::formats;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tokio::time::{interval, timeout};
@@ -51,8 +51,8 @@ fn lies_in(data: &Path, bytes: &[u8]) -> Vec<PathBuf> {
 
 #[test]
 fn the_data_key_is_never_stored_in_plain_text_before_or_after_a_rotation() {
-    let dir = TempDir(std::env::temp_dir().join(format!("commons-secrecy-{}", std::process::id())));
-    let data = dir.0.join("data");
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("data");
     live(&data, async |_| {});
     let first = keyring(&data);
     let before = cached(&data).meta.data_key;
