@@ -19,11 +19,13 @@ pub const ALREADY_BUILT: &str = "XTASK_ALREADY_BUILT";
 /// The arguments that optimise the simulator and the core within the development build.
 pub const OPTIMISED_SIMULATOR: [&str; 2] = ["--config", "simulations/optimised.toml"];
 
-/// A cargo profile.
+/// A cargo profile, and how its programs link RocksDB.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Profile {
     /// Unoptimised and quick to build.
     Dev,
+    /// Optimised, for this machine only, so it may link the shared RocksDB library of development builds.
+    LocalRelease,
     /// The build that ships.
     Release,
 }
@@ -39,7 +41,7 @@ impl Profile {
     pub fn dir(self) -> PathBuf {
         paths::target().join(match self {
             Profile::Dev => "debug",
-            Profile::Release => "release",
+            Profile::LocalRelease | Profile::Release => "release",
         })
     }
 }
@@ -60,11 +62,11 @@ pub fn build_command(profile: Profile, program: &str) -> Result<Command> {
         (Profile::Dev, "simulations") => &[["--example", "wallet"], OPTIMISED_SIMULATOR].concat(),
         (Profile::Dev, _) => &["--example", "wallet"],
         // The node is selected alone, so that no other package adds a feature such as tokio's `test-util` to it.
-        (Profile::Release, "commons") => &["--release", "--package", "node"],
+        (_, "commons") => &["--release", "--package", "node"],
         // The load generator needs only the API types of a few services, which is much less to compile.
-        (Profile::Release, "benchmarks") => &["--release", "--package", program],
+        (_, "benchmarks") => &["--release", "--package", program],
         // Selecting the node too lets the program reuse its dependencies.
-        (Profile::Release, _) => &["--release", "--package", "node", "--package", program],
+        _ => &["--release", "--package", "node", "--package", program],
     };
     with_rocksdb(profile, &[&["build", "--bin", program], selection].concat())
 }
@@ -79,7 +81,7 @@ pub fn with_rocksdb(profile: Profile, args: &[&str]) -> Result<Command> {
 /// The variables that point librocksdb-sys at the prebuilt library.
 pub fn rocksdb_variables(profile: Profile) -> Result<Vec<(&'static str, String)>> {
     let variables = rocksdb::install(profile)?.map(|library| library.variables()).unwrap_or_default();
-    if profile != Profile::Release {
+    if profile == Profile::Dev {
         write_local_config(&variables)?;
     }
     Ok(variables)

@@ -52,7 +52,7 @@ pub enum Folder {
 pub fn make(profile: Profile, http: SocketAddr, listen: SocketAddr, folder: Folder, calls: &[Call]) -> Result<()> {
     let mut wrong = Vec::new();
     for call in calls {
-        if call.line == EXAMPLE && profile == Profile::Release {
+        if call.line == EXAMPLE && profile == Profile::LocalRelease {
             eprintln!("(the Rust example is not part of a release build; run it with `{EXAMPLE}`)");
             continue;
         }

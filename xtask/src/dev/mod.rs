@@ -50,7 +50,7 @@ impl Options {
                 "--data" => options.data = Some(std::path::absolute(value()?)?),
                 "--http" => options.http = value()?.parse().context("--http takes ADDRESS:PORT")?,
                 "--listen" => options.listen = value()?.parse().context("--listen takes ADDRESS:PORT")?,
-                "--release" => options.profile = Profile::Release,
+                "--release" => options.profile = Profile::LocalRelease,
                 "--once" => options.once = true,
                 "--calls" => options.calls = true,
                 _ => bail!("`{arg}` is not an option: {USAGE}"),
@@ -121,7 +121,7 @@ fn stay(options: Options, node: PathBuf, is_staged: bool) -> Result<()> {
     let mut caller = crate::process::xtask()?;
     caller.args(["dev", "--calls", "--data"]).arg(&data);
     caller.envs(is_staged.then(|| (FIRST_STAGE_PID, std::process::id().to_string())));
-    caller.args((options.profile == Profile::Release).then_some("--release"));
+    caller.args((options.profile == Profile::LocalRelease).then_some("--release"));
     caller.arg("--nodes").arg(options.nodes.to_string());
     caller.arg("--http").arg(options.http.to_string()).arg("--listen").arg(options.listen.to_string());
     caller.spawn().context("cannot start a second xtask")?;
@@ -140,7 +140,7 @@ mod tests {
     fn options_are_parsed() {
         let options = parse("--nodes 3 --data /x --once").unwrap();
         assert!(options.nodes == 3 && options.once && options.data == Some("/x".into()) && !options.calls);
-        assert_eq!((options.profile, parse("--release").unwrap().profile), (Profile::Dev, Profile::Release));
+        assert_eq!((options.profile, parse("--release").unwrap().profile), (Profile::Dev, Profile::LocalRelease));
         assert_eq!(parse("").unwrap().http.port(), 8080);
     }
 

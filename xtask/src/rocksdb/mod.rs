@@ -3,8 +3,9 @@
 //! Left to itself, cargo compiles the 343 C++ files of librocksdb-sys one by one, which takes half an hour on two cores
 //! and is repeated in each target directory. Instead:
 //!
-//! - Development builds link conda-forge's shared library of the same version, which is pinned by its checksum.
-//! - If that is unavailable, and always for release builds, xtask compiles the crate's own sources into a static
+//! - Development builds and `dev --release` link conda-forge's shared library of the same version, which is pinned by
+//!   its checksum.
+//! - If that is unavailable, and always for a binary that ships, xtask compiles the crate's own sources into a static
 //!   archive. It groups them into a dozen unity files, because parsing the headers takes most of the time.
 
 mod build;
@@ -47,6 +48,7 @@ pub fn install(profile: Profile) -> Result<Option<Library>> {
     let archives = paths::cache().join("rocksdb");
     let dir = archives.join(plan::key(&version, profile));
     // An existing archive comes first, so that a machine that cannot reach conda-forge does not try for every command.
+    // It also keeps `dev --release` and `build` from compiling the crates above RocksDB again each time they alternate.
     if dir.join(plan::ARCHIVE).is_file() {
         return Ok(Some(Library::Static(dir)));
     }

@@ -85,7 +85,7 @@ fn compiler() -> String {
 }
 
 fn optimisation(profile: Profile) -> &'static str {
-    if profile == Profile::Release { "-O3" } else { "-O0" }
+    if profile == Profile::Dev { "-O0" } else { "-O3" }
 }
 
 /// Returns the flags that the build script adds for rustc's default CPU, so that the archive runs on the same CPUs as
@@ -133,5 +133,11 @@ mod tests {
         assert!(names.iter().all(|name| all.matches(&format!("\"rocksdb/{name}\"")).count() == 1));
         assert_eq!(all.matches("build_version.cc").count(), 1);
         assert_eq!(all.contains(CRC32C), cfg!(target_arch = "x86_64"));
+    }
+
+    #[test]
+    fn both_optimised_builds_share_an_archive() {
+        assert_eq!(key("1", Profile::LocalRelease), key("1", Profile::Release));
+        assert_ne!(key("1", Profile::LocalRelease), key("1", Profile::Dev));
     }
 }

@@ -31,7 +31,13 @@ impl Scripts {
 
     /// Runs a block of the page `name`, which has saved or changed `edits` files so far. Returns what the block printed
     /// if that differs from the page, and an error if it threw or timed out.
-    pub async fn run(&mut self, shell: &mut Shell, name: &str, script: &Script, edits: usize) -> Result<Option<String>> {
+    pub async fn run(
+        &mut self,
+        shell: &mut Shell,
+        name: &str,
+        script: &Script,
+        edits: usize,
+    ) -> Result<Option<String>> {
         let source = shell.home().join(format!(".script-{}", script.line));
         let status = source.with_extension("status");
         // The padding and the name make stack traces point into the page.
