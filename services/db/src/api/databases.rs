@@ -84,8 +84,8 @@ api_types! {
         pub retired: JsonObject,
         /// The names that `RecordMigration` has recorded. It is null until the cluster has format 7.
         pub migrations: Option<Vec<String>>,
-        /// The last restore of the database under its own name, if any.
-        pub restored: Option<DatabaseRestore>,
+        /// The restores under its own name that have led to the present data, oldest first. The last 100 are kept.
+        pub restores: Vec<DatabaseRestore>,
         /// Whether a rename or a backfill also applies to the change events that wait. That needs format 7.
         pub upgrades_events: bool,
     }
@@ -135,8 +135,8 @@ api_types! {
         pub misfits: Vec<Misfit>,
         /// If a migration keeps the table closed to writes, this names it and says what to do.
         pub closed: String,
-        /// Whether the database has been restored, and only conversions have written to the table since.
-        pub as_restored: bool,
+        /// The time of the earliest restore since which only conversions have written to the table, if there is one.
+        pub unwritten_since: Option<wire::Rfc3339>,
     }
 
     /// A stored record that does not fit its table's schema or references.

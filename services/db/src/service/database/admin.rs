@@ -29,7 +29,7 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
             misfit_count: progress.misfit_count,
             misfits: progress.misfits,
             closed: Hold::of(view, name)?.map(|hold| hold.explain(view)).unwrap_or_default(),
-            as_restored: migrations::is_as_restored(&section, &state)?,
+            unwritten_since: migrations::unwritten_since(&section, &state)?,
         });
     }
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
@@ -44,7 +44,7 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         strict,
         retired: JsonObject(retired.collect()),
         migrations: migrations::are_recorded(view).then_some(view.get_or_default(&migrations::RECORDED)?),
-        restored: view.get(&migrations::RESTORED)?,
+        restores: view.get_or_default(&migrations::RESTORES)?,
         upgrades_events: events::can_upgrade(view),
     })
 }
@@ -113,17 +113,20 @@ pub fn begin_restore(tx: &mut Tx, req: BeginDatabaseRestoreRequest) -> Result<Da
 pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<DatabaseLocation> {
     let schema = catalog::stored(tx)?.ok_or_else(|| catalog::no_database(tx))?;
     if tx.get(&RESTORE)?.is_some() {
+        let restored = migrations::record_restore(tx)?;
         for name in schema.names() {
             catalog::check_table_name(tx, name)?;
             let (incarnation, mut section) = (tx.random(), tx.section(name));
             section.put(&INCARNATION, &incarnation)?;
+            let since = migrations::unwritten_since(&section, &TableState::load(&section)?)?.or(restored);
             restore::advance(&mut section, inner::AdvanceRequest::default())?;
+            let state = TableState::load(&section)?;
+            migrations::set_unwritten_since(&mut section, &state, since)?;
         }
         for table in schema.tables.values() {
             catalog::retire_indexes(&mut tx.section(&table.name), table)?;
         }
         tombstones::after_restore(tx)?;
-        migrations::after_restore(tx, &schema)?;
         deletion::resume(tx)?;
         tx.delete(&RESTORE)?;
     }

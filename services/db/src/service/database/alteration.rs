@@ -124,7 +124,7 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     changes.extend((!filled.is_empty()).then_some(FieldChange::Fill(JsonObject(filled))));
     // A rename that is declared again changes no record, but brings its old name back.
     if !changes.is_empty() || declared.renamed.keys().any(|name| !before.renamed.contains_key(name)) {
-        let restored = tx.get(&migrations::RESTORED)?.map(|restore| restore.time);
+        let restored = tx.get_or_default(&migrations::RESTORES)?.last().map(|restore| restore.time);
         let alteration = Alteration { changes: changes.clone(), renamed: declared.renamed.clone(), restored };
         events::upgrade(tx, old.tables.get(&table.name), table, &alteration)?;
     }

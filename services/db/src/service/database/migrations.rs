@@ -1,24 +1,25 @@
 //! What a database knows about its migrations, so that a push can tell which of them a restore has undone.
 //!
-//! A [conversion](super::conversion) is recorded with its table. This module records the other migrations, and the last
-//! restore. Its rows are written since format 7.
+//! A [conversion](super::conversion) is recorded with its table. This module records the other migrations, and the
+//! restores. Its rows are written since format 7.
 
 use super::catalog;
-use super::schema::Schema;
 use crate::api::*;
 use crate::service::table::head::TableState;
 use sdk::prelude::*;
 
 /// The names of the recorded migrations, oldest first.
 pub static RECORDED: Row<Vec<String>> = Row::new("migrations").large();
-/// The point of a restore that is running. The imported rows may include an earlier [`RESTORED`].
+/// The point of a restore that is running.
 pub static RESTORING_TO: Row<Time> = Row::new("restoring_to");
-pub static RESTORED: Row<DatabaseRestore> = Row::new("restored");
-/// The version that a restored table has for as long as only conversions write to it.
-pub static RESTORED_VERSION: Row<i64> = Row::new("restored_version");
+/// The restores, oldest first. A backup includes this row, so a restore adds itself to those of its backup.
+pub static RESTORES: Row<Vec<DatabaseRestore>> = Row::new("restores");
+/// The time of a restore, and the version that a table has for as long as only conversions have written to it since.
+pub static UNWRITTEN: Row<(Time, i64)> = Row::new("unwritten");
 
 /// Beyond this number, the oldest names are forgotten.
 const RECORDED_MAX: usize = 1000;
+const RESTORES_MAX: usize = 100;
 
 /// Returns whether the rows of this module may be written.
 pub fn are_recorded(rows: &impl Read) -> bool {
@@ -35,20 +36,22 @@ pub fn record(tx: &mut Tx, req: RecordMigrationRequest) -> Result<RecordMigratio
     tx.put(&RECORDED, &names).map(|()| RecordMigrationResponse {})
 }
 
-/// Records a restore whose tables have got their new versions.
-pub fn after_restore(tx: &mut Tx, schema: &Schema) -> Result<()> {
-    let Some(point) = tx.get(&RESTORING_TO)? else { return Ok(()) };
+/// Records the restore that is ending, if its point is known, and then returns its time.
+pub fn record_restore(tx: &mut Tx) -> Result<Option<Time>> {
+    let Some(point) = tx.get(&RESTORING_TO)? else { return Ok(None) };
     tx.delete(&RESTORING_TO)?;
-    tx.put(&RESTORED, &DatabaseRestore { point, time: tx.now() })?;
-    for table in schema.names() {
-        let mut section = tx.section(table);
-        let version = TableState::load(&section)?.head.version;
-        section.put(&RESTORED_VERSION, &version)?;
-    }
-    Ok(())
+    let (mut restores, time) = (tx.get_or_default(&RESTORES)?, tx.now());
+    restores.push(DatabaseRestore { point, time });
+    restores.drain(..restores.len().saturating_sub(RESTORES_MAX));
+    tx.put(&RESTORES, &restores).map(|()| Some(time))
 }
 
-/// Returns [`TableStatus::as_restored`].
-pub fn is_as_restored(section: &impl Read, state: &TableState) -> Result<bool> {
-    Ok(section.get(&RESTORED_VERSION)? == Some(state.head.version))
+/// Returns [`TableStatus::unwritten_since`].
+pub fn unwritten_since(section: &impl Read, state: &TableState) -> Result<Option<Time>> {
+    Ok(section.get(&UNWRITTEN)?.and_then(|(since, version)| (version == state.head.version).then_some(since)))
+}
+
+/// Keeps [`TableStatus::unwritten_since`] when a restore or a conversion has given a table a new version.
+pub fn set_unwritten_since(section: &mut Tx, state: &TableState, since: Option<Time>) -> Result<()> {
+    since.map_or(Ok(()), |since| section.put(&UNWRITTEN, &(since, state.head.version)))
 }

@@ -203,12 +203,10 @@ impl<'a> Batch<'a, '_> {
         self.conversion
             .fields_of_rules
             .extend(changed.keys().filter(|it| guard::is_mentioned(self.schema, it)).cloned());
-        for (name, Target { state, recorder, is_as_restored, .. }) in self.writer.tables {
+        for (name, Target { state, recorder, unwritten_since, .. }) in self.writer.tables {
             let mut section = tx.section(name);
             recorder.map_or(Ok(()), |recorder| recorder.finish(&mut section))?;
-            if is_as_restored {
-                section.put(&migrations::RESTORED_VERSION, &state.head.version)?;
-            }
+            migrations::set_unwritten_since(&mut section, &state, unwritten_since)?;
             state.save(&mut section)?;
         }
         Ok(())
@@ -255,7 +253,7 @@ struct Target {
     recorder: Option<Recorder>,
     /// The most bytes of index entries that replacing one record deletes and writes.
     entries_bytes: usize,
-    is_as_restored: bool,
+    unwritten_since: Option<Time>,
 }
 
 impl Target {
@@ -264,8 +262,8 @@ impl Target {
         // The watchers of a large table fall behind the change log and read their records again, whatever is kept.
         let recorder = Recorder::if_wanted(section)?.filter(|_| state.head.count <= CHANGES_KEPT.get());
         let entries_bytes = state.own.indexes.iter().map(|index| 2 * definition::entries_bytes_max(&index.field)).sum();
-        let is_as_restored = migrations::is_as_restored(section, &state)?;
-        Ok(Target { state, recorder, entries_bytes, is_as_restored })
+        let unwritten_since = migrations::unwritten_since(section, &state)?;
+        Ok(Target { state, recorder, entries_bytes, unwritten_since })
     }
 }
 
