@@ -31,6 +31,8 @@ wire::api_types! {
         /// The revision of its row when the job began.
         #[schemars(transform = SEQ.on())]
         pub revision: u64,
+        /// Whether a worker may have seen the event in an earlier form.
+        pub is_upgraded: bool,
     }
 
     /// The job that extends request ids.

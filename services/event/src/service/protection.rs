@@ -4,10 +4,11 @@
 //! in batches. An event that succeeds at once has neither. The tables exist since format 7.
 
 use super::groups::{GroupTx, Open};
-use super::names;
+use super::log::EVENTS;
+use super::{names, upgrades};
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::retain::RetainRequest;
+use sdk::retain::{RetainRequest, unless_refused, unmarked};
 use sdk::{Format, JobState, Retry, hex};
 use service_support_common::numbered::show_id;
 use sha2::{Digest, Sha256};
@@ -20,6 +21,8 @@ const EXTENDED_FOR: Duration = DAY.saturating_mul(38);
 const REPEAT_AFTER: Duration = Duration::from_secs(3600);
 /// The delay after the job has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
+/// How many rows the command of an upgrade examines.
+const UPGRADED_MAX: usize = 500;
 /// The name of the job, and of the timer that starts it.
 const JOB: &str = "protect";
 
@@ -41,6 +44,8 @@ pub struct Protection {
     is_repetition: bool,
     /// A random number that changes whenever an extension is asked for.
     revision: u64,
+    /// The table and the time of a change event that a worker has had, whose form an [upgrade](upgrades) can change.
+    change: Option<(String, Time)>,
 }
 
 /// Returns the request id that every delivery of an event to a group carries.
@@ -75,6 +80,11 @@ impl GroupTx<'_, '_> {
         let mut protection = self.take_protection(open.seq)?.unwrap_or_default();
         let target = if names::is_trigger(&self.group) { journal_of } else { request_id };
         protection.target = target(origin, &show_id(open.id));
+        if !names::is_trigger(&self.group)
+            && let Some(event) = self.tx.get_at(&EVENTS, &open.seq)?
+        {
+            protection.change = upgrades::table_of(&event.message).map(|table| (table, event.at));
+        }
         // The new writes of this attempt have the usual retention until the job has run.
         let (now, usual) = (self.tx.now(), self.tx.now().plus(usual_retention(&self.group)));
         protection.until = if protection.until > now { protection.until.min(usual) } else { usual };
@@ -95,9 +105,7 @@ impl GroupTx<'_, '_> {
     /// Stores an event's row, and asks for an extension. An event that is waiting for one keeps its place.
     pub fn store_protection(&mut self, seq: u64, protection: Protection) -> Result<()> {
         self.queue.has_failed = true;
-        let (now, revision) = (self.tx.now(), new_revision(self.tx));
-        let due = Some(protection.due.map_or(now, |due| due.min(now)));
-        store(self.tx, (self.group.clone(), seq), &Protection { due, is_repetition: false, revision, ..protection })?;
+        enqueue(self.tx, (self.group.clone(), seq), protection)?;
         start_next_job(self.tx)
     }
 
@@ -121,6 +129,24 @@ pub fn has_lapsed(rows: &impl Read, group: &str, open: &Open, failed_at: Time) -
         Some(protection) => protection.until <= rows.now(),
         None => open.tries > 0 && !starts_runs(group) && failed_at.plus(usual_retention(group)) <= rows.now(),
     })
+}
+
+/// Asks for an extension of the events of `table` that workers have failed, because an upgrade has changed their form.
+/// Beyond [`UPGRADED_MAX`] failed events, each gets that extension with its next failure or replay.
+pub fn after_upgrade(tx: &mut Tx, table: &str) -> Result<()> {
+    for (key, protection) in tx.scan(&PROTECTIONS).take(UPGRADED_MAX)? {
+        if protection.change.as_ref().is_some_and(|(changed, _)| changed == table) {
+            remove(tx, &key, &protection)?;
+            enqueue(tx, key, protection)?;
+        }
+    }
+    start_next_job(tx)
+}
+
+fn enqueue(tx: &mut Tx, key: EventKey, protection: Protection) -> Result<()> {
+    let (now, revision) = (tx.now(), new_revision(tx));
+    let due = Some(protection.due.map_or(now, |due| due.min(now)));
+    store(tx, key, &Protection { due, is_repetition: false, revision, ..protection })
 }
 
 /// Returns a random number that fits a signed integer, as the numbers in requests must.
@@ -161,8 +187,9 @@ fn start_next_job(tx: &mut Tx) -> Result<()> {
     let waiting = tx.scan(&PROTECTION_QUEUE).take(JOB_EVENTS_MAX)?;
     for ((due, key), ()) in waiting.into_iter().take_while(|((due, _), ())| *due <= now.0) {
         match tx.get_at(&PROTECTIONS, &key)?.filter(|protection| protection.due == Some(Time(due))) {
-            Some(Protection { target, revision, .. }) => {
-                events.push(ProtectedEvent { group: key.0, seq: key.1, target, revision });
+            Some(Protection { target, revision, change, .. }) => {
+                let is_upgraded = change.map_or(Ok(false), |(table, at)| upgrades::has_followed(tx, &table, at))?;
+                events.push(ProtectedEvent { group: key.0, seq: key.1, target, revision, is_upgraded });
             }
             // The row has expired, or was deleted with its group.
             None => tx.delete_at(&PROTECTION_QUEUE, &(due, key))?,
@@ -178,14 +205,18 @@ fn start_next_job(tx: &mut Tx) -> Result<()> {
 
 pub async fn run(job: Job, ProtectRequest { topic, events }: ProtectRequest) -> Result<()> {
     let mut request = RetainRequest::lasting(job.node_context().now(), EXTENDED_FOR);
+    let mut upgraded = RetainRequest { has_new_input: true, ..request.clone() };
     for event in &events {
         match names::is_trigger(&event.group) {
             true => request.entities.push(("function".into(), event.target.clone())),
-            false => request.prefixes.push(event.target.clone()),
+            false if event.is_upgraded => upgraded.prefixes.push(unless_refused(&event.target)),
+            false => request.prefixes.push(unless_refused(&event.target)),
         }
     }
-    let until = request.until;
-    let used = job.call(request).await?;
+    let (until, mut used) = (request.until, vec![]);
+    for request in [upgraded, request].into_iter().filter(|it| !it.prefixes.is_empty() || !it.entities.is_empty()) {
+        used.extend(job.call(request).await?.iter().map(|prefix| unmarked(prefix).to_string()));
+    }
     job.call(EndProtectingRequest { topic, events, used, until }).await.map(drop)
 }
 
@@ -193,7 +224,7 @@ pub fn end(tx: &mut Tx, req: EndProtectingRequest) -> Result<LeaveResponse> {
     let now = tx.now();
     // Running this command twice does no harm.
     tx.keep_reply_until(now.plus(RETRY_AFTER));
-    for ProtectedEvent { group, seq, target, revision } in req.events {
+    for ProtectedEvent { group, seq, target, revision, .. } in req.events {
         let (is_extended, key) = (names::is_trigger(&group) || req.used.contains(&target), (group, seq));
         let Some(mut protection) = tx.get_at(&PROTECTIONS, &key)?.filter(|row| row.revision == revision) else {
             continue;

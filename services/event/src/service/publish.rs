@@ -25,6 +25,7 @@ pub fn upgrade(tx: &mut Tx, req: UpgradeEventsRequest) -> Result<LeaveResponse> 
     let alteration = alteration.map_err(|why| wire::error::reasons::BAD_BODY.because(format!("alteration: {why}")))?;
     let upgrade = Upgrade { until: log.last, received: tx.now(), alteration };
     upgrades::add(tx, req.table.clone(), &upgrade)?;
+    super::protection::after_upgrade(tx, &req.table)?;
     if let Some(dead) = dead_topic_of(&req.topic) {
         tx.send(req.topic(dead))?.or_parked();
     }

@@ -61,14 +61,18 @@ pub fn earlier_forms(rows: &impl Read, at: Time, message: &JsonObject) -> Result
     Ok((0..upgrades.len()).rev().take(EARLIER_FORMS_MAX).map(form).collect())
 }
 
-fn table_of(message: &JsonObject) -> Option<String> {
+pub fn table_of(message: &JsonObject) -> Option<String> {
     Some(format!("{}/{}", message.0.get("database")?.as_str()?, message.0.get("table")?.as_str()?))
 }
 
 /// Returns whether an upgrade has followed a message. It reads one row for a change event, and none for any other.
 pub fn is_due(rows: &impl Read, at: Time, message: &JsonObject) -> Result<bool> {
-    let Some(table) = table_of(message) else { return Ok(false) };
-    Ok(rows.scan(&UPGRADES).only(&table).backwards().first()?.is_some_and(|(_, newest)| newest.until >= at))
+    table_of(message).map_or(Ok(false), |table| has_followed(rows, &table, at))
+}
+
+/// Returns whether an upgrade has followed the event that `table` published at the time `at`.
+pub fn has_followed(rows: &impl Read, table: &str, at: Time) -> Result<bool> {
+    Ok(rows.scan(&UPGRADES).only(&table.to_string()).backwards().first()?.is_some_and(|(_, newest)| newest.until >= at))
 }
 
 /// Returns the upgrades that have followed a message, oldest first.
