@@ -93,9 +93,13 @@ def restore_account(shop: Shop, _: str) -> None:
     shop.cluster.call("_.ResumeTimers", account=ACCOUNT)
 
 
-def restore_database(shop: Shop, _: str) -> None:
+def restore_database(shop: Shop, variant: str) -> None:
     """Restores the database, pushes the project again, and sends the lost writes again."""
     oracle = shop.oracle
+    if variant == "twice" and (first := shop.backup):
+        shop.run("restore", *first.flags, "--account", ACCOUNT, "--database", "shop", "--replace")
+        back_up(shop)
+        shop.backup = replace(first, flags=shop.backup.flags)
 
     def rewind(backup: Backup) -> bool:
         lost = [order for order in oracle.orders.values() if order.n not in backup.oracle.orders]

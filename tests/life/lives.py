@@ -42,6 +42,8 @@ def undoing() -> list[str]:
         *[f"backup {push} order {undo} order:0s" for push in PUSHES for undo in undone],
         *[f"{push} order rollback rollback rollback" for push in ["rename", "fill"]],
         *[f"order:0s backup {push} drop restore-database" for push in FIELD_CHANGES],
+        "order:0s backup convert backfill restore-database",
+        "order:0s backup convert restore-database:twice",
         *[f"{start}{push}:unhealthy" for push in PUSHES for start in ["", "order "]],
         *[f"order {push}:at-once" for push in FIELD_CHANGES],
         *[f"wait:8d {push}:at-once order rollback" for push in FIELD_CHANGES],
@@ -62,6 +64,9 @@ def waits() -> list[str]:
         *[f"order backup wait:170h {restore}" for restore in ["restore-account", "restore-database"]],
         "order quota",
         "order crash",
+        "archive",
+        "refused-debit",
+        "closed-table",
     ]
 
 

@@ -180,6 +180,11 @@ def drop(shop: Shop, variant: str) -> None:
     release_change(shop, variant, replace(head, drops=old + 1, migrations=(*head.migrations, migration)))
 
 
+def backfill(shop: Shop, variant: str) -> None:
+    """Gives every order an amount in the current unit, which no earlier conversion may touch."""
+    release_change(shop, variant, replace(shop.oracle.head, has_flat_fee=True))
+
+
 def change_rule(shop: Shop, variant: str) -> None:
     release_change(shop, variant, replace(shop.oracle.head, rule=shop.oracle.head.rule + 1))
 

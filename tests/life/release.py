@@ -42,6 +42,7 @@ class Release:
     package: int = 0
     revision: int = 0
     has_unique_index: bool = False
+    has_flat_fee: bool = False
     is_healthy: bool = True
     migrations: tuple[str, ...] = ()
 
@@ -51,8 +52,9 @@ class Release:
     def weight_units(self) -> dict[str, int]:
         return {f"weight{step}": 10**step for step in range(self.form.weight + 1)}
 
-    def constant_fields(self) -> dict[str, str]:
-        return {"status": "open"} if self.drops else {}
+    def constant_fields(self) -> dict[str, Any]:
+        fee = {"fee_flat": 10**self.form.price} if self.has_flat_fee else {}
+        return ({"status": "open"} if self.drops else {}) | fee
 
     def roles(self) -> list[str]:
         return numbered("role", self.rule)

@@ -9,6 +9,7 @@ import accounts
 import carriers
 import days
 import invariants
+import obstacles
 import pushes
 from clock import DAY, seconds
 from command import Interference
@@ -80,6 +81,10 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "outage": outage,
     "quota": accounts.fill_quota,
     "crash": crash,
+    "refused-debit": obstacles.refuse_debit,
+    "archive": obstacles.archive_across_rename,
+    "closed-table": obstacles.close_other_table,
+    "backfill": pushes.backfill,
     "old-checkout": pushes.push_old_checkout,
     "push-newest": pushes.push_newest,
     "unique-index": pushes.add_unique_index,

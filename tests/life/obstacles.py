@@ -1,0 +1,69 @@
+"""Steps in which some work meets an obstacle, and must finish all the same."""
+
+import json
+from collections.abc import Callable
+from typing import Any
+
+import days
+import pushes
+from clock import DAY, HOUR
+from oracle import require
+from shop import Shop
+
+from cluster import Reply
+
+
+def attempt_job(shop: Shop, topic: str, write: Callable[[Any], Reply], is_last: bool) -> Reply:
+    """Makes a worker's write for the topic's oldest event. Unless it is the last attempt, the worker then fails."""
+    group = {"topic": topic, "group": "obstructed"}
+    request = group | {"manual_ack": True, "ack_wait": 300, "prefetch": 1, "offset": "2000-01-01T00:00:00Z"}
+    with shop.cluster.follow("/v1/event/Consume", request, shop.account.token) as stream:
+        event = next(json.loads(text) for text in stream if text.strip())
+        reply = write(event)
+        shop.account.call("event.Nack", **group, ids=[event["id"]], delay_ms=1000 * HOUR)
+    if is_last:
+        require(event["attempt"] > 1, "a failed job was not delivered again", event)
+        shop.account.call("event.DeleteGroup", **group)
+    shop.cluster.settle()
+    return reply
+
+
+def refuse_debit(shop: Shop, _: str) -> None:
+    """A worker's debit is refused, and succeeds two days later, when the wallet has money."""
+    wallet = shop.account.call("wallet.Create")["account"]["id"]
+    payment = {"id": wallet, "amount": 1, "reference": "debt"}
+
+    def debit(event: Any) -> Reply:
+        return shop.account.send("wallet.Debit", payment, event["request_id"])
+
+    shop.account.call("event.Publish", topic="debts", message=payment)
+    reply = attempt_job(shop, "debts", debit, is_last=False)
+    require(reply.reason == "insufficient_credit", "an empty wallet was debited", reply)
+    shop.account.call("wallet.Credit", **payment)
+    days.pass_time(shop, 2 * DAY)
+    reply = attempt_job(shop, "debts", debit, is_last=True)
+    require(reply.code == 200, "a debit stays refused", reply)
+
+
+def archive_across_rename(shop: Shop, _: str) -> None:
+    """A worker copies a whole record and fails. Before its next attempt, a push renames one of the record's fields."""
+
+    def archive(event: Any) -> Reply:
+        copy = {"table": "archive", "record": {"copy": json.dumps(event["message"]["record"])}}
+        return shop.account.send("db.Create", copy, event["request_id"])
+
+    first = attempt_job(shop, "orders", archive, is_last=False)
+    pushes.rename(shop, "first-push")
+    days.pass_time(shop, days.BACK_OFF)
+    second = attempt_job(shop, "orders", archive, is_last=True)
+    require((second.code, second.body) == (200, first.body), "a worker does not get its first reply", second)
+
+
+def close_other_table(shop: Shop, _: str) -> None:
+    """An order's work finishes while a conversion has closed a table that it does not use."""
+    conversion = {"table": "shop/posts", "name": "other/1"}
+    shop.account.call("db.Convert", **conversion, step="begin")
+    days.place(shop)
+    missing = days.drain(shop)
+    require(not missing, "a closed table delays work that does not use it", missing)
+    shop.account.call("db.Convert", **conversion, step="cancel")
