@@ -5,9 +5,9 @@ use super::idempotency::repeat;
 use crate::call::Call;
 use crate::router::rules::Extension;
 use crate::shard::{Command, Step};
-use crate::test_service::{self, BumpRequest, WhisperRequest};
+use crate::test_service::{self, BumpRequest, TakeRequest, WhisperRequest};
 use cluster::group::Settled;
-use sdk::retain::RetainRequest;
+use sdk::retain::{RetainRequest, unless_refused};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Format;
@@ -33,9 +33,15 @@ fn writes(fixture: &mut TestShard, command: Command) -> bool {
 
 /// Extends Alice's ids that start with `work`, and returns the number of records that have changed.
 fn retain(fixture: &mut TestShard, time: Duration) -> usize {
+    let until = fixture.now.time.plus(time);
+    extend(fixture, &RetainRequest { prefixes: vec!["work".into()], until, ..RetainRequest::default() })
+}
+
+/// Runs a request for Alice, and then one for the further prefixes that each record names.
+fn extend(fixture: &mut TestShard, request: &RetainRequest) -> usize {
     let (service, mut changed) = (Arc::new(test_service::service()), 0);
-    for found in Extension::find(&fixture.rows, "alice", &["work".into()], &[]).unwrap().0 {
-        let (command, _answer) = fixture.command(&bump(&found.entity, 0), RequestId::None);
+    for found in Extension::find(&fixture.rows, "alice", &request.prefixes, &[]).unwrap().0 {
+        let (command, mut answer) = fixture.command(&bump(&found.entity, 0), RequestId::None);
         let outer = Call {
             account: command.account.clone(),
             endpoint: command.endpoint.clone(),
@@ -45,9 +51,10 @@ fn retain(fixture: &mut TestShard, time: Duration) -> usize {
             body: Default::default(),
             stale_ok: false,
         };
-        let request = RetainRequest { until: fixture.now.time.plus(time), ..RetainRequest::default() };
-        let (call, run) = found.command(&service, &outer, &request, &[3; 32]).unwrap();
+        let (call, run) = found.command(&service, &outer, request, &[3; 32]).unwrap();
         changed += usize::from(writes(fixture, Command { account: call.account, run, ..command }));
+        let prefixes = wire::endpoint::decode(&answer.try_recv().unwrap().unwrap()).unwrap();
+        changed += extend(fixture, &RetainRequest { prefixes, ..request.clone() });
     }
     changed
 }
@@ -87,4 +94,24 @@ fn a_reply_whose_command_has_shortened_its_retention_is_not_extended() {
     let mut fixture = shard();
     fixture.call(&WhisperRequest { entity: "e".into(), ttl_ms: 60_000 }, caller("work")).unwrap();
     assert_eq!(retain(&mut fixture, 100 * HOUR), 0);
+}
+
+#[test]
+fn a_refusal_under_a_marked_prefix_expires_unless_its_handler_went_on_to_write() {
+    let mut fixture = shard();
+    let take = TakeRequest { entity: "shut".into(), by: 1, then: String::new() };
+    let take_all = |fixture: &mut TestShard| {
+        ["kept", "work:handler 0", "work:handler 2", "work:debit"].map(|id| {
+            let (command, answer) = fixture.command(&take, caller(id));
+            writes(fixture, command);
+            reply_of::<TakeRequest>(answer).unwrap().is_ok()
+        })
+    };
+    assert_eq!(take_all(&mut fixture), [false; 4]);
+    fixture.call(&bump("shut", 1), caller("work:handler 1")).unwrap();
+    let (prefixes, until) = (vec!["kept".into(), unless_refused("work")], fixture.now.time.plus(100 * HOUR));
+    extend(&mut fixture, &RetainRequest { prefixes, until, ..RetainRequest::default() });
+    assert_eq!(take_all(&mut fixture), [false; 4]);
+    fixture.passes(25 * HOUR);
+    assert_eq!(take_all(&mut fixture), [false, false, true, true]);
 }

@@ -4,7 +4,7 @@ use crate::api::*;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_db::json_schema::{Defaults, Validator, fill_defaults};
-use service_support_guest::endpoint::Contract;
+use service_support_guest::endpoint::{Contract, REFUSED};
 use service_support_guest::http::HttpResponse;
 use service_support_guest::reasons::FAILED;
 use std::collections::BTreeMap;
@@ -12,9 +12,6 @@ use std::sync::{Arc, OnceLock};
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::BAD_FIELD;
 use wire::failed_at::FailedAt;
-
-/// The status of a stored response whose body is an encoded refusal. It is below 400, so the journal takes it as final.
-const REFUSED: u16 = 299;
 
 /// Prints a declaration so that neither its summary nor the order of its keys matters.
 pub fn comparable(declared: &Declaration) -> String {

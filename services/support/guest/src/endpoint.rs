@@ -2,11 +2,14 @@
 
 use crate::gateway::GuestCall;
 use crate::http::{HttpRequest, HttpResponse};
-use sdk::{Reason, Result};
+use sdk::{Error, Reason, Result};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
+use wire::failed_at::FailedAt;
 
 const FORBIDDEN: Reason = Reason::forbidden("forbidden");
+/// The status of a stored response whose body is an encoded refusal. It is below 400, so the journal takes it as final.
+pub const REFUSED: u16 = 299;
 
 /// What a package has declared about an endpoint.
 pub trait Contract: Send + Sync {
@@ -15,6 +18,12 @@ pub trait Contract: Send + Sync {
     /// Turns the guest's response into the one to store, or fails the pass. `has_acted` tells whether an invocation
     /// with a request id may have had an effect.
     fn check(&self, response: HttpResponse, has_acted: bool) -> Result<HttpResponse>;
+}
+
+/// Returns whether a stored response is the refusal of an endpoint that has had no effect.
+pub(crate) fn is_plain_refusal(response: &HttpResponse) -> bool {
+    let refusal = || wire::endpoint::decode::<Error>(&response.body.0);
+    response.status == REFUSED && refusal().is_ok_and(|refusal| FailedAt::detach(refusal).1.status.is_none())
 }
 
 /// Limits a call to reading. A transaction without writes is allowed, because it only checks what it has read.

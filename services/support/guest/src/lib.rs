@@ -32,6 +32,10 @@ mod journal;
 pub mod logs;
 mod outbound;
 mod outdated;
+#[doc(hidden)]
+pub mod pause;
+mod pausing_host;
+mod policy;
 pub mod reasons;
 mod released_text;
 pub mod replies;

@@ -24,18 +24,18 @@ pub fn is_held(error: &Error) -> bool {
 
 /// Refuses a write if its table has been migrated since `began`.
 pub async fn check(cx: &Cx, call: &GuestCall, began: Time) -> Result<()> {
-    check_since(cx, call, began, GRACE).await
+    check_since(cx, call, began, GRACE, &[]).await
 }
 
 /// Refuses a write if its table has been migrated since an earlier attempt made a `read` that the code has got again.
-/// The attempt's next pass then reads the converted records.
-pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>) -> Result<()> {
+/// The attempt's next pass then reads the converted records. The code has read nothing from the `unread` tables.
+pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>, unread: &[String]) -> Result<()> {
     let Some(read) = read else { return Ok(()) };
     // `db` reports 0 for a table that has never been migrated.
-    Box::pin(check_since(cx, call, read, Duration::from_millis(1))).await
+    Box::pin(check_since(cx, call, read, Duration::from_millis(1), unread)).await
 }
 
-async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) -> Result<()> {
+async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration, exempt: &[String]) -> Result<()> {
     let age = || began.until(cx.node_context().now());
     let writes = call.is_to_db() && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint));
     if !writes || age() < grace || !cx.is_active(sdk::Format::V6) {
@@ -46,6 +46,9 @@ async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) ->
         false => vec!["db:ReadConversion".to_string()],
     };
     for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {
+        if !call.service.contains('.') && exempt.contains(&normal(&table)) {
+            continue;
+        }
         let question = GuestCall {
             scopes: scopes.clone(),
             endpoint: "ReadConversion".into(),
@@ -68,8 +71,13 @@ async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) ->
     Ok(())
 }
 
-/// Returns the tables of databases that a request writes to.
-fn tables(request: &Value) -> BTreeSet<String> {
+/// Returns a name as `db` stores it.
+pub fn normal(name: &str) -> String {
+    name.to_ascii_lowercase().replace('-', "_")
+}
+
+/// Returns the tables of databases that a request names.
+pub fn tables(request: &Value) -> BTreeSet<String> {
     let parts = request["writes"].as_array().into_iter().flatten().chain([request]);
     let full_name = |table: &str| match table.contains('/') {
         true => Some(table.to_string()),

@@ -13,7 +13,7 @@ use crate::run::Guest;
 use crate::settings::Settings;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
-use sdk::retain::Retained;
+use sdk::retain::{Retained, unless_refused};
 use sdk::{Bytes, Cx, Format, Reason, Result, Sandbox, Service};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -302,7 +302,11 @@ fn simulate_one_of(programs: &[(&str, &[&str])], seed: u64) -> Result<(), String
             // Weeks pass, in which every request id expires that the journal does not extend.
             let invocation = replies::entity_of("guest", "one");
             let kept = sandbox.call(Extend::<World> { invocation, ..Default::default() }).unwrap();
-            world.lock().records.retain(|(_, id), _| kept.contains(&format!(" guest {}", Invoker::split(id).1)));
+            world.lock().records.retain(|(_, id), (_, reply)| {
+                let id = format!(" guest {}", Invoker::split(id).1);
+                let has_acted = reply.clone().err().is_none_or(|error| FailedAt::detach(error).1.status.is_some());
+                kept.contains(&id) || has_acted && kept.contains(&unless_refused(&id))
+            });
         }
         let is_restored = program == "restored" && step >= world.lock().changes_at;
         if is_restored && step == world.lock().changes_at {
@@ -372,5 +376,14 @@ fn an_attempt_never_succeeds_without_the_writes_that_a_restore_has_undone() {
     let simulate = || (0..200).try_for_each(|seed| simulate_one_of(&[("restored", &["Create {}, Update {}"])], seed));
     simulate().unwrap();
     ACTIVE.set(Some(Mutant::IgnoreRestore));
+    assert!(simulate().is_err(), "the mutant was not detected");
+}
+
+#[test]
+fn a_refusal_is_extended_if_the_code_has_written_a_fallback() {
+    let fallback: &[_] = &[("fallback", &["Debit empty", "Create invoice"][..])];
+    let simulate = || (0..400).try_for_each(|seed| simulate_one_of(fallback, seed));
+    simulate().unwrap();
+    ACTIVE.set(Some(Mutant::ExtendNoRefusal));
     assert!(simulate().is_err(), "the mutant was not detected");
 }

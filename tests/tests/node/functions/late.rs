@@ -28,6 +28,10 @@ const TILL: &str = r#"export class Till extends Actor {
 const DESK: &str = r#"export async function Pay() {
   await commons.call("host.cache", "Increment", { key: "total", value: 1000 });
 }
+export async function Open() {
+  const { value } = await commons.call("host.cache", "Get", { key: "up" });
+  if (!value) throw new Refusal("closed", "the desk is closed");
+}
 export async function Ship() {
   await commons.call("cache", "Increment", { key: "shipped", value: 1 });
   await commons.call("host.cache", "Increment", { key: "total", value: 100000 });
@@ -37,6 +41,14 @@ const FLAKY: &str = r#"export default async () => {
   await commons.call("cache", "Increment", { key: "total", value: 10000 });
   return commons.call("my-desk", "Ship", {});
 }"#;
+const DEBIT: &str = r#"export default ({ body }) => commons.call("wallet", "Debit", { ...body, reference: "order" })"#;
+const DEBITING: &str = r#"export const order = workflow((flow) => flow.step("pay", async () => {
+  await commons.call("cache", "Increment", { key: "total", value: 1 });
+  const debit = (amount) => commons.call("function", "Call", { name: "debit", request: { amount } });
+  if (flow.id === "plain") return debit(1);
+  await debit(10).catch(() => commons.call("cache", "Increment", { key: "total", value: 100 }));
+  throw new Error("the carrier is down");
+}, { retries: 0 }))"#;
 const MAILING: &str = r#"const send = (service, endpoint, request) => async () => {
   await commons.call("wallet", "Credit", { amount: 1, reference: "order" });
   await commons.call(service, endpoint, { subject: "Order", ...request });
@@ -86,7 +98,8 @@ impl Shop {
     }
 
     async fn install(&self) -> Result<()> {
-        let (name, interface) = ("my-desk", json!({"endpoints": {"Pay": {}, "Ship": {}}}));
+        let (name, interface) =
+            ("my-desk", json!({"endpoints": {"Pay": {}, "Ship": {}, "Open": {"errors": {"closed": 409}}}}));
         let grants = ["cache:Increment", "cache:Get"];
         self.call("package/Prepare", json!({"name": name, "interface": interface, "grants": grants})).await?;
         let main = json!({
@@ -129,6 +142,18 @@ impl Shop {
             self.call("event/ReplayDeadLetters", json!({"topic": "orders", "group": group, "all": true})).await?;
         assert_eq!((&reply["events"], &reply["unprotected_ids"]), (&json!(1), &json!([])));
         Ok(())
+    }
+
+    /// Makes a worker's writes for the next event of the group `g`, gives the event up, and returns their statuses.
+    async fn fail_job(&self, writes: impl Fn(&Value) -> [(&'static str, Value); 2]) -> Result<Vec<u16>> {
+        let consume = json!({"topic": "orders", "group": "g", "manual_ack": true, "ack_wait": 600});
+        let job = self.http.follow("/v1/event/Consume", &consume).await?.next().await?.context("no event")?;
+        let (id, mut codes) = (job["request_id"].as_str().context("no request id")?, vec![]);
+        for (path, body) in writes(&job["message"]) {
+            codes.push(self.http.call_with_id(path, &body, &format!("{id}:{}", codes.len())).await?.code);
+        }
+        self.call("event/Nack", json!({"topic": "orders", "group": "g", "ids": [job["id"]]})).await?;
+        self.until_idle().await.map(|()| codes)
     }
 
     async fn check_once(&self) -> Result<()> {
@@ -258,6 +283,64 @@ async fn a_run_that_is_retried_twice_after_29_days_repeats_no_write() -> Result<
     shop.end_outage().await?;
     attempt(&shop, WORK, "workflow/Retry", "completed").await?;
     shop.check_once().await
+}
+
+#[tokio::test]
+async fn a_refused_write_can_be_made_after_its_usual_retention_unless_it_has_had_a_fallback() -> Result<()> {
+    let mut shop = Shop::start().await?;
+    shop.http.deploy("debit", DEBIT, json!({})).await?;
+    shop.call("workflow/Deploy", json!({"source": DEBITING})).await?;
+    let attempt = async |shop: &Shop, endpoint: &str, id: &str| {
+        let run = json!({"name": "order", "id": id});
+        shop.call(endpoint, run.clone()).await?;
+        wait::until("the run to end", TIMEOUT, || async {
+            Ok(Some(shop.call("workflow/Status", run.clone()).await?["status"].take()).filter(|it| it != "running"))
+        })
+        .await
+    };
+    for id in ["plain", "fallback"] {
+        assert_eq!(attempt(&shop, "workflow/Start", id).await?, "failed");
+    }
+    shop.call("event/ConfigureGroup", json!({"topic": "orders", "group": "g", "max_attempts": 1})).await?;
+    shop.call("event/Publish", json!({"topic": "orders", "message": {"amount": 100, "reference": "job"}})).await?;
+    let writes = |message: &Value| [("/v1/wallet/Debit", message.clone()), ("/v1/my-desk/Open", json!({}))];
+    assert_eq!(shop.fail_job(writes).await?, [400, 409]);
+
+    shop.call("wallet/Credit", json!({"amount": 111, "reference": "top-up"})).await?;
+    shop.end_outage().await?;
+    shop.pass(8).await?;
+    assert_eq!(attempt(&shop, "workflow/Retry", "plain").await?, "completed");
+    assert_eq!(attempt(&shop, "workflow/Retry", "fallback").await?, "failed");
+    shop.replay("g").await?;
+    assert_eq!(shop.fail_job(writes).await?, [200, 200]);
+    assert_eq!(shop.call("wallet/Balance", json!({})).await?["balance"], "10");
+    assert_eq!(shop.call("cache/Get", json!({"key": "total"})).await?["value"], "102");
+    shop.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_worker_that_writes_a_whole_record_gets_its_first_replies_after_a_rename() -> Result<()> {
+    let shop = Shop::start().await?;
+    let schema = |renamed| json!({"database": "app", "tables": {"orders": {"topic": "orders", "renamed": renamed}}});
+    shop.call("db/SetSchema", schema(json!({}))).await?;
+    shop.call("event/ConfigureGroup", json!({"topic": "orders", "group": "g", "max_attempts": 1})).await?;
+    shop.call("db/Create", json!({"table": "app/orders", "record": {"price": 7}})).await?;
+    let writes = |message: &Value| {
+        let copy = json!({"table": "archive", "record": {"copy": message["record"]}});
+        [("/v1/db/Create", copy), ("/v1/function/Call", json!({"name": "add", "request": message}))]
+    };
+    assert_eq!(shop.fail_job(writes).await?, [200, 200]);
+    shop.replay("g").await?;
+    assert_eq!(shop.fail_job(|_| writes(&json!({"record": "another"}))).await?, [422, 422]);
+
+    shop.call("db/SetSchema", schema(json!({"price": "fee"}))).await?;
+    shop.until("event/DeadLetters", json!({"topic": "orders"}), "/dead_letters/0/message/record/fee", json!(7)).await?;
+    shop.until_idle().await?;
+    shop.replay("g").await?;
+    assert_eq!(shop.fail_job(writes).await?, [200, 200]);
+    assert_eq!(shop.call("db/Count", json!({"table": "archive"})).await?["count"], 1);
+    assert_eq!(shop.call("cache/Get", json!({"key": "total"})).await?["value"], "10");
+    shop.node.check_no_panic()
 }
 
 #[tokio::test]

@@ -1,9 +1,9 @@
-//! Keeps a step with `once` from beginning while a migration has closed a table that it may write to.
-//!
-//! Such a step cannot wait halfway, because the migration refuses the writes of code that began before it ended.
+//! Finds the tables that migrations have closed, so that a step with `once` can [pause](service_support_guest::pause)
+//! before it uses one.
 
 use crate::api::Loaded;
 use crate::service::load;
+use futures::future::join_all;
 use sdk::prelude::*;
 use serde_json::{Value, json};
 use service_support_guest::gateway::GuestCall;
@@ -22,24 +22,28 @@ const WRITES: [&str; 8] = [
     "db:Truncate",
     "function:Call",
 ];
-/// A node reuses an answer for this long for each call that it took, which limits the rate of those calls.
-const REUSE_PER_CALL: Duration = Duration::from_millis(100);
+/// A node reuses an answer for this long for each round of calls that it took, which limits the rate of those calls.
+const REUSE_PER_ROUND: Duration = Duration::from_millis(100);
+const CALLS_AT_ONCE: usize = 8;
 const CALL_TIME: Duration = Duration::from_secs(2);
+
+/// The explanations of closed tables, by their full names.
+pub type Closed = BTreeMap<String, String>;
 
 #[derive(Clone)]
 struct Answer {
-    closed: Option<String>,
+    closed: Closed,
     expires: Time,
 }
 
 #[derive(Default)]
 struct Answers(Mutex<BTreeMap<Arc<str>, Answer>>);
 
-/// Returns the explanation of a closed table, if the account has one and the workflow may write to tables.
-pub async fn find(cx: &Cx, loaded: &Loaded) -> Result<Option<String>> {
+/// Returns the account's closed tables, if the workflow may write to tables.
+pub async fn find(cx: &Cx, loaded: &Loaded) -> Result<Closed> {
     let gateway = load::gateway(cx)?;
     if !WRITES.iter().any(|scope| gateway.check_scopes(&loaded.settings.scopes, &[scope.to_string()]).is_ok()) {
-        return Ok(None);
+        return Ok(Closed::new());
     }
     let answers = cx.node_context().resources().get_or_default::<Answers>();
     let current = || {
@@ -56,21 +60,29 @@ pub async fn find(cx: &Cx, loaded: &Loaded) -> Result<Option<String>> {
     Ok(answer.closed)
 }
 
-/// Examines the first page of databases. One that does not answer is passed over, because the step may not need it.
+/// Examines every database. One that does not answer is passed over, because the step may not need it.
 async fn search(cx: &Cx, loaded: &Loaded) -> Answer {
-    let listed = ask(cx, loaded, "ListDatabases", json!({})).await.unwrap_or_default();
-    let (mut closed, mut calls) = (None, 1);
-    for database in listed["databases"].as_array().map_or(&[][..], Vec::as_slice) {
-        calls += 1;
-        let described = ask(cx, loaded, "DescribeDatabase", json!({ "database": database })).await.unwrap_or_default();
-        closed = closed.or_else(|| closed_table(&described));
+    let (mut closed, mut rounds, mut cursor) = (Closed::new(), 0, Some(String::new()));
+    while let Some(after) = cursor {
+        let listed = ask(cx, loaded, "ListDatabases", json!({ "cursor": after })).await.unwrap_or_default();
+        rounds += 1;
+        for databases in listed["databases"].as_array().map_or(&[][..], Vec::as_slice).chunks(CALLS_AT_ONCE) {
+            let calls: Vec<_> = databases.iter().map(|database| closed_in(cx, loaded, database)).collect();
+            closed.extend(join_all(calls).await.into_iter().flatten());
+            rounds += 1;
+        }
+        cursor = listed["cursor"].as_str().filter(|next| !next.is_empty()).map(String::from);
     }
-    Answer { closed, expires: cx.node_context().now().plus(REUSE_PER_CALL * calls) }
+    Answer { closed, expires: cx.node_context().now().plus(REUSE_PER_ROUND * rounds) }
 }
 
-fn closed_table(database: &Value) -> Option<String> {
-    let mut explanations = database["states"].as_array()?.iter().filter_map(|table| table["closed"].as_str());
-    explanations.find(|text| !text.is_empty()).map(String::from)
+async fn closed_in(cx: &Cx, loaded: &Loaded, database: &Value) -> Closed {
+    let described = ask(cx, loaded, "DescribeDatabase", json!({ "database": database })).await.unwrap_or_default();
+    let closed = |table: &Value| {
+        let why = table["closed"].as_str().filter(|why| !why.is_empty())?;
+        Some((format!("{}/{}", database.as_str()?, table["name"].as_str()?), why.to_string()))
+    };
+    described["states"].as_array().into_iter().flatten().filter_map(closed).collect()
 }
 
 async fn ask(cx: &Cx, loaded: &Loaded, endpoint: &str, request: Value) -> Result<Value> {

@@ -127,6 +127,15 @@ pub struct Caller {
     pub fingerprint: Bytes,
 }
 
+impl Caller {
+    /// The fingerprint that every request matches, which is shorter than a digest. It exists since format 7.
+    pub const ANY_REQUEST: &[u8] = b"any";
+
+    pub fn admits(&self, retry: &Caller) -> bool {
+        self.fingerprint == retry.fingerprint || self.fingerprint.0 == Caller::ANY_REQUEST
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Source {
     Read,

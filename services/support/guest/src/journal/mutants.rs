@@ -30,6 +30,8 @@ pub enum Mutant {
     IgnoreRestore,
     /// A journal is extended without the request ids of its writes.
     ExtendNoWrite,
+    /// A refusal expires although the code has made another write in its place.
+    ExtendNoRefusal,
 }
 
 #[cfg(test)]

@@ -3,14 +3,15 @@
 //! Each append adds rows, so it costs the same however long the journal is. The rows' plaintexts form a sequence of
 //! batches, each of which is a little-endian `u32` length and a list of entries.
 
-use super::entry::{Changed, Entry};
+use super::entry::{Caller, Changed, Entry, Source};
 use super::mutants::Mutant;
 use crate::announcement::Announcement;
 use crate::attempts::{self, Attempts, GuestService, RECORD_RETRY_TIME, Start, requests, without_id};
+use crate::endpoint::is_plain_refusal;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join};
 use schemars::JsonSchema;
-use sdk::retain::Retained;
+use sdk::retain::{Retained, unless_refused};
 use sdk::{Bytes, Cx, Format, Read, Result, Service, Table, Time, Tx, View, hex};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
@@ -207,20 +208,55 @@ pub fn retain<S: GuestService>(tx: &mut Tx, retained: &Retained) -> Result<Vec<S
         return Ok(vec![]);
     }
     let is_visitor = tx.get_at(&JOURNAL, &0)?.is_none();
+    if retained.has_new_input {
+        admit_any_request(tx, is_visitor)?;
+    }
     let (table, due) = (table(is_visitor), retained.until);
     let Stored { revision, batches, .. } = read(tx, is_visitor)?;
+    let entries = entries_of(&batches)?;
+    if !retained.keeps_refusals && matches!(entries.last(), Some(Entry::Response(it)) if is_plain_refusal(it)) {
+        return Ok(vec![]);
+    }
     for row in (0..revision.rows.into()).chain([RESTORES_ROW]) {
         if let Some(piece) = tx.get_at(table, &row)?.filter(|piece| piece.due < due) {
             tx.put_at_until(table, &row, &Piece { due, ..piece }, due)?;
         }
     }
-    let entries = entries_of(&batches)?;
     let (Some(Entry::Caller(caller)), Some(label)) = (entries.first(), entries.iter().find_map(Entry::label)) else {
         return Ok(vec![]);
     };
-    // The runtime stores the request ids of guests in this form.
-    let ids = entries.iter().filter_map(Entry::write).map(|write| write.request_id(&caller.id, label));
-    Ok(ids.filter(|_| !Mutant::ExtendNoWrite.is_on()).map(|id| format!(" guest {id}")).collect())
+    let last = start_of_last_writes(&entries);
+    let prefix = |(at, entry): (usize, &Entry)| {
+        // The runtime stores the request ids of guests in this form.
+        let id = format!(" guest {}", entry.write()?.request_id(&caller.id, label));
+        Some(if at >= last || Mutant::ExtendNoRefusal.is_on() { unless_refused(&id) } else { id })
+    };
+    Ok(entries.iter().enumerate().filter_map(prefix).filter(|_| !Mutant::ExtendNoWrite.is_on()).collect())
+}
+
+/// Returns the position from which no write has had a fallback. The failure of a write is stored before the next write
+/// is sent, unless the journal is incomplete.
+fn start_of_last_writes(entries: &[Entry]) -> usize {
+    let is_incomplete = entries.contains(&Entry::Incomplete);
+    let is_bound = |entry: &Entry| match entry {
+        Entry::Reply(reply) => reply.source == Source::Write,
+        entry => is_incomplete && entry.write().is_some(),
+    };
+    entries.iter().rposition(is_bound).unwrap_or(0)
+}
+
+/// Lets a retry with another request get the stored response. Without one, it must repeat the journalled writes.
+fn admit_any_request(tx: &mut Tx, is_visitor: bool) -> Result<()> {
+    let Stored { revision, batches, .. } = read(tx, is_visitor)?;
+    let mut entries = entries_of(&batches)?;
+    match &mut entries[..] {
+        [Entry::Caller(caller), .., Entry::Response(_)] if caller.fingerprint.0 != Caller::ANY_REQUEST => {
+            caller.fingerprint = Bytes(Caller::ANY_REQUEST.into());
+        }
+        _ => return Ok(()),
+    }
+    let batch = batch_of(&entries)?;
+    append(tx, Change { is_visitor, expected: revision, replaces: true, batch, ..Change::default() }).map(drop)
 }
 
 fn batch_of(entries: &[Entry]) -> Result<Bytes> {
