@@ -4,7 +4,7 @@
 //! in batches. An event that succeeds at once has neither. The tables exist since format 7.
 
 use super::groups::{GroupTx, Open};
-use super::log::EVENTS;
+use super::retry::read_event;
 use super::{names, upgrades};
 use crate::api::*;
 use sdk::prelude::*;
@@ -81,7 +81,7 @@ impl GroupTx<'_, '_> {
         let target = if names::is_trigger(&self.group) { journal_of } else { request_id };
         protection.target = target(origin, &show_id(open.id));
         if !names::is_trigger(&self.group)
-            && let Some(event) = self.tx.get_at(&EVENTS, &open.seq)?
+            && let Some(event) = read_event(self.tx, &self.group, open.seq)?
         {
             protection.change = upgrades::table_of(&event.message).map(|table| (table, event.at));
         }
