@@ -114,6 +114,13 @@ class Systemd(PeerTest):
         run(["systemd-analyze", "verify", "--man=no", "--recursive-errors=no", unit])
         run(["systemd-analyze", "security", "--offline=yes", "--threshold=20", unit])
 
+    def test_the_unit_may_read_the_state_of_the_clock_but_not_set_it(self) -> None:
+        apt("systemd")
+        command = ["systemd-analyze", "security", "--offline=yes", "--json=short", OPS / "package/commons.service"]
+        is_denied = {row["json_field"]: row["set"] for row in json.loads(subprocess.check_output(command))}
+        self.assertFalse(is_denied["ProtectClock"] or is_denied["SystemCallFilter_clock"])
+        self.assertTrue(is_denied["CapabilityBoundingSet_CAP_SYS_TIME"])
+
 
 class Containers(PeerTest):
     isolated = True
