@@ -2,7 +2,7 @@
 //! being written.
 
 use crate::archive::Catalog;
-use crate::manifest::{AFTER_GAP, CHUNKS, MANIFESTS, RUNNING, is_future, is_name};
+use crate::manifest::{AFTER_GAP, CHUNKS, LogPosition, MANIFESTS, RUNNING, is_future, is_name};
 use crate::store::Store;
 use crate::{Error, read, transfer};
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,6 +77,19 @@ pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error
     Ok(pruned)
 }
 
+/// Returns [`Options::lead_ns`] for a caller whose clock may be wrong, by having the store date an empty file.
+pub async fn measure_lead_ns(store: &dyn Store, now_ns: i64) -> Result<i64, Error> {
+    // The lead matters only for markers, and no marker has a dot in its name.
+    let path = format!("{RUNNING}/clock.probe");
+    // A store that is full must still be pruned.
+    if store.list(RUNNING).await?.is_empty() || store.put(&path, Default::default()).await.is_err() {
+        return Ok(0);
+    }
+    let probe = store.list(RUNNING).await?.into_iter().find(|file| file.path == path);
+    store.delete(&path).await?;
+    Ok(probe.map_or(0, |probe| now_ns - probe.modified_ns))
+}
+
 /// Takes the chunks of these backups out of `unused`.
 async fn spare(
     store: &dyn Store,
@@ -102,21 +115,30 @@ async fn expired(
         let manifest = read::manifest(store, name).await?;
         let missing = manifest.chunks().find(|chunk| stored.get(&chunk.path()) != Some(&chunk.bytes));
         let missing = missing.map(|chunk| chunk.path());
-        clusters.entry(manifest.cluster).or_default().push((manifest.taken_ns, manifest.name, missing));
+        clusters.entry(manifest.cluster).or_default().push((manifest.taken_ns, manifest.name, manifest.log, missing));
     }
     clusters.retain(|cluster, _| options.cluster.as_ref().is_none_or(|only| only == cluster));
     let mut pruned = Pruned::default();
     for mut backups in clusters.into_values() {
         backups.sort();
         let future = backups.split_off(backups.partition_point(|(taken_ns, ..)| !is_future(*taken_ns, options.now_ns)));
-        pruned.future.extend(future.into_iter().map(|(_, name, _)| name));
+        pruned.future.extend(future.into_iter().map(|(_, name, ..)| name));
         let mut counted = (0..backups.len()).rev().filter(|at| !backups[*at].1.ends_with(AFTER_GAP));
         let oldest = counted.nth(options.keep.get() - 1).unwrap_or(0);
         let kept = backups.split_off(oldest);
-        if let Some((_, name, Some(path))) = kept.iter().find(|(.., missing)| missing.is_some()) {
+        if let Some((_, name, _, Some(path))) = kept.iter().find(|(.., missing)| missing.is_some()) {
             return Err(Error::damaged(name, format!("{path} is missing or has the wrong size")));
         }
-        pruned.removed.extend(backups.into_iter().map(|(_, name, _)| name));
+        // A clock that is ahead hides that a backup is dated in the future. Such a backup must not take the place of
+        // one whose log position shows that it is newer.
+        let position = |log: &Option<LogPosition>| log.map(|log| (log.rebuilds, log.entries));
+        let mut positions: Vec<_> = kept.iter().filter_map(|(_, _, log, _)| position(log)).collect();
+        positions.sort();
+        backups.sort_by_key(|(_, _, log, _)| position(log));
+        for earliest in positions {
+            backups.pop_if(|(_, _, log, _)| position(log) > Some(earliest));
+        }
+        pruned.removed.extend(backups.into_iter().map(|(_, name, ..)| name));
     }
     Ok(pruned)
 }

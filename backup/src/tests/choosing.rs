@@ -70,6 +70,22 @@ async fn a_backup_dated_in_the_future_is_the_newest_only_if_its_log_position_is_
 }
 
 #[tokio::test]
+async fn no_clock_makes_pruning_remove_the_backup_with_the_latest_data() {
+    for (hour, left) in [(0, "1 2 9"), (3, "2 9"), (99, "2 9")] {
+        let store = store_with(&[("1", "a", 1), ("2", "a", 2), ("9", "a", 9)]).await;
+        for (name, entries) in [("9", 1), ("1", 2), ("2", 3)] {
+            let log = Some(LogPosition { entries, rebuilds: 0 });
+            let manifest = Manifest { log, ..read::manifest(&store, name).await.unwrap() };
+            store.put(&format!("{MANIFESTS}/{name}"), manifest.encode().into()).await.unwrap();
+        }
+        let now_ns = hour * HOUR_NS;
+        let options = Options { keep: NonZeroUsize::MIN, cluster: None, incomplete: false, lead_ns: 0, now_ns };
+        prune(&store, &options).await.unwrap();
+        assert_eq!(Vec::from_iter(read::complete(&store).await.unwrap()).join(" "), left, "hour {hour}");
+    }
+}
+
+#[tokio::test]
 async fn a_restored_cluster_is_chosen_only_if_it_has_replaced_all_others() {
     // Cluster `b` was restored from `a` at hour 2. Each row has the origin of `c` with the hour of that restore, the
     // hour of the last restore point of `a`, the wanted hour, the current hour, and whether `c` is chosen.

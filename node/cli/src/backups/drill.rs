@@ -45,7 +45,7 @@ struct Passed {
 
 pub async fn drill(target: &ConnectArgs, asked: &Drill, format: Format) -> Result<(), Failure> {
     let (passed, unrecorded) = until_signal(async {
-        let passed = run(asked).await.map_err(|failure| match failure {
+        let passed = run(target, asked).await.map_err(|failure| match failure {
             Failure::Run(why) => Failure::Run(format!("the drill failed: {why}")),
             failure => failure,
         })?;
@@ -76,10 +76,11 @@ pub async fn drill(target: &ConnectArgs, asked: &Drill, format: Format) -> Resul
     Ok(())
 }
 
-async fn run(asked: &Drill) -> Result<Passed, Failure> {
+async fn run(target: &ConnectArgs, asked: &Drill) -> Result<Passed, Failure> {
+    let origin = asked.origin.relative_to_cluster(target).await?;
     let (mut scratch, began) = (Scratch::create(asked.scratch.as_deref())?, Instant::now());
-    let restored = asked.origin.restore_into(&scratch.data()).await?;
-    asked.origin.check_archive(&restored.manifest).await?;
+    let restored = origin.restore_into(&scratch.data()).await?;
+    origin.check_archive(&restored.manifest).await?;
     let (restored_at, checker, mut rows) = (Instant::now(), Checker::new(), 0);
     let spinner = Spinner::start("reading all rows");
     let check = |key: &[u8], value| checker.check(key, value).inspect(|()| rows += 1);

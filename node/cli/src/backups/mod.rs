@@ -125,8 +125,9 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         Verb::Drill(asked) => drill::drill(target, &asked, format).await,
         Verb::Confirm(asked) => confirm::confirm(target, asked, format).await,
         Verb::Prune { source, keep, incomplete } => {
-            let options = prune::Options { keep, cluster: None, incomplete, lead_ns: 0, now_ns: SystemEnv.wall_ns() };
-            prune(&*source.open()?, &options, format).await
+            let (store, now_ns) = (source.open()?, SystemEnv.wall_ns());
+            let lead_ns = prune::measure_lead_ns(&*store, now_ns).await?;
+            prune(&*store, &prune::Options { keep, cluster: None, incomplete, lead_ns, now_ns }, format).await
         }
     }
 }

@@ -9,14 +9,18 @@ use crate::table::plain;
 use actors::env::{Env, SystemEnv};
 use actors::system::account_data::ResumeTimersRequest;
 use backup::api::ResumeRequest;
-use backup::archive::{Catalog, Wanted};
+use backup::archive::{self, Catalog, Wanted};
 use backup::manifest::Manifest;
 use indicatif::HumanDuration;
 use node_server::recovery::regroup::Regroup;
 use node_server::recovery::restore::{self, RestoreError, Restored};
 use serde_json::json;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use wire::Rfc3339;
+
+/// How long a cluster may take to tell its time. A restore must also work when the cluster is lost.
+const TIME_WITHIN: Duration = Duration::from_secs(5);
 
 #[derive(clap::Args)]
 pub struct Restore {
@@ -78,6 +82,28 @@ impl Origin {
         Ok(origin)
     }
 
+    /// Like [`Origin::relative_to`], with the time of the cluster that made the backups. If that does not answer, this
+    /// machine's clock counts, unless it is behind the last restore point.
+    pub(super) async fn relative_to_cluster(&self, target: &ConnectArgs) -> Result<Origin, Failure> {
+        let is_absolute = |at: &Moment| time::parse(&at.text, 0) == Ok(at.ns);
+        if self.at.as_ref().is_none_or(is_absolute) {
+            return Ok(self.clone());
+        }
+        let wall_ns = SystemEnv.wall_ns();
+        let last = archive::choose(&*self.source.open()?, &Wanted { at_ns: None, ..self.wanted() }, wall_ns).await?;
+        let ask = async {
+            let mut status = target.connect().await.ok()?.call_json("_", "Status", &json!({})).await.ok()?;
+            let time = serde_json::from_value::<Rfc3339>(status["time"].take()).ok()?;
+            (status["cluster_id"] == last.manifest.cluster.as_str()).then_some(time)
+        };
+        let told = tokio::time::timeout(TIME_WITHIN, ask).await.ok().flatten();
+        self.relative_to(told.unwrap_or(Rfc3339(wall_ns.max(last.point_ns))))
+    }
+
+    fn wanted(&self) -> Wanted {
+        Wanted { name: self.name.clone(), cluster: self.cluster.clone().unwrap_or_default(), at_ns: self.at_ns() }
+    }
+
     /// Returns the origin with its time fixed to a point that it has selected before.
     pub(super) fn fixed_to(&self, point: Rfc3339) -> Origin {
         let is_fixed = self.name.is_some() && self.at.is_none();
@@ -111,8 +137,7 @@ impl Origin {
     async fn restore_regrouped(&self, data: &Path, groups: Option<u16>) -> Result<Restored, Failure> {
         let regroup = groups.map(|groups| Regroup { groups, services: crate::linked::services() });
         let (store, secrets) = (self.source.open()?, inspect::secrets(&self.secret_file)?);
-        let wanted =
-            Wanted { name: self.name.clone(), cluster: self.cluster.clone().unwrap_or_default(), at_ns: self.at_ns() };
+        let wanted = self.wanted();
         let restored = restore::restore(&*store, &secrets, &wanted, data, regroup, &progress_bar("restoring")).await;
         let restored = restored.map_err(|error| match error {
             RestoreError::Backup(backup::Error::Damaged { .. }) => {
@@ -127,14 +152,15 @@ impl Origin {
 
 pub async fn restore(target: &ConnectArgs, asked: &Restore, format: Format) -> Result<(), Failure> {
     match (&asked.data, &asked.in_place.account) {
-        (Some(data), _) => restore_cluster(asked, data, format).await,
+        (Some(data), _) => restore_cluster(target, asked, data, format).await,
         (None, Some(account)) => part::restore(target, &asked.origin, &asked.in_place, account, format).await,
         (None, None) => unreachable!("clap requires --data or --account"),
     }
 }
 
-async fn restore_cluster(asked: &Restore, data: &Path, format: Format) -> Result<(), Failure> {
-    let Restored { cluster, node, manifest, point_ns, .. } = asked.origin.restore_regrouped(data, asked.groups).await?;
+async fn restore_cluster(target: &ConnectArgs, asked: &Restore, data: &Path, format: Format) -> Result<(), Failure> {
+    let origin = asked.origin.relative_to_cluster(target).await?;
+    let Restored { cluster, node, manifest, point_ns, .. } = origin.restore_regrouped(data, asked.groups).await?;
     let (backup, data, point) = (summary(&manifest), data.display(), time::point(point_ns));
     let age = HumanDuration(Rfc3339(point_ns).until(Rfc3339(SystemEnv.wall_ns())));
     let restored = json!({ "backup": backup, "point": point, "cluster": cluster.to_string(), "node": node });
