@@ -18,7 +18,7 @@ const ALL = ["race", "branches", "sequence", "saga"];
 
 /** @type {Record<string, Operation>} */
 export const operations = {
-  nothing: { families: [...ALL, "alone"], instants: [], every: 11, always: /: rival a1 timeout resume$|: rival a1 timeout$|two dates/ },
+  nothing: { families: [...ALL, "alone"], instants: [], every: 11, always: /: rival a1 timeout resume$|: rival a1( timeout)?$|two dates/ },
   checkpoints: { families: ALL, instants: [], from: "long", every: 17 },
   cancel: { families: ["sequence", "saga"], instants: ["cancel"], every: 19 },
   undo: { families: ["branches", "sequence", "saga"], instants: ["undo"], every: 19, always: /failed undo refunded|a1 undo shipped/ },

@@ -48,15 +48,16 @@ export class Context {
 
   /**
    * Makes a step, each attempt of which tells the test the value and what the program saw before it.
-   * @param {string} name @param {unknown} value
+   * @param {string} name @param {unknown} given The value, or a function with which the body of the step reads it.
    * @param {{ retriedAt?: string, lastsUntil?: string, fails?: boolean, once?: boolean, cancellable?: boolean }} options
    */
-  async step(name, value = null, { retriedAt, lastsUntil, fails, ...options } = {}) {
+  async step(name, given = null, { retriedAt, lastsUntil, fails, ...options } = {}) {
     const { code, now, send, delay } = this.platform;
     if (code === "moreSteps") await this.flow.step(`before ${name}`, () => null);
     const reading = (this.readings[name] = [now(), Math.random()]);
     /** @param {{ attempt: number }} attempt */
     const work = async ({ attempt }) => {
+      const value = typeof given === "function" ? given() : given;
       await send({ name: `${name} #${attempt}`, value, reading });
       if (lastsUntil) await delay(this.secondsUntil(lastsUntil) * 1000);
       if (fails || (retriedAt && attempt === 1)) throw Object.assign(new Error("declined"), { detail: name });

@@ -60,6 +60,25 @@ add("race", "handler sets a variable", ["rival resume", "timeout resume", "a1"],
   return c.step(answer ? "ship" : "refund", answer);
 });
 
+for (const where of ["before", "inside"]) {
+  add(where === "inside" ? "race" : "alone", `variable is read ${where} a step`, ["rival resume", "timeout resume", "a1"], async (c) => {
+    let answer = null;
+    await Promise.race([c.wait("a", "timeout").then((value) => (answer = value)), c.sleep("rival")]);
+    await c.sleep("resume");
+    await c.step("record", where === "inside" ? () => answer : answer);
+    await c.step("notify");
+  });
+}
+
+for (const isFound of [true, false]) {
+  add("alone", `then, replaced after a step returns ${isFound}`, ["rival resume", "timeout resume", "a1"], async (c) => {
+    await Promise.race([c.wait("a", "timeout").then((value) => ({ value })), c.sleep("rival")]);
+    c.abandonWaits();
+    await c.sleep("resume");
+    return Boolean(await c.step("check", isFound)) === isFound && c.wait("a");
+  });
+}
+
 add("alone", "handlers count votes", ["rival resume", "a1", "b1"], async (c) => {
   const votes = [];
   await Promise.race([Promise.all(["a", "b"].map((name) => c.wait(name).then((vote) => votes.push(vote)))), c.sleep("rival")]);

@@ -1,6 +1,7 @@
 //! Ends a run's waits, by a signal or by their timeout, whichever came first.
 
 use super::journal::*;
+use super::replay::Replayed;
 use crate::api::LIMIT_EXCEEDED;
 use crate::api::runs::TOO_MANY_SIGNALS;
 use sdk::prelude::*;
@@ -24,7 +25,8 @@ impl StoredStep {
     }
 
     fn timely_signal(&self, signals: &[Signal]) -> Option<usize> {
-        let is_in_time = |Signal(name, _, arrived): &Signal| *name == self.signal && *arrived < self.due;
+        let is_in_time =
+            |Signal(name, _, arrived): &Signal| *name == self.signal && (self.due.is_none() || *arrived < self.due);
         if self.kind == Kind::Signal { signals.iter().position(is_in_time) } else { None }
     }
 
@@ -101,23 +103,53 @@ impl Journal {
     /// Returns a copy in which the overdue waits with handlers have got their signals, if there are such waits.
     ///
     /// They have lost a race, so their signals are kept for later waits. But other code may rely on a handler to run by
-    /// its timeout. The copy therefore replaces the journal as soon as the function acts differently in it.
-    pub fn with_overdue_signals(&self) -> Option<Journal> {
-        let mut overdue = self.next_overdue()?;
+    /// its timeout. The copy therefore replaces the journal as soon as the function acts differently in it, or
+    /// begins a step and will not wait for those signals again.
+    pub fn with_overdue_signals(&self, replayed: &Replayed) -> Option<Journal> {
+        // A wait without a timeout is overdue once nothing else can make the function go on.
+        let is_stuck = replayed.has_only_lost_waits() && self.steps.values().all(|row| row.order > 0 || row.is_lost);
+        let mut overdue = self.next_overdue(is_stuck)?;
         let mut copy = self.clone();
         copy.state.checkpoint.clear();
         // The signals come before the results that the function has yet to act on, which may read what a handler sets.
         let mut order = self.last_used_result();
         loop {
             let (key, at) = overdue;
-            let (signal, due) = (copy.state.signals.remove(at), copy.steps[&key].due);
+            let (signal, due) = (copy.state.signals.remove(at), copy.steps[&key].due.or(Some(self.state.updated)));
             order += 1;
             copy.steps.values_mut().filter(|row| row.order >= order).for_each(|row| row.order += 1);
             copy.deliver(&key, signal);
             copy.steps.entry(key).and_modify(|wait| (wait.order, wait.finished) = (order, due));
-            let Some(next) = copy.next_overdue() else { return Some(copy) };
+            let Some(next) = copy.next_overdue(is_stuck) else { return Some(copy) };
             overdue = next;
         }
+    }
+
+    /// Returns the names of the signals that waits have got in this copy of `original`.
+    pub fn signals_used_since(&self, original: &Journal) -> Vec<&str> {
+        let was_open = |key: &str| original.steps.get(key).is_some_and(|row| row.order == 0);
+        self.steps.iter().filter(|(key, row)| row.order > 0 && was_open(key)).map(|(_, row)| &*row.signal).collect()
+    }
+
+    /// Ends the open steps and children with a made-up result or, if there are none, the sleeps and waits.
+    pub fn pretend(&mut self, result: &Json) {
+        let is_work = |row: &StoredStep| matches!(row.kind, Kind::Step | Kind::Child);
+        let has_work = self.steps.values().any(|row| row.order == 0 && is_work(row));
+        for row in self.steps.values_mut().filter(|row| row.order == 0 && !row.is_lost && is_work(row) == has_work) {
+            row.finish(&mut self.state, StepStatus::Completed);
+            (row.result, row.memo.is_pretended) = (result.clone(), true);
+        }
+    }
+
+    /// Warns of a step that has begun while the signal of an overdue handler was kept for a later wait.
+    pub fn withheld_signal(&self) -> Option<String> {
+        let wait = &self.steps[&self.next_overdue(false)?.0];
+        let step = self.steps.values().find(|row| row.kind == Kind::Step && row.started >= wait.due)?;
+        Some(format!(
+            "the step {:?} has run before the handler of the signal {:?}, which is kept for a later wait. If the step \
+             needs that handler, await it first",
+            step.name, wait.signal
+        ))
     }
 
     /// Returns the order of the last result that must stay ahead of the overdue waits.
@@ -134,10 +166,10 @@ impl Journal {
     }
 
     /// Returns the key of the first overdue wait with a handler for which a signal is stored, and that signal's index.
-    fn next_overdue(&self) -> Option<(String, usize)> {
+    fn next_overdue(&self, is_stuck: bool) -> Option<(String, usize)> {
         let State { signals, updated, .. } = &self.state;
-        let overdue =
-            self.steps.iter().filter(|(_, row)| row.has_handler && row.due.is_some_and(|due| due <= *updated));
+        let is_overdue = |row: &StoredStep| row.order == 0 && row.due.map_or(is_stuck, |due| due <= *updated);
+        let overdue = self.steps.iter().filter(|(_, row)| row.has_handler && is_overdue(row));
         let signalled = overdue.filter_map(|(key, row)| Some((row.position, key, row.timely_signal(signals)?)));
         signalled.min().map(|(_, key, at)| (key.clone(), at))
     }

@@ -82,6 +82,6 @@ impl Journal {
         let why = "all its retries must fit into six and a half days. For longer waits, use flow.sleep in a loop";
         let long = self.steps.values().filter(|step| step.policy.is_shortened()).take(WARNINGS_MAX);
         let backoffs = long.map(|step| format!("the back-off of the step {:?} is shortened, because {why}", step.name));
-        self.state.warnings.iter().cloned().chain(inside).chain(backoffs).collect()
+        self.state.warnings.iter().cloned().chain(inside).chain(backoffs).chain(self.withheld_signal()).collect()
     }
 }
