@@ -89,7 +89,8 @@ impl Position {
         walk::walk(&section, &plan, Direction::Ascending, last.as_ref(), limit, &mut |mut found| {
             let Some(record) = found.record(&section, &plan)? else { return Ok(ControlFlow::Continue(())) };
             let document = record.document()?;
-            let refers = query::matches(&query, &document) && !found.is_repeat(&plan, &document, &record.id);
+            let refers =
+                query::matches(&query, &document) && !found.is_repeat(&section, &plan, &document, &record.id)?;
             limit -= usize::from(refers);
             let is_full = limit == 0 || budget.spend(1, record.json.len()).is_err();
             page.push(Candidate { key: Bytes(found.key.0), record, refers });

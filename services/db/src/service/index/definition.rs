@@ -105,15 +105,18 @@ pub fn values(layout: &[Key], document: &Document, id: &str) -> Option<BTreeSet<
             values.iter_mut().for_each(|start| start.0.extend_from_slice(&own.0));
             continue;
         }
-        let own = items(document, &key.field);
-        if own.len() * ENTRY_BYTES > RECORD_ENTRIES_BYTES {
-            return None;
-        }
+        let own = values_of_key(key, document)?;
         let own: Vec<_> = own.into_iter().map(|value| value.directed(key.direction())).collect();
         values = values.iter().flat_map(|start| own.iter().map(|value| start.then(value))).collect();
     }
     let values = BTreeSet::from_iter(values);
     (entries_bytes(&values, id) <= RECORD_ENTRIES_BYTES).then_some(values)
+}
+
+/// Returns a record's values in one key, or `None` if they are too many to index.
+pub fn values_of_key(key: &Key, document: &Document) -> Option<BTreeSet<SortKey>> {
+    let values = if key.has_items { items(document, &key.field) } else { BTreeSet::from([document.key(&key.field)]) };
+    (values.len() * ENTRY_BYTES <= RECORD_ENTRIES_BYTES).then_some(values)
 }
 
 fn items(document: &Document, field: &str) -> BTreeSet<SortKey> {

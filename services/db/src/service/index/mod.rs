@@ -59,9 +59,9 @@ pub enum State {
     Building(i64),
     Ready,
     Failed(String),
-    /// The index is [`outdated`]. Each of its keys has the value that a backfill has given it, if any. Written since
+    /// The index is [`outdated`]. Each of its keys has the values that backfills have given it. Written since
     /// format 7.
-    Outdated(Vec<Option<SortKey>>),
+    Outdated(Vec<Vec<SortKey>>),
 }
 
 pub fn entry_of_id(id: &str) -> SortKey {
@@ -125,13 +125,16 @@ impl FieldIndex {
         let [was, is] = documents.map(|of| of.map_or(Some(BTreeSet::new()), |of| definition::values(&layout, of, id)));
         match (&was, &is) {
             (None, Some(_)) => tx.delete_at(&ENTRIES, &self.through_arrays().then(&place(created)))?,
-            (Some(_), None) => tx.put_at(&ENTRIES, &self.through_arrays().then(&place(created)), &created)?,
+            // A backfill can make a record's entries too large without listing the record.
+            (_, None) if was.is_some() || self.is_outdated() => {
+                tx.put_at(&ENTRIES, &self.through_arrays().then(&place(created)), &created)?
+            }
             _ => {}
         }
+        let may_move = self.is_outdated() && (was != is || was.is_none());
         let (mut was, mut is) = (was.unwrap_or_default(), is.unwrap_or_default());
-        if let Some(old) = old.filter(|_| self.is_outdated() && was != is) {
-            self.possible_values(old).iter().try_for_each(|value| self.remove(tx, value, id, created))?;
-            was.clear();
+        if let Some(old) = old.filter(|_| may_move) {
+            was = self.stored_values(tx, old, id)?;
         }
         let [was_missing, is_missing] = [old, new].map(|of| of.is_some_and(|of| instants::was_missing(self, of)));
         if instants::files_as_released(tx, self)? {

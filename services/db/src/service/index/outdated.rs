@@ -4,31 +4,47 @@
 //! A record moves when a write changes its indexed values. A query for the backfilled value therefore also reads the
 //! entries under "missing", and the index cannot sort by that field. It is [retired](super::replacement) once its
 //! successor is ready.
+//!
+//! An `items()` key has no entry for a record that lacked the field, so it serves all items but the backfilled ones.
 
 use super::arrays::{self, Extra};
-use super::{FieldIndex, State, definition};
+use super::{ENTRIES, FieldIndex, State, definition};
 use crate::service::record::document::Document;
 use crate::service::record::field;
-use crate::service::record::keys::Key;
 use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
+use std::collections::BTreeSet;
+
+/// The backfilled values are stored in the table's state, which every call reads.
+const BACKFILLED_BYTES_MAX: usize = 2 << 10;
 
 impl FieldIndex {
-    /// Marks the index as outdated by a backfill of these `fields`. Returns `false` if it cannot stay in use, because
-    /// the backfill may change more than the value under which a record has its one entry.
+    /// Marks the index as outdated by a backfill of these `fields`. Returns `false` if it cannot stay in use.
     pub fn outdate(&mut self, rows: &impl Read, fields: &JsonObject) -> Result<bool> {
-        let layout = definition::layout(&self.field);
-        let is_filled = |key: &Key| fields.0.contains_key(&*field::split_first(field::path_of(&key.field)).0);
-        let has_arrays = layout.iter().any(|key| key.has_items || (is_filled(key) && field::is_nested(&key.field)));
-        let is_plain = !has_arrays && !self.unique && !field::is_search(&self.field);
-        let is_complete = self.state == State::Ready && is_plain && arrays::extra(rows, self)? != Extra::Missing;
+        let is_plain = !self.unique && !field::is_search(&self.field);
+        let is_complete = self.is_usable() && is_plain && arrays::extra(rows, self)? != Extra::Missing;
         // Gate: outdated indexes.
         if !is_complete || !rows.is_active(Format::V7) {
             return Ok(false);
         }
         let filled = Document { id: "".into(), data: fields.0.clone() };
-        self.state = State::Outdated(layout.iter().map(|key| is_filled(key).then(|| filled.key(&key.field))).collect());
+        let mut all = vec![];
+        for (position, key) in definition::layout(&self.field).iter().enumerate() {
+            let mut values = self.backfilled(position).to_vec();
+            if fields.0.contains_key(&*field::split_first(field::path_of(&key.field)).0) {
+                let is_listed = !key.has_items && filled.passes_through_array(&key.field);
+                let Some(own) = definition::values_of_key(key, &filled).filter(|_| !is_listed) else {
+                    return Ok(false);
+                };
+                values.extend(own);
+            }
+            all.push(values);
+        }
+        if all.iter().flatten().map(|value| value.0.len()).sum::<usize>() > BACKFILLED_BYTES_MAX {
+            return Ok(false);
+        }
+        self.state = State::Outdated(all);
         Ok(true)
     }
 
@@ -41,21 +57,36 @@ impl FieldIndex {
         self.state == State::Ready || self.is_outdated()
     }
 
-    /// Returns the value that a record may have in the key at this position, although it is indexed as "missing".
-    pub fn backfilled(&self, position: usize) -> Option<&SortKey> {
+    /// Returns the values that a record may have in the key at this position without being indexed under them.
+    pub fn backfilled(&self, position: usize) -> &[SortKey] {
         match &self.state {
-            State::Outdated(values) => values.get(position)?.as_ref(),
-            _ => None,
+            State::Outdated(values) => values.get(position).map_or(&[], Vec::as_slice),
+            _ => &[],
         }
     }
 
-    /// Returns the values under one of which an outdated index has a record.
-    pub(super) fn possible_values(&self, document: &Document) -> Vec<SortKey> {
+    /// Returns the values under which the index has a record.
+    pub fn stored_values(&self, rows: &impl Read, document: &Document, id: &str) -> Result<BTreeSet<SortKey>> {
+        if !self.is_outdated() {
+            return Ok(definition::values(&definition::layout(&self.field), document, id).unwrap_or_default());
+        }
+        let mut stored = BTreeSet::new();
+        for value in self.possible_values(document) {
+            if rows.get_at(&ENTRIES, &self.by_value().then(&value).then(&SortKey::text(id)))?.is_some() {
+                stored.insert(value);
+            }
+        }
+        Ok(stored)
+    }
+
+    fn possible_values(&self, document: &Document) -> Vec<SortKey> {
         let mut values = vec![SortKey::default()];
         for (position, key) in definition::layout(&self.field).iter().enumerate() {
-            let own = document.key(&key.field);
-            let missing = (self.backfilled(position) == Some(&own)).then(|| SortKey::of(None));
-            let ends: Vec<_> = [own].into_iter().chain(missing).map(|value| value.directed(key.direction())).collect();
+            let mut own = definition::values_of_key(key, document).unwrap_or_default();
+            if !key.has_items && self.backfilled(position).iter().any(|value| own.contains(value)) {
+                own.insert(SortKey::of(None));
+            }
+            let ends: Vec<_> = own.into_iter().map(|value| value.directed(key.direction())).collect();
             values = values.iter().flat_map(|start| ends.iter().map(|end| start.then(end))).collect();
         }
         values

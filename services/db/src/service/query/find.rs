@@ -108,7 +108,7 @@ fn matching(
     let Some(record) = found.record(rows, plan)? else { return Ok(None) };
     let document = record.document()?;
     relations.spend(1, query::cost(query, &document, record.json.len()))?;
-    let is_match = relations.matches(query, &document)? && !found.is_repeat(plan, &document, &record.id);
+    let is_match = relations.matches(query, &document)? && !found.is_repeat(rows, plan, &document, &record.id)?;
     Ok(is_match.then_some((record, document)))
 }
 

@@ -11,7 +11,7 @@ use super::related::Related;
 use super::{Comparison, Query, Test, values};
 use crate::api::INDEX_DROPPED;
 use crate::service::index::arrays::{self, Extra};
-use crate::service::index::{ENTRIES, FieldIndex, entry_of_id_key, postings};
+use crate::service::index::{ENTRIES, FieldIndex, State, entry_of_id_key, postings};
 use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
 use crate::service::record::stored::place;
@@ -205,10 +205,7 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
             plans.extend(search.into_iter().flat_map(|(_, wanted)| by_words(index, wanted)));
             continue;
         }
-        // A union recognises a repeated record by its real values.
-        if !index.is_outdated() {
-            indexes.push(index);
-        }
+        indexes.push(index);
         if !is_first_step && index.number + 2 != resumed % MERGE {
             continue;
         }
@@ -242,6 +239,14 @@ fn by_creation(goal: &Goal, prefix: SortKey) -> Sequence {
     if goal.order.is_some_and(<[Key]>::is_empty) { Sequence::Ordered(prefix) } else { Sequence::Unordered }
 }
 
+/// Returns a number below 64 that changes when a backfill changes the ranges of an index.
+fn revision(index: &FieldIndex) -> i64 {
+    match &index.state {
+        State::Outdated(values) => 1 + values.iter().flatten().count() as i64 % 63,
+        _ => 0,
+    }
+}
+
 /// The plan that reads the ranges of one index one after the other.
 fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
     let index = ranges.index;
@@ -263,7 +268,7 @@ fn sequential(ranges: &Ranges, goal: &Goal) -> Plan {
     };
     let may_repeat = ranges.has_items() && ranges.points() != Some(1);
     let has_real_values = !ranges.has_items() && !index.is_outdated();
-    let id = index.number + 2 + if index.is_outdated() { OUTDATED } else { 0 };
+    let id = index.number + 2 + revision(index) * OUTDATED;
     Plan {
         repeats: if may_repeat { vec![index.clone()] } else { vec![] },
         is_exact: goal.order.is_none() && has_real_values && values::are_decided_by(goal.query, &ranges.limited()),
@@ -321,7 +326,8 @@ fn best_for<'a>(indexes: &[&'a FieldIndex], query: &Query, own: &Query, order: O
 
 fn union<'a>(at: usize, ranges: &[Ranges<'a>], order: Option<&[Key]>) -> Option<(Plan, Vec<&'a FieldIndex>)> {
     // The plan's id depends on the chosen indexes, so that a later step cannot continue with different indexes.
-    let digest = ranges.iter().fold(at as i64, |digest, own| (digest * 8191 + own.index.number + 1) % MERGE);
+    let number = |index: &FieldIndex| index.number + 1 + (revision(index) << 24);
+    let digest = ranges.iter().fold(at as i64, |digest, own| (digest * 8191 + number(own.index)) % MERGE);
     let mut used: Vec<_> = ranges.iter().map(|own| own.index).collect();
     used.sort_by_key(|index| index.number);
     used.dedup_by_key(|index| index.number);

@@ -45,7 +45,9 @@ impl<'a> Ranges<'a> {
         let (mut starts, mut fixed, mut next) = (vec![Vec::<SortKey>::new()], 0, None);
         for (position, key) in layout.iter().enumerate() {
             let values = match key.has_items {
-                true => values::of_items(query, &key.field).map(Values::Points),
+                true => values::of_items(query, &key.field)
+                    .filter(|items| !index.backfilled(position).iter().any(|item| items.contains(item)))
+                    .map(Values::Points),
                 false => {
                     values::of_field(query, &key.field).map(|values| values.or_missing(index.backfilled(position)))
                 }
@@ -123,7 +125,8 @@ impl<'a> Ranges<'a> {
     pub fn runs(&self, order: &[Key]) -> Option<Vec<Run>> {
         if !order.is_empty() {
             let before = self.layout.len().checked_sub(order.len())?;
-            let has_real_values = (before..self.layout.len()).all(|position| self.index.backfilled(position).is_none());
+            let has_real_values =
+                (before..self.layout.len()).all(|position| self.index.backfilled(position).is_empty());
             return (before <= self.fixed && self.layout[before..] == *order && has_real_values)
                 .then(|| self.by_value(before));
         }

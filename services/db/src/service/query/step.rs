@@ -313,7 +313,7 @@ impl<'a> Step<'a> {
                 self.bytes += cost.max(record.json.len()).max(req.query.len());
                 position.filter(|_| is_match)
             }
-            _ => self.visit_parsed(found, &record, position)?,
+            _ => self.visit_parsed(rows, found, &record, position)?,
         };
         if let Some(key) = key.map(|key| key.directed(*direction)).filter(|key| self.has_room_for(key)) {
             self.bytes += key.0.len() + record.id.len();
@@ -330,12 +330,18 @@ impl<'a> Step<'a> {
     }
 
     /// Adds a record that matches to the totals, or returns its position, which may be `known` already.
-    fn visit_parsed(&mut self, found: &Found, record: &Record, known: Option<SortKey>) -> Result<Option<SortKey>> {
+    fn visit_parsed(
+        &mut self,
+        rows: &impl Read,
+        found: &Found,
+        record: &Record,
+        known: Option<SortKey>,
+    ) -> Result<Option<SortKey>> {
         let Task { req, query, search, order, relations, .. } = self.task;
         let document = self.document(record)?;
         // Count the cost of evaluating the query too, because a long query takes as much work as a long record.
         self.bytes += query::cost(query, &document, record.json.len()).max(req.query.len());
-        if !relations.matches(query, &document)? || found.is_repeat(self.plan, &document, &record.id) {
+        if !relations.matches(query, &document)? || found.is_repeat(rows, self.plan, &document, &record.id)? {
             return Ok(None);
         }
         if req.want == 0 {

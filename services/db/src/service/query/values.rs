@@ -121,9 +121,9 @@ impl Values {
         }
     }
 
-    /// Adds "missing" if these values include `backfilled`, which an outdated index may have filed there.
-    pub fn or_missing(self, backfilled: Option<&SortKey>) -> Values {
-        let is_included = backfilled.is_some_and(|value| match &self {
+    /// Adds "missing" if these values include one of `backfilled`, which an outdated index may have filed there.
+    pub fn or_missing(self, backfilled: &[SortKey]) -> Values {
+        let is_included = backfilled.iter().any(|value| match &self {
             Values::Points(points) => points.contains(value),
             Values::Ranges(spans) => covers(spans, value),
         });

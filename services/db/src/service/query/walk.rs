@@ -2,7 +2,7 @@
 
 use super::plan::{Plan, Sequence};
 use super::values::covers;
-use crate::service::index::{ENTRIES, definition, postings};
+use crate::service::index::{ENTRIES, postings};
 use crate::service::record::document::Document;
 use crate::service::record::stored::{RECORDS, Record, row_at};
 use crate::service::record::upgrades;
@@ -47,12 +47,15 @@ impl Found {
 
     /// Whether the plan also reads an index entry with a lower key for the same record. Only the lowest entry counts,
     /// so that the record is returned once.
-    pub fn is_repeat(&self, plan: &Plan, document: &Document, id: &str) -> bool {
-        plan.repeats.iter().any(|index| {
-            let values = definition::values(&definition::layout(&index.field), document, id).unwrap_or_default();
+    pub fn is_repeat(&self, rows: &impl Read, plan: &Plan, document: &Document, id: &str) -> Result<bool> {
+        for index in &plan.repeats {
+            let values = index.stored_values(rows, document, id)?;
             let mut entries = values.iter().map(|value| index.by_value().then(value).then(&SortKey::text(id)));
-            entries.any(|entry| entry < self.key && covers(&plan.spans, &entry))
-        })
+            if entries.any(|entry| entry < self.key && covers(&plan.spans, &entry)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 

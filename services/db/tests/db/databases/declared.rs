@@ -242,18 +242,22 @@ fn a_watch_with_existing_records_sends_them_again_in_their_new_form() {
 
 #[test]
 fn queries_give_the_same_results_while_a_backfill_rebuilds_their_indexes() {
-    let indexes = json!([{"fields": ["tag"]}, {"fields": ["team", "tag desc", "n"]}, {"fields": ["items(all)"]}]);
+    let fields: [&[&str]; 6] =
+        [&["tag"], &["team", "tag desc", "n"], &["items(all)"], &["at.x"], &["items(own)", "tag"], &["late", "tag"]];
+    let indexes = fields.map(|fields| json!({"fields": fields}));
     let post = |n: usize| match n % 3 {
-        0 => json!({"n": n, "team": n % 4}),
-        tag => json!({"n": n, "team": n % 4, "tag": tag, "all": [n]}),
+        0 => json!({"n": n, "team": n % 4, "own": [n % 2, 5]}),
+        tag => json!({"n": n, "team": n % 4, "tag": tag, "all": [n], "at": {"x": tag}, "own": [5]}),
     };
     let posts = Value::from_iter((0..24).map(post));
     let indexed = with_posts(json!({"indexes": indexes}), posts.clone());
     let plain = with_posts(json!({}), posts);
     indexed.ask::<ConfigureTableRequest>(json!({"table": "app/posts", "scan_rows": 22})).unwrap();
-    let backfill = json!({"tag": 1, "all": [1]});
-    set(&indexed, json!({"indexes": indexes, "backfill": backfill})).unwrap();
-    set(&plain, json!({"backfill": backfill})).unwrap();
+    // The second backfill finds an index that the first has outdated.
+    for backfill in [json!({"tag": 1}), json!({"tag": 1, "all": [1], "at": {"x": 1}, "late": 7})] {
+        set(&indexed, json!({"indexes": indexes, "backfill": backfill})).unwrap();
+        set(&plain, json!({"backfill": backfill})).unwrap();
+    }
     // The last column says whether an index must serve the query throughout, as lookups and transactions need it to.
     let queries = [
         ("tag == 1", "", true),
@@ -261,7 +265,13 @@ fn queries_give_the_same_results_while_a_backfill_rebuilds_their_indexes() {
         ("tag < 2", "tag", true),
         ("team == 0 and tag == 1", "n", true),
         ("team == 1 and tag >= 1", "tag desc, n", true),
-        ("tag == 2 or team == 3", "n", false),
+        ("tag == 2 or team == 3", "n", true),
+        ("tag == 1 or at.x == 1", "", true),
+        ("at.x == 1", "", true),
+        ("late == 7", "", true),
+        ("own contains 0 or own contains 5", "", true),
+        ("own contains 1 and tag == 1", "", true),
+        ("all contains 2 or all contains 4", "", true),
         ("all contains 1", "", false),
     ];
     for round in 0..20 {
@@ -284,6 +294,9 @@ fn queries_give_the_same_results_while_a_backfill_rebuilds_their_indexes() {
         write(&plain, [change]);
         indexed.advance(index::BUILD_PAUSE);
     }
+    for _ in 0..20 {
+        indexed.advance(index::BUILD_PAUSE);
+    }
     let described = describe(&indexed);
-    assert!(described.ready && described.states[0].indexes.len() == 3, "{described:?}");
+    assert!(described.ready && described.states[0].indexes.len() == 6, "{described:?}");
 }
