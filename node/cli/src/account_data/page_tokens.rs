@@ -1,18 +1,21 @@
 //! The publishable tokens of an account's pages, from which a copy of the account gets tokens of its own.
 
-use super::Lock;
-use super::calls::{find_account, found, text};
+use super::calls::{find_account, found, read_rows, text};
+use super::{Lock, addresses};
 use crate::failure::Failure;
 use client::Client;
 use node_server::accounts::api::{
     CreatePublishableTokenRequest, ListTokensRequest, RevokeTokenRequest, TOO_MANY_TOKENS, Token,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use wire::Rfc3339;
+use wire::error::reasons::BAD_FIELD;
 
 /// The description of such a token ends with this text and the name of its app.
 const PURPOSE: &str = "pages of the app ";
+/// The secrets in which a push describes the entries of a project.
+const NOTES: &str = "commons-project/entries/";
 
 /// The valid tokens of an account's pages, without their secrets.
 #[derive(Serialize, Deserialize)]
@@ -31,6 +34,41 @@ impl PageTokens {
         let is_of_pages = |token: &Token| token.description.contains(PURPOSE);
         let tokens = listed.map(|listed| listed.tokens.into_iter().filter(is_of_pages).collect());
         Ok(PageTokens { cluster: text(&status["cluster_id"]).into(), account_created, tokens })
+    }
+
+    /// Takes the tokens from the notes of pushes in the locked account, for an export that has not recorded them.
+    /// Returns `None` if they were issued by the account that `here` describes, or if there are no such notes.
+    pub async fn from_notes(lock: &Lock, here: &PageTokens) -> Result<Option<PageTokens>, Failure> {
+        if !lock.is_upgraded {
+            return Ok(None);
+        }
+        let mut keys = vec![];
+        read_rows(&lock.client, &lock.account, "secret", |row| {
+            keys.extend((row.table == "secret" && row.entity.starts_with(NOTES)).then_some(row.entity));
+        })
+        .await?;
+        let nodes = json!([addresses::public_url(lock).await?]);
+        let mut tokens = vec![];
+        for key in keys {
+            let secret = match lock.step("secret.Get", json!({ "key": key })).await {
+                // A node of an older release does not offer this step.
+                Err(error) if error.is(&BAD_FIELD) => return Ok(None),
+                secret => found(secret)?.unwrap_or_default(),
+            };
+            let note: Value = serde_json::from_str(text(&secret["value"])).unwrap_or_default();
+            let Some(token) = token_of_note(&note, &secret) else { continue };
+            // A token that is not listed has been revoked, if the push went to this URL while the account existed.
+            let has_existed = here.tokens.is_some() && here.account_created <= Some(token.created);
+            if here.has(&token) || has_existed && note["memo"]["nodes"] == nodes {
+                return Ok(None);
+            }
+            tokens.push(token);
+        }
+        Ok((!tokens.is_empty()).then(|| PageTokens {
+            cluster: String::new(),
+            account_created: None,
+            tokens: Some(tokens),
+        }))
     }
 
     /// Names the cluster that has issued the tokens, if they were read from a scratch node.
@@ -77,4 +115,15 @@ impl PageTokens {
             created => Ok(Some(created?.secret)),
         }
     }
+}
+
+fn token_of_note(note: &Value, secret: &Value) -> Option<Token> {
+    Some(Token {
+        id: note["memo"]["token_id"].as_str().filter(|_| note["kind"] == "app")?.into(),
+        description: format!("{PURPOSE}{}", text(&note["name"][0])),
+        scopes: serde_json::from_value(note["memo"]["scopes"].clone()).ok()?,
+        created: serde_json::from_value(secret["updated"].clone()).ok()?,
+        expires: None,
+        last_used: None,
+    })
 }

@@ -28,11 +28,11 @@ struct File {
     range: Range<usize>,
 }
 
-/// Changes the apps that have been imported from the account `source`, and returns the lines for the report. An export
-/// that has not recorded its tokens is taken to be from this cluster.
+/// Changes the apps that have been imported from the account `source`, and returns the lines for the report.
 pub async fn redirect(lock: &Lock, source: &str, recorded: Option<&PageTokens>) -> Result<Vec<String>, Failure> {
     let here = PageTokens::read(&lock.client, source).await?;
-    let recorded = recorded.unwrap_or(&here);
+    let noted = if recorded.is_none() { PageTokens::from_notes(lock, &here).await? } else { None };
+    let recorded = recorded.or(noted.as_ref()).unwrap_or(&here);
     let has_moved = !recorded.is_of_same_cluster(&here);
     if !has_moved && lock.account == source {
         return Ok(vec![]);

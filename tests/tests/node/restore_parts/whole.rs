@@ -274,6 +274,13 @@ async fn pushed_pages_call_the_account_that_they_are_restored_or_imported_into()
     let elsewhere = Site::start().await?;
     elsewhere.run(&["import", &export])?;
     check_at(&elsewhere.node, "site", "shop").await?;
+    // Releases before 0.1.4 did not record the tokens.
+    let path = project.path().join("export/manifest.json");
+    let mut manifest: serde_json::Map<_, _> = serde_json::from_slice(&std::fs::read(&path)?)?;
+    manifest.remove("page_tokens").context("the export has no tokens")?;
+    std::fs::write(&path, serde_json::to_vec(&manifest)?)?;
+    elsewhere.run(&["import", "--account", "shop", "--replace", &export])?;
+    check_at(&elsewhere.node, "site", "shop").await?;
 
     site.restore("--account shop --as longer-name")?;
     check("site-longer-name", "longer-name").await?;

@@ -54,6 +54,7 @@ const STEPS: &[(&str, bool)] = &[
     ("app.Attached", false),
     ("app.ReadDomains", false),
     ("app.Attach", true),
+    ("secret.Get", true),
     ("url.Note", false),
     ("url.List", false),
     ("actor.MarkRestored", false),
