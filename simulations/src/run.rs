@@ -231,6 +231,15 @@ impl Client {
         self.retry::<R>(endpoint, body, || ticket.as_ref().map_or(RequestId::None, Ticket::id)).await
     }
 
+    /// Calls an internal command, as a step of a restore does.
+    #[cfg(test)]
+    pub(crate) async fn call_internal<R: Request>(&self, request: R) -> Result<R::Response, Error> {
+        let mut endpoint = Endpoint::of::<R>();
+        endpoint.internal = false;
+        let ticket = Ticket::new(&self.session);
+        self.retry::<R>(endpoint, wire::endpoint::encode(&request)?.into(), || ticket.id()).await
+    }
+
     /// Calls an endpoint of `service` as the ingress does for an end user who sends the request id `id`.
     pub(crate) async fn call_as_user<R: Request>(
         &self,

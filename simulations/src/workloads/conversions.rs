@@ -1,10 +1,13 @@
 //! Two clients run the same conversions while a third writes to the table and leaders are lost.
 //!
-//! In the end, every record must have its last acknowledged value, converted exactly once by each conversion.
+//! In the end, every record must have its last acknowledged value, converted exactly once by each conversion. The
+//! database is then restored, which must undo only the record of a later migration.
 
 use super::transactions::typed;
 use super::{must_succeed, violation};
 use crate::run::{Client, Run};
+use actors::system::account_data::{ExportRequest, ImportRequest};
+use actors::system::losses::{AUDIT_PENDING, LossesRequest};
 use serde_json::{Value, json};
 use services::db::*;
 use std::collections::BTreeMap;
@@ -23,6 +26,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         must_succeed("the records", client.call(upsert(&database, &written)).await)?;
         let writing = write_until_held(&run, &database, &mut written);
         futures::future::try_join3(migrate(&run, &table), migrate(&run, &table), writing).await?;
+        restore_between_migrations(&run, &database).await?;
         let request = typed::<ReadRequest>(json!({"table": table, "limit": 1000}));
         let records = must_succeed("a read", client.call(request).await)?.records;
         let found: Vec<Value> = records.into_iter().map(|record| Value::Object(record.0)).collect();
@@ -35,6 +39,54 @@ pub async fn run(run: Run) -> Result<(), String> {
         round += 1;
     }
     Ok(())
+}
+
+/// Records two migrations, and restores the rows that the database had between them.
+async fn restore_between_migrations(run: &Run, database: &str) -> Result<(), String> {
+    let client = run.client(run.account());
+    let record = |name: &str| RecordMigrationRequest::default().database(database.into()).name(name.into());
+    must_succeed("a migration", client.call(record("first")).await)?;
+    let mut export = ExportRequest { account: run.account().into(), service: "db".into(), cursor: String::new() };
+    let mut rows = vec![];
+    let point = loop {
+        let page = must_succeed("an export", client.call(export.clone()).await)?;
+        rows.extend(page.rows);
+        export.cursor = page.cursor;
+        if export.cursor.is_empty() {
+            break page.now;
+        }
+    };
+    must_succeed("a migration", client.call(record("second")).await)?;
+    check_migrations(&client, database, &["first", "second"]).await?;
+
+    let begin = BeginDatabaseRestoreRequest::default().database(database.into()).replace(true).point(Some(point));
+    let entity = must_succeed("the start of a restore", client.call_internal(begin).await)?.entity;
+    rows.retain(|row| row.entity == entity && !row.table.starts_with('~'));
+    let import = ImportRequest { account: export.account, service: export.service, rows, ..Default::default() };
+    let mut imported = client.call(import.clone()).await;
+    // After the removal of a node, an import must wait for the audit.
+    while imported.as_ref().is_err_and(|error| error.is(&AUDIT_PENDING)) {
+        drop(client.call(LossesRequest::default()).await);
+        run.pause(500).await;
+        imported = client.call(import.clone()).await;
+    }
+    must_succeed("an import", imported)?;
+    let finish = FinishDatabaseRestoreRequest::default().database(database.into());
+    must_succeed("the end of a restore", client.call_internal(finish).await)?;
+    match check_migrations(&client, database, &["first"]).await? {
+        Some(restored) if restored.point == point => Ok(()),
+        other => violation(format!("a restore to {point} is recorded as {other:?}")),
+    }
+}
+
+/// Returns the database's last restore.
+async fn check_migrations(client: &Client, database: &str, names: &[&str]) -> Result<Option<DatabaseRestore>, String> {
+    let request = DescribeDatabaseRequest::default().database(database.into());
+    let described = must_succeed("a description", client.call(request).await)?;
+    if described.migrations.as_ref().is_none_or(|recorded| recorded != names) {
+        return violation(format!("the migrations {names:?} are recorded as {:?}", described.migrations));
+    }
+    Ok(described.restored)
 }
 
 fn upsert(database: &str, values: &BTreeMap<String, u64>) -> TransactRequest {

@@ -1,11 +1,13 @@
 //! Two clients count under the old and the new name of a field, while it is renamed back and forth, other fields are
 //! backfilled and dropped, and nodes are lost. No call may fail, and each client must read back its exact total.
+//! The oldest change event must have the fields of each release as soon as that is acknowledged.
 
 use super::transactions::typed;
 use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use serde_json::{Value, json};
 use services::db::*;
+use services::event::ConsumeRequest;
 
 const NAMES: [&str; 2] = ["likes", "stars"];
 /// The number of records that each client counts in.
@@ -33,7 +35,8 @@ pub async fn run(run: Run) -> Result<(), String> {
     futures::future::try_join3(releases, count(&run, NAMES[0]), count(&run, NAMES[1])).await.map(drop)
 }
 
-async fn set_table(client: &Client, table: Value) -> Result<(), String> {
+async fn set_table(client: &Client, mut table: Value) -> Result<(), String> {
+    table["topic"] = "posts".into();
     let request = typed::<SetSchemaRequest>(json!({"database": "blog", "tables": {"posts": table}}));
     must_succeed("the schema", client.call(request).await).map(drop)
 }
@@ -49,13 +52,27 @@ async fn release(client: &Client, number: usize) -> Result<(), String> {
     let (dropped, filled) = (format!("with_{old}"), format!("with_{new}"));
     let query = format!("{filled} == {number} and {dropped} == null");
     let indexes = json!([{"fields": [new]}]);
-    let table = json!({"renamed": {old: new}, "backfill": {filled: number}, "dropped": [dropped], "indexes": indexes});
+    let table = json!({"renamed": {old: new}, "backfill": {&filled: number}, "dropped": [dropped], "indexes": indexes});
     set_table(client, table).await?;
+    let record = oldest_record(client).await?;
+    if record[new] != 0 || record[&filled] != number {
+        return violation(format!("after release {number}, the oldest event has the record {record}"));
+    }
     let found = must_succeed("a count", client.call(CountRequest { table: "blog/posts".into(), query }).await)?.count;
     if found as u64 != 2 * RECORDS {
         return violation(format!("release {number} has reached {found} records"));
     }
     Ok(())
+}
+
+/// Returns the record of the first change event, as a consumer gets it now.
+async fn oldest_record(client: &Client) -> Result<Value, String> {
+    loop {
+        let request = ConsumeRequest { topic: "posts".into(), offset: sdk::Time(1), ..Default::default() };
+        if let Some(event) = must_succeed("a stream", client.follow(request).await)?.next().await {
+            return Ok(must_succeed("an event", event)?.message.0.get("record").cloned().unwrap_or_default());
+        }
+    }
 }
 
 async fn count(run: &Run, name: &str) -> Result<(), String> {
