@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use cluster::contact::CutOff;
+use cluster::skew::RefusedJump;
 use futures::future::BoxFuture;
 use std::time::Instant;
 use wire::Error;
@@ -33,6 +34,19 @@ pub trait Peers: Send + Sync + 'static {
     #[doc(hidden)]
     fn clock_estimate(&self) -> Option<i64> {
         None
+    }
+
+    /// The latest jump of the wall clock that a peer has refused, or this node before its start (P13).
+    fn refused_jump(&self) -> Option<RefusedJump> {
+        None
+    }
+
+    /// Keeps the jump that this node refuses for its next start, and for peers that start.
+    fn set_refused_jump(&self, _: Option<RefusedJump>) {}
+
+    /// Whether the node last ran in a format in which lags are not recorded.
+    fn may_have_unrecorded_lag(&self) -> bool {
+        false
     }
 
     /// The error for commands that would use more space, while a disk of a group that this node leads is full.

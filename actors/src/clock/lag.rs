@@ -85,6 +85,8 @@ pub(super) enum Mutant {
     IgnoreSleep,
     ReuseSleep,
     ServeOldTime,
+    #[cfg(test)]
+    ForgetRefusal,
 }
 
 /// Watches the wall clock for forward jumps, and decides whether to follow them.
@@ -204,6 +206,10 @@ pub struct ClockLag {
 }
 
 impl ClockLag {
+    pub(super) fn needs_confirmation(self) -> bool {
+        self.verdict == Some(Verdict::NeedsConfirmation)
+    }
+
     /// Describes the cause and its effects to an operator.
     pub fn problem(self) -> String {
         format!(
@@ -222,8 +228,7 @@ impl ClockLag {
             }
             Some(Verdict::Disputed) => "no majority of the nodes has this system time. Set their clocks (chrony, ntpd)",
             Some(Verdict::NeedsConfirmation) => {
-                "if the system clock is right, run commons clock confirm. Otherwise set it (chrony, ntpd) before any \
-                 node restarts"
+                "if the system clock is right, run commons clock confirm. Otherwise set it (chrony, ntpd)"
             }
         }
     }

@@ -7,6 +7,7 @@ pub(crate) mod recorded;
 #[cfg(test)]
 mod simulation;
 mod slewed;
+mod startup;
 
 pub use lag::ClockLag;
 pub use lead::ClockLead;
@@ -15,6 +16,7 @@ pub use slewed::SlewedClock;
 
 use crate::env::Env;
 use crate::peers::Peers;
+use cluster::skew::RefusedJump;
 use grace::Step;
 use lag::{Evidence, LAG_MIN, Reading, Stepper, Verdict, Vote};
 use recorded::RecordedTimes;
@@ -124,14 +126,31 @@ impl Clock {
     /// The current time. Until the clock is set, this is the peers' time if that is known and otherwise the wall clock,
     /// and reading it has no lasting effect.
     pub fn now(&self) -> Time {
-        self.known().unwrap_or_else(|| wire::Rfc3339(self.env.wall_ns()))
+        self.known().unwrap_or_else(|| Time(self.starting_ns(self.env.wall_ns())))
     }
 
     /// The current time, unless this node has only a wall clock that nobody has confirmed.
     pub fn known(&self) -> Option<Time> {
         // The peers report their wall clocks, which are behind the recorded time during a lead.
-        let estimate = || Some(wire::Rfc3339(self.peers.clock_estimate()?.max(lock(&self.state).slewed.time_ns)));
+        let estimate =
+            || Some(Time(self.starting_ns(self.peers.clock_estimate()?).max(lock(&self.state).slewed.time_ns)));
         self.now_after(wire::Rfc3339(0)).or_else(estimate)
+    }
+
+    fn starting_ns(&self, wall_ns: i64) -> i64 {
+        startup::time_ns(wall_ns, self.peers.refused_jump())
+    }
+
+    /// Passes on whether the node refuses a jump, so that no node adopts it by starting. Call this after each round.
+    pub(crate) fn report_refusal(&self) {
+        match self.read(|state, now| (state.stepper.lag(now), now)) {
+            Some((None, _)) => self.peers.set_refused_jump(None),
+            Some((Some(lag), now)) if lag.needs_confirmation() => {
+                self.peers.set_refused_jump(Some(RefusedJump { time_ns: now.time.0, wall_ns: now.wall.0 }));
+            }
+            // An earlier refusal stands while there is no verdict.
+            _ => {}
+        }
     }
 
     /// How far the clock is ahead of the wall clock, unless the peers show that the wall clock is the wrong one.
@@ -217,10 +236,13 @@ impl Clock {
     fn read<T>(&self, then: impl FnOnce(&mut State, Reading) -> T) -> Option<T> {
         let state = &mut *lock(&self.state);
         if !state.is_set {
-            let agreed_ns = self.peers.clock_agreed(self.env.wall_ns())?;
+            let agreed_ns = self.starting_ns(self.peers.clock_agreed(self.env.wall_ns())?);
             let recorded = wire::Rfc3339(state.slewed.time_ns);
             (state.slewed, state.is_set) = (SlewedClock::new(agreed_ns, monotonic_now() - self.started), true);
             state.slewed.not_before(recorded);
+            if self.peers.may_have_unrecorded_lag() {
+                state.last_step = Some(startup::step_of_upgrade(recorded, Time(state.slewed.time_ns)));
+            }
         }
         let now = self.advance(state);
         Some(then(state, now))

@@ -13,14 +13,18 @@ use super::lag::{Mutant, Reading, Vote};
 use super::recorded::RecordedTimes;
 use super::{Clock, lock};
 use crate::env::Env;
-use crate::peers::NoPeers;
+use crate::peers::{NoPeers, PeerError, Peers};
+use bytes::Bytes;
+use cluster::contact::CutOff;
+use cluster::skew::RefusedJump;
+use futures::future::BoxFuture;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{Rng, SeedableRng};
 use sdk::Time;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
-use wire::ids::NodeId;
+use std::time::{Duration, Instant};
+use wire::ids::{GroupId, NodeId};
 
 const TICK: Duration = Duration::from_millis(250);
 const MINUTE: Duration = Duration::from_secs(60);
@@ -35,6 +39,7 @@ enum Fault {
     ShortStep,
     SynchronisedStep,
     ConfirmedStep,
+    /// A node starts without a record of the refusal, as after a restore.
     StepEndedByRestart,
     /// At most half of the clocks are wrong, and their kernels vouch for them.
     MinorityWrong,
@@ -48,6 +53,29 @@ struct Machine {
     error: Duration,
     slept: Duration,
     is_synchronised: bool,
+    refused: Option<RefusedJump>,
+}
+
+impl Peers for Mutex<Machine> {
+    fn me(&self) -> NodeId {
+        NodeId(1)
+    }
+
+    fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, PeerError>> {
+        NoPeers::new(self.me()).call(to, body, deadline)
+    }
+
+    fn cut_off(&self, _: GroupId) -> Option<CutOff> {
+        None
+    }
+
+    fn refused_jump(&self) -> Option<RefusedJump> {
+        lock(self).refused
+    }
+
+    fn set_refused_jump(&self, jump: Option<RefusedJump>) {
+        lock(self).refused = jump;
+    }
 }
 
 impl Env for Mutex<Machine> {
@@ -78,8 +106,10 @@ struct Node {
 
 impl Node {
     fn start(machine: Arc<Mutex<Machine>>, mutant: Option<Mutant>) -> Node {
-        let peers = Arc::new(NoPeers::new(NodeId(1)));
-        let clock = Clock::new(machine.clone(), peers, RecordedTimes::new(vec![], [].into()));
+        if mutant == Some(Mutant::ForgetRefusal) {
+            machine.set_refused_jump(None);
+        }
+        let clock = Clock::new(machine.clone(), machine.clone(), RecordedTimes::new(vec![], [].into()));
         lock(&clock.state).stepper.mutant = mutant;
         clock.begin_round(true);
         Node { machine, clock, round: None }
@@ -138,6 +168,7 @@ impl World {
                 if let Some((began, votes)) = self.nodes[me].round.take() {
                     self.nodes[me].clock.end_round(began, &votes, false);
                 }
+                self.nodes[me].clock.report_refusal();
                 self.nodes[me].round = self.begin_round(me, 0.1);
             }
             self.record();
@@ -189,6 +220,7 @@ impl World {
                 self.run(12.0, Expect::MayLag).await?;
                 self.check_all_serve()?;
                 if matches!(fault, Fault::StepEndedByRestart) {
+                    self.nodes[one].machine.set_refused_jump(None);
                     self.nodes[one] = Node::start(self.nodes[one].machine.clone(), self.mutant);
                 } else if let Some((began, votes)) = self.begin_round(one, 0.0) {
                     self.nodes[one].clock.end_round(began, &votes, true);
@@ -207,7 +239,9 @@ impl World {
             }
             Fault::AllWrongByDays => {
                 self.change_all(|machine| machine.error = WEEKEND);
-                self.run(12.0, Expect::TrueTime).await?;
+                self.run(6.0, Expect::TrueTime).await?;
+                self.nodes[one] = Node::start(self.nodes[one].machine.clone(), self.mutant);
+                self.run(6.0, Expect::TrueTime).await?;
             }
         }
         self.change_all(|machine| machine.error = Duration::ZERO);
@@ -267,6 +301,7 @@ async fn p13_the_simulation_detects_every_mutant() {
         (Mutant::StepAtOnce, "is ahead"),
         (Mutant::StepUnconfirmed, "is ahead"),
         (Mutant::ReuseSleep, "is ahead"),
+        (Mutant::ForgetRefusal, "is ahead"),
         (Mutant::IgnoreSleep, "is behind"),
         (Mutant::ServeOldTime, "is behind"),
     ] {

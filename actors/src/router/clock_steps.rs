@@ -64,6 +64,7 @@ async fn run_round(cluster: &ClusterView, by_operator: bool) {
         let votes = join_all(cluster.other_nodes().into_iter().map(|node| ask(cluster, node))).await;
         cluster.clock.end_round(began, &votes, by_operator);
     }
+    cluster.clock.report_refusal();
 }
 
 async fn ask(cluster: &ClusterView, node: NodeId) -> Option<Vote> {

@@ -3,6 +3,7 @@
 use super::failing::library;
 use crate::Setup;
 use anyhow::Result;
+use std::ffi::OsString;
 use std::fs;
 use std::path::PathBuf;
 
@@ -10,15 +11,21 @@ use std::path::PathBuf;
 #[derive(Debug)]
 pub struct Clock {
     file: PathBuf,
+    library: OsString,
 }
 
 impl Clock {
     /// Configures a node so that its wall clock is `ahead_ms` milliseconds ahead.
     pub fn on(setup: Setup, ahead_ms: i64) -> Result<(Setup, Clock)> {
-        let clock = Clock { file: setup.folder().join("clock") };
+        let library = library(setup.folder(), "clock", include_str!("clock.c"))?.into();
+        let clock = Clock { file: setup.folder().join("clock"), library };
         clock.set(ahead_ms)?;
-        let library = library(setup.folder(), "clock", include_str!("clock.c"))?;
-        Ok((setup.env("LD_PRELOAD", library).env("CLOCK_FILE", &clock.file), clock))
+        Ok((clock.env().into_iter().fold(setup, |setup, (name, value)| setup.env(name, value)), clock))
+    }
+
+    /// Returns the variables that give a process this clock.
+    pub fn env(&self) -> Vec<(&'static str, OsString)> {
+        vec![("LD_PRELOAD", self.library.clone()), ("CLOCK_FILE", self.file.clone().into())]
     }
 
     /// Sets how many milliseconds the clock is ahead from now on. The kernel then calls it unsynchronised.

@@ -219,11 +219,15 @@ async fn three_nodes_follow_a_sleep_and_a_confirmed_jump_and_a_failover_repeats_
     let confirm = || async { nodes[0].call("/v1/_/ConfirmClock", &json!({})).await };
     let refused = || async { Ok(confirm().await?.text().contains("clock_off").then_some(())) };
     wait::until("the confirmation to be refused", TIMEOUT, refused).await?;
+    cluster.nodes[2].kill()?;
     clocks.iter().try_for_each(|clock| clock.set(2 * WEEKEND_MS))?;
     wait::until("the doctor to ask for a confirmation", TIMEOUT, || async {
-        Ok(nodes[0].call("/v1/_/Doctor", &json!({})).await?.text().contains("commons clock confirm").then_some(()))
+        let is_asked = nodes[0].call("/v1/_/Doctor", &json!({})).await?.text().contains("commons clock confirm");
+        Ok((is_asked && cluster.nodes[1].stderr().contains("commons clock confirm")).then_some(()))
     })
     .await?;
+    // A node that was down during the jump learns of the refusal from its peers.
+    cluster.nodes[2].restart().await?;
     all_show(WEEKEND_MS).await?;
     let (token, address) = (cluster.nodes[0].token().unwrap_or_default(), cluster.nodes[0].listen().to_string());
     let confirmed = tests::cli::commons(["--node", &address, "--token", &token, "clock", "confirm"])?;

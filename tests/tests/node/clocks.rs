@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::time::{Duration, UNIX_EPOCH};
-use tests::cli::{CommandOutput, commons};
+use tests::cli::{CommandOutput, commons, commons_in};
 use tests::faults::Clock;
 use tests::{Node, Setup, Verb, wait};
 
@@ -177,7 +177,7 @@ async fn after_a_sleep_the_time_is_right_at_once_and_retries_are_safe_for_ten_mi
 }
 
 #[tokio::test]
-async fn a_large_unexplained_jump_is_reported_and_a_restart_ends_the_lag_without_paying_twice() -> Result<()> {
+async fn a_large_unexplained_jump_is_reported_and_outlasts_a_restart_until_it_is_confirmed() -> Result<()> {
     let (mut node, clock) = start_shop().await?;
     clock.set(EIGHT_DAYS_MS)?;
     wait_for_jump(&node, EIGHT_DAYS_MS).await?;
@@ -192,8 +192,63 @@ async fn a_large_unexplained_jump_is_reported_and_a_restart_ends_the_lag_without
 
     node.kill()?;
     node.restart().await?;
+    ensure!(call(&node, "cache/Get", json!({"key": "k"})).await?["value"] == "v", "the restart has expired a key");
+    ensure!(node_minutes_ahead(&node).await? == 0);
+
+    ensure!(run(&node, &["clock", "confirm"])?.code == Some(0));
+    node.kill()?;
+    node.restart().await?;
     debit_once(&node).await?;
     ensure!(node_minutes_ahead(&node).await? == EIGHT_DAYS_MS / 60_000);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn an_upgrade_ends_a_lag_without_paying_twice() -> Result<()> {
+    let setup = Setup::new(Verb::Start)?.arg("--groups").arg("2").env("COMMONS_FORMATS", "2-6");
+    let (setup, clock) = Clock::on(setup, 0)?;
+    let mut node = setup.start().await?;
+    call(&node, "wallet/Credit", json!({"amount": 100, "reference": "pay"})).await?;
+    clock.set_by_sleep(EIGHT_DAYS_MS)?;
+    wait_for_jump(&node, EIGHT_DAYS_MS).await?;
+    debit_once(&node).await?;
+    ensure!(node_minutes_ahead(&node).await? == 0);
+
+    node.kill()?;
+    node.setup.set_env("COMMONS_FORMATS", "2-7");
+    node.restart().await?;
+    debit_once(&node).await?;
+    ensure!(node_minutes_ahead(&node).await? == EIGHT_DAYS_MS / 60_000);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_command_with_a_wrong_clock_restores_the_right_point_and_spares_a_running_backup() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups").arg("2").start().await?;
+    let [store, secret, data] = ["store", "secret", "restored"].map(|name| node.path(name).display().to_string());
+    ensure!(run(&node, &["backup", "create", "--to", &store])?.code == Some(0));
+    let (_folder, clock) = Clock::on(Setup::new(Verb::Start)?, EIGHT_DAYS_MS)?;
+    let (token, address) = (node.token().unwrap_or_default(), node.listen().to_string());
+    let run_shifted = |token: &str, args: &[&str]| {
+        commons_in(clock.env(), [&["--node", &address, "--token", token], args, &["--from", &store]].concat())
+    };
+    for verb in [&["backup", "drill"][..], &["restore", "--data", &data]] {
+        let output = run_shifted(&token, &[verb, &["--secret-file", &secret, "--at", "1h ago"]].concat())?;
+        ensure!(output.code == Some(1) && output.err.contains("the earliest is"), "{output:?}");
+    }
+
+    let marker = node.path("store/running/20260301T020000Z-3fa91c");
+    std::fs::write(&marker, "")?;
+    let pruned = run_shifted(&token, &["backup", "prune", "--keep", "1"])?;
+    ensure!(pruned.code == Some(0) && marker.exists(), "{pruned:?}");
+    std::fs::File::open(&marker)?.set_modified(UNIX_EPOCH)?;
+    run_shifted(&token, &["backup", "prune", "--keep", "1"])?;
+    ensure!(std::fs::read_dir(node.path("store/running"))?.count() == 0);
+
+    // If the cluster does not answer, the last point still shows that the clock is behind.
+    clock.set(-EIGHT_DAYS_MS)?;
+    let restored = run_shifted("wrong", &["restore", "--data", &data, "--secret-file", &secret, "--at", "now"])?;
+    ensure!(restored.code == Some(0), "{restored:?}");
     node.check_no_panic()
 }
 

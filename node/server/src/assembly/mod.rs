@@ -14,6 +14,7 @@ use crate::accounts::tenant::Tenants;
 use crate::backup_clock::BackupClock;
 use crate::backups::{self, Backups};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::bootstrap::refused_jump::JumpFile;
 use crate::bootstrap::{formats, removed_nodes};
 use crate::disk;
 use crate::settings::{Replica, replacement};
@@ -227,8 +228,11 @@ impl Opened {
         let _ = incoming.receiver.set(running.receiver.clone());
         let network = node_parts.network(&incoming, gossip.clone()).map_err(AssemblyError::Network)?;
         let alone = cached.meta.nodes.iter().all(|row| row.node == node_parts.node);
+        let last_format = cached.meta.active;
         let member =
             Member::new(node_parts.member(cached, me).map_err(AssemblyError::Kept)?, &running, network.clone());
+        let (jump_file, refused) = JumpFile::open(&node_parts.folder).map_err(AssemblyError::Kept)?;
+        member.set_refused_jump(refused);
         read_damage::watch(&*node_parts.engine, member.meta(), on_fatal);
         let _ = incoming.member.set(member.clone());
         let _ = running.way.set(outward(&network, &member, tokio::runtime::Handle::current()));
@@ -242,7 +246,7 @@ impl Opened {
         let (agent, groups) = backups::agent(identity, seats(&running), &member, &network, backup_clock.clone());
         let _ = incoming.backup.set(agent.clone());
         let hasher = incoming.hasher.get_or_init(|| row_hashes::Hasher::new(groups.clone(), member.yields())).clone();
-        let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
+        let others = PeerClient { me: node, network: network.clone(), member: member.clone(), jump_file, last_format };
         let resources = sdk::Resources::default();
         let settings = Replica::new(&resources, &services, &member.meta().borrow());
         let backups = Backups::start(agent, backup_clock.clone(), &member, &running, node_parts.cluster, &resources);

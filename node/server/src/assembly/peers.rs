@@ -1,21 +1,22 @@
 //! Connects this node to its peers. Forwarded calls, consensus messages, snapshots and requests to the meta group all
 //! share one network.
 
-use crate::bootstrap::formation;
+use crate::bootstrap::refused_jump::JumpFile;
+use crate::bootstrap::{formation, formats};
 use actors::peers::{PeerError, Peers};
 use actors::router::Router;
 use bytes::Bytes;
 use cluster::contact::CutOff;
 use cluster::member::{Member, kind};
 use cluster::runtime::{LoopDriver, Receiver, messages, node_down};
-use cluster::skew::SkewStatus;
+use cluster::skew::{RefusedJump, SkewStatus};
 use cluster::transport::{CallError, Inbound, Network};
 use futures::future::BoxFuture;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
-use wire::Error;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
+use wire::{Error, Format};
 
 /// A node that has been without a quorum for longer than this counts as cut off (P22).
 const CUT_OFF: Duration = Duration::from_secs(1);
@@ -117,6 +118,9 @@ pub struct PeerClient {
     pub me: NodeId,
     pub network: Network,
     pub member: Member,
+    pub jump_file: JumpFile,
+    /// The format that was active when the node last ran.
+    pub last_format: Format,
 }
 
 impl Peers for PeerClient {
@@ -160,6 +164,22 @@ impl Peers for PeerClient {
 
     fn clock_estimate(&self) -> Option<i64> {
         self.member.clock_estimate()
+    }
+
+    fn refused_jump(&self) -> Option<RefusedJump> {
+        self.member.refused_jump()
+    }
+
+    fn set_refused_jump(&self, jump: Option<RefusedJump>) {
+        self.member.set_refused_jump(jump);
+        if let Err(error) = self.jump_file.update(jump) {
+            tracing::warn!(%error, "could not record whether this node refuses a jump of the system clock");
+        }
+    }
+
+    fn may_have_unrecorded_lag(&self) -> bool {
+        // Gate: the grace of an upgrade.
+        self.last_format < formats::known().newest.min(Format::V7)
     }
 
     fn disk_full(&self, group: GroupId) -> Option<Error> {

@@ -15,6 +15,7 @@ pub(crate) mod formation;
 pub mod formats;
 pub(crate) mod join;
 pub(crate) mod rediscovery;
+pub(crate) mod refused_jump;
 pub(crate) mod removed_nodes;
 pub(crate) mod restored_copies;
 pub mod token;

@@ -89,7 +89,7 @@ fn p13_neither_one_clock_of_three_nor_a_large_unexplained_jump_moves_the_time() 
         world.machines.iter_mut().for_each(|host| host.wall.corrected_ns = -WEEKEND_NS);
         run_for(&mut world, 8_000);
         check_time(&world, 0);
-        // A restart ends the lag, with a grace for the retried call.
+        // These machines keep no record of a refusal, so a restart ends the lag, with a grace for the retried call.
         world.started_ahead = true;
         restart_all(&mut world);
         check_time(&world, WEEKEND_NS);
