@@ -1,11 +1,11 @@
 //! Runs one command on the speculative state: at most once for each request id, and with all of its effects or none.
 
 use super::batch::Batch;
-use super::idempotency::{self, CommandResult, Hashed, IdempotencyRecord};
-use super::incoming::RunContext;
+use super::idempotency::{self, CommandResult, Hashed, IdempotencyRecord, Place};
 use super::outgoing::IdGenerator;
+use super::queued::{Command, RunCommand};
 use super::retries::EarlierCall;
-use super::sessions::{Place, SessionVerdict};
+use super::sessions::SessionVerdict;
 use super::{Now, ReplyTo, Shard, saga};
 use crate::call::log_panic;
 use crate::invariants::{never_early, own_rows};
@@ -17,42 +17,19 @@ use sdk::{Endpoint, Error, Time, Tx};
 use sha2::{Digest, Sha256};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::time::Instant;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Format, Outcome};
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// The maximum size of one command's effects. An entry that does not fit into a log batch would stop the node.
 pub const EFFECTS_BYTES_MAX: usize = 4 << 20;
 
-/// The type-erased function of a command endpoint.
-pub type RunCommand = Arc<dyn Fn(&mut Tx, &[u8]) -> Result<Vec<u8>, Error> + Send + Sync>;
-
-/// A command that waits to be run.
-pub struct Command {
-    pub account: Arc<str>,
-    pub entity: Arc<str>,
-    pub endpoint: Endpoint,
-    pub run: RunCommand,
-    pub request_id: RequestId,
-    pub body: Bytes,
-    pub deadline: Instant,
-    /// Set while the disk is full. The command is rejected with this error, unless it has already run.
-    pub disk_full: Option<Error>,
-    pub reply: ReplyTo,
-}
-
-impl Command {
-    /// The number of bytes that this command counts against a mailbox's limit.
-    pub fn size_bytes(&self) -> usize {
-        self.body.len() + self.entity.len() + 256
-    }
-
-    /// A hash of the account and the entity.
-    pub fn entity_hash(&self) -> u64 {
-        xxh3_64_with_seed(self.entity.as_bytes(), xxh3_64(self.account.as_bytes()))
-    }
+/// The rows, time and random seed with which a command runs.
+#[derive(Clone, Copy)]
+pub(super) struct RunContext<'a> {
+    pub(super) rows: &'a dyn Rows,
+    pub(super) now: Now,
+    pub(super) seed: [u8; 32],
 }
 
 impl Shard {

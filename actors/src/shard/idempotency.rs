@@ -5,7 +5,6 @@
 
 use super::Command;
 use super::cipher::ReplyCipher;
-use super::sessions::Place;
 use crate::call_id::{CallId, Origin};
 use bytes::Bytes;
 use sdk::runtime::{Op, Order, Rows, grace, keys, value::Value};
@@ -79,6 +78,19 @@ pub(super) enum StoredReply {
         saga: u64,
         retention: Duration,
     },
+}
+
+/// Where the record of a session's call is stored, or is going to be.
+#[derive(Clone, Copy)]
+pub(super) struct Place {
+    pub(super) client: u128,
+    pub(super) n: u64,
+    pub(super) slot: u64,
+    /// The lowest call number that the client still waits for, updated with the value that this call carries.
+    pub(super) low: u64,
+    /// Whether the call has a record, staged or committed. This is exact, because the index of sessions starts with
+    /// all rows and sees every change.
+    pub(super) is_taken: bool,
 }
 
 impl IdempotencyRecord {

@@ -3,7 +3,7 @@
 //! The channel's high-water mark advances in the same log entry as the message's effects.
 
 use super::batch::Batch;
-use super::command::{CommandOutput, Execution};
+use super::command::{CommandOutput, Execution, RunContext};
 use super::outbox::{channel_prefix, decode, encode};
 use super::outgoing::{EncodedMessages, IdGenerator};
 use super::parked::{park, parked};
@@ -34,14 +34,6 @@ pub(super) struct Incoming<'a> {
     pub(super) message: &'a Message,
     /// Set while the disk is full: the error for messages that would use more space.
     pub(super) disk_full: Option<&'a Error>,
-}
-
-/// The rows, time and random seed with which a command runs.
-#[derive(Clone, Copy)]
-pub(super) struct RunContext<'a> {
-    pub(super) rows: &'a dyn Rows,
-    pub(super) now: Now,
-    pub(super) seed: [u8; 32],
 }
 
 impl Shard {

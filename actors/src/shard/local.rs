@@ -5,7 +5,8 @@
 
 use super::Shard;
 use super::batch::Batch;
-use super::incoming::{Incoming, RunContext};
+use super::command::RunContext;
+use super::incoming::Incoming;
 use super::outbox::decode;
 use super::outgoing::EncodedMessages;
 use crate::mutants::Mutant;

@@ -23,6 +23,7 @@ mod outgoing;
 pub(crate) mod parked;
 pub(crate) mod portable;
 mod quarantine;
+mod queued;
 mod reconcile;
 mod released_text;
 mod replies;
@@ -37,7 +38,7 @@ mod timers;
 
 use crate::env::LOCAL_MESSAGES_MAX;
 use crate::mutants::{Mutant, Mutants};
-pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
+pub use command::EFFECTS_BYTES_MAX;
 pub(crate) use gaps::Gap;
 pub(crate) use idempotency::{
     CLAIMED, IdempotencyRecord, find_records, has_sessions, is_exempt, store as store_record,
@@ -45,6 +46,7 @@ pub(crate) use idempotency::{
 pub(crate) use outbox::{all_pending_channels, has_pending_messages, pending_channels};
 use outgoing::ShardId;
 pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};
+pub use queued::{Command, RunCommand};
 pub use reconcile::{Channels, Reconciled};
 pub use replies::{Replies, ReplyTo};
 pub use saga::RESULT_LOST;
@@ -57,7 +59,8 @@ use batch::Batch;
 use cipher::ReplyCipher;
 use cluster::entry::{Entry, Fence};
 use cluster::group::Settled;
-use incoming::{Incoming, RunContext};
+use command::RunContext;
+use incoming::Incoming;
 use outbox::Outbox;
 use quarantine::Quarantine;
 pub use quarantine::QuarantineEntry;

@@ -3,7 +3,7 @@
 //! Such a command is routed by an id that is [derived from its request id](crate::call_id::routing_entity). A request id
 //! can be used again after its record has expired, so the entity gets a random id in the same group instead.
 
-use super::incoming::RunContext;
+use super::command::RunContext;
 use super::{Command, Shard};
 use rand::{Rng, SeedableRng, rngs::StdRng};
 use sdk::runtime::keys::RowKey;

@@ -9,7 +9,7 @@
 //! no call has overwritten. A record in a reused slot stores a `low` that is above the slot's number, so the slot's
 //! original call can never claim it again.
 
-use super::idempotency;
+use super::idempotency::{self, Place};
 use super::released_text;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
 use sdk::{Error, Time};
@@ -55,19 +55,6 @@ struct Slot {
     /// A slot that was loaded from stored rows is never reused. Splitting a group copies its sessions, and merging the
     /// groups again would lose one of two different records in the same slot.
     is_reusable: bool,
-}
-
-/// Where the record of a call is stored, or is going to be.
-#[derive(Clone, Copy)]
-pub(super) struct Place {
-    pub(super) client: u128,
-    pub(super) n: u64,
-    pub(super) slot: u64,
-    /// The lowest call number that the client still waits for, updated with the value that this call carries.
-    pub(super) low: u64,
-    /// Whether the call has a record, staged or committed. This is exact, because the index starts with all rows and
-    /// sees every change.
-    pub(super) is_taken: bool,
 }
 
 /// The decision on whether a call may run, based on its sequence number in its session.

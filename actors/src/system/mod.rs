@@ -25,6 +25,7 @@ pub mod parked;
 pub mod regroup;
 pub mod tables;
 pub mod tree;
+mod walk;
 
 use crate::call::Call;
 use crate::groups::local::LocalGroups;

@@ -12,7 +12,6 @@ pub(super) mod paused;
 mod read;
 pub(super) mod replies;
 pub(crate) mod retain;
-pub(super) mod walk;
 mod write;
 
 pub use crate::shard::portable::REPLIES;

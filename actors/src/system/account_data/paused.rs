@@ -3,13 +3,13 @@
 //! A timer is a row and an entry in the timer index, and shards find due timers only through the index. A *paused*
 //! timer has no entry. Commands can read, replace and cancel it as usual, and it costs other accounts nothing.
 
-use super::walk::walk;
 use super::{AccountTasks, ImportRequest, ImportResponse, NAME, Portable, ROWS, Task};
 use super::{account_call, checked_request, partly_done};
 use crate::call::Call;
 use crate::protocol::AccountStep;
 use crate::shard::RunCommand;
 use crate::system::System;
+use crate::system::walk::walk;
 use bytes::Bytes;
 use sdk::runtime::keys::{self, RowKey};
 use sdk::runtime::portable::due_key;

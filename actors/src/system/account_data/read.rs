@@ -1,12 +1,12 @@
 //! The read-only steps of account data tasks, which any replica can run.
 
-use super::walk::walk;
 use super::{account_call, holding, portable_service};
 use crate::call::Call;
 use crate::protocol::AccountStep;
 use crate::rows::of_installations;
 use crate::shard::{account_rows, is_exempt};
 use crate::system::System;
+use crate::system::walk::walk;
 use sdk::Error;
 use sdk::runtime::account_key::{AccountKey, KEY};
 use sdk::runtime::keys::{self, RowKey};

@@ -1,7 +1,6 @@
 //! `_.ExportReplies`, which reads an account's idempotency records and parked messages, `_.ForgetReplies`, and the part
 //! of `_.Import` that writes such rows.
 
-use super::walk::walk;
 use super::{AccountTasks, ImportRequest, ImportResponse, NAME, Portable, REPLIES, ROWS, Task};
 use super::{account_call, checked_request, portable_service};
 use crate::call::Call;
@@ -9,6 +8,7 @@ use crate::protocol::AccountStep;
 use crate::shard::portable::{Home, Records, export_cipher, is_tombstone};
 use crate::shard::{RunCommand, parked};
 use crate::system::System;
+use crate::system::walk::walk;
 use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::{Op, Rows, keys};
 use sdk::{Endpoint, Error, Time};

@@ -3,13 +3,13 @@
 //! Nothing lists the entities that a piece of work has written to, because that would burden the work that succeeds.
 //! Every group is therefore searched, in one round for each level of nested calls.
 
-use super::walk::walk;
 use super::{AccountTasks, Task, read, shard_call};
 use crate::call::Call;
 use crate::groups::view::no_leader;
 use crate::protocol::AccountStep;
 use crate::shard::{RunCommand, retention};
 use crate::system::System;
+use crate::system::walk::walk;
 use bytes::Bytes;
 use futures::future::try_join_all;
 use sdk::retain::{RetainRequest, unmarked};

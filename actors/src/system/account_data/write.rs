@@ -1,12 +1,12 @@
 //! The steps that write. Each is a command of the shard that owns the rows, and is ordered with its other commands.
 
-use super::walk::walk;
 use super::{ImportRequest, account_call, holding, portable_service, replies};
 use crate::call::Call;
 use crate::groups::view::no_leader;
 use crate::protocol::AccountStep;
 use crate::shard::RunCommand;
 use crate::system::System;
+use crate::system::walk::walk;
 use bytes::Bytes;
 use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::portable::{AccountData, due_key};

@@ -5,7 +5,7 @@ use crate::clock::monotonic_now;
 use crate::groups::view::no_leader;
 use crate::protocol::AuditStep;
 use crate::shard::RunCommand;
-use crate::system::account_data::walk::walk;
+use crate::system::walk::walk;
 use crate::system::{System, shard_call};
 use futures::future::try_join_all;
 use sdk::runtime::Rows;

@@ -16,7 +16,7 @@ use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
 use crate::protocol::{AuditStep, GroupResult, GroupsRequest, PeerRequest};
 use crate::shard::{ABANDON_SAGA, Channels, RunCommand};
-use crate::system::account_data::walk::walk;
+use crate::system::walk::walk;
 use crate::system::{PAGE_MAX, SERVICE, System, peer_call, shard_call};
 use cluster::meta::Meta;
 use sdk::runtime::keys::{self, RowKey};

@@ -9,8 +9,8 @@ mod home;
 #[cfg(test)]
 mod tests;
 
-use super::account_data::walk::walk;
 use super::losses::store::{AuditState, HOME};
+use super::walk::walk;
 use crate::clock::grace::STEP;
 use crate::rows::{Committed, engine_error};
 use crate::shard::SAGA;

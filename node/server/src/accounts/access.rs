@@ -2,15 +2,16 @@
 //! mode, a caller on loopback needs no token (P21).
 
 use super::api::{STORAGE_QUOTA, Token};
-use super::caller::{Caller, Proof, ROOT, unauthorized};
+use super::caller::{Caller, Guest, Proof, ROOT};
 use super::end_users::UserProof;
 use super::end_users::limits::Limits;
 use super::end_users::sessions::Sessions;
-use super::guest::Guest;
 use super::installations::{Installations, Installed, Route};
 use super::meter::Meter;
+use super::refusals::unauthorized;
 use super::restores::accounts::ReadSuccessorRequest;
-use super::tenant::{LOOKUP_TIMEOUT, TRUSTED, Tenant, Tenants};
+use super::tenant::{Tenant, Tenants};
+use super::trust::{LOOKUP_TIMEOUT, TRUSTED};
 use super::{ask, scope, secret, storage};
 use crate::log_throttle::LogThrottle;
 use crate::status::Status;

@@ -3,18 +3,18 @@
 use super::api::{Actor, SUSPENDED, Token};
 use super::end_users::UserProof;
 use super::end_users::sessions::{Session, SessionWatch};
-use super::guest::Guest;
 use super::installations::Route;
-use super::quota::Share;
-use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
-use super::{interceptor, pause, scope};
+use super::quota::{Share, charged_as};
+use super::refusals::{unauthorized, unverified};
+use super::tenant::{Snapshot, Tenant};
+use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
+use super::{pause, scope};
 use actors::call::Call;
 use sdk::EndUser;
 use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
 use std::time::Instant;
-use wire::error::reasons;
 use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind};
 
@@ -54,8 +54,14 @@ pub(super) enum Proof {
     },
 }
 
-pub(super) fn unauthorized() -> Error {
-    reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1")
+/// The identity of a guest, which is a deployed function or app, when it calls the cluster's endpoints.
+pub(super) struct Guest {
+    /// Its name in the audit log.
+    pub name: String,
+    pub scopes: Vec<String>,
+    pub depth: u32,
+    /// Whether the call is admitted although the account is paused, so that a step that runs only once can finish.
+    pub may_finish: bool,
 }
 
 impl Caller {
@@ -223,7 +229,7 @@ impl Caller {
             Proof::EndUser { .. } => &tenant.end_users,
             Proof::Root { .. } | Proof::Anonymous { .. } => &tenant.visitors,
         };
-        let endpoint = interceptor::charged_as(call)?;
+        let endpoint = charged_as(call)?;
         let lifted = self.may_finish().then(|| Box::new(pause::for_finishing_step(&snapshot.account)));
         let account = lifted.as_deref().unwrap_or(&snapshot.account);
         let mut share = Share::take(tenant, quotas, account, &endpoint, call.deadline).await?;

@@ -10,16 +10,6 @@ use wire::endpoint::encode;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Kind};
 
-/// The identity of a guest, which is a deployed function or app, when it calls the cluster's endpoints.
-pub(super) struct Guest {
-    /// Its name in the audit log.
-    pub name: String,
-    pub scopes: Vec<String>,
-    pub depth: u32,
-    /// Whether the call is admitted although the account is paused, so that a step that runs only once can finish.
-    pub may_finish: bool,
-}
-
 /// Returns whether a [`Context`] must be added to the endpoint's requests. `Serve` is excluded, because the public
 /// route builds its context.
 pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {

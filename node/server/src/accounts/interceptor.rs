@@ -8,7 +8,7 @@ use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest, LogV2Request};
 use super::{
-    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, installations, outcomes, pause, restores, scope, secret,
+    Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, installations, outcomes, pause, restores, scope, separate,
     storage,
 };
 use crate::deadline::DEADLINE_MAX;
@@ -17,44 +17,16 @@ use actors::call_id::CallId;
 use actors::system::outcome::OutcomeRequest;
 use sdk::end_user::UserEntry;
 use serde_json::json;
-use service_support_guest::gateway::SERVICES;
-use service_support_guest::visit::VISIT;
-use std::borrow::Cow;
+use service_support_guest::replies::is_unguessable;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Format, Key, Kind, Outcome, Request};
+use wire::{Error, Format, Key, Kind, Outcome, Request};
 
 const DETAIL_CHARS_MAX: usize = 1024;
 /// The longest time for which a call waits for its entry in the audit log.
 const ENTRY_WAIT: Duration = Duration::from_secs(2);
-
-/// Returns the endpoint under which a call counts against its account's quotas. Calls of `_` are exempt, except for
-/// `_.Outcome`, which every tenant can call and which runs in all groups. It is charged as a separate service, and as a
-/// write if it sets a fence. Serving the public URL of a function or app is a read, because the calls that its code
-/// makes are admitted one by one.
-pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
-    let has_public_urls = || SERVICES.iter().any(|(name, _)| *name == call.endpoint.service);
-    if [VISIT, "Serve"].contains(&call.endpoint.name) && has_public_urls() {
-        let mut endpoint = call.endpoint.clone();
-        (endpoint.kind, endpoint.reads) = (charged_kind(&call.endpoint), true);
-        return Ok(Cow::Owned(endpoint));
-    }
-    if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, OutcomeRequest::ENDPOINT) {
-        return Ok(Cow::Borrowed(&call.endpoint));
-    }
-    let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
-    let mut endpoint = call.endpoint.clone();
-    (endpoint.service, endpoint.reads) = ("~outcome", !asked.fence);
-    Ok(Cow::Owned(endpoint))
-}
-
-/// Returns the kind under which an endpoint counts against the limits. A request to the public URL of a function or app
-/// counts as a handler: it is a stream only to carry the HTTP bodies, and ends at the time limit of its code.
-pub fn charged_kind(endpoint: &Endpoint) -> Kind {
-    if endpoint.name == VISIT { Kind::Handler } else { endpoint.kind }
-}
 
 /// Dispatches a call that has been authorised. `active` is the cluster's format. `user_entry` is the function that
 /// serves an end user in place of the endpoint's ordinary function. `key` was extracted from the call's body, so it is
@@ -76,7 +48,7 @@ pub async fn dispatch(
     let key =
         if route.code().is_some() && route.target().is_none() { call.endpoint.checked_key(&call.body)? } else { key };
     if let Some(entry) = user_entry {
-        let mut call = end_users::separate_request_id(caller, call);
+        let mut call = separate_request_id(caller, call);
         if guest::takes_context(&call.endpoint) {
             call = guest::with_context(caller, call, active)?;
         }
@@ -101,7 +73,7 @@ pub async fn dispatch(
             Box::pin(installations::change(&**inside, call)).await
         }
         _ if guest::takes_context(&call.endpoint) => {
-            inside.call(guest::with_context(caller, end_users::separate_request_id(caller, call), active)?).await
+            inside.call(guest::with_context(caller, separate_request_id(caller, call), active)?).await
         }
         _ => inside.call_with_key(call, key).await,
     }
@@ -157,15 +129,22 @@ async fn to_registry(
     Ok(answer)
 }
 
-/// Gives `caller` a separate namespace of request ids, because the registry runs the calls of all callers under one
-/// account.
-pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
-    let id = match id {
-        RequestId::None => return RequestId::None,
-        RequestId::Caller(id) => CallId::parse(id).key().into(),
-        RequestId::Session { client, n, .. } => format!("{client} {n}"),
-    };
-    RequestId::Caller(sdk::hex(&secret::digest(&format!("{caller} {id}"))))
+/// Gives each end user a separate namespace of request ids, so that no user can read or block another user's reply.
+fn separate_request_id(caller: &Caller, call: Call) -> Call {
+    if is_guessable_sign_in(&call) && caller.is_end_user() && !caller.end_user().is_signed_in() {
+        return Call { request_id: RequestId::None, ..call };
+    }
+    let id = caller.is_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
+    match id.flatten() {
+        Some(id) => Call { request_id: id.into(), ..call },
+        None => call,
+    }
+}
+
+/// Whether another visitor could repeat the call and get its session. Every other sign-in has a secret in its body.
+fn is_guessable_sign_in(call: &Call) -> bool {
+    (call.endpoint.service, call.endpoint.public_name()) == ("user", "SignInAsGuest")
+        && matches!(&call.request_id, RequestId::Caller(id) if !is_unguessable(id))
 }
 
 /// The caller's address for the audit log. Older nodes cannot store it.

@@ -8,6 +8,7 @@
 mod access;
 pub mod api;
 mod audit;
+mod budgets;
 mod caller;
 pub(crate) mod certificates;
 pub(crate) mod end_users;
@@ -19,8 +20,10 @@ mod outcomes;
 pub(crate) mod pause;
 pub mod private;
 pub(crate) mod quota;
+mod refusals;
 mod registry;
 pub mod restores;
+mod rows;
 pub(crate) mod scope;
 pub(crate) mod secret;
 pub(crate) mod settings;
@@ -29,15 +32,17 @@ mod sweep;
 pub(crate) mod tenant;
 #[cfg(test)]
 mod tests;
+mod trust;
 mod usage;
 mod window;
 
 pub use access::Access;
 pub use caller::Caller;
 pub use registry::service;
-pub use tenant::TRUSTED;
+pub use trust::TRUSTED;
 
 use actors::call::{Answer, Call, Dispatch};
+use actors::call_id::CallId;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 use wire::rpc::RequestId;
@@ -61,7 +66,7 @@ pub(crate) async fn ask<R: Request>(
 
 /// Like [`ask`], on behalf of an operator's call. The request takes effect once under that call's request id.
 pub(crate) async fn ask_for<R: Request>(inside: &dyn Dispatch, request: &R, call: &Call) -> Result<R::Response, Error> {
-    let request_id = interceptor::separate(&call.account, &call.request_id);
+    let request_id = separate(&call.account, &call.request_id);
     ask_as(inside, SYSTEM.into(), request_id, request, call.deadline).await
 }
 
@@ -86,6 +91,17 @@ async fn ask_as<R: Request>(
         Answer::Reply(reply) => wire::endpoint::decode(&reply),
         _ => unreachable!("the call is not a stream, and does not allow a stale reply"),
     }
+}
+
+/// Gives `caller` a separate namespace of request ids, because the registry runs the calls of all callers under one
+/// account.
+fn separate(caller: &str, id: &RequestId) -> RequestId {
+    let id = match id {
+        RequestId::None => return RequestId::None,
+        RequestId::Caller(id) => CallId::parse(id).key().into(),
+        RequestId::Session { client, n, .. } => format!("{client} {n}"),
+    };
+    RequestId::Caller(sdk::hex(&secret::digest(&format!("{caller} {id}"))))
 }
 
 /// Locks a mutex and ignores poisoning, because no panic leaves this module's data half changed.

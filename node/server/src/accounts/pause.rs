@@ -6,7 +6,8 @@
 use super::api::{Account, NOT_FOUND, Quota, ReadRequest};
 use super::installations::{self, Installed};
 use super::private::TimersStoppedRequest;
-use super::tenant::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE, Tenants};
+use super::tenant::Tenants;
+use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
 use super::{SYSTEM, ask, ask_as, lock, storage};
 use actors::call::Dispatch;
 use actors::holds::{Hold, Holds};

@@ -6,74 +6,30 @@
 //! fast as the cluster commits. A call of another account waits behind at most one window of them, and
 //! usually behind far fewer (see [`actors::fairness`]).
 
-use super::api::{Account, Quota, RATE_LIMITED, STORAGE_QUOTA};
+use super::api::{Account, STORAGE_QUOTA};
+use super::budgets::{Budget, Quotas};
 use super::end_users::limits::Open;
-use super::private::LeaseRequest;
-use super::tenant::{Tenant, unverified};
-use super::window::Window;
-use super::{SERVICE, ask, lock, storage};
+use super::refusals::too_many;
+use super::tenant::Tenant;
+use super::{SERVICE, storage};
 use actors::call::{Call, Dispatch, Pending};
-use actors::fairness::{Activity, Turn, Turns};
-use actors::lookup::LookupMap;
-use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex};
+use actors::fairness::{Turn, Turns};
+use actors::system::outcome::OutcomeRequest;
+use service_support_guest::gateway::SERVICES;
+use service_support_guest::visit::VISIT;
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout_at;
-use wire::{Endpoint, Error, Kind};
+use wire::{Endpoint, Error, Kind, Request};
 
-/// The longest wait for a slot in the account's [`Window`], which limits its concurrent calls. It is long enough to
+/// The longest wait for a slot in the account's window, which limits its concurrent calls. It is long enough to
 /// outlast an election.
 const WAIT: Duration = Duration::from_secs(3);
 /// The default limit on an account's calls and streams in flight. It is an eighth of the node's limit.
 const IN_FLIGHT: i64 = 2048;
-
-/// The state of one account's quotas on this node.
-pub struct Quotas {
-    /// The name that identifies the rate-limit buckets of these quotas in the registry.
-    lane: &'static str,
-    window: Window,
-    /// A separate window for calls of `account`, so that slow calls of other services do not delay them.
-    registry_window: Window,
-    /// A separate window for the calls of actors' workers, because calls that wait for a worker may fill the main
-    /// window.
-    worker_window: Window,
-    /// A smaller limit on concurrent calls, which applies while this account is busy and another account's calls are
-    /// slow. Its permits are called turns (see [`actors::fairness`]).
-    turns: Arc<Turns>,
-    /// The budget of each service.
-    budgets: Mutex<LookupMap<&'static str, Arc<Budget>>>,
-    /// The budget of all services together, whose quota has an empty name.
-    total: Arc<Budget>,
-}
-
-impl Quotas {
-    pub fn new(lane: &'static str, activity: &Arc<Activity>) -> Quotas {
-        let turns = Turns::new(activity.clone());
-        let [window, registry_window, worker_window]: [Window; 3] = Default::default();
-        Quotas { lane, window, registry_window, worker_window, turns, budgets: Mutex::default(), total: Arc::default() }
-    }
-
-    fn budget(&self, name: &'static str) -> Arc<Budget> {
-        if name.is_empty() { self.total.clone() } else { lock(&self.budgets).entry(name).or_default().clone() }
-    }
-}
-
-#[derive(Default)]
-struct Budget {
-    in_flight: AtomicI64,
-    /// The calls that this node has reserved from the account's rate limit. The lock is held while the next batch is
-    /// requested, so that one call makes the request for all waiting calls.
-    leased: tokio::sync::Mutex<Leased>,
-}
-
-#[derive(Default)]
-struct Leased {
-    /// The rate limit under which these calls were leased.
-    rate: i64,
-    calls: i64,
-    next: Option<Instant>,
-}
 
 /// A share of an account's quotas, held by a call or stream in flight.
 pub struct Share {
@@ -131,7 +87,7 @@ impl Share {
                 return Err(STORAGE_QUOTA.refuse(detail).at("v1.blocked"));
             }
             if quota.calls_per_second > 0 {
-                Box::pin(budget.spend(tenant, quotas.lane, quota, deadline)).await?;
+                Box::pin(budget.spend(&*tenant.inside, &tenant.name, quotas.lane, quota, deadline)).await?;
             }
         }
         let window = match (endpoint.service, endpoint.name) {
@@ -166,7 +122,7 @@ impl Share {
         }
     }
 
-    /// Frees the call's slot in the account's concurrency [`Window`]. A stream no longer needs it once it has started.
+    /// Frees the call's slot in the account's concurrency window. A stream no longer needs it once it has started.
     pub fn leave_window(&mut self) {
         self.window = None;
     }
@@ -192,48 +148,36 @@ impl Drop for Share {
     }
 }
 
-impl Budget {
-    async fn spend(&self, tenant: &Tenant, lane: &str, quota: &Quota, deadline: Instant) -> Result<(), Error> {
-        let rate = quota.calls_per_second;
-        let mut leased = timeout_at(deadline.into(), self.leased.lock()).await.map_err(|_| unverified())?;
-        if leased.rate != rate || (leased.calls == 0 && leased.next <= Some(Instant::now())) {
-            let request = LeaseRequest {
-                account: tenant.name.to_string(),
-                bucket: format!("{lane}/{}", quota.service),
-                calls_per_second: rate,
-            };
-            let told = ask(&*tenant.inside, &request, deadline).await.map_err(|_| unverified())?;
-            *leased = Leased {
-                rate,
-                calls: told.calls,
-                next: Some(Instant::now() + Duration::from_millis(told.wait_ms.into())),
-            };
-        }
-        leased.spend(Instant::now())
+/// Returns the endpoint under which a call counts against its account's quotas. Calls of `_` are exempt, except for
+/// `_.Outcome`, which every tenant can call and which runs in all groups. It is charged as a separate service, and as a
+/// write if it sets a fence. Serving the public URL of a function or app is a read, because the calls that its code
+/// makes are admitted one by one.
+pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
+    let has_public_urls = || SERVICES.iter().any(|(name, _)| *name == call.endpoint.service);
+    if [VISIT, "Serve"].contains(&call.endpoint.name) && has_public_urls() {
+        let mut endpoint = call.endpoint.clone();
+        (endpoint.kind, endpoint.reads) = (charged_kind(&call.endpoint), true);
+        return Ok(Cow::Owned(endpoint));
     }
+    if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, OutcomeRequest::ENDPOINT) {
+        return Ok(Cow::Borrowed(&call.endpoint));
+    }
+    let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
+    let mut endpoint = call.endpoint.clone();
+    (endpoint.service, endpoint.reads) = ("~outcome", !asked.fence);
+    Ok(Cow::Owned(endpoint))
 }
 
-impl Leased {
-    /// Uses up one leased call. An account at its rate limit spreads each batch of leased calls evenly until the next
-    /// batch is due, because a burst would delay all other accounts.
-    fn spend(&mut self, now: Instant) -> Result<(), Error> {
-        let wait_ms = self.next.map_or(0, |next| next.saturating_duration_since(now).as_millis() as u32);
-        if self.calls == 0 || self.calls < self.rate.saturating_mul(wait_ms.into()) / 1000 {
-            return Err(too_many(format!("the account may make {} calls a second", self.rate), wait_ms + 1));
-        }
-        self.calls -= 1;
-        Ok(())
-    }
-}
-
-pub(super) fn too_many(rule: String, wait_ms: u32) -> Error {
-    RATE_LIMITED.refuse(format!("Too Many Requests: {rule}")).retry_after_ms(wait_ms).at("v1.blocked")
+/// Returns the kind under which an endpoint counts against the limits. A request to the public URL of a function or app
+/// counts as a handler: it is a stream only to carry the HTTP bodies, and ends at the time limit of its code.
+pub fn charged_kind(endpoint: &Endpoint) -> Kind {
+    if endpoint.name == VISIT { Kind::Handler } else { endpoint.kind }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::accounts::api::RevokeTokenRequest;
+    use crate::accounts::api::{Quota, RevokeTokenRequest};
     use crate::accounts::private::{SnapshotRequest, SnapshotResponse};
     use crate::accounts::tenant::Tenants;
     use crate::accounts::window::SIZE_MIN as WINDOW;
@@ -252,15 +196,6 @@ mod tests {
             let told = wire::endpoint::encode(&snapshot);
             Box::pin(std::future::ready(told.map(|told| Answer::Reply(told.into()))))
         }
-    }
-
-    #[test]
-    fn leased_calls_are_spread_evenly_until_the_next_batch_is_due() {
-        let began = Instant::now();
-        let at = |ms| began + Duration::from_millis(ms);
-        let mut leased = Leased { rate: 1000, calls: 100, next: Some(at(100)) };
-        let spent = [0, 10, 60, 100].map(|ms| std::iter::from_fn(|| leased.spend(at(ms)).ok()).count());
-        assert_eq!(spent, [1, 10, 50, 39]);
     }
 
     #[tokio::test]

@@ -1,18 +1,15 @@
-//! The registry: the rows of accounts and tokens, and the commands and queries on them. Each change sends its audit
-//! entry in the same commit.
+//! The registry: the commands and queries on accounts and tokens. Each change sends its audit entry in the same
+//! commit.
 
 use super::api::*;
 use super::audit::{self, Action};
 use super::private::*;
+use super::rows::{ACCOUNT, BUILT_IN, TOKENS, absent, check_free, find, live};
 use super::{LOCAL, SERVICE, scope, secret, settings, sweep, usage};
 use sdk::prelude::*;
-use sdk::public::ANYBODY;
 use std::time::Duration;
 use wire::error::reasons::BAD_FIELD;
 
-static ACCOUNT: Row<Account> = Row::new("account");
-/// The account's tokens, by id.
-pub(super) static TOKENS: Table<String, Hashed> = Table::new("tokens").expiring();
 /// The ids of the tokens in strict mode. Each row expires with its token. Written since format 4.
 static STRICT: Table<String, bool> = Table::new("strict_tokens").expiring();
 /// The ids of the publishable tokens, for listings. Nodes recognise such a token by its text. Written since format 4.
@@ -22,8 +19,6 @@ static REVISION: Row<u64> = Row::new("revision");
 /// Exists while the account is suspended with `stop_timers`. Written since format 6.
 static TIMERS_STOPPED: Row<bool> = Row::new("timers_stopped");
 
-/// The accounts that exist without being created.
-const BUILT_IN: [&str; 2] = [LOCAL, ANYBODY];
 /// How long a new token's secret is stored, encrypted, for a caller that lost the reply and retries.
 const SECRET_KEPT: Duration = Duration::from_secs(600);
 
@@ -59,36 +54,6 @@ pub fn service() -> Service {
     let service = settings::declare(sweep::declare(usage::declare(audit::declare(service))));
     let service = super::certificates::declare(service);
     service_support_data::store::declare(super::restores::declare(service))
-}
-
-pub(super) fn find(rows: &impl Read) -> Result<Option<Account>> {
-    let implicit =
-        || BUILT_IN.contains(&rows.key()).then(|| Account { account: rows.key().into(), ..Account::default() });
-    Ok(rows.get(&ACCOUNT)?.or_else(implicit))
-}
-
-fn absent(rows: &impl Read) -> Error {
-    NOT_FOUND.because(format!("account: there is no account named {:?}", rows.key()))
-}
-
-pub(super) fn live(rows: &impl Read) -> Result<Account> {
-    find(rows)?.filter(|account| !account.deleted).ok_or_else(|| absent(rows))
-}
-
-/// Fails unless an account can be created under the entity's name.
-pub(super) fn check_free(rows: &impl Read) -> Result<()> {
-    if !secret::is_name(rows.key()) {
-        return Err(
-            BAD_NAME.because("account: up to 32 lower-case letters, digits and hyphens, not starting with a hyphen")
-        );
-    }
-    if let Some(there) = find(rows)? {
-        // A deleted account's name cannot be reused, or the new account would own the links that the old one handed
-        // out.
-        let why = if there.deleted { "was deleted, and its name cannot be used again" } else { "exists" };
-        return Err(EXISTS.because(format!("account: {} {why}", rows.key())));
-    }
-    Ok(())
 }
 
 fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {

@@ -2,7 +2,7 @@
 
 use super::api::*;
 use super::private::*;
-use super::registry::{TOKENS, live};
+use super::rows::{TOKENS, live};
 use sdk::Limit;
 use sdk::prelude::*;
 

@@ -291,7 +291,7 @@ impl Opened {
         let status = Arc::new(status);
         let tenants = Tenants::new(Arc::new(router.clone()), Some(status.clone()));
         pauses.connect(&tenants);
-        crate::accounts::installations::connect_egress(&resources, &tenants);
+        crate::accounts::tenant::connect_egress(&resources, &tenants);
         Ok(Assembled {
             tenants,
             router,

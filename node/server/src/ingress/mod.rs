@@ -26,7 +26,7 @@ use operation::Operation;
 pub use scopes::check_for_code;
 
 use crate::accounts::end_users::streams::StreamUser;
-use crate::accounts::quota::Share;
+use crate::accounts::quota::{Share, charged_kind};
 use crate::accounts::{Access, Caller, end_users, installations, interceptor};
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
@@ -178,8 +178,7 @@ impl IngressState {
         call: IngressRequest,
         active: Format,
     ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
-        let counted =
-            if interceptor::charged_kind(&resolved.endpoint) == Kind::Stream { Counted::Stream } else { Counted::Call };
+        let counted = if charged_kind(&resolved.endpoint) == Kind::Stream { Counted::Stream } else { Counted::Call };
         let IngressRequest { caller, request_id, deadline, trace, body, stale_ok } = call;
         let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
             let key = self.check(&resolved.endpoint, &body, active)?;

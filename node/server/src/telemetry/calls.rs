@@ -3,10 +3,10 @@
 //! Metric labels (endpoints, codes and reasons) come from the program and never from callers, so the number of series
 //! is bounded.
 
-use super::Settings;
 use super::api::EndpointLoad;
-use super::metrics::{Labels, seconds};
+use super::metrics::seconds;
 use super::recent::current_minute;
+use super::{Labels, Settings};
 use super::{refusal, subject};
 use crate::accounts::{self, Caller};
 use crate::request::IngressRequest;

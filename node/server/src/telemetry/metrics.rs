@@ -3,6 +3,7 @@
 //! No series is labelled by group, account or entity, because their number is unbounded. `commons groups` and `commons
 //! tree` show those.
 
+use super::Labels;
 use super::{Observer, process};
 use crate::health::{Health, NetworkHealth, Work};
 use crate::limiter::Counted;
@@ -29,8 +30,6 @@ use wire::ids::NodeId;
 /// Metrics that need the disk or another node are omitted after this long, because a scrape matters most when those are
 /// failing.
 const TIMEOUT: Duration = Duration::from_secs(2);
-
-pub(super) type Labels = Vec<(&'static str, String)>;
 
 /// Returns a histogram for durations that range from an fsync on a fast disk to a call's usual deadline.
 pub(super) fn seconds() -> Histogram {

@@ -278,3 +278,6 @@ fn json(value: &impl Serialize) -> Bytes {
 fn page(limit: i64) -> usize {
     if limit <= 0 { actors::system::PAGE as usize } else { limit as usize }
 }
+
+/// The labels of one series of a metric.
+type Labels = Vec<(&'static str, String)>;

@@ -1,6 +1,6 @@
 //! The metrics of calls to providers, labelled by the provider's name.
 
-use super::metrics::Labels;
+use super::Labels;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::ConstGauge;

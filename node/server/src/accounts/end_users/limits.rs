@@ -2,7 +2,7 @@
 //! signed in.
 
 use crate::accounts::lock;
-use crate::accounts::quota::too_many;
+use crate::accounts::refusals::too_many;
 use sdk::settings::{Setting, Settings};
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};

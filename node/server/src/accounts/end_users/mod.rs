@@ -8,18 +8,15 @@ pub(crate) mod sessions;
 pub(crate) mod streams;
 
 use super::api::Token;
-use super::{Caller, scope};
+use super::scope;
 use actors::call::{Answer, Call, Dispatch};
-use actors::call_id::CallId;
 use limits::Limits;
 use sdk::EndUser;
 use sdk::end_user::UserEntry;
-use service_support_guest::replies::is_unguessable;
 use sessions::Session;
 use std::borrow::Cow;
 use std::sync::Arc;
 use wire::error::reasons;
-use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Kind};
 
 /// The credentials of one end user.
@@ -49,24 +46,6 @@ impl UserProof {
         let lowered = self.token.scopes.iter().map(|held| if held == scope::ADMIN { scope::ANY } else { held });
         lowered.filter(|held| !scope::is_operators(held)).map(String::from).collect()
     }
-}
-
-/// Gives each end user a separate namespace of request ids, so that no user can read or block another user's reply.
-pub(super) fn separate_request_id(caller: &Caller, call: Call) -> Call {
-    if is_guessable_sign_in(&call) && caller.is_end_user() && !caller.end_user().is_signed_in() {
-        return Call { request_id: RequestId::None, ..call };
-    }
-    let id = caller.is_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
-    match id.flatten() {
-        Some(id) => Call { request_id: id.into(), ..call },
-        None => call,
-    }
-}
-
-/// Whether another visitor could repeat the call and get its session. Every other sign-in has a secret in its body.
-fn is_guessable_sign_in(call: &Call) -> bool {
-    (call.endpoint.service, call.endpoint.public_name()) == ("user", "SignInAsGuest")
-        && matches!(&call.request_id, RequestId::Caller(id) if !is_unguessable(id))
 }
 
 /// Runs a call with the endpoint's end-user function.

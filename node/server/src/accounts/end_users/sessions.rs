@@ -4,8 +4,9 @@
 //! for two seconds from the moment at which it asked. An open stream would thus ask all the time. It instead watches the
 //! user's entity, and [extends](Session::extend) the answer for as long as that is unchanged.
 
-use crate::accounts::caller::unauthorized;
-use crate::accounts::tenant::{self, LOOKUP_TIMEOUT, Tenant, unverified};
+use crate::accounts::refusals::{unauthorized, unverified};
+use crate::accounts::tenant::Tenant;
+use crate::accounts::trust::{self, LOOKUP_TIMEOUT};
 use crate::accounts::{ask_as, lock};
 use actors::call::EntityWatch;
 use sdk::EndUser;
@@ -138,7 +139,7 @@ impl Session {
             *watch = Box::pin(self.watch(tenant, now)).await?;
         }
         if let Some((user, entity)) = &mut watch.answer
-            && self.trusted_until() < now + tenant::TRUSTED
+            && self.trusted_until() < now + trust::TRUSTED
         {
             let unchanged_until = entity.unchanged_until().await;
             match unchanged_until {

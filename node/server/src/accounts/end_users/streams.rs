@@ -1,7 +1,7 @@
 //! Ends an end user's stream when a change of their address may affect what it shows.
 
 use crate::accounts::ask_as;
-use crate::accounts::tenant::LOOKUP_TIMEOUT;
+use crate::accounts::trust::LOOKUP_TIMEOUT;
 use actors::call::{Call, Dispatch};
 use sdk::end_user::{ACCESS_EXPIRED, EndUser, UsesAddressRequest};
 use std::sync::Arc;

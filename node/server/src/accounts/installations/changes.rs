@@ -1,7 +1,7 @@
 //! The node's part in the calls that change an installation or its code.
 
 use super::installed::{Installations, Installed};
-use crate::accounts::tenant::TRUSTED;
+use crate::accounts::trust::TRUSTED;
 use crate::accounts::{ask, ask_as, scope};
 use actors::call::{Answer, Call, Dispatch};
 use actors::system::account_data::EraseRequest;

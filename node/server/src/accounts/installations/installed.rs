@@ -81,7 +81,7 @@ impl Installations {
         Ok(Installations::default().read_if_changed(inside, host, deadline).await?.unwrap_or_default())
     }
 
-    pub(super) async fn read_if_changed(
+    pub(in crate::accounts) async fn read_if_changed(
         &self,
         inside: &dyn Dispatch,
         host: &str,

@@ -3,14 +3,11 @@
 //! An installation has no row in the registry. Its callers use the [`Tenant`](super::tenant::Tenant) of its host, and
 //! carry a [`Route`] that says whose rows they reach. `route` and `requests` have no clock, so `commons test` runs them too.
 
-mod cache;
 mod changes;
 mod installed;
 mod requests;
 mod route;
 
-pub(super) use cache::Cache;
-pub(crate) use cache::connect_egress;
 pub(super) use changes::{change, check_deployer};
 pub use installed::{Installations, Installed, hold};
 pub(crate) use route::runs_main;

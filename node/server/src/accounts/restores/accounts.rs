@@ -1,7 +1,7 @@
 //! What a restore keeps in an account's entity of the registry. These rows are written since format 6.
 
 use crate::accounts::api::Done;
-use crate::accounts::registry;
+use crate::accounts::rows;
 use sdk::prelude::*;
 use wire::{Format, api_types, endpoints};
 
@@ -101,7 +101,7 @@ fn read_notes(view: &View, req: ReadNotesRequest) -> Result<Notes> {
 }
 
 fn name_successor(tx: &mut Tx, req: NameSuccessorRequest) -> Result<Successor> {
-    if registry::find(tx)?.is_some_and(|account| account.deleted) && tx.get(&SUCCESSOR)?.is_none() {
+    if rows::find(tx)?.is_some_and(|account| account.deleted) && tx.get(&SUCCESSOR)?.is_none() {
         tx.put(&SUCCESSOR, &req.successor)?;
     }
     Ok(Successor { successor: tx.get_or_default(&SUCCESSOR)? })

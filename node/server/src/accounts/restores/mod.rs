@@ -8,7 +8,7 @@ mod rows;
 
 use super::api::{NOT_FOUND, ReadRequest};
 use super::installations::Installations;
-use super::{SERVICE, SYSTEM, ask, ask_for, callable, interceptor, scope};
+use super::{SERVICE, SYSTEM, ask, ask_for, callable, scope, separate};
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::{CallId, Origin};
 use actors::system::account_data::{ACCOUNT_BUSY, ResumeTimersRequest, ResumeTimersResponse};
@@ -104,7 +104,7 @@ pub(crate) async fn step(
     let request_id = match &call.request_id {
         // A call under a lock has a random id, whose reply is kept briefly and is no part of the account's exports.
         RequestId::Caller(id) if CallId::parse(id).origin() == Origin::Session => call.request_id.clone(),
-        id => interceptor::separate(&call.account, id),
+        id => separate(&call.account, id),
     };
     let inner = Call {
         account: if endpoint.service == SERVICE { SYSTEM.into() } else { account.into() },

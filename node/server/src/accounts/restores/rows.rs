@@ -2,7 +2,7 @@
 
 use super::api::*;
 use crate::accounts::api::Done;
-use crate::accounts::registry::check_free;
+use crate::accounts::rows::check_free;
 use sdk::prelude::*;
 use std::time::Duration;
 use wire::{Format, api_types, endpoints};

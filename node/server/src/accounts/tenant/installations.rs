@@ -3,9 +3,11 @@
 //! Like the tokens, it is trusted for one second from the moment at which it was asked for (P22). It is read only on
 //! demand, so an account without packages pays nothing.
 
-use super::installed::{Installations, Installed};
+use super::{Tenant, Tenants};
+use crate::accounts::installations::{Installations, Installed};
 use crate::accounts::lock;
-use crate::accounts::tenant::{LOOKUP_TIMEOUT, TRUSTED, Tenant, Tenants, unverified};
+use crate::accounts::refusals::unverified;
+use crate::accounts::trust::{LOOKUP_TIMEOUT, TRUSTED};
 use sdk::fetch::OUTBOUND_BUSY;
 use service_support_guest::gateway::NOT_GRANTED;
 use std::sync::{Arc, Mutex};
@@ -13,7 +15,7 @@ use std::time::{Duration, Instant};
 use wire::Error;
 
 #[derive(Default)]
-pub(crate) struct Cache {
+pub(super) struct Cache {
     /// When the copy was asked for, and the copy.
     latest: Mutex<(Option<Instant>, Arc<Installations>)>,
     /// Lets concurrent callers share one read.

@@ -4,10 +4,17 @@
 //! trusts a snapshot for one second from the moment at which it *asked* for it (P22). A node that is cut off therefore
 //! stops accepting tokens by itself.
 
+mod installations;
+mod size;
+
+pub(crate) use installations::connect_egress;
+
 use super::api::{Account, NOT_FOUND, Token};
+use super::budgets::Quotas;
 use super::private::{SnapshotRequest, SnapshotResponse, SnapshotV2Request};
-use super::quota::Quotas;
-use super::{ask, installations, lock, storage};
+use super::refusals::unverified;
+use super::trust::{LOOKUP_TIMEOUT, TRUSTED_STALE};
+use super::{ask, lock};
 use crate::status::Status;
 use actors::call::Dispatch;
 use actors::fairness::{Activity, DelayedAccounts};
@@ -17,15 +24,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{timeout, timeout_at};
-use wire::error::reasons;
 use wire::{Error, Format, Rfc3339 as Time};
 
-/// How long a node relies on its cached [`Snapshot`] of an account.
-pub const TRUSTED: Duration = Duration::from_secs(1);
-/// How long a snapshot is trusted for reads that may be stale.
-pub const TRUSTED_STALE: Duration = Duration::from_secs(60);
-/// How long a caller waits for a newer snapshot. It is long enough to outlast an election.
-pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_EVERY: Duration = Duration::from_millis(300);
 /// The most concurrent lookups of accounts that are not cached yet. They are limited because unauthenticated callers
 /// can cause them.
@@ -112,7 +112,7 @@ pub struct Tenant {
     pub end_users: Quotas,
     /// Whether the account may have written since its storage was last measured.
     pub(super) wrote: AtomicBool,
-    pub(super) installed: installations::Cache,
+    installed: installations::Cache,
     used: AtomicBool,
     snapshot: watch::Sender<Arc<Snapshot>>,
     hurry: Notify,
@@ -157,14 +157,6 @@ impl Tenant {
             }
         }
     }
-}
-
-/// Returns the error for a token that cannot be verified, because the registry cannot be read at present.
-pub fn unverified() -> Error {
-    reasons::NO_QUORUM
-        .refuse("this node cannot check the account just now: try again, or use another node")
-        .retry_after_ms(200)
-        .at("v1")
 }
 
 /// All accounts that are in use on this node.
@@ -246,7 +238,7 @@ impl Tenants {
         tokio::select! {
             biased;
             () = following => {}
-            () = storage::watch(&tenant) => {}
+            () = size::watch(&tenant) => {}
         }
     }
 }
