@@ -37,6 +37,7 @@ pub mod peers;
 mod protocol;
 mod pubsub;
 mod registry;
+mod released;
 pub mod requests;
 pub mod ring;
 pub mod router;

@@ -38,6 +38,8 @@ pub struct Record {
     pub kind: Kind,
     /// Whether nothing in the cluster has caused this span.
     pub is_root: bool,
+    /// Whether the call addresses an endpoint that its installation declares, and not one of its services.
+    pub runs_package: bool,
     pub service: &'static str,
     /// The endpoint of a request or a call.
     pub endpoint: &'static str,
@@ -61,6 +63,7 @@ impl Record {
             parent: parent.span,
             kind,
             is_root: kind == Kind::Request || !matches!(kind, Kind::Call | Kind::Fetch) && !is_on(&parent),
+            runs_package: false,
             service,
             endpoint: "",
             began,
@@ -141,7 +144,7 @@ impl Record {
     pub fn service_name(&self) -> Cow<'_, str> {
         match (self.get(Field::Installation), self.service) {
             ("", service) => service.into(),
-            (installation, "package") => installation.into(),
+            (installation, _) if self.runs_package => installation.into(),
             (installation, service) => format!("{installation}.{service}").into(),
         }
     }
@@ -161,7 +164,7 @@ impl Record {
             Kind::Fetch => "fetch",
             Kind::Message => "message",
             Kind::Event => "event",
-            Kind::Workflow => "workflow",
+            Kind::Workflow => "workflow", // tidy: service because this names a kind of span
             Kind::Step => "step",
             _ => "code",
         }

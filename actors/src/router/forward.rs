@@ -12,37 +12,20 @@ use crate::peers::PeerError;
 use crate::protocol::{self, CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::registry::ServiceEntry;
 use crate::registry::codec::{Codec, has_context};
+use crate::released::{earlier_version, keeps_context_since, schema_in_format_4};
 use crate::system::account_data::ACCOUNT_SERVICE;
 use sdk::Error;
-use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::ids::NodeId;
 use wire::rpc::{Body, RequestId};
-use wire::{Format, Kind, Outcome};
+use wire::{Kind, Outcome};
 
 /// A node that failed to respond is the last choice for this long afterwards.
 const AVOID_TIME: Duration = Duration::from_secs(2);
-
-/// The endpoints of `function` that have a `context` and whose types have grown since 0.1.1. Each has its schema
-/// hash in that release, and a pointer to the appended field with its default as JSON. While the field has that value,
-/// both releases have the same binary encoding.
-const FUNCTION_SCHEMAS_V4: [(&str, u64, &str, &str); 4] = [
-    ("Deploy", 0x7633_ee2d_ee19_e06d, "/respond_early", "false"),
-    ("Update", 0xbeef_c768_c84f_f474, "/respond_early", "null"),
-    ("Call", 0x4540_31c8_f871_00b4, "/any_status", "false"),
-    ("Call~User", 0xc7b2_411f_aa3d_11ac, "/request/any_status", "false"),
-];
-
-/// The endpoints of `db` for end users that older nodes lack. Each has the version that those nodes know, and the
-/// format that added it. Until then, ingress refuses the requests that the earlier version cannot carry.
-const DB_USER_VERSIONS: [(&str, &str, Format); 3] = [
-    ("AggregateV3~User", "AggregateV2~User", Format::V5),
-    ("ReadV3~User", "ReadV2~User", Format::V6),
-    ("CountV3~User", "CountV2~User", Format::V6),
-];
 
 /// Forwards calls, and balances them over the nodes that run their service.
 pub(super) struct Forwarder {
@@ -80,8 +63,8 @@ impl Forwarder {
     }
 
     /// Whether the node registry says that this node runs `service`. Every node runs the account service.
-    pub(super) fn runs_locally(&self, service: &str) -> bool {
-        service == ACCOUNT_SERVICE
+    pub(super) fn runs_locally(&self, service: &ServiceEntry) -> bool {
+        service.name() == ACCOUNT_SERVICE
             || self
                 .cluster
                 .meta()
@@ -92,10 +75,8 @@ impl Forwarder {
     /// Runs the call on a node that runs its service.
     pub(super) async fn call(&self, service: &Arc<ServiceEntry>, call: Call) -> Result<Answer, Error> {
         let endpoint = call.endpoint.clone();
-        let is_too_new = |(name, _, since): &(&str, &str, Format)| {
-            (endpoint.service, endpoint.name) == ("db", *name) && self.cluster.meta().active < *since
-        };
-        let Some((_, earlier, _)) = DB_USER_VERSIONS.into_iter().find(is_too_new) else {
+        let active = self.cluster.meta().active;
+        let Some(earlier) = earlier_version(&endpoint, active) else {
             return self.call_any_node(service, call).await;
         };
         let earlier = service.endpoint(earlier)?.0.clone();
@@ -116,7 +97,7 @@ impl Forwarder {
         let mut retries = Retries::for_call(&self.cluster, call.deadline, safety);
         let mut tried = Vec::new();
         loop {
-            let nodes = self.nodes_running(service.name());
+            let nodes = self.nodes_running(service);
             if nodes.is_empty() {
                 return Err(not_running(service.name()));
             }
@@ -202,9 +183,7 @@ impl Forwarder {
     /// JSON request. A function would then run without its request id, and a retry would repeat its writes. The failure
     /// is retryable, so that an upgraded node can take the call.
     fn check_json_is_safe(&self, call: &Call, node: NodeId) -> Result<(), Failure> {
-        // A node of release 0.1.2 still drops the context that is nested in this request.
-        let is_nested = (call.endpoint.service, call.endpoint.name) == ("actor", "PrepareWorkflows");
-        let is_upgraded = self.cluster.meta().active >= if is_nested { Format::V6 } else { Format::V5 };
+        let is_upgraded = self.cluster.meta().active >= keeps_context_since(&call.endpoint);
         if is_upgraded || !has_context(&call.endpoint, &call.body).map_err(Failure::fatal)? {
             return Ok(());
         }
@@ -213,7 +192,7 @@ impl Forwarder {
         Err(Failure { error: reasons::UPGRADE_PENDING.refuse(detail), leader_hint: None, retryable: true, free: true })
     }
 
-    fn nodes_running(&self, service: &str) -> Vec<NodeId> {
+    fn nodes_running(&self, service: &ServiceEntry) -> Vec<NodeId> {
         let meta = self.cluster.meta();
         let rows = meta
             .nodes
@@ -245,15 +224,6 @@ impl Forwarder {
     }
 }
 
-/// Returns the schema hash under which a node of release 0.1.1 can read the call's binary body, if there is one.
-fn schema_in_format_4(call: &Call) -> Option<u64> {
-    let called = (call.endpoint.service, call.endpoint.name);
-    let (_, schema, field, default) = FUNCTION_SCHEMAS_V4.into_iter().find(|row| ("function", row.0) == called)?;
-    let request = (call.endpoint.request_to_json)(&call.body).ok()?;
-    let default: Value = serde_json::from_str(default).ok()?;
-    request.pointer(field).is_none_or(|value| *value == default).then_some(schema)
-}
-
 fn not_running(service: &str) -> Error {
     let detail = format!(
         "no node of this cluster runs the service {service}: start one with --services {service}, or without --services"
@@ -274,7 +244,11 @@ fn no_response(error: PeerError, node: NodeId, has_time_left: bool, service: &st
     }
 }
 
-/// Returns the names in `--services` that make a node run `service`. The endpoints of packages are functions.
-fn hosting(service: &str) -> impl Iterator<Item = &str> {
-    std::iter::once(service).chain((service == "package").then_some("function"))
+/// Returns the names in `--services` that make a node run `service`.
+fn hosting(service: &ServiceEntry) -> impl Iterator<Item = &'static str> {
+    let others = service.definition.properties().iter().filter_map(|property| match property {
+        Property::RunsWith(other) => Some(*other),
+        _ => None,
+    });
+    std::iter::once(service.name()).chain(others)
 }

@@ -56,9 +56,9 @@ impl Handlers {
         call: Call,
         turns: Option<Arc<Turns>>,
     ) -> Result<Answer, Error> {
-        let run = &service.endpoint(call.endpoint.name)?.1;
+        let (endpoint, run) = service.endpoint(call.endpoint.name)?;
         // Any other stream needs the time only in the calls that it makes, which wait by themselves.
-        if !call.stale_ok && (!matches!(run, Run::Stream(_)) || is_invocation(&call.endpoint)) {
+        if !call.stale_ok && (!matches!(run, Run::Stream(_)) || is_invocation(endpoint)) {
             wait_for_time(call.deadline, || router.clock().check_step()).await?;
         }
         match run {
@@ -66,7 +66,7 @@ impl Handlers {
                 let attempt = || catch_panic(&call, || run(&self.context, &call.body));
                 wait_for_time(call.deadline, attempt).await.map(|reply| Answer::Reply(reply.into()))
             }
-            Run::Handler(run) if is_invocation(&call.endpoint) => {
+            Run::Handler(run) if is_invocation(endpoint) => {
                 let (owner, run, running) = (router.clone(), run.clone(), self.begin_invocation(&call));
                 let in_flight = router.parts.local.in_flight.begin(&call.account, &call.request_id);
                 let task = tokio::spawn(async move {
@@ -77,7 +77,7 @@ impl Handlers {
                 task.await.map_err(stopping)?.map(Answer::Reply)
             }
             Run::Handler(run) => self.run_handler(router, call, run, turns).await.map(Answer::Reply),
-            Run::Stream(run) => self.start_stream(router, call, run).await.map(Answer::Items),
+            Run::Stream(run) => self.start_stream(router, call, endpoint, run).await.map(Answer::Items),
             _ => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} belongs to an entity", call.endpoint.id()))),
         }
     }
@@ -112,7 +112,13 @@ impl Handlers {
 
     /// Returns once the stream is live. Its code runs until it returns, or until shortly after its reader has gone
     /// unless it is an invocation. The last item may be an error.
-    async fn start_stream(&self, router: &Router, call: Call, run: &RunStream) -> Result<RawItems, Error> {
+    async fn start_stream(
+        &self,
+        router: &Router,
+        call: Call,
+        endpoint: &wire::Endpoint,
+        run: &RunStream,
+    ) -> Result<RawItems, Error> {
         let (sink, mut items) = pipe(STREAM_BUFFER);
         let (deadline, error_sink) = (call.deadline, sink.again());
         // A stream lasts as long as its reader, so each call in it gets its own deadline. Its calls have no request id,
@@ -121,10 +127,10 @@ impl Handlers {
         let unbounded = Call {
             deadline: monotonic_now() + NO_DEADLINE,
             request_id: RequestId::None,
-            trace: if is_invocation(&call.endpoint) { call.trace } else { trace::NONE },
+            trace: if is_invocation(endpoint) { call.trace } else { trace::NONE },
             ..call.clone()
         };
-        let invocation = is_invocation(&call.endpoint).then(|| self.begin_invocation(&call));
+        let invocation = is_invocation(endpoint).then(|| self.begin_invocation(&call));
         let running = trace::within(unbounded.trace, run(self.cx(router, &unbounded, None), call.body, sink));
         let running = AssertUnwindSafe(running).catch_unwind();
         tokio::spawn(async move {

@@ -7,11 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 use wire::Kind;
+use wire::endpoint::property::Property;
 
 /// Returns whether the endpoint runs or deploys users' code. Such a call ends by itself, at its deadline.
+///
+/// Pass the service's own copy of the endpoint. Only that has the table's properties if it is declared outside the table.
 pub fn is_invocation(endpoint: &Endpoint) -> bool {
     let runs_code = if endpoint.kind == Kind::Stream { endpoint.name == "~Visit" } else { !endpoint.reads };
-    runs_code && matches!((endpoint.service, endpoint.name), ("function" | "app", _) | ("package", "Call"))
+    runs_code && (endpoint.has(Property::ServesVisitors) || endpoint.has(Property::RunsPackage))
 }
 
 /// How many invocations each account has running on this node. It is one of the node's resources.

@@ -191,7 +191,7 @@ impl Router {
             }
             Run::Query(run) => entities.call(service, call, key, RunEntity::Query(run.clone())).await.map(Answer::from),
             Run::Gather { .. } => boxed(|| Gather { service, local, scatter }.page(call)).await,
-            Run::Local(_) | Run::Handler(_) | Run::Stream(_) if !forwarder.runs_locally(service.name()) => {
+            Run::Local(_) | Run::Handler(_) | Run::Stream(_) if !forwarder.runs_locally(service) => {
                 boxed(|| forwarder.call(service, call)).await
             }
             Run::Local(_) | Run::Handler(_) | Run::Stream(_) => {

@@ -5,10 +5,13 @@ use crate::call::Call;
 use crate::clock::monotonic_now;
 use crate::delivery;
 use crate::messaging::{AckCallback, Launch, MessageBatch, OutboxRelay, TimerBlockers};
+use sdk::Service;
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
+use wire::endpoint::property::Property;
 use wire::frame::Trace;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
@@ -17,9 +20,7 @@ use wire::rpc::RequestId;
 const LAUNCH_TIMEOUT: Duration = Duration::from_secs(3600);
 /// How many launched handlers run on a node at the same time.
 const LAUNCHED_MAX: usize = 256;
-/// The services whose jobs run users' code, which may wait for minutes. Each has a limit of its own, and the engine
-/// bounds their memory.
-const SLOW_SERVICES: [&str; 2] = ["actor", "function"];
+/// The separate limit of each service with [`Property::LongJobs`]. The engine bounds the memory of those jobs.
 const SLOW_LAUNCHED_MAX: usize = 2048;
 /// How long a launch waits for a permit when the limit is reached. After that it is dropped, and its job launches it
 /// again later.
@@ -29,15 +30,16 @@ pub(super) struct RouterRelay {
     /// The router. It is set after construction, because the shards are configured before the router exists.
     router: OnceLock<WeakRouter>,
     launch_permits: Arc<Semaphore>,
-    slow_permits: [Arc<Semaphore>; SLOW_SERVICES.len()],
+    slow_permits: BTreeMap<&'static str, Arc<Semaphore>>,
     /// Commits are reported on threads outside the runtime, which need this handle to spawn tasks.
     runtime: Handle,
 }
 
 impl RouterRelay {
-    pub(super) fn new() -> RouterRelay {
+    pub(super) fn new(services: &[Service]) -> RouterRelay {
         let launch_permits = Arc::new(Semaphore::new(LAUNCHED_MAX));
-        let slow_permits = SLOW_SERVICES.map(|_| Arc::new(Semaphore::new(SLOW_LAUNCHED_MAX)));
+        let slow = services.iter().filter(|service| service.properties().contains(&Property::LongJobs));
+        let slow_permits = slow.map(|service| (service.name(), Arc::new(Semaphore::new(SLOW_LAUNCHED_MAX)))).collect();
         RouterRelay { router: OnceLock::new(), launch_permits, slow_permits, runtime: Handle::current() }
     }
 
@@ -64,8 +66,7 @@ impl OutboxRelay for RouterRelay {
     fn launch(&self, launch: Launch) {
         // Dropping a launch is safe, because the job's timer launches the handler again.
         let Some(router) = self.router().filter(|router| !router.meta().backups.paused) else { return };
-        let slow = SLOW_SERVICES.iter().position(|service| *service == launch.letter.endpoint.service);
-        let permits = slow.map_or(&self.launch_permits, |at| &self.slow_permits[at]);
+        let permits = self.slow_permits.get(launch.letter.endpoint.service).unwrap_or(&self.launch_permits);
         self.runtime.spawn(run_launched(router, permits.clone(), launch));
     }
 

@@ -192,7 +192,7 @@ impl Router {
         deadline: Instant,
     ) -> Result<(&Arc<ServiceEntry>, Call, Codec), Error> {
         let service = self.parts.services.require(&header.service)?;
-        if !self.parts.forwarder.runs_locally(service.name()) {
+        if !self.parts.forwarder.runs_locally(service) {
             let (me, service) = (self.parts.cluster.me, service.name());
             return Err(reasons::NOT_RUN.refuse(format!("{me} does not run {service} (--services)")));
         }

@@ -99,7 +99,7 @@ impl Router {
         clock.follow_replicas()?;
         let format = ActiveFormat::new(meta.clone());
         let holds = Holds::clone(&node.resources.get_or_default::<Holds>());
-        let relay = Arc::new(RouterRelay::new());
+        let relay = Arc::new(RouterRelay::new(&services));
         let (supervisor, _) = NodeSupervisor::spawn(None, NodeSupervisor, ()).await.map_err(StartError::actors)?;
         let mut entries = Vec::new();
         for service in services.into_iter().map(Arc::new) {

@@ -53,7 +53,7 @@ use wire::{Endpoint, Error, Key, Kind, Request};
 /// Defines the endpoint table. Each row lists request types and the code that answers them. A function in brackets
 /// selects what the audit log records of those calls.
 macro_rules! table {
-    (|$node:ident, $call:ident| $($($request:ident $([$audit:ident])?),+ => $answer:expr;)*) => {
+    (|$node:ident, $call:ident, $steps:ident| $($($request:ident $([$audit:ident $(($with:ident))?])?),+ => $answer:expr;)*) => {
         /// All endpoints of `_`, for the catalogue.
         pub fn endpoints() -> impl Iterator<Item = Endpoint> {
             [$($(Endpoint::of::<$request>(),)+)*].into_iter()
@@ -61,9 +61,9 @@ macro_rules! table {
 
         /// Returns the details that the audit log records for a call, if it is an audited call to the system service
         /// `_`.
-        pub fn audit_detail(call: &Call) -> Result<Option<Value>, Error> {
+        pub fn audit_detail(call: &Call, $steps: &[Endpoint]) -> Result<Option<Value>, Error> {
             match (call.endpoint.service, call.endpoint.name) {
-                $($($((SERVICE, $request::ENDPOINT) => $audit(call),)?)+)*
+                $($($((SERVICE, $request::ENDPOINT) => $audit(call $(, $with)?),)?)+)*
                 _ => Ok(None),
             }
         }
@@ -77,7 +77,7 @@ macro_rules! table {
     };
 }
 
-table! { |node, call|
+table! { |node, call, restore_steps|
     OutcomeRequest, JobsRequest, TimersRequest, OutboxRequest, TreeRequest,
     StoredRequest, EraseRequest[whole], ExportRequest[first_export], ImportRequest[first_import],
     ExportRepliesRequest[first_replies], ForgetRepliesRequest, ImportTimersRequest,
@@ -95,7 +95,7 @@ table! { |node, call|
     RecordRestoreRequest[whole] => reply(restores::record_restore(&*node.router, &call).await?);
     RecordDrillRequest[whole] => reply(restores::record_drill(&*node.router, &call).await?);
     LockRestoreRequest => reply(restores::lock::answer(&*node.router, &call).await?);
-    RestoreStepRequest[audit_step] => {
+    RestoreStepRequest[audit_step(restore_steps)] => {
         let active = crate::status::Status::active_format(&*node.status);
         reply(restores::step(&*node.router, &node.restore_steps, active, call).await?)
     };

@@ -14,6 +14,8 @@ fn derived() -> Vec<(String, String)> {
     let described = describe(&services::all());
     let mut files = vec![
         ("services/openapi.json".into(), document + "\n"),
+        ("services/properties.txt".into(), super::properties::table()),
+        ("services/package/src/api/built_in.rs".into(), super::properties::for_packages()),
         ("client/tests/client/examples/calls.rs".into(), calls(&described)),
         ("docs/services.md".into(), services_page(&described)),
     ];

@@ -10,6 +10,7 @@ mod leniency;
 mod limits;
 mod original;
 mod pages;
+mod properties;
 mod retention;
 mod schema;
 mod secrets;
@@ -84,6 +85,6 @@ fn a_new_built_in_service_says_what_packages_can_be_granted() {
     // Unlike a user's own service, a new built-in one marks its whole table with its format.
     for (service, _) in catalogue().iter().filter(|(_, table)| table.iter().all(|it| it.since >= sdk::Format::V6)) {
         let is_closed = services::package::Grant::parse(&format!("{}:AddedLater", service.name())).is_err();
-        assert!(is_closed, "add {} to services/package/src/api/grantable.rs", service.name());
+        assert!(is_closed, "declare [BuiltIn] in the table of {}, and run `cargo xtask openapi`", service.name());
     }
 }

@@ -13,6 +13,7 @@ mod links;
 mod manifest;
 mod paths;
 mod scan;
+mod service_names;
 mod text;
 mod workspace;
 
@@ -41,6 +42,7 @@ impl fmt::Display for Finding {
 const RULES: &[fn(&Workspace) -> Vec<Finding>] = &[
     layers::direction,
     layers::owners,
+    service_names::in_runtime,
     cycles::between_modules,
     manifest::reasons,
     manifest::one_table,

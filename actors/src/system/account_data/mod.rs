@@ -27,6 +27,7 @@ use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
 use crate::protocol::{AccountStep, GroupResult, GroupsRequest, PeerRequest};
 use crate::registry::ServiceEntry;
+use crate::released;
 use futures::{StreamExt, TryStreamExt, stream};
 use rand::Rng;
 use sdk::runtime::account_key::AccountKey;
@@ -109,9 +110,9 @@ pub(super) async fn export(system: &System, call: Call) -> Result<Vec<u8>, Error
     let request: ExportRequest = checked_request(&call)?;
     let tasks = AccountTasks::new(system, call, &request.account)?;
     if request.service == PACKAGE_WITH_INSTALLATIONS {
-        return encode(&tasks.export(&ExportRequest { service: "package".into(), ..request }).await?);
+        return encode(&tasks.export(&ExportRequest { service: released::PACKAGE.into(), ..request }).await?);
     }
-    if request.service == "package"
+    if request.service == released::PACKAGE
         && system.cluster.meta().active >= Format::V6
         && !tasks.run_everywhere(Task::ListInstallations).await?.counted.is_empty()
     {
@@ -366,7 +367,10 @@ impl GroupOperation for RunStep<'_> {
             let step = match &task {
                 Task::CountRows | Task::CountAllRows => {
                     let is_all = matches!(task, Task::CountAllRows);
-                    local.read(group, call, until, |rows, _| read::count_rows(rows, account, is_all, &from)).await?.0
+                    local
+                        .read(group, call, until, |rows, _| read::count_rows(system, rows, account, is_all, &from))
+                        .await?
+                        .0
                 }
                 Task::ListInstallations => {
                     local.read(group, call, until, |rows, _| read::list_installations(system, rows, account)).await?.0

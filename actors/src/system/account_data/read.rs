@@ -13,6 +13,7 @@ use sdk::runtime::keys::{self, RowKey};
 use sdk::runtime::portable::AccountData;
 use sdk::runtime::{Order, Rows};
 use std::time::Instant;
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::ids::GroupId;
 
@@ -23,8 +24,9 @@ const VISITOR_JOURNAL: &str = "visitor_journal";
 pub(super) const EXEMPT: &str = "exempt";
 
 /// Returns whether visitors can fill this table. The log of a function or an app keeps only its newest lines.
-fn is_filled_by_visitors(service: &str, table: &str) -> bool {
-    ["function", "app"].contains(&service) && [VISITOR_JOURNAL, "log"].contains(&table)
+fn is_filled_by_visitors(system: &System, service: &str, table: &str) -> bool {
+    let properties = || system.services.get(service).map(|service| service.definition.properties());
+    [VISITOR_JOURNAL, "log"].contains(&table) && properties().unwrap_or_default().contains(&Property::ServesVisitors)
 }
 
 /// Returns the prefixes of all keys that name the account.
@@ -55,6 +57,7 @@ pub(super) fn installations_under(rows: &dyn Rows, prefix: Vec<u8>) -> Result<Ve
 }
 
 pub(super) fn count_rows(
+    system: &System,
     rows: &dyn Rows,
     account: &str,
     with_installations: bool,
@@ -67,7 +70,7 @@ pub(super) fn count_rows(
     step.next = walk(rows, prefixes, from, &mut |key, value| {
         let service = keys::service_of(&key).unwrap_or_default();
         // An imported encryption key is stored in every group, and does not count as the account's data.
-        if keys::parse(&key).is_none_or(|at| at.table != KEY && !is_filled_by_visitors(&service, &at.table)) {
+        if keys::parse(&key).is_none_or(|at| at.table != KEY && !is_filled_by_visitors(system, &service, &at.table)) {
             step.count(service, 1, (key.len() + value.len()) as u64);
         }
         Ok(0)

@@ -18,9 +18,9 @@ use actors::system::tables::JobsRequest;
 use client::Client;
 use node_server::accounts::TRUSTED;
 use node_server::accounts::api::{UpdateRequest, UpdateV2Request, WhoamiRequest};
-use node_server::accounts::installations::SERVICES;
 use node_server::accounts::restores::api::RestoresRequest;
 use sdk::runtime::account_key::AccountKey;
+use service_package::IN_PACKAGES;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::os::unix::fs::DirBuilderExt;
@@ -139,7 +139,7 @@ async fn each(client: &Client, asked: &Export, services: Vec<String>) -> Result<
 
 /// Returns whether an installation can have rows or stored replies in this service.
 fn is_inside(service: &str) -> bool {
-    SERVICES.contains(&service) || service == "package"
+    IN_PACKAGES.contains(&service) || service == "package"
 }
 
 /// Suspends the account. It is not resumed afterwards, because later writes would be missing from the export.

@@ -225,6 +225,7 @@ impl Access {
         // invoker.
         let is_called_by_job = call.depth > 1 && Invoker::split(&call.request_id).0 == Invoker::Trigger;
         let may_be_of_step = call.guest.starts_with("workflow:") || is_called_by_job;
+        // tidy: service because a call carries only the label of its workflow, whose steps are jobs of `actor`
         let may_finish = may_be_of_step && self.once_effects.is_running(&call.account, "actor");
         let tenant = self.tenant(installation::host(&call.account)).await?;
         let (name, route) = match installation::split(&call.account) {

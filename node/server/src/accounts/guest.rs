@@ -1,12 +1,13 @@
 //! Passes the caller's scopes, request id and deadline to the services that run users' code.
 
-use super::{Caller, scope, secret};
+use super::{Caller, secret};
 use actors::call::Call;
 use actors::call_id::{self, CallId, Origin};
 use serde_json::json;
-use service_support_guest::gateway::{Context, Invoker, SERVICES};
+use service_support_guest::gateway::{Context, Invoker};
 use std::time::{Duration, Instant};
 use wire::endpoint::encode;
+use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Kind};
 
@@ -15,9 +16,7 @@ use wire::{Endpoint, Error, Format, Kind};
 pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"
-        && (["actor", "workflow"].contains(&endpoint.service)
-            || scope::is_of_packages(endpoint)
-            || SERVICES.iter().any(|(name, _)| *name == endpoint.service))
+        && (endpoint.has(Property::HostsCode) || endpoint.has(Property::ManagesPackages))
 }
 
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
@@ -34,7 +33,7 @@ pub(crate) fn add_context(
     time: Duration,
     active: Format,
 ) -> Result<Call, Error> {
-    let keeps_results = call.endpoint.public_name() == "Call" || call.endpoint.service == "workflow";
+    let keeps_results = call.endpoint.has(Property::KeepsResults);
     let invoker = match &call.request_id {
         // Any invoker other than `Caller` is encoded as a prefix of the request id. Older nodes would treat that prefix
         // as part of the id, and so would a deployment that stores the id.

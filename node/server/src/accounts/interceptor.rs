@@ -21,6 +21,7 @@ use service_support_guest::replies::is_unguessable;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
 use wire::{Error, Format, Key, Kind, Outcome, Request};
 
@@ -143,7 +144,7 @@ fn separate_request_id(caller: &Caller, call: Call) -> Call {
 
 /// Whether another visitor could repeat the call and get its session. Every other sign-in has a secret in its body.
 fn is_guessable_sign_in(call: &Call) -> bool {
-    (call.endpoint.service, call.endpoint.public_name()) == ("user", "SignInAsGuest")
+    call.endpoint.has(Property::SignsInWithoutSecret)
         && matches!(&call.request_id, RequestId::Caller(id) if !is_unguessable(id))
 }
 

@@ -19,6 +19,8 @@ pub(crate) mod meter;
 mod outcomes;
 pub(crate) mod pause;
 pub mod private;
+#[cfg(test)]
+mod properties_tests;
 pub(crate) mod quota;
 mod refusals;
 mod registry;

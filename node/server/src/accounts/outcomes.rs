@@ -11,7 +11,7 @@ use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
 use wire::{Error, Format, installation};
 
 /// The service and the endpoint of the record that a call of a package's endpoint leaves under its request id.
-const STARTED: (&str, &str) = ("function", "~Start");
+const STARTED: (&str, &str) = ("function", "~Start"); // tidy: service because stored records carry this name
 /// How many installations are asked at once. Each lookup reaches every group.
 const CONCURRENT_MAX: usize = 8;
 

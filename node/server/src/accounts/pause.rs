@@ -11,7 +11,7 @@ use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
 use super::{SYSTEM, ask, ask_as, lock, storage};
 use actors::call::Dispatch;
 use actors::holds::{Hold, Holds};
-use sdk::Resources;
+use sdk::{Resources, Service};
 use service_url::PauseRequest;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -19,12 +19,11 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
+use wire::endpoint::property::Property;
 use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE};
 use wire::rpc::RequestId;
 use wire::{Error, Format, Outcome, installation};
 
-/// The services that run an account's own code.
-const CODE: [&str; 4] = ["function", "app", "actor", "workflow"];
 /// The shortest time between two reads of an account.
 const READ_EVERY: Duration = Duration::from_millis(400);
 /// How long timers wait for a read before the last known state applies. Timers must go on firing while the group that
@@ -73,13 +72,16 @@ impl State {
         Ok(State { is_suspended: account.suspended, are_timers_stopped, full, ..State::default() })
     }
 
-    fn hold(&self, service: &str) -> Hold {
-        let is_blocked = self.is_suspended || self.full.iter().any(|quota| limits(quota, service));
-        let own =
-            if self.is_installation { installations::hold(self.installed.as_deref(), service) } else { Hold::Nothing };
+    fn hold(&self, service: &str, properties: &[Property]) -> Hold {
+        let is_blocked = self.is_suspended || self.full.iter().any(|quota| limits(quota, service, properties));
+        let own = if self.is_installation {
+            installations::hold(self.installed.as_deref(), properties)
+        } else {
+            Hold::Nothing
+        };
         if self.are_timers_stopped || own == Hold::All {
             Hold::All
-        } else if is_blocked && CODE.contains(&service) {
+        } else if is_blocked && properties.contains(&Property::HostsCode) {
             Hold::AllButFreeing
         } else if is_blocked || !self.full.is_empty() {
             Hold::RefusedJobs
@@ -89,9 +91,10 @@ impl State {
     }
 }
 
-/// Returns whether the quota with this name limits what `service` stores. The runs of workflows are actors.
-fn limits(quota: &str, service: &str) -> bool {
-    quota.is_empty() || quota == service || (quota, service) == ("actor", "workflow")
+/// Returns whether the quota with this name limits what `service` stores.
+fn limits(quota: &str, service: &str, properties: &[Property]) -> bool {
+    let stores_there = |property: &Property| matches!(property, Property::StoresIn(other) if *other == quota);
+    quota.is_empty() || quota == service || properties.iter().any(stores_there)
 }
 
 /// Returns the quotas for a step that may finish. Every storage quota is lifted, because each one keeps further steps
@@ -138,14 +141,14 @@ struct Cached {
 }
 
 impl Cached {
-    fn hold(&mut self, service: &str, now: Instant) -> Hold {
+    fn hold(&mut self, service: &str, properties: &[Property], now: Instant) -> Hold {
         let wait = if self.read_at.is_some() { READ_WAIT } else { LOOKUP_TIMEOUT };
         let is_stale = is_older(self.read_at, TRUSTED, now);
         if is_stale && now < *self.waiting_since.get_or_insert(now) + wait {
             return Hold::Undecided;
         }
         // An installation may have been removed, and its code can make no call until that is known.
-        if is_stale && self.state.is_installation { Hold::All } else { self.state.hold(service) }
+        if is_stale && self.state.is_installation { Hold::All } else { self.state.hold(service, properties) }
     }
 }
 
@@ -163,6 +166,8 @@ struct Cache {
 pub(crate) struct Pauses {
     /// The reference is weak to avoid a cycle: the tenants hold the router, which holds this value.
     tenants: OnceLock<Weak<Tenants>>,
+    /// The properties of each service.
+    properties: BTreeMap<&'static str, &'static [Property]>,
     cache: Mutex<Cache>,
     reads: Semaphore,
     runtime: Handle,
@@ -171,9 +176,10 @@ pub(crate) struct Pauses {
 impl Pauses {
     /// Adds the source of holds to the resources of a router that has not started yet. The accounts' timers then wait
     /// for [`Pauses::connect`].
-    pub(crate) fn install(resources: &Resources) -> Arc<Pauses> {
+    pub(crate) fn install(resources: &Resources, services: &[Service]) -> Arc<Pauses> {
+        let properties = services.iter().map(|service| (service.name(), service.properties())).collect();
         let (reads, runtime) = (Semaphore::new(READS_MAX), Handle::current());
-        let pauses = Arc::new(Pauses { tenants: OnceLock::new(), cache: Mutex::default(), reads, runtime });
+        let pauses = Arc::new(Pauses { tenants: OnceLock::new(), properties, cache: Mutex::default(), reads, runtime });
         let shared = pauses.clone();
         resources.insert(Arc::new(Holds::new(move |account, service| shared.hold(account, service))));
         pauses
@@ -205,7 +211,7 @@ impl Pauses {
             cached.measured_at = Some(now);
             self.runtime.spawn(request_measurement(tenants, account.into()));
         }
-        cached.hold(service, now)
+        cached.hold(service, self.properties.get(service).copied().unwrap_or_default(), now)
     }
 
     async fn refresh(self: Arc<Pauses>, tenants: Arc<Tenants>, account: String) {

@@ -15,7 +15,6 @@ use super::{SERVICE, storage};
 use actors::call::{Call, Dispatch, Pending};
 use actors::fairness::{Turn, Turns};
 use actors::system::outcome::OutcomeRequest;
-use service_support_guest::gateway::SERVICES;
 use service_support_guest::visit::VISIT;
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -23,6 +22,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout_at;
+use wire::endpoint::property::Property;
 use wire::{Endpoint, Error, Kind, Request};
 
 /// The longest wait for a slot in the account's window, which limits its concurrent calls. It is long enough to
@@ -90,9 +90,9 @@ impl Share {
                 Box::pin(budget.spend(&*tenant.inside, &tenant.name, quotas.lane, quota, deadline)).await?;
             }
         }
-        let window = match (endpoint.service, endpoint.name) {
-            (SERVICE, _) => &quotas.registry_window,
-            ("actor", "Take" | "Commit" | "Rows") => &quotas.worker_window,
+        let window = match endpoint.service {
+            SERVICE => &quotas.registry_window,
+            _ if endpoint.has(Property::ForWorkers) => &quotas.worker_window,
             _ => &quotas.window,
         };
         let in_flight = total.filter(|_| endpoint.service != SERVICE).map_or(0, |quota| quota.in_flight);
@@ -153,8 +153,7 @@ impl Drop for Share {
 /// write if it sets a fence. Serving the public URL of a function or app is a read, because the calls that its code
 /// makes are admitted one by one.
 pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
-    let has_public_urls = || SERVICES.iter().any(|(name, _)| *name == call.endpoint.service);
-    if [VISIT, "Serve"].contains(&call.endpoint.name) && has_public_urls() {
+    if [VISIT, "Serve"].contains(&call.endpoint.name) && call.endpoint.has(Property::ServesVisitors) {
         let mut endpoint = call.endpoint.clone();
         (endpoint.kind, endpoint.reads) = (charged_kind(&call.endpoint), true);
         return Ok(Cow::Owned(endpoint));

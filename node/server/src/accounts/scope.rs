@@ -6,18 +6,16 @@
 
 use super::SERVICE;
 use super::api::FORBIDDEN;
-use wire::{Endpoint, Error, Format};
+use wire::endpoint::property::Property;
+use wire::{Endpoint, Error, Request};
 
 pub const ADMIN: &str = "admin";
 /// The scope for a metrics scraper, which allows only `/metrics`.
 pub const METRICS: &str = "metrics";
 /// The scope for installing packages and for reaching their data.
-pub const PACKAGE: &str = "package";
+pub const PACKAGE: &str = service_package::PrepareRequest::SERVICE;
 pub const ANY: &str = "*";
 pub const OPERATORS: &str = actors::system::SERVICE;
-/// The endpoints of `account` that do not need `admin`.
-const SELF_SERVICE: [&str; 8] =
-    ["Read", "CreateToken", "CreatePublishableToken", "ListTokens", "RevokeToken", "Usage", "RecentCalls", "ReadTrace"];
 
 /// Splits a scope into its service and its verb.
 pub fn parts(scope: &str) -> (&str, &str) {
@@ -31,7 +29,7 @@ pub fn is_operators(scope: &str) -> bool {
 
 /// Returns whether an endpoint is one of the built-in `package`. A user's own service may have had that name first.
 pub fn is_of_packages(endpoint: &Endpoint) -> bool {
-    endpoint.service == PACKAGE && endpoint.since >= Format::V6
+    endpoint.has(Property::ManagesPackages)
 }
 
 fn grants(held: &[String], service: &str, verb: &str) -> bool {
@@ -52,17 +50,24 @@ pub fn need(held: &[String], wanted: &str) -> Result<(), Error> {
 /// request.
 pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
     match (endpoint.service, endpoint.public_name()) {
-        (SERVICE, "Whoami") | (OPERATORS, "Outcome") => Ok(()),
+        _ if endpoint.has(Property::NeedsAdmin) => need(held, ADMIN),
+        _ if endpoint.has(Property::NeedsNoScope) => Ok(()),
+        (OPERATORS, "Outcome") => Ok(()),
         (OPERATORS, "Metrics") => need(held, METRICS),
         (OPERATORS, _) => need(held, ADMIN),
-        (SERVICE, name) if !SELF_SERVICE.contains(&name) => need(held, ADMIN),
-        // Only `admin` could read password hashes before this endpoint existed, so no older token gains that right.
-        ("user", "ExportPasswords") if endpoint.since >= Format::V6 => need(held, ADMIN),
-        // It shows only the endpoints that the scopes allow.
-        (PACKAGE, "Describe") if is_of_packages(endpoint) => Ok(()),
+        (SERVICE, _) if !endpoint.has(Property::SelfService) => need(held, ADMIN),
+        _ if is_allowed_by_others(held, endpoint) => Ok(()),
         (PACKAGE, name) if !is_of_packages(endpoint) && allow_named(held, ANY, name, endpoint.reads).is_ok() => Ok(()),
         (service, name) => allow_named(held, service, name, endpoint.reads),
     }
+}
+
+fn is_allowed_by_others(held: &[String], endpoint: &Endpoint) -> bool {
+    let may_write = |other: &&str| {
+        let (service, name) = parts(other);
+        allow_named(held, service, name, false).is_ok()
+    };
+    endpoint.properties().any(|it| matches!(it, Property::AlsoAllowedWith(others) if others.iter().all(may_write)))
 }
 
 /// Like [`allow`], for an endpoint of an ordinary service or of an installation.

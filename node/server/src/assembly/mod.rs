@@ -269,7 +269,7 @@ impl Opened {
             env,
             resources: resources.clone(),
         };
-        let pauses = Pauses::install(&resources);
+        let pauses = Pauses::install(&resources, &services);
         let router = Router::start(services, groups, member.meta(), key, Arc::new(others), me).await?;
         backup_clock.connect(router.clock());
         let _ = incoming.router.set(router.clone());

@@ -9,6 +9,7 @@ use sdk::public::ANYBODY;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Rfc3339 as Time};
@@ -39,7 +40,7 @@ pub struct Directory {
 
 impl Directory {
     pub fn new(services: &[Service], router: Arc<dyn Dispatch>) -> Directory {
-        let app = services.iter().find(|service| service.name() == "app");
+        let app = services.iter().find(|service| service.properties().contains(&Property::ServesSites));
         let find = |name: &str| app?.endpoints().find(|endpoint| endpoint.name == name).cloned().map(callable);
         Directory { router, endpoints: find("ReadDomains").zip(find("Detach")) }
     }

@@ -35,6 +35,8 @@ pub struct Catalogue {
     audited: LookupMap<(&'static str, &'static str), usize>,
     /// The shortcuts, by the service and the name of their handler.
     shortcuts: LookupMap<(&'static str, &'static str), Arc<Shortcut>>,
+    /// The endpoints that `_.RestoreStep` may call.
+    pub(super) restore_steps: Arc<[Endpoint]>,
     definitions: Vec<Service>,
     /// The descriptions of the services. They are built on first use, because building them would take a third of a
     /// node's startup time.
@@ -118,8 +120,17 @@ impl Catalogue {
             .map(|own| Shortcut { query: crate::accounts::callable(own.query.clone()), ..own.clone() })
             .map(|own| ((own.query.service, own.handler), Arc::new(own)))
             .collect();
+        let restore_steps = crate::accounts::restores::steps(services).into();
         let definitions = services.to_vec();
-        Catalogue { services: by_name, user_entries, audited, shortcuts, definitions, described: OnceLock::new() }
+        Catalogue {
+            services: by_name,
+            user_entries,
+            audited,
+            shortcuts,
+            restore_steps,
+            definitions,
+            described: OnceLock::new(),
+        }
     }
 
     /// Returns the collection that a call would destroy, such as a table or a topic, if there is one.

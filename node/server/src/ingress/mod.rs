@@ -186,6 +186,7 @@ impl IngressState {
         });
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
         let target = admitted.as_ref().ok().and_then(|_| self.catalogue.audit_target(&endpoint, &body));
+        let restore_steps = self.catalogue.restore_steps.clone();
         let shortcut = self.catalogue.shortcut(&endpoint, active);
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, dispatcher, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
@@ -199,7 +200,7 @@ impl IngressState {
             let runs_as = user_entry.as_ref().map_or(call.endpoint.kind, |entry| entry.internal.kind);
             let runs_as = if query.is_some() { Kind::Query } else { runs_as };
             let mut share = caller.admit(&call, runs_as).await?;
-            if let Some(detail) = system::audit_detail(&call).map_err(at_endpoint)? {
+            if let Some(detail) = system::audit_detail(&call, &restore_steps).map_err(at_endpoint)? {
                 interceptor::record(&dispatcher, &caller, active, &call, &detail);
             }
             if let Some(target) = target {

@@ -6,8 +6,8 @@
 use super::api::EndpointLoad;
 use super::metrics::seconds;
 use super::recent::current_minute;
+use super::refusal;
 use super::{Labels, Settings};
-use super::{refusal, subject};
 use crate::accounts::{self, Caller};
 use crate::request::IngressRequest;
 use actors::lookup::LookupMap;
@@ -24,6 +24,7 @@ use std::borrow::Cow;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant};
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::failed_at::FailedAt;
 use wire::frame::Trace;
@@ -36,20 +37,13 @@ const ASKED_PER_SECOND: u32 = 1000;
 /// The most calls that are logged per second, so that logging does not add to the load when all calls are slow.
 const LOGGED_PER_SECOND: u32 = 10;
 const SLOW_CALLS_KEPT: usize = 1000;
-/// An idle actor worker long-polls this endpoint, so its calls are not logged as slow.
-const LONG_POLL: Name = ("actor", "Take");
 /// The status that is counted for a caller that disconnected. nginx uses the same one.
 const ABANDONED_CODE: u16 = 499;
 /// The reason of a visit that the code has answered with a status of 400 or more.
 const ERROR_STATUS: &str = "error_status";
-/// The query that reads an app's files for a visit, which has its own record.
-const READ_CONTENT: Name = ("app", "ReadContent");
-/// The handlers that run the endpoints of packages.
-const RUN_PACKAGE: [Name; 2] = [("package", "Call"), ("package", "CallReadOnly")];
 
 /// A service name and an endpoint name.
 type Name = (&'static str, &'static str);
-type ToJson = fn(&[u8]) -> Result<serde_json::Value, Error>;
 
 /// The call statistics that all listeners of a node share.
 pub struct Calls {
@@ -81,13 +75,13 @@ struct Tally {
 /// A call in flight. It is counted when this value is dropped, so it is counted even if its caller disconnects.
 pub struct Observed {
     calls: Arc<Calls>,
-    name: Name,
+    endpoint: Endpoint,
     account: Arc<str>,
     client: Option<std::net::IpAddr>,
     record: Record,
     reads: Reads,
     /// An end user's request. If an access rule refuses the call, the request is decoded to find out which rule.
-    request: Option<(ToJson, Bytes)>,
+    request: Option<Bytes>,
     request_id: Option<String>,
     deadline: Instant,
     /// The status code and the reason with which the call ended.
@@ -137,10 +131,10 @@ impl Calls {
             observed.request_id = Some(actors::call_id::CallId::parse(id).key().into());
         }
         if call.caller.is_end_user() && refusal::needs_request(endpoint) {
-            observed.request = Some((endpoint.request_to_json, call.body.clone()));
+            observed.request = Some(call.body.clone());
         }
-        if let Some((field, name)) = subject::of(endpoint, &call.body) {
-            observed.record.set(field, name);
+        if let Some(name) = endpoint.subject(&call.body) {
+            observed.record.set(subject_field(endpoint), name);
         }
         observed
     }
@@ -154,13 +148,12 @@ impl Calls {
         asked: Trace,
         deadline: Instant,
     ) -> Observed {
-        let name = (endpoint.service, endpoint.public_name());
         Observed {
             calls: self.clone(),
-            name,
+            endpoint: endpoint.clone(),
             account: caller.host().clone(),
             client: caller.address(),
-            record: self.new_record(name, caller, asked),
+            record: self.new_record(endpoint, caller, asked),
             reads: Reads::NONE,
             request: None,
             request_id: None,
@@ -171,7 +164,8 @@ impl Calls {
         }
     }
 
-    fn new_record(&self, name: Name, caller: &Caller, asked: Trace) -> Record {
+    fn new_record(&self, endpoint: &Endpoint, caller: &Caller, asked: Trace) -> Record {
+        let name = name_of(endpoint);
         let (current, began) = (trace::current(), Instant::now());
         let kind = if caller.is_guest() { Kind::Call } else { Kind::Request };
         let (parent, flags) = if is_on(&asked) {
@@ -186,6 +180,7 @@ impl Calls {
         let mut record = Record::new(kind, name.0, self.tracer.child(parent, flags), parent, began);
         let (token, user) = caller.names();
         record.endpoint = name.1;
+        record.runs_package = endpoint.has(Property::RunsPackage);
         record.set(Field::Token, token);
         record.set(Field::User, user.as_ref().map_or("", |user| user.id.as_str()));
         record.set(Field::Installation, caller.route().target().map_or("", |installed| installed.name.as_str()));
@@ -194,31 +189,32 @@ impl Calls {
 
     /// Records a request although it was never dispatched, because its scopes or its body were refused.
     pub(crate) fn refused(&self, caller: &Caller, endpoint: &Endpoint, error: &Error) {
-        let record = self.new_record((endpoint.service, endpoint.public_name()), caller, trace::NONE);
-        self.remember_refusal(caller, record, error);
+        let record = self.new_record(endpoint, caller, trace::NONE);
+        self.remember_refusal(caller, endpoint, record, error);
     }
 
     /// Like [`Calls::refused`], for an endpoint of an installation.
     pub(crate) fn refused_by_name(&self, caller: &Caller, installation: &str, endpoint: &str, error: &Error) {
-        let mut record = self.new_record(RUN_PACKAGE[0], caller, trace::NONE);
+        let handler = Endpoint::of::<service_package::CallRequest>();
+        let mut record = self.new_record(&handler, caller, trace::NONE);
         record.set(Field::Installation, installation);
         record.set(Field::Name, endpoint);
-        self.remember_refusal(caller, record, error);
+        self.remember_refusal(caller, &handler, record, error);
     }
 
-    fn remember_refusal(&self, caller: &Caller, mut record: Record, error: &Error) {
+    fn remember_refusal(&self, caller: &Caller, endpoint: &Endpoint, mut record: Record, error: &Error) {
         record.code = error.code;
         record.set_reason(&error.reason);
-        self.remember(caller.host(), record, Some(Rank::Refused));
+        self.remember(caller.host(), endpoint, record, Some(Rank::Refused));
     }
 
     /// Adds a call to the request log. Like the usage counts, it skips calls that manage accounts or the cluster.
     #[inline]
-    fn remember(&self, account: &str, record: Record, rank: Option<Rank>) {
+    fn remember(&self, account: &str, endpoint: &Endpoint, record: Record, rank: Option<Rank>) {
         let name = (record.service, record.endpoint);
-        let is_part_of_visit = account == sdk::public::ANYBODY || name == READ_CONTENT && rank.is_none();
+        let is_part_of_visit = account == sdk::public::ANYBODY || endpoint.has(Property::PartOfVisit) && rank.is_none();
         if !is_own(name) && name.0 != accounts::SERVICE && !is_part_of_visit {
-            let minute = (record.is_root && name != LONG_POLL).then(current_minute);
+            let minute = (record.is_root && !endpoint.has(Property::LongPoll)).then(current_minute);
             self.tracer.requests.push(account, record, rank, minute);
         }
     }
@@ -263,11 +259,12 @@ impl Calls {
         load
     }
 
-    fn count(&self, name: Name, code: u16, reason: &str, took: Duration) {
+    fn count(&self, endpoint: &Endpoint, code: u16, reason: &str, took: Duration) {
+        let name = name_of(endpoint);
         let labels = || vec![("service", name.0.to_string()), ("endpoint", name.1.to_string())];
         if code >= 400 {
             // A package chooses the reasons of its refusals.
-            let reason = if code < 500 && RUN_PACKAGE.contains(&name) { "refused" } else { reason };
+            let reason = if code < 500 && endpoint.has(Property::RunsPackage) { "refused" } else { reason };
             let mut labels = labels();
             labels.extend([("code", code.to_string()), ("reason", reason.to_string())]);
             self.errors.get_or_create(&labels).inc();
@@ -309,9 +306,9 @@ impl Observed {
         if active >= Format::V6 || Flags::of(&context).is_sampled { context } else { trace::NONE }
     }
 
-    /// Runs a part of the call, and notes the table and the rows that it reports. Only `db` reports them.
+    /// Runs a part of the call, and notes the table and the rows that it reports.
     pub(crate) fn collect_reads<T>(&mut self, code: impl FnOnce() -> T) -> T {
-        if self.name.0 == "db" { self.reads.collect(code) } else { code() }
+        if self.endpoint.has(Property::HasTables) { self.reads.collect(code) } else { code() }
     }
 
     /// Says what a visitor has asked an app or a function for.
@@ -333,8 +330,8 @@ impl Observed {
     /// Records the result of the call.
     #[inline]
     pub fn end(mut self, error: Option<&Error>, failed_at: &FailedAt) {
-        let request = || self.request.as_ref().and_then(|(to_json, body)| to_json(body).ok());
-        if let Some(refusal) = error.and_then(|error| refusal::of(self.name, error, failed_at, request)) {
+        let request = || self.request.as_ref().and_then(|body| (self.endpoint.request_to_json)(body).ok());
+        if let Some(refusal) = error.and_then(|error| refusal::of(&self.endpoint, error, failed_at, request)) {
             self.record.set(Field::Table, &refusal.table);
             self.record.set(Field::Rule, &refusal.rule);
         }
@@ -374,17 +371,18 @@ impl Drop for Observed {
             true => (ABANDONED_CODE, ABANDONED.into()),
             false => (reasons::DEADLINE.code, reasons::DEADLINE.word.into()),
         });
-        calls.count(self.name, code, &reason, took);
+        calls.count(&self.endpoint, code, &reason, took);
         (self.record.took, self.record.code) = (took, code);
         if code >= 400 {
             self.record.set_reason(&reason);
         }
-        if self.name.0 == "db" && self.record.get(Field::Table).is_empty() {
+        if self.endpoint.has(Property::HasTables) && self.record.get(Field::Table).is_empty() {
             self.record.set(Field::Table, self.reads.table());
             self.record.rows = self.reads.rows;
         }
-        let (is_slow, has_failed) = (took >= calls.slow_from && self.name != LONG_POLL, self.has_failed(code));
-        let is_logged = (is_slow || has_failed) && !is_own(self.name) && calls.logged.take(now);
+        let is_slow = took >= calls.slow_from && !self.endpoint.has(Property::LongPoll);
+        let has_failed = self.has_failed(code);
+        let is_logged = (is_slow || has_failed) && !is_own(name_of(&self.endpoint)) && calls.logged.take(now);
         if is_logged || Flags::of(&self.record.context).is_sampled {
             let mut span = Span::of(&self.account, &self.record);
             span.attributes.extend(self.request_id.clone().map(|id| ("request_id", id)));
@@ -400,7 +398,22 @@ impl Drop for Observed {
             400.. => Some(Rank::Refused),
             _ => None,
         };
-        calls.remember(&self.account, self.record.take(), rank);
+        calls.remember(&self.account, &self.endpoint, self.record.take(), rank);
+    }
+}
+
+fn name_of(endpoint: &Endpoint) -> Name {
+    (endpoint.service, endpoint.public_name())
+}
+
+/// Returns the field of a call's record that shows what the call addresses.
+fn subject_field(endpoint: &Endpoint) -> Field {
+    if endpoint.has(Property::RunsPackage) {
+        Field::Name
+    } else if endpoint.has(Property::HasTables) {
+        Field::Table
+    } else {
+        Field::Target
     }
 }
 

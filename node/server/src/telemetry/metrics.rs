@@ -278,7 +278,8 @@ fn work(sheet: &mut Sheet, work: &Work) {
     let help = "When the latest of the failed runs failed, or 0";
     sheet.gauge("failed_run_timestamp_seconds", help, unix_seconds(Measure::FailedRuns));
     let kinds =
-        [("actor", Measure::ActorDeadLetters), ("group", Measure::GroupDeadLetters), ("topic", Measure::DeadEvents)];
+        // tidy: service because these are the values of a label
+    [("actor", Measure::ActorDeadLetters), ("group", Measure::GroupDeadLetters), ("topic", Measure::DeadEvents)];
     let help = "Dead letters of actors and of consumer groups, and the last day's events in .dead topics";
     let counts = kinds.map(|(kind, measure)| (kind, work.total(measure).count as f64));
     sheet.gauges("dead_letters", help, "kind", counts.into());

@@ -17,7 +17,6 @@ mod providers;
 mod recent;
 mod refusal;
 mod spans;
-mod subject;
 
 pub use calls::Calls;
 pub(crate) use calls::Observed;

@@ -5,6 +5,7 @@
 
 use sdk::end_user::NOT_ALLOWED;
 use serde_json::Value;
+use wire::endpoint::property::Property;
 use wire::failed_at::FailedAt;
 use wire::{Endpoint, Error};
 
@@ -19,12 +20,12 @@ pub(super) struct Refusal {
 
 /// Returns whether [`of`] reads the requests of this endpoint.
 pub(super) fn needs_request(endpoint: &Endpoint) -> bool {
-    matches!(endpoint.service, "db" | "search")
+    endpoint.has(Property::HasTables) || endpoint.has(Property::HasIndexRules)
 }
 
-/// Returns the rule behind an error, if a rule caused it. `name` is the call's service and endpoint.
+/// Returns the rule behind an error, if a rule caused it.
 pub(super) fn of(
-    name: (&str, &str),
+    endpoint: &Endpoint,
     error: &Error,
     failed_at: &FailedAt,
     request: impl FnOnce() -> Option<Value>,
@@ -32,11 +33,14 @@ pub(super) fn of(
     if !error.is(&NOT_ALLOWED) && error.reason != "protected_field" {
         return None;
     }
-    let (table, rule) = match name.0 {
-        "db" => of_db(name.1, failed_at, &request()?)?,
-        "search" => (request()?["index"].as_str()?.into(), "read".into()),
-        "space" | "image" => (String::new(), failed_at.rule.clone()?),
-        _ => return None,
+    let (table, rule) = if endpoint.has(Property::HasTables) {
+        of_db(endpoint.public_name(), failed_at, &request()?)?
+    } else if endpoint.has(Property::HasIndexRules) {
+        (request()?["index"].as_str()?.into(), "read".into())
+    } else if endpoint.has(Property::HasFileRules) {
+        (String::new(), failed_at.rule.clone()?)
+    } else {
+        return None;
     };
     let bounded = |text: String| text.chars().take(NAME_CHARS_MAX).collect();
     Some(Refusal { table: bounded(table), rule: bounded(rule) })

@@ -13,6 +13,7 @@ use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::{Guest, hide_details};
 use service_support_guest::visit::{PublicService, Visitor};
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 
 /// A marker type that supplies this service's name to the shared internal endpoints for stored replies.
 #[derive(Clone, Default)]
@@ -20,6 +21,7 @@ pub struct Apps;
 
 impl GuestService for Apps {
     const NAME: &'static str = "app";
+    const UNDO_PROPERTIES: &'static [Property] = &[Property::RestoreStep];
 }
 
 impl PublicService for Apps {

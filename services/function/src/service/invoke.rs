@@ -14,6 +14,7 @@ use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::{FAILED_WITH_STATUS, Guest, hide_details};
 use service_support_guest::visit::{PublicService, Visitor};
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 use wire::failed_at::FailedAt;
 
 /// How much of an error response's body is quoted.
@@ -28,6 +29,7 @@ pub struct Functions;
 
 impl GuestService for Functions {
     const NAME: &'static str = "function";
+    const UNDO_PROPERTIES: &'static [Property] = &[Property::RestoreStep];
 }
 
 impl PublicService for Functions {

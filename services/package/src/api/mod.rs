@@ -1,9 +1,12 @@
 //! The endpoints, errors, requests and responses of the `package` service.
 
+mod built_in;
 mod grantable;
 mod internal;
 mod names;
 
+#[doc(hidden)]
+pub use built_in::IN_PACKAGES;
 pub use grantable::deploys;
 pub use internal::*;
 #[cfg(feature = "implementation")]
@@ -20,6 +23,7 @@ endpoints! { package since(Format::V6) [BuiltIn, ManagesPackages, RunsWith("func
     [ChangesDefinitions] Handler Activate(ActivateRequest) -> ActivateResponse;
     Query Read(ReadRequest) -> ReadResponse, key(|_: &ReadRequest| entity(), "the account");
     [RestoreStep] Query List(ListRequest) -> ListResponse, key(|_: &ListRequest| entity(), "the account");
+    // It shows only the endpoints that the scopes allow.
     [NeedsNoScope] reads Handler Describe(DescribeRequest) -> DescribeResponse;
     [ChangesDefinitions]
     frees Command Remove(RemoveRequest) -> RemoveResponse, key(|_: &RemoveRequest| entity(), "the account");

@@ -5,6 +5,7 @@ use crate::http::HttpResponse;
 use sdk::{Bytes, Error, Format, Read, Result, Row, Tx};
 use std::time::Duration;
 use wire::api_types;
+use wire::endpoint::property::Property;
 use wire::endpoint::{decode, encode};
 
 /// The encrypted [`Attempts`] of an invocation.
@@ -20,6 +21,9 @@ pub const RECORD_RETRY_TIME: Duration = Duration::from_secs(60);
 /// A service that runs guests.
 pub trait GuestService: Clone + Default + Send + Sync + 'static {
     const NAME: &'static str;
+    /// The properties of the service's endpoint `~UndoWrites`.
+    #[doc(hidden)]
+    const UNDO_PROPERTIES: &'static [Property] = &[];
 }
 
 api_types! {
@@ -35,7 +39,7 @@ api_types! {
 }
 
 macro_rules! requests {
-    ($format:expr; $($(#[$doc:meta])* $visibility:vis $kind:ident $name:ident {$($field:ident: $type:ty),*} -> $response:ty, frees $frees:literal;)*) => {$(
+    ($format:expr; $($(#[$doc:meta])* $visibility:vis $kind:ident $name:ident {$($field:ident: $type:ty),*} -> $response:ty, frees $frees:literal $(, $properties:ident)?;)*) => {$(
         $(#[$doc])*
         #[derive(Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         #[serde(default, bound(deserialize = "S: Default", serialize = ""))]
@@ -58,6 +62,7 @@ macro_rules! requests {
             const FREES: bool = $frees;
             const SINCE: sdk::Format = $format;
             const BODY_BYTES_MAX: usize = 3 << 20;
+            $(const PROPERTIES: &'static [wire::endpoint::property::Property] = S::$properties;)?
 
             fn key(&self) -> sdk::Key {
                 sdk::Key::of(&self.invocation)

@@ -1,5 +1,6 @@
 //! What differs when a guest handles an endpoint of a package.
 
+use crate::built_in::DB;
 use crate::gateway::GuestCall;
 use crate::http::{HttpRequest, HttpResponse};
 use sdk::{Error, Reason, Result};
@@ -37,9 +38,9 @@ pub(crate) fn read_only(call: GuestCall) -> GuestCall {
         _checks: IgnoredAny,
         writes: Vec<IgnoredAny>,
     }
-    let only_checks = (&*call.service, &*call.endpoint) == ("db", "Transact")
+    let only_checks = (&*call.service, &*call.endpoint) == (DB, "Transact")
         && serde_json::from_str::<Checks>(&call.json).is_ok_and(|checks| checks.writes.is_empty());
-    GuestCall { scopes: vec![if only_checks { "db:Transact" } else { "*:read" }.into()], ..call }
+    GuestCall { scopes: vec![if only_checks { format!("{DB}:Transact") } else { "*:read".into() }], ..call }
 }
 
 /// Returns whether a request's method promises that it changes nothing.

@@ -1,6 +1,9 @@
 //! What guests need from the server: the caller's identity, and a way to call service endpoints that is limited by
 //! scopes.
 
+pub use crate::built_in::SERVICES;
+
+use crate::built_in::DB;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
@@ -9,9 +12,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use wire::Error;
 use wire::error::reasons::BAD_BODY;
-
-/// The services that run guests, each with the first path segment of its public URLs.
-pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 
 /// The scope with which the node asks `db` about a migration before it sends a guest's write. It is not a valid scope, so
 /// no code can be deployed with it.
@@ -28,8 +28,8 @@ pub const NOT_GRANTED: wire::Reason = wire::Reason::forbidden("not_granted");
 
 /// What the server knows about a call.
 ///
-/// The server overwrites the JSON field `context` in the request of every public handler of [`SERVICES`] and of
-/// `actor` and `workflow`, so a client cannot choose it. Declare the field so that it stays out of the API description:
+/// The server overwrites the JSON field `context` in the request of every public handler of the services that host
+/// code, so a client cannot choose it. Declare the field so that it stays out of the API description:
 ///
 /// ```text
 /// #[serde(skip_serializing_if = "Context::is_empty")]
@@ -107,7 +107,7 @@ impl Invoker {
 impl GuestCall {
     /// Returns whether the call addresses `db`, `host.db` or `NAME.db`.
     pub(crate) fn is_to_db(&self) -> bool {
-        self.service.rsplit('.').next().is_some_and(|service| service.eq_ignore_ascii_case("db"))
+        self.service.rsplit('.').next().is_some_and(|service| service.eq_ignore_ascii_case(DB))
     }
 }
 

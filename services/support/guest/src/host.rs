@@ -1,5 +1,6 @@
 //! Answers the host calls of a running guest, from its journal where that has the reply.
 
+use crate::built_in::{CACHE, DB, SECRET};
 use crate::effects::{Effects, Stop};
 use crate::endpoint::{check_fetch, is_safe, read_only};
 use crate::engine::{Delivery, Host, HostCall, HostReply, Lane, Replay, STEP_WAIT_MAX};
@@ -8,14 +9,12 @@ use crate::fetches::Fetches;
 use crate::gateway::{Context, FOR_VISITOR, GuestCall, Invoker, ignored_warning};
 use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
-use crate::outbound;
-use crate::outdated;
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings};
-use crate::spans;
 use crate::streams::{Reply, Streams, response_of};
 use crate::visit::Visitor;
+use crate::{outbound, outdated, spans};
 use futures::channel::oneshot;
 use futures::future::{BoxFuture, ready};
 use futures::{FutureExt, TryFutureExt};
@@ -27,6 +26,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use wire::endpoint::property::Property;
 use wire::error::reasons::ID_REUSED;
 use wire::{Kind, Outcome};
 
@@ -154,7 +154,7 @@ impl GuestHost<'_, '_> {
     /// Returns whether a call certainly has no effect. The reads of other services may reach a provider.
     fn only_reads_rows(&self, call: &HostCall) -> bool {
         let HostCall::Call { service, endpoint, .. } = call else { return false };
-        matches!(&**service, "db" | "cache") && gateway(self.cx).is_ok_and(|gateway| !gateway.writes(service, endpoint))
+        matches!(&**service, DB | CACHE) && gateway(self.cx).is_ok_and(|gateway| !gateway.writes(service, endpoint))
     }
 
     fn key_of(&self, digest: Digest) -> RequestKey {
@@ -226,12 +226,11 @@ impl GuestHost<'_, '_> {
         // A command's reply is stored, and `db` builds its replies from those of commands. Other handlers may add
         // something new, such as the answer of a provider. The endpoint of an installation may only read, and store nothing.
         let repeats_reply = match &found {
-            Some(found) => found.kind == Kind::Command || found.service == "db",
+            Some(found) => found.kind == Kind::Command || found.has(Property::RepeatsReplies),
             None => !wire::installation::is_name(&call.service),
         };
-        let may_only_read = found.as_ref().is_some_and(|found| found.service == "package");
-        let runs_code =
-            found.as_ref().is_some_and(|it| matches!((it.service, it.public_name()), ("function" | "package", "Call")));
+        let may_only_read = found.as_ref().is_some_and(|found| found.has(Property::RunsPackage));
+        let runs_code = may_only_read || found.as_ref().is_some_and(|found| found.has(Property::RunsFunction));
         self.counts().replayed += u32::from(begun.is_repeated);
         let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
         let replayed_read = self.counts().replayed_read.filter(|_| is_new);
@@ -284,7 +283,7 @@ impl GuestHost<'_, '_> {
         struct Keyed {
             key: String,
         }
-        if !call.service.eq_ignore_ascii_case("cache") {
+        if !call.service.eq_ignore_ascii_case(CACHE) {
             return None;
         }
         let key = serde_json::from_str::<Keyed>(&call.json).ok().map(|keyed| digest(&keyed.key));
@@ -384,7 +383,7 @@ impl GuestHost<'_, '_> {
     /// guest was deployed.
     pub async fn variable(&self, name: &str, value: &str) -> Result<(String, String)> {
         let Some(key) = value.strip_prefix(SECRET_PREFIX) else { return Ok((name.into(), value.into())) };
-        let call = self.call_of("secret", "Get", json!({ "key": key }).to_string());
+        let call = self.call_of(SECRET, "Get", json!({ "key": key }).to_string());
         match gateway(self.cx)?.call(GuestCall { scopes: vec![SECRET_SCOPE.into()], ..call }).await {
             Ok(reply) => {
                 let reply: Value = serde_json::from_str(&reply).unwrap_or_default();

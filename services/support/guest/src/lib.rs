@@ -17,6 +17,7 @@
 
 mod announcement;
 mod attempts;
+mod built_in;
 pub mod code;
 pub mod deployments;
 pub mod directory;

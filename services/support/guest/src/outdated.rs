@@ -4,6 +4,7 @@
 //! Until then `db` holds or converts every write. So only an invocation that is older than that needs to ask,
 //! and a retry that has got records from its journal.
 
+use crate::built_in::DB;
 use crate::gateway::{GuestCall, MIGRATION_CHECK, NOT_GRANTED};
 use crate::resources::gateway;
 use sdk::prelude::*;
@@ -43,7 +44,7 @@ async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration, ex
     }
     let scopes = match call.service.contains('.') {
         true => [call.scopes.clone(), vec![MIGRATION_CHECK.to_string()]].concat(),
-        false => vec!["db:ReadConversion".to_string()],
+        false => vec![format!("{DB}:ReadConversion")],
     };
     for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {
         if !call.service.contains('.') && exempt.contains(&normal(&table)) {

@@ -1,5 +1,7 @@
 //! How a guest runs: its language, environment, scopes and limits.
 
+pub use crate::built_in::SECRET_SCOPE;
+
 use crate::engine::{Language, Limits};
 use crate::gateway::Context;
 use crate::http::BODY_BYTES_MAX;
@@ -14,8 +16,6 @@ use wire::limits::Bound;
 
 /// An environment variable whose value starts with this stands for the secret with the key that follows.
 pub const SECRET_PREFIX: &str = "secret:";
-/// The scope that is needed to refer to secrets.
-pub const SECRET_SCOPE: &str = "secret:Get";
 
 /// The default time limit, and the greatest one before format 6.
 pub(crate) const USUAL_TIME: Duration = Duration::from_secs(30);

@@ -114,6 +114,7 @@ endpoints! { user [BuiltIn, SignsIn]:
 
     since(Format::V6) {
         // The node allows this only with the scope `admin`.
+        // Only `admin` could read password hashes before this endpoint existed, so no older token gains that right.
         [NeedsAdmin, RevealsCredentials]
         sensitive Handler ExportPasswords(ExportPasswordsRequest) -> ExportPasswordsResponse;
         internal sensitive Query ReadPassword(ReadPasswordRequest) -> ExportPasswordsResponse, key key;

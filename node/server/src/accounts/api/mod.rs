@@ -10,23 +10,25 @@ use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Reason, Rfc3339 as Time, endpoints};
 
 endpoints! { account:
-    Local   Whoami(WhoamiRequest) -> Actor;
-    Command Create(CreateRequest) -> Account, key account;
-    frees Command Update(UpdateRequest) -> Account, key account;
+    [NeedsNoScope] Local Whoami(WhoamiRequest) -> Actor;
+    [ChangesDefinitions] Command Create(CreateRequest) -> Account, key account;
+    [ChangesDefinitions] frees Command Update(UpdateRequest) -> Account, key account;
     extends(UpdateRequest) since(wire::Format::V6) frees Command UpdateV2(UpdateV2Request) -> Account, key account;
-    Query   Read(ReadRequest)     -> Account, key account;
-    Gather  List(ListRequest)     -> ListResponse, page(accounts: Account, 100..1000);
-    frees Command Delete(DeleteRequest) -> Account, key account;
+    [SelfService] Query Read(ReadRequest) -> Account, key account;
+    Gather List(ListRequest) -> ListResponse, page(accounts: Account, 100..1000);
+    [ChangesDefinitions] frees Command Delete(DeleteRequest) -> Account, key account;
+    [SelfService, RevealsCredentials, ChangesDefinitions, ReplyKeptFor(600)]
     sensitive Command CreateToken(CreateTokenRequest) -> CreateTokenResponse, key account;
     extends(CreateTokenRequest) sensitive Command CreateTokenV2(CreateTokenV2Request) -> CreateTokenResponse, key account;
+    [SelfService, RevealsCredentials, ChangesDefinitions, ReplyKeptFor(600)]
     since(wire::Format::V4) sensitive Command CreatePublishableToken(CreatePublishableTokenRequest) -> CreateTokenResponse, key account;
-    Query   ListTokens(ListTokensRequest) -> ListTokensResponse, key account;
+    [SelfService] Query ListTokens(ListTokensRequest) -> ListTokensResponse, key account;
     extends(ListTokensRequest) Query ListTokensV2(ListTokensV2Request) -> ListTokensV2Response, key account;
-    frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
-    Query   Usage(UsageRequest)   -> UsageResponse, key account;
-    Local   RecentCalls(RecentCallsRequest) -> RecentCallsResponse;
-    Local   ReadTrace(ReadTraceRequest) -> ReadTraceResponse;
-    Query   Audit(AuditRequest)   -> AuditResponse, key(audit_log, "the audit log");
+    [SelfService, ChangesDefinitions] frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
+    [SelfService] Query Usage(UsageRequest) -> UsageResponse, key account;
+    [SelfService] Local RecentCalls(RecentCallsRequest) -> RecentCallsResponse;
+    [SelfService] Local ReadTrace(ReadTraceRequest) -> ReadTraceResponse;
+    Query Audit(AuditRequest) -> AuditResponse, key(audit_log, "the audit log");
     extends(AuditRequest) Query AuditV2(AuditV2Request) -> AuditV2Response, key(audit_log, "the audit log");
 }
 

@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
+use wire::endpoint::property::Property;
 use wire::{Endpoint, Error};
 
 pub static CALLS_PER_SECOND: Setting = Setting::number(
@@ -84,7 +85,7 @@ impl Limits {
         }
         count.spend(calls, Duration::from_secs(1), "calls a second", now)?;
         // Signing out only deletes data, and must always be possible.
-        if endpoint.service == "user" && !endpoint.reads && !endpoint.frees {
+        if endpoint.has(Property::SignsIn) && !endpoint.reads && !endpoint.frees {
             let most = self.settings.number(&SIGN_INS_PER_MINUTE)?;
             let sign_ins = counts.get(&(account.clone(), Counted::SignIns(address)), now)?;
             sign_ins.spend(most, Duration::from_secs(60), "sign-ins and changes to users a minute", now)?;

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use wire::Error;
+use wire::Request;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 
@@ -161,7 +162,10 @@ impl Session {
     async fn watch(&self, tenant: &Tenant, now: Instant) -> Result<SessionWatch, Error> {
         let begin = || {
             let (entity, left) = (self.credential.split('.').next()?, self.time_left(tenant)?);
-            Some((tenant.inside.watch_entity(&tenant.name, "user", entity)?, left.min(EXTENDED_MAX)))
+            Some((
+                tenant.inside.watch_entity(&tenant.name, AuthenticateRequest::SERVICE, entity)?,
+                left.min(EXTENDED_MAX),
+            ))
         };
         let Some((entity, time)) = begin() else {
             return Ok(SessionWatch { answer: None, restart_at: Some(now + WATCH_PAUSE) });

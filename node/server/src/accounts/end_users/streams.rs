@@ -7,6 +7,7 @@ use sdk::end_user::{ACCESS_EXPIRED, EndUser, UsesAddressRequest};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::Error;
+use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
 
 /// How long `db`'s answer holds. The question is repeated, because the table's rule can change.
@@ -27,7 +28,11 @@ pub(crate) struct StreamUser {
 
 impl StreamUser {
     pub fn new(user: Arc<EndUser>, call: &Call, inside: Arc<dyn Dispatch>) -> StreamUser {
-        let watch = if call.endpoint.service == "db" { (call.endpoint.request_to_json)(&call.body).ok() } else { None };
+        let watch = if call.endpoint.has(Property::HasTables) {
+            (call.endpoint.request_to_json)(&call.body).ok()
+        } else {
+            None
+        };
         let text = |field: &str| Some(watch.as_ref()?[field].as_str()?.to_string());
         let expands = watch.as_ref().is_some_and(|watch| watch["expand"].get(0).is_some());
         let has_path = |field: &str| text(field).is_some_and(|text| text.contains('.'));

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 use wire::Error;
+use wire::endpoint::property::Property;
 use wire::error::reasons::{NO_SUCH_ENDPOINT, NO_SUCH_SERVICE, UPGRADE_PENDING};
 use wire::rpc::RequestId;
 
@@ -121,13 +122,13 @@ impl Installations {
     }
 }
 
-/// Returns which of an installation's timers in `service` wait, whatever the state of its host. `None` stands for rows
-/// that the host does not list, because they are being erased or imported.
-pub fn hold(installed: Option<&Installed>, service: &str) -> Hold {
+/// Returns which of an installation's timers wait in a service with these properties, whatever the state of its host.
+/// `None` stands for rows that the host does not list, because they are being erased or imported.
+pub fn hold(installed: Option<&Installed>, service: &[Property]) -> Hold {
     match installed {
         Some(installed) if !installed.is_removed => Hold::Nothing,
         // The owner can still repair the data, which needs the timers of indexes and deletions.
-        Some(_) if !["function", "actor", "workflow", "event"].contains(&service) => Hold::RefusedJobs,
+        Some(_) if !service.contains(&Property::StartsWork) => Hold::RefusedJobs,
         _ => Hold::All,
     }
 }

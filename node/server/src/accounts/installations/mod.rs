@@ -10,5 +10,5 @@ mod route;
 
 pub(super) use changes::{change, check_deployer};
 pub use installed::{Installations, Installed, hold};
+pub use route::Route;
 pub(crate) use route::runs_main;
-pub use route::{Route, SERVICES};

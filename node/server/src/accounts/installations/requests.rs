@@ -4,7 +4,9 @@ use super::installed::Installed;
 use crate::accounts::api::FORBIDDEN;
 use actors::call::Call;
 use serde_json::Value;
+use std::cell::LazyCell;
 use wire::Error;
+use wire::endpoint::property::Property;
 use wire::rpc::RequestId;
 
 /// The name under which `commons push` keeps releases in `secret` and `file`. A rollback deploys what it finds there.
@@ -12,21 +14,22 @@ const RELEASES: &str = "commons-project";
 
 /// Checks a call to one of the installation's own services.
 pub(super) fn check_own(call: &Call) -> Result<(), Error> {
-    let read = || (call.endpoint.request_to_json)(&call.body);
-    match call.endpoint.service {
-        _ if call.endpoint.reads => Ok(()),
-        "secret" => check_not_releases(&read()?["key"]),
-        _ => check_not_public(call),
+    if call.endpoint.reads {
+        return Ok(());
     }
+    check_fields(call)?;
+    check_not_public(call)
 }
 
 /// Refuses to make an object public, also for the owner, because its link would not be served.
 pub(super) fn check_not_public(call: &Call) -> Result<(), Error> {
-    if call.endpoint.service == "space"
-        && text(&(call.endpoint.request_to_json)(&call.body)?["visibility"]).trim().eq_ignore_ascii_case("public")
-    {
-        let detail = "visibility: the objects of a package are private; space.Download gives a signed link";
-        return Err(FORBIDDEN.refuse(detail));
+    for property in call.endpoint.properties() {
+        let Property::Visibility(field) = property else { continue };
+        let request = (call.endpoint.request_to_json)(&call.body)?;
+        if any_text(&request, field, |text| text.trim().eq_ignore_ascii_case("public")) {
+            let detail = format!("{field}: the objects of a package are private; space.Download gives a signed link");
+            return Err(FORBIDDEN.refuse(detail));
+        }
     }
     Ok(())
 }
@@ -38,52 +41,51 @@ pub(super) fn for_host(code: &Installed, mut call: Call) -> Result<Call, Error> 
     if let RequestId::Caller(id) = &mut call.request_id {
         *id = format!("{id}.{}", code.name);
     }
-    let read = || (call.endpoint.request_to_json)(&call.body);
-    match (call.endpoint.service, call.endpoint.public_name()) {
-        ("event", "Publish" | "PublishBatch") => {
-            let mut request = read()?;
-            request["topic"] = format!("{}.{}", code.name, text(&request["topic"])).into();
-            call.body = (call.endpoint.request_from_json)(request)?.into();
-            call.endpoint.check(&call.body)?;
-        }
-        ("file", _) => {
-            let request = read()?;
-            check_not_releases(&request["project"])?;
-            check_not_releases(&request["file"]["project"])?;
-        }
-        // The host would make the following requests, so egress would not apply the installation's grants to them.
-        ("image", name) if name != "Delete" && !text(&read()?["url"]).is_empty() => return Err(would_fetch("url")),
-        ("stream", "SendMessage") if has_link(&read()?["text"]) => return Err(would_fetch("text")),
-        ("ai", _) => {
-            let request = read()?;
-            if items(&request["messages"]).chain([&request]).flat_map(|part| items(&part["images"])).any(has_link) {
-                return Err(would_fetch("images"));
-            }
-        }
-        _ => {}
+    check_fields(&call)?;
+    for property in call.endpoint.properties() {
+        let Property::PublishesTo(field) = property else { continue };
+        let mut request = (call.endpoint.request_to_json)(&call.body)?;
+        request[field] = format!("{}.{}", code.name, request[field].as_str().unwrap_or_default()).into();
+        call.body = (call.endpoint.request_from_json)(request)?.into();
+        call.endpoint.check(&call.body)?;
     }
     Ok(call)
 }
 
-fn check_not_releases(name: &Value) -> Result<(), Error> {
-    if text(name).split('/').next() == Some(RELEASES) {
-        return Err(FORBIDDEN.refuse(format!("the name {RELEASES} is reserved for `commons push`")));
-    }
-    Ok(())
+/// Refuses the values that the endpoint's properties forbid a package to send.
+fn check_fields(call: &Call) -> Result<(), Error> {
+    let request = LazyCell::new(|| (call.endpoint.request_to_json)(&call.body));
+    let has = |field: &str, test: fn(&str) -> bool| match &*request {
+        Ok(request) => Ok(any_text(request, field, test)),
+        Err(error) => Err(error.clone()),
+    };
+    call.endpoint.properties().try_for_each(|property| match property {
+        Property::HoldsReleases(field) if has(field, |name| name.split('/').next() == Some(RELEASES))? => {
+            Err(FORBIDDEN.refuse(format!("the name {RELEASES} is reserved for `commons push`")))
+        }
+        // The host would make these requests, so egress would not apply the installation's grants to them.
+        Property::FetchesUrl(field) if has(field, |url| !url.is_empty())? => Err(would_fetch(field)),
+        Property::FetchesLinks(field) if has(field, has_link)? => Err(would_fetch(field)),
+        _ => Ok(()),
+    })
 }
 
-fn would_fetch(field: &str) -> Error {
+fn would_fetch(path: &str) -> Error {
+    let field = path.rsplit('.').next().unwrap_or(path);
     FORBIDDEN.refuse(format!("{field}: a package cannot make its host fetch a URL"))
 }
 
-fn has_link(value: &Value) -> bool {
-    text(value).contains("http://") || text(value).contains("https://")
+fn has_link(text: &str) -> bool {
+    text.contains("http://") || text.contains("https://")
 }
 
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-fn items(value: &Value) -> impl Iterator<Item = &Value> {
-    value.as_array().into_iter().flatten()
+/// Returns whether a text at a dotted path passes the test. The path leads through every item of a list.
+fn any_text(value: &Value, path: &str, test: fn(&str) -> bool) -> bool {
+    let (field, rest) = path.split_once('.').unwrap_or((path, ""));
+    match value {
+        Value::Array(items) => items.iter().any(|item| any_text(item, path, test)),
+        Value::Object(_) => any_text(&value[field], rest, test),
+        Value::String(text) => path.is_empty() && test(text),
+        _ => false,
+    }
 }

@@ -5,14 +5,12 @@ use super::requests;
 use crate::accounts::api::{FORBIDDEN, SUSPENDED};
 use crate::accounts::scope::{self, ANY, OPERATORS, PACKAGE};
 use actors::call::Call;
-use service_package::{Grant, deploys};
+use service_package::{Grant, IN_PACKAGES, deploys};
 use service_support_guest::gateway::{MIGRATION_CHECK, NOT_GRANTED};
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 use wire::{Endpoint, Error};
 
-/// The services in which an installation has its own data.
-pub const SERVICES: [&str; 10] =
-    ["db", "cache", "space", "search", "wallet", "secret", "event", "function", "actor", "workflow"];
 /// The only scope of the code behind an endpoint that is declared with `reads`.
 const READ_ONLY: &str = "*:read";
 
@@ -120,10 +118,11 @@ impl Route {
             (_, Target::Endpoint(_)) if runs_main(endpoint) => Ok(()),
             _ if runs_main(endpoint) => Err(blocked("An installation is called by its name")),
             (None, Target::Host) => scope::allow(scopes, endpoint),
+            (Some(code), Target::Host) if is_migration_check(code, scopes, endpoint) => Ok(()),
             (Some(code), Target::Host) => allow_granted(code, scopes, service, name, endpoint.reads),
             (None, _) if (service, name) == (OPERATORS, "Outcome") => Ok(()),
             (_, Target::Endpoint(_)) => Err(not_its_own(service)),
-            _ if !SERVICES.contains(&service) => Err(not_its_own(service)),
+            _ if !IN_PACKAGES.contains(&service) => Err(not_its_own(service)),
             (Some(_), _) if deploys(service, name) => Err(blocked("A package cannot deploy or remove code")),
             (Some(_), _) if endpoint.shared => Err(blocked("A package cannot read what all accounts share")),
             (Some(_), _) if !endpoint.reads && scopes == [READ_ONLY] => Err(may_only_read(service, name)),
@@ -131,7 +130,7 @@ impl Route {
             (_, Target::Inside(installed)) => {
                 scope::need(scopes, PACKAGE)?;
                 // The turns that workers take are background work too.
-                if installed.is_removed && (service, name) == ("actor", "Take") {
+                if installed.is_removed && endpoint.has(Property::ForWorkers) && endpoint.has(Property::LongPoll) {
                     Err(Route::removed())
                 } else {
                     Ok(())
@@ -162,15 +161,17 @@ impl Route {
 
 /// Returns whether this is a handler that runs the endpoints of packages.
 pub(crate) fn runs_main(endpoint: &Endpoint) -> bool {
-    scope::is_of_packages(endpoint) && ["Call", "CallReadOnly"].contains(&endpoint.name)
+    endpoint.has(Property::RunsPackage)
+}
+
+/// Returns whether the node itself is asking about a migration, in a service for which the code has some grant.
+fn is_migration_check(code: &Installed, scopes: &[String], endpoint: &Endpoint) -> bool {
+    endpoint.has(Property::ChecksMigration)
+        && scopes.iter().any(|it| it == MIGRATION_CHECK)
+        && code.grants.iter().any(|grant| scope::parts(grant).0 == endpoint.service)
 }
 
 fn allow_granted(code: &Installed, scopes: &[String], service: &str, name: &str, reads: bool) -> Result<(), Error> {
-    let is_migration_check =
-        (service, name) == ("db", "ReadConversion") && scopes.iter().any(|it| it == MIGRATION_CHECK);
-    if is_migration_check && code.grants.iter().any(|grant| scope::parts(grant).0 == service) {
-        return Ok(());
-    }
     let grant = format!("{service}:{name}");
     // Imported rows have not passed the checks of `package.Prepare`.
     if !matches!(Grant::parse(&grant), Ok(Grant::Call { .. })) {

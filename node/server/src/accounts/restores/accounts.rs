@@ -14,9 +14,9 @@ static USES_OTHER: Row<bool> = Row::new("uses_other_restore_notes");
 static SUCCESSOR: Row<String> = Row::new("successor");
 
 endpoints! { account since(Format::V6):
-    Command WriteNotes(WriteNotesRequest) -> Done, key account;
-    Query ReadNotes(ReadNotesRequest) -> Notes, key account;
-    Command NameSuccessor(NameSuccessorRequest) -> Successor, key account;
+    [RestoreStep] Command WriteNotes(WriteNotesRequest) -> Done, key account;
+    [RestoreStep] Query ReadNotes(ReadNotesRequest) -> Notes, key account;
+    [AuditedRestoreStep] Command NameSuccessor(NameSuccessorRequest) -> Successor, key account;
     Query ReadSuccessor(ReadSuccessorRequest) -> Successor, key account;
 }
 

@@ -8,7 +8,7 @@ mod rows;
 
 use super::api::{NOT_FOUND, ReadRequest};
 use super::installations::Installations;
-use super::{SERVICE, SYSTEM, ask, ask_for, callable, scope, separate};
+use super::{SERVICE, SYSTEM, ask, ask_for, callable, separate};
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::{CallId, Origin};
 use actors::system::account_data::{ACCOUNT_BUSY, ResumeTimersRequest, ResumeTimersResponse};
@@ -17,53 +17,12 @@ use rows::{CheckFreeRequest, ReadRestoresRequest, UpdateRestoresRequest};
 use sdk::Service;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
+use wire::endpoint::property::Property;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, JsonObject, Outcome};
 
-/// The endpoints that `_.RestoreStep` may call, and whether the audit log records the call. The log has one entry for a
-/// restore of files, and not one for each file.
-const STEPS: &[(&str, bool)] = &[
-    ("db.ListTables", false),
-    ("db.Find", false),
-    ("db.Open", false),
-    ("db.Advance", false),
-    ("db.DropTable", true),
-    ("db.RenameTable", true),
-    ("db.Swap", true),
-    ("db.LocateDatabase", false),
-    ("db.DescribeDatabase", false),
-    ("db.BeginDatabaseRestore", true),
-    ("db.FinishDatabaseRestore", false),
-    ("space.Names", false),
-    ("space.Head", false),
-    ("space.Piece", false),
-    ("space.Begin", false),
-    ("space.Part", false),
-    ("function.List", false),
-    ("function.Claim", false),
-    ("function.SetId", false),
-    ("function.Bind", false),
-    ("function.~UndoWrites", false),
-    ("app.List", false),
-    ("app.Claim", false),
-    ("app.SetId", false),
-    ("app.Bind", false),
-    ("app.~UndoWrites", false),
-    ("app.Attached", false),
-    ("app.ReadDomains", false),
-    ("app.Attach", true),
-    ("secret.Get", true),
-    ("url.Note", false),
-    ("url.List", false),
-    ("actor.MarkRestored", false),
-    ("user.Suspend", false),
-    ("package.List", false),
-    ("account.WriteNotes", false),
-    ("account.ReadNotes", false),
-    ("account.NameSuccessor", true),
-];
 /// The time limit for reading the restores, because `commons doctor` must answer even if the registry's group has no
 /// leader.
 const PROBLEMS_WITHIN: Duration = Duration::from_secs(2);
@@ -74,10 +33,8 @@ pub(super) fn declare(service: Service) -> Service {
 
 /// Returns the endpoints of `services` that [`step`] may call.
 pub(crate) fn steps(services: &[Service]) -> Vec<Endpoint> {
-    // A user's own service may be called `package`, and have a `List` that does something else.
-    let is_built_in = |endpoint: &Endpoint| endpoint.service != scope::PACKAGE || scope::is_of_packages(endpoint);
     let is_step =
-        |endpoint: &&Endpoint| is_built_in(endpoint) && STEPS.iter().any(|(name, _)| is_named(endpoint, name));
+        |endpoint: &&Endpoint| endpoint.has(Property::RestoreStep) || endpoint.has(Property::AuditedRestoreStep);
     let of_registry = accounts::endpoints();
     services.iter().flat_map(Service::endpoints).chain(&of_registry).filter(is_step).cloned().map(callable).collect()
 }
@@ -119,10 +76,11 @@ pub(crate) async fn step(
     Ok(RestoreStepResponse { response: JsonObject(response) })
 }
 
-/// Returns what the audit log records of a call of `_.RestoreStep`.
-pub(crate) fn audit_step(call: &Call) -> Result<Option<Value>, Error> {
+/// Returns what the audit log records of a call of `_.RestoreStep`. The log has one entry for a restore of files, and
+/// not one for each file.
+pub(crate) fn audit_step(call: &Call, steps: &[Endpoint]) -> Result<Option<Value>, Error> {
     let RestoreStepRequest { account, endpoint, request } = decode(&call.body)?;
-    let is_audited = STEPS.contains(&(endpoint.as_str(), true));
+    let is_audited = steps.iter().any(|step| is_named(step, &endpoint) && step.has(Property::AuditedRestoreStep));
     Ok(is_audited.then(|| json!({ "account": account, "endpoint": endpoint, "request": request.0 })))
 }
 

@@ -5,6 +5,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use std::borrow::Cow;
 use std::time::Duration;
+use wire::endpoint::property::Property;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, error::reasons};
@@ -52,13 +53,14 @@ pub fn request_id(headers: &HeaderMap) -> Result<RequestId, Error> {
 
 /// States how long the reply is stored. A reply that holds a secret is deleted early.
 pub fn set_idempotency_retention(headers: &mut HeaderMap, endpoint: &wire::Endpoint) {
-    let seconds = match (endpoint.service, endpoint.public_name()) {
-        ("account", "CreateToken" | "CreatePublishableToken") => 600,
-        ("otp", "Enroll") => 3600,
-        // The reply is deleted when the one-time code in it expires. The reply's `expires_at` gives that time.
-        ("otp", "Generate" | "Send") => return,
-        _ => actors::call_id::Origin::Caller.retention().as_secs(),
-    };
+    let mut seconds = actors::call_id::Origin::Caller.retention().as_secs();
+    for property in endpoint.properties() {
+        match property {
+            Property::ReplyKeptFor(declared) => seconds = declared,
+            Property::ReplyExpires => return,
+            _ => {}
+        }
+    }
     headers.insert(IDEMPOTENCY_KEPT_SECONDS, seconds.into());
 }
 

@@ -49,7 +49,7 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
 /// has this form.
 pub(super) fn plain_call<'a>(ingress: &'a IngressState, parts: &'a Parts) -> Option<Called<'a>> {
     let (service, endpoint) = parts.uri.path().strip_prefix("/v1/")?.split_once('/')?;
-    let is_plain = parts.method == Method::POST && !matches!(service, "api" | "file");
+    let is_plain = parts.method == Method::POST && !matches!(service, "api" | files::SERVICE);
     match ingress.catalogue.exact_operation(service, endpoint) {
         _ if !is_plain => None,
         Some(operation) => Some(Called::BuiltIn(Ok(operation))),

@@ -1,5 +1,6 @@
 //! The entries of a journal. They are stored, so variants may only be added at the end.
 
+use crate::built_in::DB;
 use crate::engine::StreamReply;
 use crate::http::HttpResponse;
 use sdk::{Bytes, Result, Time, hex};
@@ -69,7 +70,7 @@ impl Changed {
             table: Option<String>,
         }
         let (prefix, service) = service.split_at(service.rfind('.').map_or(0, |dot| dot + 1));
-        let target = service.eq_ignore_ascii_case("db").then(|| serde_json::from_str::<Target>(json).ok()).flatten();
+        let target = service.eq_ignore_ascii_case(DB).then(|| serde_json::from_str::<Target>(json).ok()).flatten();
         let Some(Target { database, table }) = target else {
             self.has_other_effects = true;
             return;

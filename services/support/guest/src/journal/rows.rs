@@ -91,7 +91,8 @@ requests! { Format::V6;
     /// Withdraws the stored response if the invocation wrote to `part`, a table or database that is being restored.
     /// With `keeps_writes`, some of its writes to that part may outlast the restore.
     /// With `is_in_use`, any code that the invocation called is assumed to have written to it.
-    pub Command UndoWrites { is_visitor: bool, part: String, keeps_writes: bool, is_in_use: bool } -> (), frees true;
+    pub Command UndoWrites { is_visitor: bool, part: String, keeps_writes: bool, is_in_use: bool } -> (), frees true,
+        UNDO_PROPERTIES;
 }
 
 pub fn declare<S: GuestService>(service: Service) -> Service {

@@ -31,6 +31,9 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, Source};
 
+/// The service whose files these routes serve.
+pub(super) const SERVICE: &str = <DeleteRequest as wire::Request>::SERVICE;
+
 /// The time limit for reading or writing one part of a file, including retries across a change of leader.
 pub const PART_TIMEOUT: Duration = Duration::from_secs(30);
 pub const RETRY_DELAY: Duration = Duration::from_millis(200);
@@ -57,13 +60,13 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, rest: PathParam, r
         None => Some(rest),
         // M3O's OpenAPI files use paths such as `POST /v1/file/File/Save`. That is unambiguous, because POST is never
         // used for a file.
-        Some((again, name)) if again.eq_ignore_ascii_case("file") && request.method() == Method::POST => Some(name),
+        Some((again, name)) if again.eq_ignore_ascii_case(SERVICE) && request.method() == Method::POST => Some(name),
         Some(_) => None,
     };
     let answered = match (endpoint, rest.split_once('/')) {
         (None, Some((project, path))) => file(&ingress, project, path, request).await,
         (name, _) => {
-            let found = ingress.catalogue.find("file", name.unwrap_or_default()).cloned();
+            let found = ingress.catalogue.find(SERVICE, name.unwrap_or_default()).cloned();
             call::answer(&ingress, found, request).await
         }
     };

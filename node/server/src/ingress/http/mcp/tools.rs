@@ -12,6 +12,7 @@ use axum::http::request::Parts;
 use sdk::describe::{Described, DescribedEndpoint};
 use serde_json::{Value, json};
 use std::time::Instant;
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::unknown::Strictness;
@@ -148,6 +149,7 @@ impl Tool<'_> {
             }
         }
         let reads = self.built_in.map_or(self.described.kind == Kind::Query, |endpoint| endpoint.reads);
+        let needs_approval = self.built_in.is_some_and(|endpoint| endpoint.has(Property::NeedsApproval));
         if !reads && !self.has_field(REQUEST_ID) {
             let doc = "a new random id without spaces for each action; a call repeated with the same id runs only once";
             schema["properties"][REQUEST_ID] = json!({"type": "string", "description": doc});
@@ -156,8 +158,8 @@ impl Tool<'_> {
             "name": self.name(),
             "description": format!("{}\n\n{}", self.described.summary, self.described.doc).trim(),
             "inputSchema": schema,
-            // Clients run read-only tools without asking, and every call of `ai` is paid for.
-            "annotations": {"readOnlyHint": reads && self.service.name != "ai"},
+            // Clients run read-only tools without asking.
+            "annotations": {"readOnlyHint": reads && !needs_approval},
         })
     }
 

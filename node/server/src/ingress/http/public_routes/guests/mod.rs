@@ -35,6 +35,7 @@ use service_support_guest::visit::{SIGNAL, VISIT, Visit};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::endpoint::property::Property;
 use wire::failed_at::FailedAt;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
@@ -114,7 +115,7 @@ pub(super) fn find(routes: &[Arc<GuestRoute>], parts: &Parts) -> Option<Target> 
 
 /// Returns the target of a request that was sent to the dedicated host of the app `id`.
 pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, owned: Option<Owned>, parts: &Parts) -> Option<Target> {
-    let route = routes.iter().find(|route| route.serve.endpoint.service == "app")?.clone();
+    let route = routes.iter().find(|route| route.serve.endpoint.has(Property::ServesSites))?.clone();
     let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
     let rest = format!("/{}", target.strip_prefix('/').unwrap_or(target));
     Some(Target { route, id: id.into(), rest, origin: Origin::Route, owned })
@@ -197,9 +198,9 @@ async fn serve(
     observed: &mut Option<Observed>,
 ) -> Result<Response, Error> {
     let format = ingress.status.active_format();
-    let user = match route.serve.endpoint.service {
+    let user = match route.serve.endpoint.has(Property::ServesSites) {
         // Older nodes do not keep the stored responses of users apart.
-        "app" if format >= Format::V6 => user::signed_in(ingress, &owned.account, &parts.headers).await?,
+        true if format >= Format::V6 => user::signed_in(ingress, &owned.account, &parts.headers).await?,
         _ => None,
     };
     let caller = ingress.access.visitor(&owned.account).await.map_err(redact_for_visitors)?;

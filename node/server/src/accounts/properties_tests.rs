@@ -1,0 +1,118 @@
+//! Shows that the declared properties select the services and endpoints that release 0.1.3 listed by name.
+
+use super::{api, guest, restores, scope};
+use actors::router::rules::is_invocation;
+use sdk::Service;
+use std::collections::BTreeSet;
+use wire::endpoint::property::Property::*;
+use wire::{Endpoint, Format, Kind};
+
+fn released() -> Vec<Endpoint> {
+    let services = services::all();
+    let all = services.iter().flat_map(Service::endpoints).cloned().chain(api::endpoints());
+    all.filter(|endpoint| endpoint.since <= Format::V6).collect()
+}
+
+fn names<'a>(endpoints: impl Iterator<Item = &'a Endpoint>) -> BTreeSet<String> {
+    endpoints.map(|endpoint| format!("{}.{}", endpoint.service, endpoint.public_name())).collect()
+}
+
+fn words(text: &str) -> BTreeSet<String> {
+    text.split(' ').map(String::from).collect()
+}
+
+#[test]
+fn each_property_selects_its_released_list() {
+    // The name of a service stands for all of its endpoints.
+    let lists = [
+        (HostsCode, "function app actor workflow"),
+        (ServesVisitors, "function app"),
+        (ServesSites, "app"),
+        (ManagesPackages, "package"),
+        (LongJobs, "actor function"),
+        (StartsWork, "function actor workflow event"),
+        (InPackages, "db cache space search wallet secret event function actor workflow"),
+        (StoresIn("actor"), "workflow"),
+        (RunsWith("function"), "package"),
+        (KeepsResults, "function.Call actor.Call package.Call workflow"),
+        (RepeatsReplies, "db"),
+        (RunsFunction, "function.Call"),
+        (RunsPackage, "package.Call package.CallReadOnly"),
+        (ForWorkers, "actor.Take actor.Commit actor.Rows"),
+        (LongPoll, "actor.Take"),
+        (PartOfVisit, "app.ReadContent"),
+        (NeedsApproval, "ai"),
+        (SignsIn, "user"),
+        (SignsInWithoutSecret, "user.SignInAsGuest"),
+        (HasTables, "db"),
+        (HasIndexRules, "search"),
+        (HasFileRules, "space image"),
+        (ChecksMigration, "db.ReadConversion"),
+        (PublishesTo("topic"), "event.Publish event.PublishBatch"),
+        (FetchesUrl("url"), "image.Upload image.Resize image.Convert image.Detect"),
+        (FetchesLinks("text"), "stream.SendMessage"),
+        (FetchesLinks("images"), "ai"),
+        (FetchesLinks("messages.images"), "ai"),
+        (HoldsReleases("key"), "secret"),
+        (HoldsReleases("project"), "file"),
+        (HoldsReleases("file.project"), "file"),
+        (Visibility("visibility"), "space"),
+        (Subject("name"), "function.Call workflow.Start workflow.Signal"),
+        (Subject("class"), "actor.Call actor.Send"),
+        (Subject("database"), "db.Transact db.Sql"),
+        (ReplyKeptFor(600), "account.CreateToken account.CreatePublishableToken"),
+        (ReplyKeptFor(3600), "otp.Enroll"),
+        (ReplyExpires, "otp.Generate otp.Send"),
+    ];
+    let all = released();
+    for (property, list) in lists {
+        let list = words(list);
+        for endpoint in &all {
+            let name = format!("{}.{}", endpoint.service, endpoint.public_name());
+            let is_listed = list.contains(endpoint.service) || list.contains(&name);
+            assert_eq!(endpoint.has(property), is_listed, "{name}: {property:?}");
+        }
+    }
+}
+
+#[test]
+fn the_same_calls_are_invocations_and_get_a_context() {
+    for it in released() {
+        let runs_code = if it.kind == Kind::Stream { it.name == "~Visit" } else { !it.reads };
+        let is_listed = matches!((it.service, it.name), ("function" | "app", _) | ("package", "Call"));
+        assert_eq!(is_invocation(&it), runs_code && is_listed, "{}", it.id());
+        let is_listed = ["function", "app", "actor", "workflow", "package"].contains(&it.service);
+        assert_eq!(
+            guest::takes_context(&it),
+            is_listed && it.kind == Kind::Handler && it.name != "Serve",
+            "{}",
+            it.id()
+        );
+    }
+}
+
+#[test]
+fn the_same_endpoints_need_admin_or_no_scope() {
+    let all = released();
+    let open = all.iter().filter(|endpoint| scope::allow(&[], endpoint).is_ok());
+    assert_eq!(names(open), words("account.Whoami package.Describe"));
+    let held = Vec::from_iter(words("* account package"));
+    let closed = all.iter().filter(|endpoint| scope::allow(&held, endpoint).is_err());
+    let expected = "account.Create account.Update account.List account.Delete account.Audit user.ExportPasswords";
+    assert_eq!(names(closed), words(expected));
+}
+
+#[test]
+fn a_restore_has_the_same_steps() {
+    let mut steps = restores::steps(&services::all());
+    // Of the released endpoints, only `secret.Get` has become a step since.
+    steps.retain(|step| step.since <= Format::V6 && step.id() != "secret.get");
+    let audited = "db.DropTable db.RenameTable db.Swap db.BeginDatabaseRestore app.Attach account.NameSuccessor";
+    let others = "db.ListTables db.Find db.Open db.Advance db.LocateDatabase db.DescribeDatabase \
+        db.FinishDatabaseRestore space.Names space.Head space.Piece space.Begin space.Part function.List \
+        function.Claim function.SetId function.Bind function.~UndoWrites app.List app.Claim app.SetId \
+        app.Bind app.~UndoWrites app.Attached app.ReadDomains url.Note url.List actor.MarkRestored \
+        user.Suspend package.List account.WriteNotes account.ReadNotes";
+    assert_eq!(names(steps.iter().filter(|step| step.has(AuditedRestoreStep))), words(audited));
+    assert_eq!(names(steps.iter().filter(|step| !step.has(AuditedRestoreStep))), words(others));
+}
