@@ -40,6 +40,7 @@ def undoing() -> list[str]:
     undone = ["rollback", "old-checkout", "restore-database"]
     return [
         *[f"backup {push} order {undo} order:0s" for push in PUSHES for undo in undone],
+        *[f"replace-consumer order rollback:required wait:{wait} push-newest" for wait in ["4d", "12d"]],
         *[f"{push} order rollback rollback rollback" for push in ["rename", "fill"]],
         *[f"order:0s backup {push} drop restore-database" for push in FIELD_CHANGES],
         "order:0s backup convert backfill restore-database",

@@ -116,8 +116,7 @@ def project(release: Release, partner: str) -> dict[str, Any]:
         return {"file": f"{name}.js", "scopes": ["*"], **keys}
 
     functions = {name: entry(name, private=True) for name in ["book", "checkout", "dispatch", "pay", "place"]}
-    # With `group`, a consumer that a rollback has removed goes on from its position when it is pushed again.
-    functions |= {name: entry("remind", private=True, topic=name, group=name) for name in release.reminder_topics()}
+    functions |= {name: entry("remind", private=True, topic=name) for name in release.reminder_topics()}
     trigger = entry("trigger", private=True, topic="orders", group="trigger0", **RETRIES)
     functions[f"trigger{release.consumer}"] = trigger
     return {

@@ -85,20 +85,25 @@ async fn a_pruned_consumer_leaves_dead_letters_and_a_rollback_continues_where_it
 }
 
 #[tokio::test]
-async fn a_rollback_to_a_consumer_with_a_group_skips_what_its_replacement_has_handled() -> Result<()> {
+async fn a_consumer_that_returns_with_its_group_skips_what_its_replacement_has_handled() -> Result<()> {
     let node = node().await?;
-    let project = Project::new(&node, "replaced").await?;
-    project.push_consumer("charge", "group = 'pay'")?;
-    project.push_consumer("bill", "")?;
-    project.order(1).await?;
-    project.reaches("1", 0).await?;
-    wait::until("the event to be finished", Duration::from_secs(60), || async {
-        Ok((project.call("function.Backlog", json!({"name": "bill"})).await?["events"] == "0").then_some(()))
-    })
-    .await?;
-    project.done("rollback")?;
-    project.order(10).await?;
-    project.reaches("11", 0).await?;
+    for way in ["rollback", "push"] {
+        let project = Project::new(&node, way).await?;
+        project.push_consumer("charge", "group = 'pay'")?;
+        project.push_consumer("bill", "")?;
+        project.order(1).await?;
+        project.reaches("1", 0).await?;
+        wait::until("the event to be finished", Duration::from_secs(60), || async {
+            Ok((project.call("function.Backlog", json!({"name": "bill"})).await?["events"] == "0").then_some(()))
+        })
+        .await?;
+        match way {
+            "push" => project.push_consumer("charge", "group = 'pay'")?,
+            _ => project.done("rollback")?,
+        };
+        project.order(10).await?;
+        project.reaches("11", 0).await?;
+    }
     node.check_no_panic()
 }
 
@@ -112,5 +117,30 @@ async fn a_replay_to_another_consumer_leaves_the_dead_letters_of_events_that_it_
     project.reaches("2", 1).await?;
     assert_has(&project.dead_letters("charge --from pay --replay")?, &["replayed 0, left 1 that charge has"]);
     project.reaches("2", 1).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_consumer_that_is_rolled_back_continues_in_the_next_push_and_other_reservations_stay() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "again").await?;
+    let http = node.caller().new_token("again", &["function", "secret", "wallet", "event:Consume"]).await?;
+    let limited = Project { http, ..project.clone() };
+    project.write("f.js", CODE)?;
+    project.write("commons.toml", "[functions.pay]\nfile = 'f.js'")?;
+    project.done("push")?;
+    project.call("event.ReserveTrigger", json!({"topic": "mails", "group": "function:send"})).await?;
+    limited.push_consumer("pay", "")?;
+    limited.done("rollback")?;
+    project.order(1).await?;
+    limited.push_consumer("pay", "")?;
+    project.reaches("1", 0).await?;
+
+    // This push fails after it has made a reservation of its own.
+    project.write("bad.wat", "(module")?;
+    project.write("commons.toml", "[functions.bad]\nfile = 'bad.wat'\ntopic = 'mails'")?;
+    assert_has(&project.run("push")?.err, &["the push stopped at the stage switch"]);
+    let groups = project.call("event.Groups", json!({"topic": "mails", "triggers": true})).await?["groups"].take();
+    assert_eq!(json!([groups[0]["name"], groups[0]["reserved"], groups[1]]), json!(["function:send", true, null]));
     node.check_no_panic()
 }

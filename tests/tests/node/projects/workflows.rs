@@ -76,7 +76,7 @@ async fn a_new_consumer_is_deployed_first_and_a_rollback_stops_it_even_if_it_has
 }
 
 #[tokio::test]
-async fn a_push_warns_of_a_consumer_that_can_miss_what_its_release_publishes() -> Result<()> {
+async fn a_token_that_can_deploy_a_consumer_can_reserve_its_events() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "missed").await?;
     project.write("f.js", "export default () => ({})")?;
@@ -86,21 +86,26 @@ async fn a_push_warns_of_a_consumer_that_can_miss_what_its_release_publishes() -
     project.write("commons.toml", file("", ""))?;
     project.done("push")?;
     project.call("event.Publish", json!({"topic": "used", "message": {}})).await?;
-    // This token cannot reserve events.
+    for scopes in [["event:Consume", "function:read"], ["event:Read", "function"]] {
+        let http = node.caller().new_token("missed", &scopes).await?;
+        let reservation = json!({"topic": "used", "group": "function:react"});
+        let refused = Project { http, ..project.clone() }.call("event.ReserveTrigger", reservation).await;
+        assert_has(&format!("{refused:?}"), &["lacks the scope event:write"]);
+    }
     let http = node.caller().new_token("missed", &["db", "function", "secret", "event:Read", "event:Consume"]).await?;
     let limited = Project { http, ..project.clone() };
-    for (pusher, table, function, topic, warns) in [
-        (&limited, "", "", "used", false),
-        (&limited, "", "env.A = 'b'", "unused", false),
-        (&limited, "", "env.A = 'b'", "used", true),
-        (&limited, "topic = 'unused'", "", "unused", true),
-        (&project, "", "env.A = 'b'", "used", false),
+    for (pusher, table, function, topic) in [
+        (&limited, "", "", "used"),
+        (&limited, "", "env.A = 'b'", "unused"),
+        (&limited, "", "env.A = 'b'", "used"),
+        (&limited, "topic = 'unused'", "", "unused"),
+        (&project, "", "env.A = 'b'", "used"),
     ] {
         let consumer = format!("[functions.react]\nfile = 'f.js'\ntopic = '{topic}'");
         project.write("commons.toml", file(table, function) + &consumer)?;
         let pushed = pusher.run("push")?;
         assert_has(&pushed.out, &["create  functions.react"]);
-        assert_eq!(pushed.err.contains("functions.react starts at the end of the topic"), warns, "{pushed:?}");
+        assert!(!pushed.err.contains("can miss events"), "{pushed:?}");
         project.done("rollback")?;
     }
     node.check_no_panic()
