@@ -30,6 +30,18 @@ pub enum Backend {
     Installation(String, Box<Backend>),
 }
 
+impl Backend {
+    fn with_deadline(&self, deadline: Duration) -> Backend {
+        match self {
+            Backend::Cluster(client) => Backend::Cluster(client.with_deadline(deadline)),
+            Backend::Installation(name, host) => {
+                Backend::Installation(name.clone(), host.with_deadline(deadline).into())
+            }
+            other => other.clone(),
+        }
+    }
+}
+
 pub struct Api {
     pub runtime: Arc<Runtime>,
     pub backend: Backend,
@@ -76,6 +88,10 @@ impl Api {
     pub fn inside(&self, name: &str) -> Api {
         let backend = Backend::Installation(name.into(), Box::new(self.backend.clone()));
         Api { runtime: self.runtime.clone(), backend, lease: self.lease.clone() }
+    }
+
+    pub fn with_deadline(&self, deadline: Duration) -> Api {
+        Api { runtime: self.runtime.clone(), backend: self.backend.with_deadline(deadline), lease: self.lease.clone() }
     }
 
     /// Returns the backend that takes the calls of a service, and the service's name there.

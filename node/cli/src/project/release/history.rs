@@ -5,6 +5,7 @@
 
 use super::earlier::Earlier;
 use super::lock;
+use super::triggers::Reservation;
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::function::{rows, text};
@@ -65,6 +66,8 @@ pub struct Release {
     /// The digests of the [access](super::access) that the release has ended.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ended_access: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reservations: Vec<Reservation>,
 }
 
 impl Release {
@@ -166,8 +169,8 @@ pub fn list(target: &ConnectArgs, format: Format) -> Result<()> {
     if !was_locked && !lock::is_taken(&api)? {
         history.mark_interrupted();
     }
-    let releases: Vec<_> =
-        history.0.into_iter().map(|it| Release { earlier: None, trials: vec![], ended_access: vec![], ..it }).collect();
+    let shown = |it| Release { earlier: None, trials: vec![], ended_access: vec![], reservations: vec![], ..it };
+    let releases: Vec<_> = history.0.into_iter().map(shown).collect();
     output::show(format, &json!({ "releases": releases }), |_| {
         if releases.is_empty() {
             return "The account has no releases. `commons push` makes one.".into();

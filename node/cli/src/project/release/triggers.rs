@@ -2,25 +2,28 @@
 //!
 //! | Code that gets a topic | Starts |
 //! |---|---|
-//! | with the `group` of earlier code | where that code stops, unless a rollback takes the topic from another group |
 //! | in place of code in another group | at the topic's end. What the other leaves becomes dead letters |
-//! | back, in a rollback | where it stopped |
+//! | with the `group` of earlier code, in a rollback, or after a rollback took it | where its group stopped |
 //! | otherwise | with the events since the switch began |
 
 use super::report::Report;
 use crate::failure::Failure;
 use crate::function::trigger::group_of;
 use crate::project::Result;
-use crate::project::api::{Api, detail, items};
+use crate::project::api::{Api, detail};
 use crate::project::file::dotted;
 use crate::project::kinds::Entry;
 use crate::project::plan::{Action, Step};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use std::time::Duration;
 use wire::error::reasons::UPGRADE_PENDING;
 
 /// The keys of an entry through which work starts by itself.
 pub const KEYS: [&str; 2] = ["topic", "schedule"];
+/// A reservation is tried briefly at first, because the client repeats it until its deadline during an upgrade.
+const FIRST_DEADLINE: Duration = Duration::from_secs(3);
 
 pub fn named(value: &Value) -> Option<&str> {
     value.as_str().filter(|name| !name.is_empty())
@@ -86,17 +89,6 @@ fn predecessor<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
     losers().find(|old| old_group(old) == new_group(new)).or_else(|| losers().find(|old| !has_heir(old)))
 }
 
-/// Returns whether a rollback brings back code that has a `group`, after another group has done its work. It must not
-/// continue where it stopped.
-fn was_replaced(steps: &[&Step], new: &Step) -> bool {
-    let is_other = |old: &Step| old_group(old) != new_group(new);
-    new.restored.is_some() && names_group(new) && predecessor(steps, new).is_some_and(is_other)
-}
-
-fn names_group(step: &Step) -> bool {
-    named(step.entry.get("group")).is_some()
-}
-
 /// Warns of each consumer that replaces another without taking over its group, or that takes the group of one that stays.
 pub fn warn(report: &Report, steps: &[Step]) {
     let steps = Vec::from_iter(steps);
@@ -108,10 +100,8 @@ pub fn warn(report: &Report, steps: &[Step]) {
             let key = from.strip_prefix(&format!("{kind}:")).filter(|_| new.restored.is_none());
             let advice = key.map(|key| format!(". A rename with group = \"{key}\" avoids this")).unwrap_or_default();
             let old = dotted(&old.entry.path);
-            let resumes = names_group(new) && new.restored.is_none();
-            let unless = if resumes { format!(", unless {group} still has a position") } else { String::new() };
             report.warn(&format!(
-                "{path} does not continue where {old} stops, but at the end of the topic {topic}{unless}. Events \
+                "{path} does not continue where {old} stops, but at the end of the topic {topic}. Events \
                  during the switch can reach both. Those that {old} leaves become dead letters: see `commons {kind} \
                  dead-letters {name} --from {from}`{advice}"
             ));
@@ -124,46 +114,74 @@ pub fn warn(report: &Report, steps: &[Step]) {
     }
 }
 
-/// Has the topics collect events for their new consumers. If `is_after_failure`, it also ends the reservations that an
-/// unfinished release has left, because the code that stayed may have done the work for those events.
-pub fn reserve(api: &Api, report: &Report, steps: &[&Step], is_after_failure: bool) -> Result<()> {
-    let mut reserved = vec![];
-    for new in steps.iter().filter(|new| predecessor(steps, new).is_none() || was_replaced(steps, new)) {
-        let Some(topic) = gained(new) else { continue };
-        let resume = (new.restored.is_some() || names_group(new)) && !was_replaced(steps, new);
-        match reserve_one(api, topic, new, resume) {
-            Ok(()) => reserved.push(json!([topic, new_group(new)])),
-            Err(why) if !is_not_offered(&why) => return Err(why),
-            Err(why) if new.restored.is_some() || may_publish(api, steps, new, topic) => report.warn(&format!(
-                "{} starts at the end of the topic {topic}, and can miss events, because they cannot be reserved: {}",
-                dotted(&new.entry.path),
-                detail(&why)
-            )),
-            Err(_) => {}
+/// A group that a release prepares for new code. The release lists it until it is complete or undone.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+pub struct Reservation {
+    installation: Option<String>,
+    topic: String,
+    group: String,
+}
+
+/// Returns the reservations that steps may make, including those inside installations.
+pub fn reservations(steps: &[Step]) -> Vec<Reservation> {
+    let mut found = vec![];
+    for step in steps {
+        if let Some(topic) = gained(step) {
+            found.push(Reservation { installation: None, topic: topic.into(), group: new_group(step) });
+        }
+        for inner in reservations(&step.inner) {
+            found.push(Reservation { installation: Some(step.entry.name[0].clone()), ..inner });
         }
     }
-    let cancelled = if is_after_failure { cancel_reservations(api, &reserved) } else { Ok(()) };
-    cancelled.or_else(|why| if is_not_offered(&why) { Ok(()) } else { Err(why) })
+    found
 }
 
-fn reserve_one(api: &Api, topic: &str, new: &Step, resume: bool) -> Result<()> {
-    // Ask first, because the client would retry the cluster's own refusal until its deadline.
-    if api.call("event.Groups", json!({ "topic": topic, "triggers": true }))?["triggers"] != true {
-        return Err(client::Error::Answered(UPGRADE_PENDING.refuse("a node runs an older release")).into());
+/// Ends the reservations that are not `wanted`, because the code that stays may do the work for their events.
+pub fn cancel(api: &Api, reservations: &[Reservation], wanted: &[Reservation]) -> Result<()> {
+    for Reservation { installation, topic, group } in reservations.iter().filter(|it| !wanted.contains(it)) {
+        let inside = installation.as_ref().map(|name| api.inside(name));
+        try_reserve(inside.as_ref().unwrap_or(api), json!({ "topic": topic, "group": group, "cancel": true }))?;
     }
-    api.call("event.ReserveTrigger", json!({ "topic": topic, "group": new_group(new), "resume": resume })).map(drop)
+    Ok(())
 }
 
-fn cancel_reservations(api: &Api, kept: &[Value]) -> Result<()> {
-    for topic in api.names("event.Topics", json!({ "include_empty": true }), "topics")? {
-        let groups = api.call("event.Groups", json!({ "topic": topic, "triggers": true }))?;
-        for group in items(&groups["groups"]).filter(|group| group["reserved"] == true) {
-            if !kept.contains(&json!([topic, group["name"]])) {
-                api.call("event.ReserveTrigger", json!({ "topic": topic, "group": group["name"], "cancel": true }))?;
-            }
+/// Tells the topics where their new consumers start.
+pub fn reserve(api: &Api, report: &Report, steps: &[&Step]) -> Result<()> {
+    for new in steps {
+        let Some(topic) = gained(new) else { continue };
+        let mut request = json!({ "topic": topic, "group": new_group(new) });
+        match predecessor(steps, new).map(old_group) {
+            Some(old) if old == new_group(new) => continue,
+            Some(old) => request["replaces"] = old.into(),
+            None => request["resume"] = (new.restored.is_some() || named(new.entry.get("group")).is_some()).into(),
+        }
+        if let Some(why) = try_reserve(api, request)? {
+            let path = dotted(&new.entry.path);
+            report.warn(&format!("{path} can miss events of the topic {topic}, which cannot be reserved: {why}"));
         }
     }
     Ok(())
+}
+
+/// Lets the consumers that a rollback or a failed push takes away continue when they are pushed again.
+pub fn keep_positions(api: &Api, report: &Report, steps: &[&Step]) -> Result<()> {
+    for old in steps {
+        let Some(topic) = lost(old) else { continue };
+        let request = json!({ "topic": topic, "group": old_group(old), "cancel": true, "resume": true });
+        if let Some(why) = try_reserve(api, request)? {
+            report.warn(&format!("{} loses its position in the topic {topic}: {why}", dotted(&old.entry.path)));
+        }
+    }
+    Ok(())
+}
+
+/// Calls `event.ReserveTrigger`, and returns the reason if it is not offered.
+fn try_reserve(api: &Api, request: Value) -> Result<Option<String>> {
+    let call = |api: &Api| match api.call("event.ReserveTrigger", request.clone()) {
+        Err(why) if is_not_offered(&why) => Ok(Some(detail(&why))),
+        result => result.map(|_| None),
+    };
+    call(&api.with_deadline(FIRST_DEADLINE)).or_else(|_| call(api))
 }
 
 /// Returns whether the token, the account's quota or the cluster's release does not allow a call. A push that worked
@@ -171,16 +189,4 @@ fn cancel_reservations(api: &Api, kept: &[Value]) -> Result<()> {
 fn is_not_offered(why: &Failure) -> bool {
     let Failure::Call(client::Error::Answered(error)) = why else { return false };
     error.code < 500 || error.code == 507 || error.is(&UPGRADE_PENDING)
-}
-
-/// Returns whether the release may publish to a topic before its consumer `new` is deployed.
-fn may_publish(api: &Api, steps: &[&Step], new: &Step, topic: &str) -> bool {
-    let updated = || steps.iter().filter(|it| it.action == Action::Update && it.entry.path != new.entry.path);
-    updated().any(|step| has_table_that_gains(step, topic))
-        || (updated().any(|step| step.entry.kind.has_code) && is_empty(api, topic) != Some(true))
-}
-
-fn has_table_that_gains(step: &Step, topic: &str) -> bool {
-    let mut tables = step.entry.canonical.get("tables").and_then(Value::as_object).into_iter().flatten();
-    tables.any(|(name, table)| table["topic"] == topic && step.entry.old("tables")[name]["topic"] != topic)
 }

@@ -97,12 +97,13 @@ impl Rollout<'_> {
     }
 
     fn nested<'a>(&'a self, inside: &'a Api, installation: &Entry) -> Rollout<'a> {
+        let undoes = self.history.0[0].undoes;
         Rollout {
             api: inside,
             context: installation::context(self.context, inside),
             report: self.report,
             lock: None,
-            history: History(vec![Release { project: PROJECT.into(), ..Release::default() }]),
+            history: History(vec![Release { project: PROJECT.into(), undoes, ..Release::default() }]),
             earlier: self.earlier.inside(installation).cloned().unwrap_or_default(),
             runner: Runner::new(inside),
             stages: vec![],

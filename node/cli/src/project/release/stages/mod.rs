@@ -84,6 +84,9 @@ impl<'a> Rollout<'a> {
         history.mark_interrupted();
         for old in &mut history.0 {
             old.trials.retain(|service| trial::sweep(api, service).is_err());
+            if old.project == release.project {
+                release.reservations.append(&mut old.reservations);
+            }
         }
         for old in history.unfinished(&release.project) {
             if release.undoes != Some(old.number) {
@@ -149,10 +152,11 @@ impl<'a> Rollout<'a> {
         self.runner.catch_up()?;
 
         self.enter("switch");
-        // An installation has no history of its own, so its last release may have failed.
-        let may_have_failed = self.history.0.get(1).map_or(self.lock.is_none(), |last| last.status != Status::Done);
         let all = Vec::from_iter(code.iter().chain(&data).chain(&removals));
-        triggers::reserve(self.api, self.report, &all, is_first_call && may_have_failed)?;
+        if is_rollback {
+            triggers::keep_positions(self.api, self.report, &all)?;
+        }
+        triggers::reserve(self.api, self.report, &all)?;
         self.close_affected_rules(data.iter().chain(&removals).collect())?;
         for mut step in data {
             at(&dotted(&step.entry.path), self.switch_entry(&mut step))?;
@@ -181,6 +185,11 @@ impl<'a> Rollout<'a> {
         let is_new = self.stages.is_empty() && steps.iter().all(|step| step.stored.is_none());
         self.earlier.is_first |= is_new && !self.history.0.iter().any(is_complete);
         let release = &mut self.history.0[0];
+        if self.stages.is_empty() {
+            let wanted = triggers::reservations(steps);
+            triggers::cancel(self.api, &release.reservations, &wanted)?;
+            release.reservations = wanted;
+        }
         for step in steps {
             if let Some(verb) = step.action.verb() {
                 self.earlier.add(step);
@@ -354,6 +363,7 @@ impl<'a> Rollout<'a> {
             None => match self.undo() {
                 Ok(is_complete) => {
                     self.history.0[0].earlier.take_if(|_| is_complete);
+                    self.history.0[0].reservations.clear();
                     "The previous release keeps serving".into()
                 }
                 Err(why) => format!("The previous release is not fully restored: {}. {again}", detail(&why)),
@@ -382,7 +392,10 @@ impl<'a> Rollout<'a> {
             plan.mistakes.extend(reopened.err().as_ref().map(detail));
         }
         plan.steps.iter().for_each(|step| self.report.warn_of(step, &step.entry.warnings));
-        let reserved = triggers::reserve(api, self.report, &Vec::from_iter(&plan.steps), true);
+        let all = Vec::from_iter(&plan.steps);
+        let reserved = triggers::cancel(api, &self.history.0[0].reservations, &[])
+            .and_then(|()| triggers::keep_positions(api, self.report, &all))
+            .and_then(|()| triggers::reserve(api, self.report, &all));
         plan.mistakes.extend(reserved.err().as_ref().map(detail));
         triggers::successors_first(&mut plan.steps);
         self.close_affected_rules(plan.steps.iter().collect())?;
@@ -444,6 +457,7 @@ impl<'a> Rollout<'a> {
         let release = &mut self.history.0[0];
         release.status = status;
         release.trials.retain(|_| status != Status::Done);
+        release.reservations.retain(|_| status != Status::Done);
         if let (Status::Done, Some(undone)) = (status, release.undoes) {
             release.earlier = None;
             for old in self.history.0.iter_mut().filter(|old| old.number == undone) {
