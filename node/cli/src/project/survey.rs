@@ -5,7 +5,7 @@
 
 use super::api::{Api, detail, items};
 use super::kinds::databases::normal;
-use super::migrations::{Converter, Migration, take_list};
+use super::migrations::{Converter, Migration, take_list, without_later_backfills};
 use super::{Object, Result};
 use crate::failure::Failure;
 use crate::function::text;
@@ -20,7 +20,7 @@ const EXAMPLES: usize = 3;
 const VALUE_CHARS_MAX: usize = 80;
 /// The parts of a table's definition that decide whether its records fit.
 const CONSTRAINTS: [&str; 6] = ["schema", "references", "indexes", "renamed", "backfill", "dropped"];
-/// The names of the databases in memory. Migrations still see the fields that the release drops.
+/// The names of the databases in memory. Each conversion has one, whose name ends in its number.
 const DURING: &str = "d";
 const AFTER: &str = "a";
 
@@ -44,14 +44,15 @@ pub fn database(api: &Api, name: &str, proposed: &Object, pending: &[Migration])
         return Ok(Survey::default());
     };
     let mut surveyor = Surveyor::new(proposed.clone().into())?;
-    for migration in pending {
+    for (at, migration) in pending.iter().enumerate() {
         let Some(converter) = &migration.converter else { continue };
         let Some(table) = converter.table.strip_prefix(&format!("{}/", normal(name))) else { continue };
         if !surveyor.tables.contains_key(table) && items(&live["states"]).any(|table| table["count"] != "0") {
             surveyor.survey.failures.push(format!("{}: there is no table {}", migration.path, converter.table));
         }
         let (path, skipped) = (migration.path.as_str(), migration.converted(api)?);
-        surveyor.stages.push(Stage { path, table, converter, skipped, changed: Finding::default() });
+        let stage = Stage { path, table, converter, skipped, changed: Finding::default() };
+        surveyor.add_stage(stage, without_later_backfills(name, proposed, &pending[at..]).into())?;
     }
     for state in items(&live["states"]) {
         let table = text(state, "name");
@@ -167,7 +168,7 @@ fn failure(error: wire::Error) -> Failure {
     Failure::Run(format!("the records cannot be checked: {}", error.detail))
 }
 
-impl Surveyor<'_> {
+impl<'a> Surveyor<'a> {
     fn new(mut schema: Value) -> Result<Self> {
         let service = crate::linked::services().iter().find(|service| service.name() == "db").cloned();
         let service = service.ok_or_else(|| Failure::Run("this build has no service db".into()))?;
@@ -175,14 +176,19 @@ impl Surveyor<'_> {
         let tables = schema["tables"].as_object().into_iter().flatten();
         let tables: Object = tables.map(|(name, table)| (normal(name), table.clone())).collect();
         schema["database"] = AFTER.into();
-        sandbox.call_json("SetSchema", schema.clone()).map_err(failure)?;
-        for table in schema["tables"].as_object_mut().into_iter().flat_map(|tables| tables.values_mut()) {
-            table.as_object_mut().into_iter().for_each(|table| table.retain(|key, _| key != "dropped"));
-        }
-        schema["database"] = DURING.into();
         sandbox.call_json("SetSchema", schema).map_err(failure)?;
         let (stages, targets, tallies, survey) = Default::default();
         Ok(Surveyor { service, sandbox, tables, stages, targets, tallies, survey })
+    }
+
+    /// Adds a conversion with its schema. It still sees the fields that the release drops.
+    fn add_stage(&mut self, stage: Stage<'a>, mut schema: Value) -> Result<()> {
+        for table in schema["tables"].as_object_mut().into_iter().flat_map(|tables| tables.values_mut()) {
+            table.as_object_mut().into_iter().for_each(|table| table.retain(|key, _| key != "dropped"));
+        }
+        schema["database"] = format!("{DURING}{}", self.stages.len()).into();
+        self.stages.push(stage);
+        self.sandbox.call_json("SetSchema", schema).map(drop).map_err(failure)
     }
 
     /// Runs `db.TryRecords`, which is internal and so cannot be called by name.
@@ -238,11 +244,12 @@ impl Surveyor<'_> {
 
     fn convert(&mut self, at: usize, records: &[Value]) -> Result<Vec<Value>> {
         let Stage { table, converter, .. } = self.stages[at];
+        let during = format!("{DURING}{at}");
         let mut request = json!({ "records": records, "fills": converter.fills });
-        let mut before = self.try_records(DURING, table, request.clone())?;
+        let mut before = self.try_records(&during, table, request.clone())?;
         let results = converter.convert(&mut take_list(&mut before["inputs"]))?;
         request["results"] = results.clone().into();
-        let after = take_list(&mut self.try_records(DURING, table, request)?["records"]);
+        let after = take_list(&mut self.try_records(&during, table, request)?["records"]);
         let mut puts = BTreeMap::<String, Vec<&Value>>::new();
         for ((before, after), result) in items(&before["records"]).zip(&after).zip(&results) {
             if before != after || !result["puts"].is_null() {
@@ -259,7 +266,7 @@ impl Surveyor<'_> {
             }
         }
         for (to, records) in puts {
-            let mut created = self.try_records(DURING, &to, json!({ "records": records, "are_new": true }))?;
+            let mut created = self.try_records(&during, &to, json!({ "records": records, "are_new": true }))?;
             self.add(&to, take_list(&mut created["records"]), at + 1)?;
         }
         Ok(after)

@@ -181,3 +181,80 @@ async fn a_rename_that_is_repeated_after_a_restore_keeps_the_field_in_earlier_ev
     ensure!(letter["message"]["record"]["fee"] == 7, "{letter}");
     site.node.check_no_panic()
 }
+
+const PROJECT_FILE: &str = "name = 'shop'\n[databases.app.tables.items]";
+const DOUBLES: &str = "export const table = 'app/items'; export function convert(record) {
+    for (const field of ['price', 'tax', 'fee']) if (field in record) record[field] *= 2 }";
+
+/// Backs up a table with one record, and then pushes `file` with a conversion that doubles the record's amounts.
+async fn doubled_after_a_backup(file: &str) -> Result<(Site, TempDir)> {
+    let (site, project) = (Site::start().await?, TempDir::new()?);
+    let folder = project.path();
+    fs::write(folder.join("commons.toml"), PROJECT_FILE)?;
+    succeeded(push(&site, &project, &[])?)?;
+    call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"id": "a", "price": 1}})).await?;
+    site.back_up()?;
+    fs::write(folder.join("commons.toml"), file)?;
+    fs::create_dir(folder.join("migrations"))?;
+    fs::write(folder.join("migrations/1-double.js"), DOUBLES)?;
+    succeeded(push(&site, &project, &[])?)?;
+    Ok((site, project))
+}
+
+async fn first_item(site: &Site) -> Result<Value> {
+    Ok(call(&site.shop, "db/Read", json!({"table": "app/items", "id": "a"})).await?["records"][0].take())
+}
+
+#[tokio::test]
+async fn repeated_conversions_keep_their_order_with_backfills() -> Result<()> {
+    let file = format!("{PROJECT_FILE}\nbackfill.tax = 3");
+    let (site, project) = doubled_after_a_backup(&file).await?;
+    fs::write(project.path().join("commons.toml"), format!("{file}\nbackfill.fee = 5"))?;
+    fs::write(project.path().join("migrations/2-triple.js"), DOUBLES.replace('2', "3"))?;
+    succeeded(push(&site, &project, &[])?)?;
+    let expected = json!({"id": "a", "price": 6, "tax": 18, "fee": 15});
+    assert_eq!(first_item(&site).await?, expected);
+
+    site.restore("--account shop --database app --replace")?;
+    let preview = succeeded(push(&site, &project, &["--rerun", "--dry-run"])?)?;
+    succeeded(push(&site, &project, &["--rerun"])?)?;
+    assert_eq!(first_item(&site).await?, expected);
+    ensure!(preview.contains("fee: 15"), "{preview}");
+
+    site.restore("--account shop --database app --replace")?;
+    succeeded(push(&site, &project, &[])?)?;
+    let printed = succeeded(push(&site, &project, &["--rerun"])?)?;
+    ensure!(printed.contains("backfill that was declared after") && first_item(&site).await?["fee"] == 5, "{printed}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_second_restore_hides_neither_an_undone_conversion_nor_a_write_before_its_backup() -> Result<()> {
+    let (site, project) = doubled_after_a_backup(PROJECT_FILE).await?;
+    let restore = || site.restore("--account shop --database app --replace");
+    restore()?;
+    site.back_up()?;
+    restore()?;
+    succeeded(push(&site, &project, &["--rerun"])?)?;
+    assert_eq!(first_item(&site).await?["price"], 2);
+
+    restore()?;
+    call(&site.shop, "db/Update", json!({"table": "app/items", "id": "a", "record": {"price": 8}})).await?;
+    site.back_up()?;
+    restore()?;
+    let printed = succeeded(push(&site, &project, &["--rerun"])?)?;
+    ensure!(printed.contains("written since") && first_item(&site).await?["price"] == 8, "{printed}");
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_forced_rollback_opens_the_table_of_an_interrupted_repetition() -> Result<()> {
+    let (site, project) = doubled_after_a_backup(PROJECT_FILE).await?;
+    site.restore("--account shop --database app --replace")?;
+    fs::write(project.path().join("migrations/2-fails.js"), "export function migrate() { throw new Error('no') }")?;
+    ensure!(push(&site, &project, &["--rerun"])?.err.contains("app/items takes no writes"));
+    let (node, token) = (site.node.listen().to_string(), site.shop.token.as_deref().context("no token")?);
+    succeeded(cli::commons(["rollback", "--force", "--node", &node, "--token", token])?)?;
+    call(&site.shop, "db/Create", json!({"table": "app/items", "record": {"price": 1}})).await?;
+    site.node.check_no_panic()
+}

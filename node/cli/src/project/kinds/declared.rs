@@ -72,6 +72,14 @@ pub fn new_backfills<'a>(wanted: &'a Object, live: &'a Object) -> Vec<(&'a str, 
     found
 }
 
+/// Removes the backfills of some fields from a table, under any of their names.
+pub fn remove_backfills(table: &mut Value, fields: &[String]) {
+    let is_removed = |name: &str| fields.iter().any(|field| current(table, field) == current(table, name));
+    let kept = entries(&table["backfill"]).filter(|(name, _)| !is_removed(name));
+    let kept: Object = kept.map(|(name, value)| (name.clone(), value.clone())).collect();
+    set(table, "backfill", kept.into());
+}
+
 /// Returns the names that a table's new renames and backfills give to its records. If an old name is
 /// `retired`, its rename has happened before, and brings that name back.
 pub fn added_names<'a>(old: &'a Value, new: &'a Value, retired: &Value) -> Vec<&'a str> {

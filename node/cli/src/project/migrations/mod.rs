@@ -18,11 +18,14 @@ pub use restored::lost;
 pub use runner::Runner;
 
 use super::api::{Api, detail};
+use super::kinds::databases::normal;
+use super::kinds::declared;
 use super::notes::{self, digest};
 use super::plan::Planner;
 use super::{Object, Result};
 use crate::failure::Failure;
 use converter::LazyEngine;
+use databases::{Database, database_of};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use service_support_guest::engine::Language;
@@ -61,6 +64,8 @@ pub struct Progress {
     /// Whether the note was copied from an earlier name of the project, so that its time is not that of the migration.
     /// Notes of 0.1.3 lack this.
     is_inherited: bool,
+    /// The fields of its table that were backfilled before a conversion. Notes of 0.1.3 lack them.
+    backfills: Option<Vec<String>>,
 }
 
 impl Progress {
@@ -103,6 +108,8 @@ pub struct Migration {
     is_repeated: bool,
     /// The project's databases, each of which records a script.
     databases: Vec<String>,
+    /// The fields whose backfills must wait for a repeated conversion, because they were declared after it.
+    later_backfills: Vec<String>,
     /// The request that deploys a script.
     request: Object,
     /// The function of a conversion.
@@ -169,9 +176,18 @@ pub fn in_place(api: &Api, project: &str) -> Result<Vec<String>> {
 
 /// Returns the tables that unfinished migrations hold.
 pub fn held(api: &Api, project: &str) -> Result<Vec<String>> {
-    let mut tables = BTreeSet::new();
-    for note in notes_in_place(api, project)? {
-        tables.extend((note.status(api)?["state"] == "running").then_some(note.table));
+    let (own, mut tables) = (notes_in_place(api, project)?, BTreeSet::new());
+    // A repetition runs under its finished note, which may have an earlier name of the project.
+    let is_own = |note: &Progress| {
+        let is_same = |it: &Progress| it.name == note.name && it.table == note.table;
+        own.iter().any(|it| is_same(it) && (note.is_done || note.project == project))
+    };
+    for (note, _) in notes::load::<Progress>(api, FOLDER)?.into_iter().filter(|(note, _)| is_own(note)) {
+        match restored::state(api, &note) {
+            // Only a project with an unfinished note needs the scope to read conversions.
+            Err(Failure::Call(client::Error::Answered(error))) if note.is_done && error.code == 403 => {}
+            state => tables.extend((state?.as_deref() == Some("running")).then_some(note.table)),
+        }
     }
     Ok(tables.into_iter().collect())
 }
@@ -196,6 +212,18 @@ pub fn reopen(api: &Api, project: &str, names: &[String]) -> Result<()> {
 pub fn release_holds(api: &Api, project: &str) -> Result<()> {
     let cancel = |table| api.call("db.Convert", json!({ "table": table, "step": "cancel" })).map(drop);
     held(api, project)?.into_iter().try_for_each(cancel)
+}
+
+/// Returns the definition of a database without the backfills that must wait for one of the `pending` migrations.
+pub fn without_later_backfills(database: &str, wanted: &Object, pending: &[Migration]) -> Object {
+    let mut wanted = wanted.clone();
+    for (name, table) in wanted.get_mut("tables").and_then(Value::as_object_mut).into_iter().flatten() {
+        let path = format!("{}/{}", normal(database), normal(name));
+        for migration in pending.iter().filter(|migration| migration.converts(&path)) {
+            declared::remove_backfills(table, &migration.later_backfills);
+        }
+    }
+    wanted
 }
 
 /// Appends a handler to a migration. In the handler, a name such as `$migrate` stands for that export.
@@ -242,6 +270,21 @@ impl Migration {
         self.request.extend(fields.map(|(key, value)| (key.to_string(), value)));
         planner.need(&["function:write".into(), "secret:Set".into()])?;
         self.deploy(planner.rehearsal).map(|()| self)
+    }
+
+    /// Notes the backfills that precede a new conversion, or finds those that must follow a repeated one.
+    fn order_backfills(&mut self, databases: &[Database]) {
+        let table = &self.progress.table;
+        let Some(database) = databases.iter().find(|database| database.name == database_of(table)) else { return };
+        if self.is_repeated {
+            self.later_backfills = database.later_backfills(&self.progress);
+        } else {
+            self.progress.backfills = Some(database.backfills(table));
+        }
+    }
+
+    pub fn delays_backfills(&self) -> bool {
+        !self.later_backfills.is_empty()
     }
 
     pub fn converts(&self, table: &str) -> bool {

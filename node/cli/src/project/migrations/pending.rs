@@ -85,7 +85,6 @@ pub fn pending(planner: &Planner, plan: &Plan, rerun: bool) -> Result<Pending> {
             let note = notes.iter().map(|(old, _)| old).find(|old| old.key() == progress.key());
             let is_edited = note.is_some_and(|old| old.digest != progress.digest);
             let is_repeated = note.is_some_and(|old| old.is_done);
-            let databases = databases.iter().map(|database| database.name.clone()).collect();
             let migration = Migration {
                 path: path.clone(),
                 request,
@@ -93,10 +92,12 @@ pub fn pending(planner: &Planner, plan: &Plan, rerun: bool) -> Result<Pending> {
                 version,
                 is_edited,
                 is_repeated,
-                databases,
+                databases: databases.iter().map(|database| database.name.clone()).collect(),
+                later_backfills: vec![],
                 converter: None,
             };
-            let migration = migration.checked(planner, &engine)?;
+            let mut migration = migration.checked(planner, &engine)?;
+            migration.order_backfills(&databases);
             let is_same_kind =
                 |old: &Progress| migration.converts(&old.table) && migration.progress.is_in_place == old.is_in_place;
             if is_repeated && !note.is_some_and(is_same_kind) {

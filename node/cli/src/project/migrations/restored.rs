@@ -9,6 +9,7 @@ use super::{FOLDER, Migration, Pending, Progress, conversion_scopes, number};
 use crate::project::api::Api;
 use crate::project::plan::Planner;
 use crate::project::{Result, notes};
+use jiff::Timestamp;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +34,7 @@ impl Review<'_> {
     pub fn repetition(&mut self, done: &Progress, pending: &mut Pending) -> Result<Option<Progress>> {
         let api = self.planner.context.api;
         let may_convert = self.planner.need(&conversion_scopes()).is_ok();
-        let is_restored = self.databases.iter().any(|database| database.undone_time().is_some());
+        let is_restored = self.databases.iter().any(Database::is_restored);
         let (note, state) = match self.as_in_table(done) {
             Ok(found) => found,
             Err(why) if may_convert && is_restored => return Err(why),
@@ -48,19 +49,23 @@ impl Review<'_> {
             _ => {}
         }
         for database in self.databases {
-            if !self.was_undone(&note, database)? {
-                continue;
-            }
+            let Some(restored) = self.undone_at(&note, database)? else { continue };
             let why = if note.table.is_empty() {
                 "a script may also have changed other data"
             } else if !may_convert {
                 "this token lacks the scope db:Convert or db:ReadConversion"
-            } else if note.is_in_place && !database.is_as_restored(&note.table) {
+            } else if note.is_in_place && database.unwritten_since(&note.table).is_none_or(|it| it > restored) {
                 WRITTEN_SINCE
-            } else if self.incomplete.contains(database.name.as_str()) || self.is_overtaken(&note, database)? {
+            } else if self.incomplete.contains(database.name.as_str())
+                || self.is_overtaken(&note, database, restored)?
+            {
                 "it would run out of order"
+            } else if !database.can_order_backfills(&note) {
+                "it might convert the values of a backfill that was declared after it"
             } else if self.rerun {
                 return Ok(Some(note));
+            } else if !database.later_backfills(&note).is_empty() {
+                "a push without --rerun applies a later backfill, whose values it would then convert"
             } else {
                 pending.warnings.push(format!(
                     "the database {} was restored to before the migration {}. To repeat it, push with --rerun before \
@@ -102,19 +107,22 @@ impl Review<'_> {
         Ok(found)
     }
 
-    /// A missing record proves nothing by itself, because a table or a database may be newer than the migration.
-    fn was_undone(&self, migration: &Progress, database: &Database) -> Result<bool> {
+    /// Returns the time of the restore that has undone a migration. A missing record proves nothing by itself, because
+    /// a table or a database may be newer than the migration.
+    fn undone_at(&self, migration: &Progress, database: &Database) -> Result<Option<Timestamp>> {
         let is_affected = migration.table.is_empty() || database_of(&migration.table) == database.name;
         let is_missing = is_affected && !self.notes_of(migration).any(|note| database.has_recorded(note));
-        let Some(undone) = database.undone_time().filter(|_| is_missing) else { return Ok(false) };
-        Ok(self.time_of(migration)?.is_some_and(|time| undone.contains(&time)))
+        if !is_missing || !database.is_restored() {
+            return Ok(None);
+        }
+        Ok(self.time_of(migration)?.and_then(|time| database.undone_at(time)))
     }
 
-    /// Returns whether a later migration has run on the database since its restore.
-    fn is_overtaken(&self, migration: &Progress, database: &Database) -> Result<bool> {
+    /// Returns whether a later migration has run on the database since it was `restored`.
+    fn is_overtaken(&self, migration: &Progress, database: &Database, restored: Timestamp) -> Result<bool> {
         for later in self.own.iter().filter(|note| note.is_done && number(&note.name) > number(&migration.name)) {
             let is_affected = later.table.is_empty() || database_of(&later.table) == database.name;
-            if is_affected && self.time_of(later)? > database.undone_time().map(|undone| undone.end) {
+            if is_affected && self.time_of(later)? > Some(restored) {
                 return Ok(true);
             }
         }
@@ -122,7 +130,7 @@ impl Review<'_> {
     }
 
     /// Returns when a migration has finished.
-    fn time_of(&self, migration: &Progress) -> Result<Option<jiff::Timestamp>> {
+    fn time_of(&self, migration: &Progress) -> Result<Option<Timestamp>> {
         let originals = self.notes_of(migration).filter(|note| !note.is_inherited);
         let times = originals.map(|note| notes::time(self.planner.context.api, &note.key()));
         Ok(times.collect::<Result<Vec<_>>>()?.into_iter().min())
@@ -130,7 +138,7 @@ impl Review<'_> {
 }
 
 /// Returns the state of a conversion in its table, or `None` if there is no such table.
-fn state(api: &Api, note: &Progress) -> Result<Option<String>> {
+pub fn state(api: &Api, note: &Progress) -> Result<Option<String>> {
     if note.table.is_empty() {
         return Ok(None);
     }

@@ -60,7 +60,7 @@ impl<'a> Runner<'a> {
         self.open.push(Conversion { migration, converter, is_new: page["status"]["state"] == "" });
         self.open[earlier].step(api, "begin")?;
         // The live code may have written the new form between the plan and the hold.
-        if needs_restored_table && !Database::read(api, database_of(&table))?.is_as_restored(&table) {
+        if needs_restored_table && Database::read(api, database_of(&table))?.unwritten_since(&table).is_none() {
             self.open.remove(earlier).step(api, "cancel")?;
             return Err(Failure::Run(format!("it does not run again, because {WRITTEN_SINCE}")));
         }

@@ -128,7 +128,7 @@ impl<'a> Rollout<'a> {
         self.try_code(tried, "function")?;
         let migrates = !migrations.is_empty();
         for step in &mut data {
-            at(&dotted(&step.entry.path), self.prepare(step, migrates))?;
+            at(&dotted(&step.entry.path), self.prepare(step, migrates, &migrations))?;
             self.report.step(step)?;
         }
 
@@ -138,12 +138,7 @@ impl<'a> Rollout<'a> {
             installed.into_iter().partition(|step| is_rollback && step.action == Action::Update);
         self.install_all(callers_last(early), inner)?;
 
-        for migration in migrations {
-            self.enter("migrate");
-            let (path, details) = (migration.path.clone(), migration.details());
-            at(&path, self.runner.run(migration))?;
-            self.report.change("run", &path, &details, "")?;
-        }
+        self.migrate(migrations, &mut data)?;
 
         self.enter("check");
         self.runner.catch_up()?;
@@ -237,9 +232,26 @@ impl<'a> Rollout<'a> {
         Ok(())
     }
 
-    fn prepare(&self, step: &mut Step, migrates: bool) -> Result<()> {
+    /// Runs the migrations, and applies the backfills that have waited for each.
+    fn migrate(&mut self, mut pending: Vec<Migration>, data: &mut [Step]) -> Result<()> {
+        while !pending.is_empty() {
+            self.enter("migrate");
+            let migration = pending.remove(0);
+            let (path, details) = (migration.path.clone(), migration.details());
+            let delays_backfills = migration.delays_backfills();
+            at(&path, self.runner.run(migration))?;
+            self.report.change("run", &path, &details, "")?;
+            for step in data.iter_mut().filter(|step| delays_backfills && is_set(step, &["database"])) {
+                at(&dotted(&step.entry.path), self.prepare(step, true, &pending))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn prepare(&self, step: &mut Step, migrates: bool, pending: &[Migration]) -> Result<()> {
         if is_set(step, &["database"]) {
-            let stage = relax::prepared(&live_value(&step.entry), &step.entry.canonical, migrates);
+            let wanted = migrations::without_later_backfills(&step.entry.name[0], &step.entry.canonical, pending);
+            let stage = relax::prepared(&live_value(&step.entry), &wanted, migrates);
             self.stage_database(&mut step.entry, stage)
         } else if is_set(step, &["table"]) {
             let stage = relax::prepared_table(&step.entry);
@@ -256,7 +268,7 @@ impl<'a> Rollout<'a> {
         let mut found = vec![];
         for step in steps.iter_mut().filter(|step| is_set(step, &["database", "table"])) {
             if has_migrated && !failures(&step.entry).is_empty() {
-                at(&dotted(&step.entry.path), self.prepare(step, true))?;
+                at(&dotted(&step.entry.path), self.prepare(step, true, &[]))?;
             }
             found.extend(failures(&step.entry));
         }
