@@ -1,12 +1,13 @@
 //! The `commons` binary, and the library for building a binary with services of your own: see [`cli::main_with`].
 //!
 //! This is the only crate that links every service. It is kept small, because it is the only one that must be rebuilt when
-//! a service changes. The work is done by three internal crates, whose stable items are re-exported here:
+//! a service changes. The work is done by four internal crates, whose stable items are re-exported here:
 //!
 //! | crate | folder | what it does |
 //! |---|---|---|
 //! | `node-server` | `node/server` | runs a node: listeners, accounts, telemetry, bootstrap and recovery |
 //! | `node-cli` | `node/cli` | parses and runs the commands |
+//! | `node-push` | `node/push` | plans and applies the push of a project, as a client |
 //! | `node-egress` | `node/egress` | makes the HTTP requests of services to other servers |
 
 pub mod cli;

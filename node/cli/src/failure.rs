@@ -21,3 +21,23 @@ impl From<Error> for Failure {
         }
     }
 }
+
+impl From<node_push::Error> for Failure {
+    fn from(error: node_push::Error) -> Failure {
+        match error {
+            node_push::Error::Usage(_) | node_push::Error::Refused(_) => Failure::Usage(error.detail()),
+            node_push::Error::Call(error) => Failure::Call(error),
+            node_push::Error::Run(why) => Failure::Run(why),
+        }
+    }
+}
+
+impl From<Failure> for node_push::Error {
+    fn from(failure: Failure) -> node_push::Error {
+        match failure {
+            Failure::Usage(why) => node_push::Error::Usage(why),
+            Failure::Call(error) => node_push::Error::Call(error),
+            Failure::Run(why) => node_push::Error::Run(why),
+        }
+    }
+}

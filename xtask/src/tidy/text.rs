@@ -10,8 +10,16 @@ const LINES_MAX: usize = 500;
 const ORDERED: &[&str] = &["cluster", "actors", "storage", "places", "services", "sdk"];
 
 /// Code that gets its clock, disk, network and randomness as arguments, so that simulations can replay it.
-const PURE: &[&str] =
-    &["places/src/", "services/", "sdk/src/", "cluster/src/consensus", "cluster/src/placement", "cluster/src/topology"];
+const PURE: &[&str] = &[
+    "places/src/",
+    "services/",
+    "sdk/src/",
+    "cluster/src/consensus",
+    "cluster/src/placement",
+    "cluster/src/topology",
+    "node/push/src/model/",
+    "node/push/src/plan/",
+];
 
 const OUTSIDE: &[&str] = &[
     "SystemTime::now",

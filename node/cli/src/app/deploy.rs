@@ -40,8 +40,8 @@ pub struct Deploy {
 
 /// A deployment whose files have been read.
 pub struct Prepared {
-    pub request: Value,
-    pub archive: Option<Vec<u8>>,
+    request: Value,
+    archive: Option<Vec<u8>>,
 }
 
 impl Deploy {
@@ -69,33 +69,32 @@ fn default_name(path: &Path) -> String {
 impl Prepared {
     pub async fn send(self, client: &Client, format: Format) -> Result<(), Failure> {
         let spinner = Spinner::start("deploying");
-        let app = self.deploy(async |endpoint, request| ask(client, endpoint, request).await).await?;
+        let app = self.deploy(client).await?;
         drop(spinner);
         output::show(format, &app, |app| summary(&format!("deployed {}", text(app, "name")), app))
     }
 
-    /// Deploys by calling endpoints of `app` with `ask`, and returns the app.
-    pub async fn deploy(
-        mut self,
-        ask: impl AsyncFn(&'static str, Value) -> Result<Value, client::Error>,
-    ) -> Result<Value, Failure> {
+    /// Returns the app once it is running.
+    async fn deploy(mut self, client: &Client) -> Result<Value, Failure> {
         let name = text(&self.request, "name");
         if let Some(archive) = &self.archive {
             let upload = sdk::hex(&rand::random::<[u8; 16]>());
             for (piece, at) in archive.chunks(PIECE_BYTES).zip((0u64..).step_by(PIECE_BYTES)) {
                 let content = wire::Bytes(piece.into());
-                ask("Upload", json!({ "name": name, "upload": upload, "at": at, "content": content })).await?;
+                ask(client, "Upload", json!({ "name": name, "upload": upload, "at": at, "content": content })).await?;
             }
             self.request["upload"] = upload.into();
         }
-        match ask("Run", self.request.clone()).await {
-            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask("Update", self.request).await?,
+        match ask(client, "Run", self.request.clone()).await {
+            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => {
+                ask(client, "Update", self.request).await?
+            }
             started => started?,
         };
         let mut reads = tokio::time::interval(STATUS_READ_EVERY);
         loop {
             reads.tick().await;
-            let app = ask("Status", json!({ "name": name })).await?["service"].take();
+            let app = ask(client, "Status", json!({ "name": name })).await?["service"].take();
             match text(&app, "status").as_str() {
                 "Running" => return Ok(app),
                 "DeploymentError" => return Err(Failure::Run(printable(&text(&app, "error")))),

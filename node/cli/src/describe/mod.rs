@@ -66,19 +66,12 @@ pub fn unqualified(name: &str) -> &str {
 
 /// Returns whether a name has the form of an installation's, and this binary has no such service.
 pub fn is_installation(name: &str) -> bool {
-    let is_linked = || crate::linked::services().iter().any(|service| service.name().eq_ignore_ascii_case(name));
-    wire::installation::is_name(name) && !name.contains('.') && !is_linked()
+    crate::project::adapters::TOOLS.is_installation(name)
 }
 
 /// Returns the installation that a scope names, if any.
 pub fn installation_in(scope: &str) -> Option<&str> {
     scope.split(':').next().filter(|name| is_installation(name))
-}
-
-/// Returns the warning for a scope of an unknown installation. Nodes accept such a scope, because the token that
-/// installs two packages must already have the scopes with which one calls the other.
-pub fn not_installed(name: &str) -> String {
-    format!("no package is installed as {name}, so its scope allows nothing yet. Check the spelling")
 }
 
 /// Fetches the installations, with the endpoints that the token may call.

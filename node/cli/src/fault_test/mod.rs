@@ -35,9 +35,10 @@ mod world;
 use crate::failure::Failure;
 use crate::function::printable;
 use crate::output::{self, Format};
-use crate::project::simulated::Project;
+use crate::project::adapters::TOOLS;
 use crate::spinner::Spinner;
 use clap::Args;
+use node_push::commands::simulated::TestedProject;
 use runner::{Runner, Seeds, Verdict};
 use serde::Serialize;
 use service_support_guest::engine::Language;
@@ -88,8 +89,8 @@ struct Shown<'a> {
 }
 
 pub fn run(asked: &Test, format: Format) -> Result<(), Failure> {
-    let folder = asked.project.clone().unwrap_or_else(|| Project::nearest(asked.files.first()));
-    let project = Project::read(&folder)?;
+    let folder = asked.project.clone().unwrap_or_else(|| TestedProject::nearest(asked.files.first()));
+    let project = TestedProject::read(&TOOLS, &folder)?;
     let files = if asked.files.is_empty() { find_tests(&folder)? } else { asked.files.clone() };
     let scripts = files.iter().map(|file| read(file).map(Arc::new)).collect::<Result<Vec<_>, _>>()?;
     let is_strict = asked.strict || project.has_strict_tests();

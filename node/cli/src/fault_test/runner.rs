@@ -7,7 +7,9 @@ use super::findings::{Violation, add_warnings_of_runs};
 use super::session::{self, Script};
 use super::world::{Program, Snapshot, World};
 use crate::failure::Failure;
-use crate::project::simulated::{self, Project, Setup};
+use crate::output::Format;
+use crate::project::adapters::{self, Terminal};
+use node_push::commands::simulated::{Setup, TestedProject};
 use node_server::ingress::Catalogue;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -66,7 +68,7 @@ pub struct Warning {
 
 pub struct Runner {
     program: Arc<Program>,
-    project: Project,
+    project: TestedProject,
     /// The real time that one seed may take.
     timeout: Duration,
     is_strict: bool,
@@ -75,12 +77,12 @@ pub struct Runner {
 }
 
 impl Runner {
-    pub fn new(project: Project, timeout: Duration, is_strict: bool) -> Result<Runner, Failure> {
+    pub fn new(project: TestedProject, timeout: Duration, is_strict: bool) -> Result<Runner, Failure> {
         let services = crate::linked::services_with_mail(crate::Mail::Outbox);
         let catalogue = Catalogue::new(&services);
         let services = services.into_iter().chain([node_server::accounts::service()]);
         let services = services.map(|service| (service.name(), Arc::new(service))).collect();
-        let (engine, runtime) = simulated::engine()?;
+        let (engine, runtime) = (adapters::engine()?, node_push::runtime()?);
         let program = Arc::new(Program { services, catalogue, schemas: Default::default(), engine, runtime });
         Ok(Runner { program, project, timeout, is_strict, loaded: BTreeMap::new() })
     }
@@ -149,10 +151,11 @@ impl Runner {
             });
             settled.unwrap_or_else(|_| Err(wire::error::reasons::DEADLINE.refuse("the call did not end")))
         };
-        let pushed = self.project.push(&self.program.runtime, setup, Box::new(call));
+        let pushed = self.project.push(&self.program.runtime, setup, Box::new(call), &Terminal(Format::Table));
         let snapshot = world.snapshot();
         world.stop();
-        check_engine(&world).and(pushed)?;
+        check_engine(&world)?;
+        pushed?;
         Ok(self.loaded.entry(setup.clone()).or_insert(snapshot).clone())
     }
 

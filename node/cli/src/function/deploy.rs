@@ -6,6 +6,8 @@ use crate::output::{self, Format};
 use crate::spinner::Spinner;
 use clap::Args;
 use client::Client;
+use node_push::Imports;
+use node_push::model::project::Script;
 use sdk::blob::PIECE_BYTES;
 use serde_json::{Map, Value, json};
 use service_support_guest::code::CODE_BYTES_MAX;
@@ -83,19 +85,9 @@ impl Deploy {
         Deploy { file, ..Deploy::default() }
     }
 
-    pub fn prepare(self) -> Result<Prepared, Failure> {
-        self.read(true)
-    }
-
-    /// Works like [`Deploy::prepare`], but runs no bundler and reads no other file.
-    pub fn prepare_unbundled(self) -> Result<Prepared, Failure> {
-        self.read(false)
-    }
-
-    fn read(self, may_bundle: bool) -> Result<Prepared, Failure> {
+    pub fn script(&self, imports: Imports) -> Result<Script, Failure> {
         let usage = |why: String| Failure::Usage(format!("{}: {why}", self.file.display()));
-        let part = |part: Option<&std::ffi::OsStr>| part.unwrap_or_default().to_string_lossy().to_lowercase();
-        let by_extension = match part(self.file.extension()).as_str() {
+        let by_extension = match lowercase(self.file.extension()).as_str() {
             "js" | "mjs" | "cjs" | "jsx" => Some("js"),
             "ts" | "mts" | "cts" | "tsx" => Some("ts"),
             "wasm" | "wat" => Some("wasm"),
@@ -116,7 +108,7 @@ impl Deploy {
         let runtime = self.runtime.as_deref().or(by_extension);
         let mut runtime =
             runtime.ok_or_else(|| usage("the extension is not .js, .ts, .wasm or .wat: pass --runtime".into()))?;
-        if may_bundle
+        if imports == Imports::Bundle
             && matches!(runtime, "js" | "ts")
             && let Some(bundle) = crate::bundle::bundle(&self.file, &code).map_err(Failure::Usage)?
         {
@@ -128,8 +120,16 @@ impl Deploy {
             }
             false => (None, Some(code)),
         };
+        Ok(Script { runtime: runtime.into(), source, upload })
+    }
+
+    pub fn prepare(self) -> Result<Prepared, Failure> {
+        let Script { runtime, source, upload } = self.script(Imports::Bundle)?;
         let fields = [
-            ("name", json!(self.name.unwrap_or_else(|| part(self.file.file_stem()).replace(['_', '.', ' '], "-")))),
+            (
+                "name",
+                json!(self.name.unwrap_or_else(|| lowercase(self.file.file_stem()).replace(['_', '.', ' '], "-"))),
+            ),
             ("runtime", json!(runtime)),
             ("source", json!(source)),
             ("entrypoint", json!(self.entrypoint)),
@@ -148,37 +148,38 @@ impl Deploy {
     }
 }
 
+fn lowercase(part: Option<&std::ffi::OsStr>) -> String {
+    part.unwrap_or_default().to_string_lossy().to_lowercase()
+}
+
 impl Prepared {
     pub async fn send(self, client: &Client, format: Format) -> Result<(), Failure> {
         let spinner = Spinner::start("deploying");
-        let function = self.deploy(async |endpoint, request| ask(client, endpoint, request).await).await?;
+        let function = self.deploy(client).await?;
         drop(spinner);
         output::show(format, &function, summary)
     }
 
-    /// Deploys by calling endpoints of `function` with `ask`, and returns the function.
-    pub async fn deploy(
-        mut self,
-        ask: impl AsyncFn(&'static str, Value) -> Result<Value, client::Error>,
-    ) -> Result<Value, Failure> {
+    /// Returns the function once it has compiled.
+    async fn deploy(mut self, client: &Client) -> Result<Value, Failure> {
         let name = self.request["name"].clone();
         if let Some(code) = &self.upload {
             let upload = sdk::hex(&rand::random::<[u8; 16]>());
             for (piece, at) in code.chunks(PIECE_BYTES).zip((0..).step_by(PIECE_BYTES)) {
                 let (content, at): (_, u64) = (wire::Bytes(piece.into()), at);
-                ask("Upload", json!({ "name": name, "upload": upload, "at": at, "content": content })).await?;
+                ask(client, "Upload", json!({ "name": name, "upload": upload, "at": at, "content": content })).await?;
             }
             self.request.insert("upload".into(), upload.into());
         }
         let request = Value::Object(self.request);
-        match ask("Deploy", request.clone()).await {
-            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask("Update", request).await?,
+        match ask(client, "Deploy", request.clone()).await {
+            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask(client, "Update", request).await?,
             deployed => deployed?,
         };
         let mut reads = tokio::time::interval(STATUS_READ_EVERY);
         loop {
             reads.tick().await;
-            let function = ask("Describe", json!({ "name": name })).await?["function"].take();
+            let function = ask(client, "Describe", json!({ "name": name })).await?["function"].take();
             match text(&function, "status").as_str() {
                 "Deployed" => return Ok(function),
                 "DeploymentError" => return Err(Failure::Run(printable(&text(&function, "error")))),

@@ -25,7 +25,7 @@ pub struct TriggerOptions {
 }
 
 /// The fields of a deployment that configure its trigger.
-pub const SETTINGS: [&str; 4] = ["group", "max_attempts", "backoff_ms", "max_backoff_ms"];
+const SETTINGS: [&str; 4] = ["group", "max_attempts", "backoff_ms", "max_backoff_ms"];
 
 impl TriggerOptions {
     /// Returns the fields that were given.

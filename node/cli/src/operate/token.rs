@@ -56,7 +56,7 @@ enum Verb {
 async fn warn_of_unknown_installations(target: &ConnectArgs, scopes: &[String]) -> Result<(), Failure> {
     for name in scopes.iter().filter_map(|scope| describe::installation_in(scope)) {
         if describe::installations(target).await?.iter().all(|installed| installed.name != name) {
-            output::remark(&format!("warning: {}", describe::not_installed(name)));
+            output::remark(&format!("warning: {}", node_push::model::package::not_installed(name)));
         }
     }
     Ok(())

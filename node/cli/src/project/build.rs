@@ -1,10 +1,12 @@
 //! Runs the `build` commands of a project's apps before a push reads their folders.
 
 use super::Result;
-use super::entries::Entries;
-use super::file::File;
+use super::adapters::TOOLS;
 use crate::failure::Failure;
 use crate::output;
+use node_push::model::file::File;
+use node_push::model::kind::Kind;
+use node_push::model::project::Project;
 use std::path::Path;
 use std::process::{Command, ExitStatus, Stdio};
 use std::{env, io};
@@ -18,9 +20,10 @@ pub enum Apps {
 
 pub fn run(file: &File, wanted: Apps) -> Result<()> {
     // The push reports the mistakes, so nothing is built for a file that has some.
-    let Entries { all, mistakes, .. } = Entries::of(file);
-    for app in all.iter().filter(|entry| mistakes.is_empty() && entry.kind.id == "app") {
-        let (Some(command), Some(folder)) = (app.get("build").as_str(), app.get("folder").as_str()) else { continue };
+    let project = Project::outline(&TOOLS, file);
+    for app in project.of_kind(Kind::App).filter(|_| project.mistakes.is_empty()) {
+        let code = app.spec.code();
+        let (Some(command), Some(folder)) = (code.build.typed(), code.folder.typed()) else { continue };
         if wanted == Apps::Missing && file.folder.join(folder).exists() {
             continue;
         }

@@ -1,20 +1,21 @@
 //! The part of `commons types` that describes the endpoints of the project's installations, or its own if it is a
 //! package.
 
-use super::api::strings;
-use super::file::File;
-use super::package::Package;
+use super::Result;
+use super::adapters::TOOLS;
 use super::typescript::{comment, inlined, pascal_case, type_of};
-use super::{Object, Result};
 use crate::failure::Failure;
+use node_push::commands::simulated::UNDER_TEST;
+use node_push::document::Object;
+use node_push::model::file::File;
+use node_push::model::json_schema::strings;
+use node_push::model::package::Package;
 use node_server::described;
 use serde_json::{Value, json};
 use service_package::{Declaration, Grant};
 use std::collections::BTreeMap;
 use wire::JsonObject;
 
-/// The name under which `commons test` installs a package.
-const UNDER_TEST: &str = "under-test";
 const SUFFIXES: [&str; 3] = ["Request", "Response", "Reason"];
 
 struct Endpoint {
@@ -35,8 +36,8 @@ impl EndpointTypes {
     /// Reads the interfaces. `taken` holds the names of the project's other types.
     pub fn of(file: &File, mut taken: Vec<String>) -> Result<EndpointTypes> {
         let packages = match file.is_package() {
-            true => vec![(UNDER_TEST.to_string(), Package::declared(&file.folder)?)],
-            false => Package::installed(file)?,
+            true => vec![(UNDER_TEST.to_string(), Package::read(&TOOLS, &file.folder)?)],
+            false => Package::installed(&TOOLS, file)?,
         };
         let mut all = EndpointTypes::default();
         for (installation, package) in packages {
@@ -47,8 +48,9 @@ impl EndpointTypes {
                 if *name != pascal_case(name) || !name.starts_with(|first: char| first.is_ascii_uppercase()) {
                     return Err(bad("an endpoint's name starts with a capital, and has only letters and digits"));
                 }
-                let declared: Declaration =
-                    serde_json::from_value(declared.clone()).map_err(|why| bad(&why.to_string()))?;
+                let declared: Declaration = serde_json::to_value(declared)
+                    .and_then(serde_json::from_value)
+                    .map_err(|why| bad(&why.to_string()))?;
                 let mut prefix = format!("{start}{name}");
                 while SUFFIXES.iter().any(|suffix| taken.contains(&format!("{prefix}{suffix}"))) {
                     prefix.push('_');
@@ -56,7 +58,7 @@ impl EndpointTypes {
                 taken.extend(SUFFIXES.map(|suffix| format!("{prefix}{suffix}")));
                 endpoints.push(Endpoint { prefix, name: name.clone(), declared });
             }
-            all.needs = file.is_package().then_some(package.needs);
+            all.needs = file.is_package().then(|| package.needs().to_vec());
         }
         Ok(all)
     }

@@ -1,7 +1,7 @@
 //! Declares the global client of deployed code. TypeScript refuses a second declaration, so a project keeps its own.
 
-use super::file::File;
 use crate::output;
+use node_push::model::file::File;
 use std::fs;
 use std::path::{Path, PathBuf};
 

@@ -1,10 +1,10 @@
 //! `commons init` writes a small project that works as it is.
 
-use super::kinds::Files;
 use super::{Result, pull};
 use crate::failure::Failure;
 use crate::{clients, output};
 use clap::{Args, ValueEnum};
+use node_push::model::archive::Files;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -104,4 +104,24 @@ pub fn files(folder: &str, template: Template) -> Files {
         Template::Service => SERVICE,
     };
     files.iter().map(|(path, text)| (path.into(), fill(text).into())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::project::adapters::TOOLS;
+    use node_push::model::file::File;
+    use node_push::model::project::Project;
+    use std::path::Path;
+
+    #[test]
+    fn a_folder_of_any_name_gives_a_valid_project() {
+        for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
+            for template in [Template::Plain, Template::React, Template::Service] {
+                let text = String::from_utf8(files(folder, template)[Path::new("commons.toml")].clone()).unwrap();
+                let project = Project::outline(&TOOLS, &File::parse(Path::new(""), &text).unwrap());
+                assert_eq!((project.name.as_str(), project.mistakes), (name, vec![]));
+            }
+        }
+    }
 }

@@ -1,17 +1,19 @@
 //! `commons types` describes the project's records and endpoints as TypeScript, or as JSON Schema for the tools of
 //! other languages. It needs no node.
 
-use super::api::{detail, strings};
+use super::adapters::TOOLS;
 use super::endpoint_types::EndpointTypes;
-use super::entries::Entries;
-use super::file::File;
-use super::kinds::Entry;
-use super::kinds::databases::{normal, parse_schemas};
 use super::typescript::{OPEN, inlined, object, pascal_case, property};
-use super::{Object, Result, declared, globals};
+use super::{Result, globals};
 use crate::failure::Failure;
 use crate::output;
 use clap::Args;
+use node_push::document::Object;
+use node_push::model;
+use node_push::model::file::File;
+use node_push::model::json_schema::strings;
+use node_push::model::kind::{Kind, normal};
+use node_push::model::project::Definition;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
@@ -61,24 +63,25 @@ pub struct Project {
 
 impl Project {
     pub fn of(file: &File) -> Result<Project> {
-        let Entries { all, mistakes, .. } = Entries::of(file);
-        if let Some(mistake) = mistakes.into_iter().next() {
-            return Err(Failure::Usage(mistake));
+        let outline = model::project::Project::outline(&TOOLS, file);
+        if let Some(mistake) = outline.mistakes.first() {
+            return Err(Failure::Usage(mistake.to_string()));
         }
         let mut project =
             Project { tables: vec![], actors: vec![], workflows: vec![], endpoints: EndpointTypes::default() };
-        for Entry { kind, name, path, mut value, .. } in all {
-            let code = name.first().cloned().zip(value.get("file").and_then(Value::as_str).map(String::from));
-            match kind.path[0] {
-                "databases" => {
-                    parse_schemas(&mut value).map_err(|why| Failure::Usage(file.mistake(&path, &detail(&why))))?;
-                    for (table, definition) in value.get("tables").and_then(Value::as_object).into_iter().flatten() {
+        for Definition { kind, name, path, spec, .. } in outline.entries {
+            let code = name.first().cloned().zip(spec.code().file.typed().cloned());
+            match kind {
+                Kind::Database => {
+                    let mut database = spec.database().clone();
+                    database.parse_schemas().map_err(|why| Failure::Usage(file.mistake(&path, &why.detail())))?;
+                    for (table, definition) in database.tables.iter() {
                         project.add(&format!("{}/", path[1]), table, definition);
                     }
                 }
-                "tables" => project.add("", &path[1], &Value::Null),
-                "actors" => project.actors.extend(code),
-                "workflows" => project.workflows.extend(code),
+                Kind::Table => project.add("", &path[1], spec.table()),
+                Kind::Actor => project.actors.extend(code),
+                Kind::Workflow => project.workflows.extend(code),
                 _ => {}
             }
         }
@@ -91,10 +94,9 @@ impl Project {
         Ok(project)
     }
 
-    fn add(&mut self, database: &str, table: &str, definition: &Value) {
+    fn add(&mut self, database: &str, table: &str, definition: &model::database::Table) {
         // Old names are left out, so that the compiler finds the code that still uses them.
-        let mut definition = definition.clone();
-        declared::use_current_names(&mut definition);
+        let definition = definition.with_current_names();
         let name = format!("{database}{table}");
         let mut type_name = pascal_case(&name);
         if !type_name.starts_with(|letter: char| letter.is_ascii_alphabetic()) {
@@ -112,8 +114,7 @@ impl Project {
             type_name.push('_');
         }
 
-        let mut schema =
-            inlined(&definition["schema"], &definition["schema"], 0).as_object().cloned().unwrap_or_default();
+        let mut schema = inlined(&definition.schema, &definition.schema, 0).as_object().cloned().unwrap_or_default();
         let mut properties = schema.get("properties").and_then(Value::as_object).cloned().unwrap_or_default();
         let is_open = properties.is_empty() && ["allOf", "anyOf", "oneOf"].iter().all(|key| !schema.contains_key(*key));
         let mut given = strings(schema.get("required").unwrap_or(&Value::Null));
@@ -121,21 +122,15 @@ impl Project {
             properties.iter().filter(|(_, one)| one.get("default").is_some()).map(|(name, _)| name.clone()).collect();
         properties.shift_insert(0, "id".into(), json!({ "type": "string" }));
         filled.insert(0, "id".into());
-        let pairs = |key: &str| {
-            definition[key]
-                .as_object()
-                .into_iter()
-                .flatten()
-                .map(|(field, text)| (field.clone(), text.as_str().unwrap_or_default().trim()))
-        };
         let mut references = vec![];
-        for (field, text) in pairs("references") {
+        for (field, text) in definition.references.cloned() {
             let kind = if given.contains(&field) { json!("string") } else { json!(["string", "null"]) };
             properties.entry(&field).or_insert(json!({ "type": kind }));
             references
                 .push((field, normal(&format!("{database}{}", text.split_whitespace().next().unwrap_or_default()))));
         }
-        for (field, setter) in pairs("fields") {
+        for (field, setter) in definition.fields.cloned() {
+            let setter = setter.trim();
             let is_text = ["creator", "created_at", "updated_at"].contains(&setter);
             properties.entry(&field).or_insert(if is_text { json!({ "type": "string" }) } else { json!({}) });
             // A record that an ordinary token creates has no creator.
@@ -143,7 +138,7 @@ impl Project {
                 filled.push(field);
             }
         }
-        for (field, _) in pairs("backfill") {
+        for (field, _) in definition.backfill.cloned() {
             if properties.contains_key(&field) && !filled.contains(&field) {
                 filled.push(field);
             }

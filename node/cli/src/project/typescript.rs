@@ -1,7 +1,7 @@
 //! Writes a JSON Schema as a TypeScript type.
 
-use super::api::{items, strings};
 use crate::output;
+use node_push::model::json_schema::{items, strings};
 use serde_json::{Value, json};
 
 /// After this many `$ref`s in a row, a type becomes `unknown`. That ends a recursion, which a push would refuse.

@@ -1,8 +1,7 @@
 //! Follows the edits of a project, for `commons push --watch`.
 
-use super::file::File;
 use crate::output;
-use serde_json::Value;
+use node_push::model::file::{self, File};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -34,8 +33,8 @@ pub fn follow(folder: &Path, environment: Option<&str>, push: impl Fn()) -> ! {
 /// endless pushes.
 fn stamps(folder: &Path, environment: Option<&str>) -> Stamps {
     let mut stamps = Stamps::new();
-    add(&mut stamps, &folder.join(super::file::NAME), &|_| true);
-    add(&mut stamps, &folder.join(super::file::SERVICES), &|path| path.ends_with(super::file::NAME));
+    add(&mut stamps, &folder.join(file::NAME), &|_| true);
+    add(&mut stamps, &folder.join(file::SERVICES), &|path| path.ends_with(file::NAME));
     let is_code = |path: &Path| {
         let extension = path.extension().unwrap_or_default().to_string_lossy();
         ["js", "mjs", "cjs", "jsx", "ts", "mts", "cts", "tsx", "wasm", "wat"].contains(&&*extension)
@@ -43,8 +42,8 @@ fn stamps(folder: &Path, environment: Option<&str>) -> Stamps {
     add(&mut stamps, &Path::new(".").join(folder), &is_code);
     let root =
         File::read(folder).and_then(|file| file.in_environment(environment)).map(|file| file.root).unwrap_or_default();
-    let entries = root.values().filter_map(Value::as_object).flat_map(|all| all.values());
-    for path in entries.flat_map(|entry| [&entry["file"], &entry["folder"]]).filter_map(Value::as_str) {
+    let folders = root.apps.values().filter_map(|app| app.folder.typed());
+    for path in root.scripts().filter_map(|code| code.file.typed()).chain(folders) {
         add(&mut stamps, &folder.join(path), &|_| true);
     }
     stamps

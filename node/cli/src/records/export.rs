@@ -4,10 +4,11 @@ use super::file::csv::{COLUMNS_MAX, needs_guard};
 use super::file::{FileFormat, Record};
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use crate::project::declared;
 use clap::Args;
 use client::Client;
 use indicatif::{ProgressBar, ProgressFinish};
+use node_push::document::Document;
+use node_push::model::database::Table;
 use serde_json::{Value, json};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, Seek, Write};
@@ -57,12 +58,12 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
 
 fn remove_old_names(records: &mut Value, definition: &Value) {
     let records = records.as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut);
-    for record in records.filter(|_| definition["renamed"].is_object()) {
+    let table = Table::parse(definition.clone());
+    for record in records.filter(|_| table.renamed.is_given()) {
         // The digests name the fields that were current when the page was read.
         let Some(digests) = record.shift_remove("_renamed") else { continue };
-        let is_old = |name: &str| {
-            digests.get(name).is_none() && declared::names(definition, name).iter().any(|it| digests.get(it).is_some())
-        };
+        let is_old =
+            |name: &str| digests.get(name).is_none() && table.names(name).iter().any(|it| digests.get(it).is_some());
         record.retain(|name, _| !is_old(name));
     }
 }

@@ -1,7 +1,8 @@
 //! Sets the keys of `[services.NAME]` in the text of a project file, and leaves every other byte as it is.
 
-use crate::project::file::{File, SERVICES, dotted};
-use crate::project::{Object, render};
+use node_push::document::{Document, Object};
+use node_push::model::file::{File, SERVICES, dotted};
+use node_push::model::render;
 use serde_json::Value;
 use std::ops::Range;
 use std::path::Path;
@@ -16,7 +17,7 @@ pub fn set(text: &str, name: &str, keys: &Object) -> Option<String> {
 
 /// TOML has several ways to write a table, so this tries the edit for each, and takes one that has the right meaning.
 fn set_one(text: &str, name: &str, key: &str, value: &Value) -> Option<String> {
-    let meaning = |text: &str| File::parse(Path::new(""), text).ok().map(|file| Value::from(file.root));
+    let meaning = |text: &str| File::parse(Path::new(""), text).ok().map(|file| Value::from(file.root.to_object()));
     let mut wanted = meaning(text)?;
     let old = std::mem::replace(&mut wanted[SERVICES][name][key], value.clone());
     if old == *value {

@@ -3,8 +3,8 @@
 
 use crate::failure::Failure;
 use crate::project::Result;
-use crate::project::kinds::Files;
-use crate::project::package::tree;
+use node_push::model::archive::Files;
+use node_push::read::tree;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -40,7 +40,7 @@ pub fn read(url: &str, fragment: &str) -> Result<(Files, String)> {
             continue;
         }
         let ["100644" | "100755", _, object, size] = about.split_whitespace().collect::<Vec<_>>()[..] else {
-            return Err(tree::irregular(&path));
+            return Err(tree::irregular(&path).into());
         };
         bytes += size.parse::<u64>().unwrap_or_default();
         tree::check_size(files.len() + 1, bytes)?;

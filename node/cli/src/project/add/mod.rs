@@ -3,15 +3,19 @@
 mod edit;
 mod git;
 
-use super::api::{detail, strings};
-use super::file::{self, File, SERVICES};
-use super::kinds::{Files, services};
-use super::package::{Package, is_texts, tree};
-use super::{Object, Result};
+use super::Result;
+use super::adapters::TOOLS;
 use crate::failure::Failure;
 use crate::output;
 use clap::Args;
-use serde_json::{Value, json};
+use node_push::document::Document;
+use node_push::model::archive::Files;
+use node_push::model::file::{self, File, SERVICES};
+use node_push::model::package::Package;
+use node_push::model::spec::Installation;
+use node_push::read::tree;
+use serde_json::json;
+use service_package::Grant;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -58,22 +62,22 @@ pub fn run(asked: &Add) -> Result<()> {
     let staged = staging.path().join("new");
     tree::write(&staged, &files)?;
     let shown = staged.strip_prefix(".").unwrap_or(&staged).display().to_string();
-    let package = Package::read(&staged).map_err(|why| Failure::Usage(detail(&why).replace(&shown, &source)))?;
+    let package = Package::read(&TOOLS, &staged).and_then(|package| package.deployable(&TOOLS).map(|_| package));
+    let package = package.map_err(|why| Failure::Usage(why.detail().replace(&shown, &source)))?;
 
-    let own_name = package.file.root.get("name").and_then(Value::as_str);
-    let name = asked.name.as_deref().or(own_name).unwrap_or_default();
-    services::check_name(name).map_err(|why| Failure::Usage(format!("{}. Choose one with --as", detail(&why))))?;
+    let name = asked.name.as_deref().unwrap_or(&package.file.root.name);
+    service_package::check_name(name).map_err(|why| Failure::Usage(format!("{}. Choose one with --as", why.detail)))?;
     let grants = grants(&host, name, &package, &asked.grants)?;
     let target = host.folder.join(SERVICES).join(name);
     let verb = if target.exists() { "updated" } else { "added" };
     if target.exists() && !asked.force {
         check_unedited(&target, &files)?;
     }
-    let keys = [("source", json!(source)), ("commit", json!(commit)), ("grants", json!(grants))];
-    let keys: Object = keys.into_iter().map(|(key, value)| (key.into(), value)).collect();
+    let entry =
+        Installation { source: source.into(), commit: commit.into(), grants: grants.into(), ..Installation::default() };
     let path = project.join(file::NAME).canonicalize().map_err(failed)?;
     let text = std::fs::read_to_string(&path).or_else(|_| wire::text_file::read(&path)).map_err(failed)?;
-    let text = edit::set(&text, name, &keys).ok_or_else(|| not_a_section(&host, name))?;
+    let text = edit::set(&text, name, &entry.to_object()).ok_or_else(|| not_a_section(&host, name))?;
     std::fs::write(staged.join(ADDED), format!("{:#}\n", json!(digests(&files)))).map_err(failed)?;
     replace(&staged, &target, &path, &text).map_err(failed)?;
     output::line(&output::one_line(&format!("{verb} {}", target.display())));
@@ -109,18 +113,20 @@ fn not_a_section(host: &File, name: &str) -> Failure {
 
 /// Returns the grants that the entry has, followed by the new ones. They must meet the package's needs.
 fn grants(host: &File, name: &str, package: &Package, new: &[String]) -> Result<Vec<String>> {
-    let all = host.root.get(SERVICES).unwrap_or(&Value::Null);
-    let are_tables = [all, &all[name]].iter().all(|it| it.is_null() || it.is_object());
-    if !are_tables || !all[name].get("grants").is_none_or(is_texts) {
+    let all = &host.root.services;
+    let entry = all.get(name).unwrap_or(Installation::empty());
+    if all.mistyped().is_some() || !entry.rest.is_table() || entry.grants.mistyped().is_some() {
         return Err(not_a_section(host, name));
     }
-    let mut grants = strings(&all[name]["grants"]);
+    let mut grants = entry.grants.cloned();
     for grant in new {
         if !grants.contains(grant) {
             grants.push(grant.clone());
         }
     }
-    grants.iter().chain(&package.needs).try_for_each(|grant| services::check_grant(grant))?;
+    for grant in grants.iter().chain(package.needs()) {
+        Grant::parse(grant).map_err(|error| Failure::Usage(error.detail))?;
+    }
     let flags: String = package.ungranted(&grants).iter().map(|need| format!(" --grant {need}")).collect();
     if !flags.is_empty() {
         return Err(Failure::Usage(format!(
@@ -139,7 +145,7 @@ fn check_unedited(copy: &Path, new: &Files) -> Result<()> {
     let refuse = |why: String| Failure::Usage(format!("{why}. Nothing was changed. Pass --force to replace the copy"));
     let added: BTreeMap<String, String> =
         serde_json::from_str(&wire::text_file::read(copy.join(ADDED)).unwrap_or_default()).unwrap_or_default();
-    let (now, new) = (digests(&tree::read(copy).map_err(|why| refuse(detail(&why)))?), digests(new));
+    let (now, new) = (digests(&tree::read(copy).map_err(|why| refuse(why.detail()))?), digests(new));
     let is_edited = |path: &&String| now.get(*path) != added.get(*path) && now.get(*path) != new.get(*path);
     // Files such as `.env` and `.git` are never copied in, so they are the user's.
     let names = copy.read_dir().map_err(failed)?.flatten().map(|found| found.file_name().display().to_string());

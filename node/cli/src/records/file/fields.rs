@@ -1,6 +1,7 @@
 //! The fields of a table, as far as an import needs to know them: their names and types.
 
-use crate::project::declared;
+use node_push::document::Document;
+use node_push::model::database::Table;
 use serde_json::Value;
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -125,21 +126,20 @@ impl Fields {
         );
         all.iter_mut().for_each(|field| field.is_required = required.contains(&field.name.as_str()));
         // `db` resolves old names and ignores dropped fields, so a file from before such a change can be imported.
-        let filled = entries(&table["backfill"]);
-        let dropped = table["dropped"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let declared = Table::parse(table.clone());
+        let (filled, dropped) = (&declared.backfill, declared.dropped.iter().map(String::as_str));
         all.extend(dropped.chain(filled.keys().map(String::as_str)).map(|name| Field::new(name, None)));
         for mut field in std::mem::take(&mut all) {
             field.has_default |= filled.contains_key(&field.name);
             // A column with an old spelling of the current name must match that name, which stays valid.
-            let current = declared::current(table, &field.name);
-            let names =
-                declared::names(table, current).into_iter().filter(|it| *it == current || !is_alike(it, current));
+            let current = declared.current(&field.name);
+            let names = declared.names(current).into_iter().filter(|it| *it == current || !is_alike(it, current));
             all.extend(names.map(|name| Field { name: name.into(), ..field.clone() }));
         }
         let is_closed = schema["additionalProperties"] == false && schema["patternProperties"].is_null();
         let renamed = renamed.into_iter().map(|(from, to)| (from, to, Cell::new(false))).collect();
-        let old_names = entries(&table["renamed"]);
-        let names = old_names.keys().map(|old| declared::names(table, old).into_iter().map(String::from).collect());
+        let old_names = &declared.renamed;
+        let names = old_names.keys().map(|old| declared.names(old).into_iter().map(String::from).collect());
         Fields { all, is_closed, renamed, names: names.collect() }
     }
 

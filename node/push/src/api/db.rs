@@ -1,0 +1,131 @@
+//! The endpoints of `db`.
+
+use super::endpoint::{
+    Both, ByDatabase, ByField, ByName, ByTable, Command, Cursor, Listing, Nothing, Query, Warnings, command, listing,
+    query,
+};
+use crate::document::{Field, Object};
+use crate::model::database::{Database, Index, Rules};
+use crate::model::live::{Count, DatabaseState, TableState};
+use crate::model::migration::{Address, ConversionStatus, Converted};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+pub const LIST_DATABASES: Listing<Nothing, String> = listing("db.ListDatabases", "databases");
+pub const DESCRIBE_DATABASE: Query<ByDatabase, Both<DatabaseState, Object>> = query("db.DescribeDatabase");
+pub const EXPORT_DATABASE: Query<Both<ByDatabase, Cursor>, Records> = query("db.ExportDatabase");
+pub const SET_SCHEMA: Command<Both<ByDatabase, Database>, Warnings> = command("db.SetSchema");
+
+pub const LIST_TABLES: Listing<Nothing, String> = listing("db.ListTables", "tables");
+pub const DESCRIBE_TABLE: Query<ByTable, Both<TableState, TableLimits>> = query("db.DescribeTable");
+pub const READ_RULES: Query<ByTable, Rules> = query("db.ReadRules");
+pub const READ: Query<ReadRecords, Records> = query("db.Read");
+pub const COUNT: Query<CountRecords, Counted> = query("db.Count");
+pub const SET_RULES: Command<Both<ByTable, Rules>, Warnings> = command("db.SetRules");
+pub const CONFIGURE_TABLE: Command<Both<ByTable, TableLimits>> = command("db.ConfigureTable");
+pub const CONFIGURE_SEARCH: Command<Both<ByTable, SearchedFields>> = command("db.ConfigureSearch");
+pub const CREATE_INDEX: Command<Both<ByTable, Index>> = command("db.CreateIndex");
+pub const DROP_INDEX: Command<Both<ByTable, ByField>> = command("db.DropIndex");
+
+pub const READ_CONVERSION: Query<ReadConversion, ConversionPage> = query("db.ReadConversion");
+pub const CONVERT: Command<Convert, Taken> = command("db.Convert");
+pub const RECORD_MIGRATION: Command<Both<ByDatabase, ByName>> = command("db.RecordMigration");
+
+#[derive(Serialize, Deserialize)]
+pub struct TableLimits {
+    pub split_rows: Field<i64>,
+    pub max_rows: Field<i64>,
+    pub scan_rows: Field<i64>,
+}
+
+#[derive(Serialize)]
+pub struct SearchedFields {
+    pub fields: Field<Vec<String>>,
+}
+
+#[derive(Serialize)]
+pub struct ReadRecords {
+    pub table: String,
+    pub limit: u32,
+    pub cursor: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Records {
+    pub records: Vec<Value>,
+    pub cursor: String,
+    /// Only an export has the table and the ids.
+    pub table: String,
+    pub ids: Vec<String>,
+}
+
+#[derive(Serialize)]
+pub struct CountRecords {
+    pub table: String,
+    pub query: String,
+}
+
+#[derive(Deserialize)]
+pub struct Counted {
+    pub count: Count,
+}
+
+#[derive(Serialize)]
+pub struct ReadConversion {
+    #[serde(flatten)]
+    pub address: Address,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct ConversionPage {
+    pub status: ConversionStatus,
+    pub records: Vec<Value>,
+    /// The records as they were before their last edit.
+    pub earlier: Vec<Value>,
+    pub positions: Vec<String>,
+    pub versions: Vec<String>,
+    pub more: bool,
+    /// Whether the table is closed to other writes.
+    pub held: Option<bool>,
+}
+
+#[derive(Serialize)]
+pub struct Convert {
+    #[serde(flatten)]
+    pub address: Address,
+    /// Without a step, the call stores `records`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub step: Option<ConvertStep>,
+    pub fills: Vec<String>,
+    pub records: Vec<Converted>,
+}
+
+#[derive(Clone, Copy, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ConvertStep {
+    Begin,
+    Switch,
+    Finish,
+    Cancel,
+    Reopen,
+}
+
+impl Convert {
+    pub fn store(address: Address, records: Vec<Converted>) -> Convert {
+        Convert { address, step: None, fills: vec![], records }
+    }
+
+    pub fn step(address: Address, step: ConvertStep) -> Convert {
+        Convert { step: Some(step), ..Convert::store(address, vec![]) }
+    }
+}
+
+#[derive(Deserialize)]
+pub struct Taken {
+    pub taken: usize,
+    pub status: ConversionStatus,
+}

@@ -1,0 +1,60 @@
+//! The endpoints of `package`.
+
+use super::endpoint::{ByName, Command, Nothing, Query, command, query};
+use crate::document::Map;
+use crate::model::snapshot::Compatibility;
+use crate::model::spec::Interface;
+use serde::{Deserialize, Serialize};
+
+pub const READ: Query<ByName, StoredInstallation> = query("package.Read");
+pub const LIST: Query<Nothing, serde::de::IgnoredAny> = query("package.List");
+pub const DESCRIBE: Query<Nothing, Interfaces> = query("package.Describe");
+pub const CHECK: Query<DryRun, Compatibility> = query("package.Prepare");
+pub const PREPARE: Command<Install> = command("package.Prepare");
+pub const ACTIVATE: Command<Install> = command("package.Activate");
+pub const REMOVE: Command<ByName> = command("package.Remove");
+
+#[derive(Deserialize)]
+pub struct StoredInstallation {
+    pub installation: InstallationState,
+    pub interface: Interface,
+}
+
+#[derive(Deserialize)]
+pub struct InstallationState {
+    pub id: String,
+    pub status: String,
+    pub grants: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+pub struct Interfaces {
+    pub interfaces: Map<serde::de::IgnoredAny>,
+}
+
+#[derive(Serialize)]
+pub struct Install {
+    name: String,
+    interface: Interface,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    grants: Option<Vec<String>>,
+    breaking: bool,
+}
+
+#[derive(Serialize)]
+pub struct DryRun {
+    #[serde(flatten)]
+    request: Install,
+    dry_run: bool,
+}
+
+impl Install {
+    /// The planner decides on breaking changes under the account's lock, so the cluster need not.
+    pub fn new(name: &str, interface: &Interface, grants: Option<Vec<String>>) -> Install {
+        Install { name: name.into(), interface: interface.clone(), grants, breaking: true }
+    }
+
+    pub fn dry_run(self) -> DryRun {
+        DryRun { request: self, dry_run: true }
+    }
+}

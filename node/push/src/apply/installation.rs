@@ -1,0 +1,48 @@
+//! Sets the grants, the copies of secrets and the interface of an installation.
+
+use super::store;
+use crate::api::calls::Writer;
+use crate::api::package::{self, Install};
+use crate::error::Result;
+use crate::fetch::{self, stored};
+use crate::model::notes::Declared;
+use crate::model::spec::as_set;
+use crate::model::step::{Entry, Step};
+
+fn grant(api: &Writer, entry: &mut Entry, grants: Vec<String>) -> Result<()> {
+    if entry.old().installation().grants.typed() != Some(&grants) {
+        api.write(package::PREPARE, Install::new(&entry.name[0], &entry.spec.installation().interface, Some(grants)))?;
+        entry.live = fetch::entries::installation(api, &entry.name[0])?;
+    }
+    Ok(())
+}
+
+/// Creates the installation if necessary, and gives it the grants and secrets of both its old and its new code.
+pub fn open(api: &Writer, entry: &mut Entry, declared: &Declared) -> Result<()> {
+    // With its note, `--prune` finds the installation even if this push is killed.
+    if entry.live.is_none() {
+        store::note(api, &entry.note)?;
+    }
+    let both = as_set([entry.old(), &entry.spec].into_iter().flat_map(|spec| spec.installation().grants.iter()));
+    grant(api, entry, both)?;
+    let inside = api.inside(&entry.name[0]);
+    for (key, original) in declared.secrets.iter() {
+        if let Some(value) = stored::value(api, original)? {
+            store::value(&inside, key, &value)?;
+        }
+    }
+    Ok(())
+}
+
+/// Switches to the new interface, and ends the grants that only the old code had.
+pub fn activate(api: &Writer, entry: &mut Entry) -> Result<()> {
+    let new = entry.spec.installation().clone();
+    if entry.old().installation().interface != new.interface || entry.live.iter().any(|live| live.problem.is_some()) {
+        api.write(package::ACTIVATE, Install::new(&entry.name[0], &new.interface, None))?;
+    }
+    grant(api, entry, new.grants.cloned())
+}
+
+pub fn delete_unused_copies(inside: &Writer, step: &Step) -> Result<()> {
+    stored::unused_copies(inside, &step.declared.secrets)?.iter().try_for_each(|key| store::delete(inside, key))
+}

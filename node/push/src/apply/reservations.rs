@@ -1,0 +1,72 @@
+//! Tells topics where the consumers of a release start and stop, as [`crate::plan::triggers`] describes.
+
+use crate::api::calls::Writer;
+use crate::api::endpoint::Both;
+use crate::api::event::{self, ByGroup, Reserve};
+use crate::error::{Error, Result};
+use crate::model::file::dotted;
+use crate::model::history::Reservation;
+use crate::model::step::Step;
+use crate::plan::triggers::{gained, lost, new_group, old_group, predecessor};
+use crate::report::Report;
+use std::time::Duration;
+use wire::error::reasons::UPGRADE_PENDING;
+
+/// A reservation is tried briefly at first, because the client repeats it until its deadline during an upgrade.
+const FIRST_DEADLINE: Duration = Duration::from_secs(3);
+
+/// Ends the reservations that are not `wanted`, because the code that stays may do the work for their events.
+pub fn cancel(api: &Writer, reservations: &[Reservation], wanted: &[Reservation]) -> Result<()> {
+    for Reservation { installation, topic, group } in reservations.iter().filter(|it| !wanted.contains(it)) {
+        let inside = installation.as_ref().map(|name| api.inside(name));
+        try_reserve(inside.as_ref().unwrap_or(api), topic, group, Reserve { cancel: true, ..Reserve::default() })?;
+    }
+    Ok(())
+}
+
+/// Tells the topics where their new consumers start.
+pub fn reserve(api: &Writer, report: &Report, steps: &[&Step]) -> Result<()> {
+    for new in steps {
+        let Some(topic) = gained(new) else { continue };
+        let mut request = Reserve::default();
+        match predecessor(steps, new).map(old_group) {
+            Some(old) if old == new_group(new) => continue,
+            Some(old) => request.replaces = Some(old),
+            None => request.resume = new.restored.is_some() || !new.entry.spec.code().group.is_empty(),
+        }
+        if let Some(why) = try_reserve(api, topic, &new_group(new), request)? {
+            let path = dotted(&new.entry.path);
+            report.warn(&format!("{path} can miss events of the topic {topic}, which cannot be reserved: {why}"));
+        }
+    }
+    Ok(())
+}
+
+/// Lets the consumers that a rollback or a failed push takes away continue when they are pushed again.
+pub fn keep_positions(api: &Writer, report: &Report, steps: &[&Step]) -> Result<()> {
+    for old in steps {
+        let Some(topic) = lost(old) else { continue };
+        let request = Reserve { cancel: true, resume: true, replaces: None };
+        if let Some(why) = try_reserve(api, topic, &old_group(old), request)? {
+            report.warn(&format!("{} loses its position in the topic {topic}: {why}", dotted(&old.entry.path)));
+        }
+    }
+    Ok(())
+}
+
+/// Calls `event.ReserveTrigger`, and returns the reason if it is not offered.
+fn try_reserve(api: &Writer, topic: &str, group: &str, request: Reserve) -> Result<Option<String>> {
+    let call = |api: &Writer| match api.write(event::RESERVE_TRIGGER, Both(ByGroup::new(topic, group), request.clone()))
+    {
+        Err(why) if is_not_offered(&why) => Ok(Some(why.detail())),
+        result => result.map(|_| None),
+    };
+    call(&api.with_deadline(FIRST_DEADLINE)).or_else(|_| call(api))
+}
+
+/// Returns whether the token, the account's quota or the cluster's release does not allow a call. A push that worked
+/// before there were reservations must still work then.
+fn is_not_offered(why: &Error) -> bool {
+    let Some(error) = why.answer() else { return false };
+    error.code < 500 || error.code == 507 || error.is(&UPGRADE_PENDING)
+}

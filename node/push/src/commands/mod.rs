@@ -1,0 +1,8 @@
+//! What the command line and `commons test` call.
+
+pub mod account;
+mod pull;
+mod pull_package;
+pub mod push;
+pub mod rollback;
+pub mod simulated;

@@ -1,0 +1,88 @@
+//! Reads what earlier pushes have stored in the account.
+
+use crate::api::calls::Reader;
+use crate::api::code::{self, CopyPath, FileReply};
+use crate::api::secret;
+use crate::document::Map;
+use crate::error::{Error, Result};
+use crate::model::archive::{self, Files};
+use crate::model::earlier::Earlier;
+use crate::model::file::File;
+use crate::model::history::{self, History, Release};
+use crate::model::notes::{self, ArchiveCopy, Note, Stored, Versioned, digest};
+use crate::model::package::COPY_PREFIX;
+use crate::model::secrets::Secret;
+use flate2::read::GzDecoder;
+use std::io::BufReader;
+
+pub fn value(api: &Reader, key: &str) -> Result<Option<String>> {
+    Ok(api.find(secret::GET, key.into())?.map(|secret| secret.value))
+}
+
+pub fn versioned<T: Stored>(api: &Reader) -> Result<Vec<Versioned<T>>> {
+    let mut all = vec![];
+    for key in api.list(secret::LIST, format!("{}/{}/", notes::PREFIX, T::FOLDER).into())? {
+        let Some(Secret { value, version, updated }) = api.find(secret::GET, key.clone().into())? else { continue };
+        let foreign = |_| Error::Run(format!("the secret {key} is not a note that a push has written"));
+        let note = serde_json::from_str(&value).map_err(foreign)?;
+        let time = updated.parse().map_err(|why| Error::Run(format!("the secret {key} has no valid time: {why}")))?;
+        all.push(Versioned { note, version, time });
+    }
+    Ok(all)
+}
+
+pub fn notes<T: Stored>(api: &Reader) -> Result<Vec<T>> {
+    Ok(versioned(api)?.into_iter().map(|stored| stored.note).collect())
+}
+
+/// Returns the account's environment if it is not the file's. An account without one has the empty name.
+pub fn other_environment(api: &Reader, file: &File) -> Result<Option<String>> {
+    if file.environments.is_empty() {
+        return Ok(None);
+    }
+    let name = value(api, &notes::environment_key(&file.root.name))?.unwrap_or_default();
+    Ok(Some(name).filter(|name| *name != file.environment))
+}
+
+pub fn history(api: &Reader) -> Result<History> {
+    let Some(list) = value(api, history::KEY)? else { return Ok(History::default()) };
+    let damaged =
+        |_| Error::Run(format!("the secret {} is not a list of releases. Delete it to start anew", history::KEY));
+    serde_json::from_str(&list).map(History).map_err(damaged)
+}
+
+/// Returns the state before a release, if it is still stored.
+pub fn earlier(api: &Reader, release: &Release) -> Result<Option<Earlier>> {
+    let mut packed = vec![];
+    for key in release.keys() {
+        let Some(piece) = value(api, &key)? else { return Ok(None) };
+        packed.extend(from_base64(piece));
+    }
+    Ok(serde_json::from_reader(BufReader::new(GzDecoder::new(&packed[..]))).ok())
+}
+
+/// Returns an app's files, or `None` if their copy has been changed or deleted.
+pub fn app_files(api: &Reader, app: &str, copy: &ArchiveCopy) -> Result<Option<Files>> {
+    let mut packed = vec![];
+    for piece in 0..*copy.pieces {
+        let Some(FileReply { file }) = api.find(code::READ_COPY, CopyPath::new(app, piece))? else { return Ok(None) };
+        packed.extend(if file.encoding == "base64" { from_base64(file.content) } else { file.content.into_bytes() });
+    }
+    (*copy.digest == digest(&packed)).then(|| archive::unpack(&packed)).transpose()
+}
+
+fn from_base64(text: String) -> Vec<u8> {
+    serde_json::from_value::<wire::Bytes>(text.into()).unwrap_or_default().0
+}
+
+/// Returns a digest of everything that has been pushed into an installation.
+pub fn contents(host: &Reader, name: &str) -> Result<String> {
+    Ok(digest(notes::<Note>(&host.inside(name))?.into_iter().map(|note| note.seen).collect::<String>()))
+}
+
+/// Returns the keys of the copies of secrets that an installation should no longer have.
+pub fn unused_copies(inside: &Reader, copies: &Map<String>) -> Result<Vec<String>> {
+    let mut keys = inside.list(secret::LIST, COPY_PREFIX.into())?;
+    keys.retain(|key| !copies.contains_key(key));
+    Ok(keys)
+}

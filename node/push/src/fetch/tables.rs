@@ -1,0 +1,121 @@
+//! Reads databases, standalone tables and their records.
+
+use crate::api::calls::Reader;
+use crate::api::db::{self, CountRecords, ReadRecords};
+use crate::api::endpoint::{Both, Cursor};
+use crate::document::{Document, to_json};
+use crate::error::Result;
+use crate::model::database::{Index, Rules, Table};
+use crate::model::diff;
+use crate::model::kind::Kind;
+use crate::model::live::{Count, DatabaseState, IndexState, Live, TableState};
+use crate::model::spec::as_number;
+use crate::model::step::Entry;
+use serde_json::Value;
+
+pub fn database(api: &Reader, name: &str) -> Result<Option<Live>> {
+    let Some(Both(state, reply)) = api.find(db::DESCRIBE_DATABASE, name.into())? else { return Ok(None) };
+    let mut database = api.tools.spec_in(Kind::Database, reply).database().clone();
+    // An older cluster has no `strict`, and neither have the digests that its pushes stored.
+    database.strict.omit_zero();
+    for (_, table) in database.tables_mut().filter(|(_, table)| table.rest.is_table()) {
+        *table = Table::parse(table.to_object().into_iter().filter(|(_, value)| !value.is_null()).collect());
+    }
+    let mut live = Live::of(database);
+    for table in state.declared() {
+        let (place, Count(misfits)) = (format!("tables.{}: ", table.name), table.misfit_count);
+        review_indexes(&mut live, table, &place);
+        if misfits > 0 {
+            live.warnings.push(format!("{place}{misfits} records do not fit. db.ValidateRecords lists them"));
+        }
+    }
+    Ok(Some(Live { database: state, ..live }))
+}
+
+/// Returns the state of a database's records, which is empty if it does not exist.
+pub fn state(api: &Reader, name: &str) -> Result<DatabaseState> {
+    Ok(database(api, name)?.unwrap_or_default().database)
+}
+
+pub fn standalone(api: &Reader, name: &str) -> Result<Option<Live>> {
+    let found = if name.contains('/') { None } else { api.find(db::DESCRIBE_TABLE, name.into())? };
+    let Some(Both(state, limits)) = found else { return Ok(None) };
+    let rules = Rules::parse(diff::without_zeros(&api.read(db::READ_RULES, name.into())?).into());
+    let (mut indexes, mut search) = (vec![], vec![]);
+    for IndexState { field: name, unique, .. } in &state.indexes {
+        if let Some(fields) = name.strip_prefix("search").and_then(|list| serde_json::from_str(list).ok()) {
+            search = fields;
+            continue;
+        }
+        let fields =
+            if name.contains(['`', '"']) { vec![name.clone()] } else { name.split(',').map(String::from).collect() };
+        let mut index = Index { fields: fields.into(), unique: (*unique).into(), ..Index::default() };
+        index.unique.omit_zero();
+        indexes.push(index);
+    }
+    indexes.sort_by_key(to_json);
+    let table = Table {
+        rules: rules.into(),
+        indexes: indexes.into(),
+        search: search.into(),
+        split_rows: as_number(&limits.split_rows),
+        max_rows: as_number(&limits.max_rows),
+        scan_rows: as_number(&limits.scan_rows),
+        ..Table::default()
+    };
+    let mut live = Live::of(api.tools.spec_in(Kind::Table, table.to_object()));
+    review_indexes(&mut live, &state, "");
+    Ok(Some(live))
+}
+
+/// Adds a table's failed and unfinished indexes to `live`. Each message starts with `place`.
+fn review_indexes(live: &mut Live, table: &TableState, place: &str) {
+    for index in &table.indexes {
+        let (name, failure) = (&index.field, &index.failure);
+        if !failure.is_empty() {
+            let why = format!("{place}the index {name} could not be built: {failure}");
+            live.problem = Some(why.clone());
+            let list = if index.unique { &mut live.failures } else { &mut live.warnings };
+            list.push(why);
+        } else if index.is_building() && index.unique {
+            live.problem.get_or_insert(format!("{place}the unique index {name} is not ready yet"));
+        }
+    }
+}
+
+/// Passes each page of the records of a database's table to `visit`.
+pub fn export(
+    api: &Reader,
+    database: &str,
+    table: &str,
+    mut visit: impl FnMut(Vec<Value>) -> Result<()>,
+) -> Result<()> {
+    let mut cursor = format!("{table}/0");
+    while cursor.starts_with(&format!("{table}/")) {
+        let mut page = api.read(db::EXPORT_DATABASE, Both(database.into(), Cursor { cursor }))?;
+        if page.table == table {
+            page.records.iter_mut().zip(page.ids).for_each(|(record, id)| record["id"] = id.into());
+            visit(page.records)?;
+        }
+        cursor = page.cursor;
+    }
+    Ok(())
+}
+
+/// Passes each page of the records of a standalone table to `visit`.
+pub fn scan(api: &Reader, table: &str, mut visit: impl FnMut(Vec<Value>) -> Result<()>) -> Result<()> {
+    let mut next = Some(String::new());
+    while let Some(cursor) = next {
+        let Some(page) = api.find(db::READ, ReadRecords { table: table.into(), limit: 1000, cursor })? else { break };
+        visit(page.records)?;
+        next = Some(page.cursor).filter(|cursor| !cursor.is_empty());
+    }
+    Ok(())
+}
+
+/// Returns whether a table has a record whose field passes a test, or is too large to find that out.
+pub fn may_have(api: &Reader, database: &Entry, table: &str, test: &str, field: &str) -> bool {
+    let query = format!("{test}(`{}`)", field.replace('`', "``"));
+    let request = CountRecords { table: format!("{}/{table}", database.name[0]), query };
+    !api.read(db::COUNT, request).is_ok_and(|reply| reply.count.0 == 0)
+}

@@ -1,0 +1,119 @@
+//! The definitions of databases and tables, in the shape of `db.SetSchema`.
+
+use super::kind::normal;
+use crate::document::{Document, Field, Map, Object, documents};
+use crate::error::{Result, invalid};
+use serde_json::Value;
+
+documents! {
+    /// `[databases.NAME]`. A table that is removed keeps its records.
+    pub struct Database {
+        strict: bool,
+        lookups: Map<Field<String>>,
+        tables: Map<Table>,
+    }
+
+    /// A table of a database, or `[tables.NAME]`.
+    pub struct Table {
+        /// The new name for each old name of a field.
+        renamed: Map<String>,
+        backfill: Object,
+        dropped: Vec<String>,
+        references: Map<String>,
+        /// Who may set each protected field.
+        fields: Map<String>,
+        /// The user's JSON Schema.
+        schema: Value,
+        search: Vec<String>,
+        indexes: Vec<Index>,
+        rules: Rules,
+        topic: String,
+        /// Only a standalone table has these three limits.
+        split_rows: i64,
+        max_rows: i64,
+        scan_rows: i64,
+    }
+
+    pub struct Rules {
+        read: String,
+        create: String,
+        update: String,
+        delete: String,
+    }
+
+    pub struct Index {
+        fields: Vec<String>,
+        unique: bool,
+    }
+}
+
+impl Database {
+    /// Returns a table, or an empty one if there is none of this name.
+    pub(crate) fn table(&self, name: &str) -> &Table {
+        self.tables.get(name).unwrap_or(Table::empty())
+    }
+
+    /// Finds a table by any spelling of its name.
+    pub(crate) fn find(&self, table: &str) -> Option<&Table> {
+        self.tables.iter().find(|(name, _)| normal(name) == normal(table)).map(|(_, table)| table)
+    }
+
+    pub(crate) fn tables_mut(&mut self) -> impl Iterator<Item = (&String, &mut Table)> {
+        self.tables.typed_mut().into_iter().flatten()
+    }
+
+    /// Replaces each `schema` that is given as JSON text by its value. TOML has no other way to write null.
+    pub fn parse_schemas(&mut self) -> Result<()> {
+        for (name, table) in self.tables_mut() {
+            match table.schema.as_str().map(wire::exact::parse) {
+                Some(Ok(schema)) => table.schema.set(schema),
+                Some(Err(why)) => return invalid(format!("tables.{name}.schema: the text is not JSON: {why}")),
+                None => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Table {
+    /// Returns the name that a chain of renames ends in. `db` refuses a chain without an end.
+    pub fn current<'a>(&'a self, name: &'a str) -> &'a str {
+        self.renamed.iter().fold(name, |name, _| self.renamed.get(name).map_or(name, String::as_str))
+    }
+
+    /// Returns all names of a field, with the current one last.
+    pub fn names<'a>(&'a self, name: &'a str) -> Vec<&'a str> {
+        let own = self.current(name);
+        self.renamed.keys().map(String::as_str).filter(|old| self.current(old) == own).chain([own]).collect()
+    }
+
+    pub(crate) fn is_dropped(&self, name: &str) -> bool {
+        self.dropped.iter().any(|dropped| self.current(dropped) == self.current(name))
+    }
+
+    /// Gives the keys of `fields` the names that they have after this table's renames.
+    pub(crate) fn with_current_keys(&self, fields: &Map<String>) -> Map<String> {
+        fields.iter().map(|(name, value)| (self.current(name).into(), value.clone())).collect()
+    }
+
+    pub(crate) fn protect(&mut self, field: &str, setter: &str) {
+        self.fields.edit().insert(field.into(), setter.into());
+    }
+}
+
+impl Rules {
+    pub(crate) fn by_verb(&self) -> [(&'static str, &str); 4] {
+        [("read", &self.read), ("create", &self.create), ("update", &self.update), ("delete", &self.delete)]
+    }
+}
+
+impl Index {
+    pub(crate) fn name(&self) -> String {
+        self.fields.join(",")
+    }
+}
+
+/// Returns a field's protection, with `server` in place of a rule.
+pub(crate) fn without_rule(setter: &str) -> &str {
+    if ["fixed", "creator", "created_at", "updated_at"].contains(&setter) { setter } else { "server" }
+}

@@ -1,0 +1,146 @@
+//! Says how a step changes who has access and which fields are dropped, for a dry run and to notice a checkout that
+//! brings an earlier state back.
+
+use crate::document::{Document, Map, to_json};
+use crate::model::database::{Database, Table};
+use crate::model::kind::Kind;
+use crate::model::notes::digest;
+use crate::model::spec::{Code, FileRule, FileRules, Spec};
+use crate::model::step::{Action, Step};
+use std::collections::BTreeSet;
+
+const NOBODY: &str = "no end user";
+const ANYBODY: &str = "anybody, even without signing in";
+const USERS: &str = "every signed-in user";
+
+pub struct AccessChange {
+    pub line: String,
+    /// The digests of what the change ends and of what it grants. Access for nobody has none.
+    pub ends: Option<String>,
+    pub grants: Option<String>,
+}
+
+pub fn changes(step: &Step) -> Vec<AccessChange> {
+    let (entry, mut found) = (&step.entry, Changes { step, all: vec![] });
+    if !step.is_change() {
+        return found.all;
+    }
+    let both = [entry.old(), &entry.canonical];
+    match entry.kind {
+        Kind::Database => found.database(both.map(Spec::database)),
+        Kind::Table => found.rules(&entry.name[0], both.map(Spec::table)),
+        Kind::Search => found.add("search it", both.map(|it| by_rule(&it.search().read))),
+        Kind::Files | Kind::Images => found.files(both.map(Spec::file_rules)),
+        Kind::Installation => found.grants(both.map(|it| it.installation().grants.iter().collect())),
+        Kind::Function if step.action == Action::Update => found.add("call it", both.map(Spec::code).map(callers)),
+        _ => {}
+    }
+    found.all
+}
+
+struct Changes<'a> {
+    step: &'a Step,
+    all: Vec<AccessChange>,
+}
+
+impl Changes<'_> {
+    fn add(&mut self, action: &str, [old, new]: [String; 2]) {
+        self.push(format!("access: who may {action}: {old} -> {new}"), action, [old, new]);
+    }
+
+    fn push(&mut self, line: String, subject: &str, both: [String; 2]) {
+        let entry = &self.step.entry;
+        let id = |who: &str| digest(to_json(&(entry.kind.id(), &entry.name, subject, who)))[..10].to_string();
+        let [ends, grants] = both.map(|who| (who != NOBODY).then(|| id(&who)));
+        self.all.extend((ends != grants).then_some(AccessChange { line, ends, grants }));
+    }
+
+    fn rules(&mut self, table: &str, [old, new]: [&Table; 2]) {
+        for ((verb, old), (_, new)) in old.rules.by_verb().into_iter().zip(new.rules.by_verb()) {
+            self.add(&format!("{verb} {table}"), [old, new].map(by_rule));
+        }
+    }
+
+    fn files(&mut self, both: [&FileRules; 2]) {
+        for prefix in keys(both) {
+            let rules = both.map(|all| all.get(prefix).unwrap_or(FileRule::empty()));
+            self.add(&format!("read {prefix:?}"), rules.map(|rule| by_word(&rule.read)));
+            self.add(&format!("write {prefix:?}"), rules.map(|rule| by_word(&rule.write)));
+        }
+    }
+
+    fn grants(&mut self, both: [BTreeSet<&String>; 2]) {
+        for grant in both[0].symmetric_difference(&both[1]) {
+            let line = format!("access: it {} {grant}", if both[1].contains(grant) { "gets" } else { "loses" });
+            self.push(
+                line,
+                grant,
+                both.each_ref().map(|all| if all.contains(grant) { "granted" } else { NOBODY }.into()),
+            );
+        }
+    }
+
+    /// An old checkout that repeats a drop would delete the values of a field whose name has been used again.
+    fn drops(&mut self, table: &str, old: &Table, new: &Table) {
+        let both = [old, new].map(|it| BTreeSet::from_iter(it.dropped.iter()));
+        for field in both[0].symmetric_difference(&both[1]) {
+            let effect = if both[1].contains(field) { "loses its values" } else { "can be written again" };
+            let states = both.each_ref().map(|all| if all.contains(field) { "dropped" } else { NOBODY }.into());
+            self.push(format!("drops: {table}.{field} {effect}"), &format!("{table}.{field}"), states);
+        }
+    }
+
+    fn database(&mut self, [old, new]: [&Database; 2]) {
+        for name in old.lookups.keys() {
+            let line = format!("access: every rule that uses ${name} changes with that lookup");
+            self.push(line, name, [old, new].map(|it| by_rule(it.lookups.get(name).map_or("", |text| text.as_str()))));
+        }
+        for table in keys([&*old.tables, &*new.tables]) {
+            self.rules(table, [old.table(table), new.table(table)]);
+            let (Some(old), Some(new)) = (old.tables.get(table), new.tables.get(table)) else { continue };
+            self.drops(table, old, new);
+            let both = [old, new].map(|it| new.with_current_keys(&it.fields));
+            for field in keys(both.each_ref()) {
+                self.add(&format!("set {table}.{field}"), both.each_ref().map(|it| by_protection(it.get(field))));
+            }
+        }
+    }
+}
+
+fn keys<T>(both: [&Map<T>; 2]) -> BTreeSet<&String> {
+    both.into_iter().flat_map(|all| all.keys()).collect()
+}
+
+fn by_rule(rule: &str) -> String {
+    match rule.trim() {
+        "" | "false" => NOBODY.into(),
+        "true" => ANYBODY.into(),
+        rule => format!("callers for whom `{}`", rule.replace('\n', " ")),
+    }
+}
+
+fn by_word(word: &str) -> String {
+    match word {
+        "" => NOBODY.into(),
+        "anybody" => ANYBODY.into(),
+        "users" => USERS.into(),
+        other => other.into(),
+    }
+}
+
+fn by_protection(protection: Option<&String>) -> String {
+    match protection.map(|text| text.trim()) {
+        None | Some("true") => "whoever may write the record".into(),
+        Some("fixed") => "whoever creates the record".into(),
+        Some("server" | "creator" | "created_at" | "updated_at") => NOBODY.into(),
+        Some(rule) => by_rule(rule),
+    }
+}
+
+fn callers(function: &Code) -> String {
+    match (*function.private, *function.end_users) {
+        (false, _) => ANYBODY.into(),
+        (true, true) => USERS.into(),
+        (true, false) => NOBODY.into(),
+    }
+}

@@ -1,0 +1,127 @@
+//! Decides the action for one entry, in the same way for every kind.
+
+use super::kinds;
+use super::planner::{Planner, Resolved};
+use crate::document::{Document, to_json, to_value};
+use crate::error::{Error, Result, invalid, refused};
+use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
+use crate::model::project::Content;
+use crate::model::spec::Spec;
+use crate::model::step::{Action, Entry, Step};
+use crate::model::{diff, secrets};
+use service_support_guest::settings::SECRET_PREFIX;
+
+/// Decides what becomes of an entry that is no longer wanted.
+pub(super) fn remove(planner: &mut Planner, step: &mut Step) -> Result<()> {
+    let (Some(live), None) = (&step.entry.live, planner.other_owner(&step.entry)) else {
+        step.action = Action::Forget;
+        return Ok(());
+    };
+    if step.entry.note.is_only_found {
+        step.action = Action::Forget;
+        step.entry.warnings.push("it is not in the file, but stays, because no push has created or changed it".into());
+        return Ok(());
+    }
+    if let Some(why) = live.in_use.clone().or((!planner.options.prune).then(|| "only --prune removes it".into())) {
+        (step.action, step.details) = (Action::Keep, vec![format!("it is not in the file, but {why}")]);
+        return Ok(());
+    }
+    let is_reset = !step.entry.kind.is_deletable();
+    if is_reset {
+        compare(planner, step, &Ok(Content::None))?;
+    }
+    step.action = if is_reset && step.action == Action::Leave { Action::Forget } else { Action::Remove };
+    Ok(())
+}
+
+/// Sets the step's action to `Create`, `Update` or `Leave`.
+pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<Content>) -> Result<()> {
+    let (kind, entry) = (step.entry.kind, &mut step.entry);
+    let shared = planner.other_owner(entry).map(|other| format!("the project {other:?} also pushes this entry"));
+    // An installation is compared later, by a plan of its own.
+    if entry.is_installation() {
+        entry.warnings.extend(shared);
+        return Ok(());
+    }
+    step.declared = declared(entry)?;
+    kinds::prepare(planner, entry, content.as_ref().map_err(Error::clone)?)?;
+    // Comparing with the account detects changes to the keys that the service returns, so the digest normally omits
+    // them. Entries with code include them, because their comparison is skipped if the digest is unchanged.
+    let written = if kind.has_code() {
+        to_value(&(&entry.spec, entry.upload.as_ref().map(digest)))
+    } else {
+        to_value(&step.declared)
+    };
+    let Resolved { mut versions, missing } = planner.resolve_secrets(entry)?;
+    versions.sort();
+    let mut inputs = to_value(&(written, versions));
+    inputs.sort_all_objects();
+    step.inputs = digest(inputs.to_string());
+    let problem = entry.live.as_ref().and_then(|live| live.problem.clone());
+    let is_as_pushed =
+        entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest()) && entry.note.inputs == step.inputs;
+    if kind.has_code() && is_as_pushed && problem.is_none() {
+        return Ok(());
+    }
+    if let Some(missing) = missing {
+        let is_same = diff::without_zeros(&entry.spec.readable(kind)) == diff::without_zeros(entry.old());
+        return if is_same { Ok(()) } else { refused(missing) };
+    }
+
+    let tried = planner.checker.try_entry(entry, &planner.plan.secrets).map_err(|why| naming_kept(why, &entry.kept))?;
+    entry.canonical = tried.canonical.unwrap_or_else(|| entry.spec.readable(kind));
+    kinds::add_repository(entry);
+    entry.warnings.extend(tried.warnings);
+    let Some(live) = &entry.live else {
+        step.action = Action::Create;
+        return Ok(());
+    };
+    step.details = diff::lines(kind, &live.spec, &entry.canonical);
+    step.details.extend(problem);
+    let unseen = unseen(entry);
+    let is_known = entry.note.inputs == step.inputs && (is_as_pushed || !step.details.is_empty());
+    if !is_known && !unseen.is_empty() && (step.details.is_empty() || !kind.has_code()) {
+        step.details.push(format!("{}: may differ from this project's last push", unseen.join(" or ")));
+    }
+    if step.details.is_empty() {
+        return Ok(());
+    }
+    step.action = Action::Update;
+    entry.warnings.extend(shared);
+    kinds::check_update(planner, entry)
+}
+
+/// Returns what the entry's note records of its settings: the unreadable keys, and the names of secrets.
+fn declared(entry: &Entry) -> Result<Declared> {
+    let (kind, mut spec) = (entry.kind, entry.spec.clone());
+    if let Spec::Code(code) = &mut spec
+        && let Some(env) = code.env.typed_mut()
+    {
+        env.retain(|_, value| value.starts_with(SECRET_PREFIX));
+    }
+    let mut keys = spec.to_object();
+    keys.retain(|key, value| {
+        kind.unreadable().contains(&key.as_str())
+            || (kind.is_private(key) && (key == "env" || secrets::named(value).is_some()))
+    });
+    if to_json(&keys).len() > DECLARED_BYTES_MAX {
+        let keys = kind.unreadable().join(", ");
+        return invalid(format!("{keys}: the total size limit is {} KiB", DECLARED_BYTES_MAX >> 10));
+    }
+    Ok(Declared::parse(keys.into()))
+}
+
+/// Returns the parts of an entry that cannot be compared with the account.
+fn unseen(entry: &Entry) -> Vec<&'static str> {
+    let both = [entry.spec.to_object(), entry.note.declared.to_object()];
+    let keys = entry.kind.unreadable().iter().copied().filter(|key| both.iter().any(|keys| keys.contains_key(*key)));
+    entry.upload.iter().map(|_| "files").chain(keys).collect()
+}
+
+/// Adds to a mistake the parts of its entry that are no longer in the file, because the mistake may be in one of them.
+fn naming_kept(failure: Error, kept: &[String]) -> Error {
+    if kept.is_empty() || !failure.is_mistake() {
+        return failure;
+    }
+    Error::Usage(format!("{} (without --prune, the push keeps {})", failure.detail(), kept.join(", ")))
+}

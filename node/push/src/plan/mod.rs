@@ -1,0 +1,19 @@
+//! Decides what a push or a rollback must do, and finds its mistakes.
+//!
+//! [`push::plan`] and [`restore::plan`] are functions of their arguments. They have no connection, read no file and no
+//! clock, and print nothing. What a service makes of an entry they ask a [`Checker`](planner::Checker), which knows
+//! nothing of the account.
+
+pub mod access;
+mod entry;
+mod installation;
+mod kinds;
+mod migrations;
+pub mod planner;
+pub mod push;
+pub mod relax;
+pub mod restore;
+mod restored;
+#[cfg(test)]
+mod tests;
+pub mod triggers;

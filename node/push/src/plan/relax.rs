@@ -1,0 +1,237 @@
+//! The definitions that are in force between two releases.
+//!
+//! Each has the lookups of one release, its *base*, and rules that admit no more than those of the base. Only the
+//! validation is relaxed, field by field, so that it admits the records of both releases and those that a migration
+//! has brought part of the way.
+
+use crate::document::to_json;
+use crate::model::database::{Database, Rules, Table, without_rule};
+use crate::model::json_schema::{self, Additions};
+use crate::model::json_schema::{covers, property};
+use crate::model::spec::FileRules;
+use crate::model::step::Entry;
+use crate::model::{declared, indexes};
+
+/// The longest rule that `db` accepts.
+const RULE_BYTES_MAX: usize = 4096;
+
+/// Returns the database before the switch: the old one with the new tables, defaults and indexes.
+pub fn prepared(old: &Database, new: &Database, migrates: bool) -> Database {
+    let mut stage = with_closed_tables(old, new);
+    declared::before_switch(&mut stage, old, new);
+    let conditions = Vec::from_iter(old.tables.values().map(|table| (&table.rules, &table.fields)));
+    let conditions = to_json(&(conditions, &old.lookups)).replace('`', "");
+    for (name, table) in stage.tables_mut() {
+        let Some(wanted) = new.tables.get(name) else { continue };
+        if !old.tables.contains_key(name) {
+            // No end user reaches a new table yet, and early migrations may write a form that later ones convert.
+            if migrates && table.schema.is_object() {
+                table.schema.set(json_schema::defaults(&json_schema::inlined(&wanted.schema, &wanted.schema)));
+            }
+            continue;
+        }
+        widen(table, wanted, Additions::Apply);
+        if table.search.is_empty() && wanted.search.is_given() {
+            table.search = wanted.search.clone();
+        }
+        if migrates {
+            admit_migrations(table, wanted, &conditions);
+        }
+        if wanted.indexes.is_given() {
+            let earlier = std::mem::replace(&mut table.indexes, wanted.indexes.clone());
+            indexes::keep(table, &earlier);
+        }
+    }
+    if migrates || !*new.strict {
+        stage.strict.unset();
+    }
+    stage
+}
+
+/// Adds the new timestamps to a table, and removes the references that a migration may have to point elsewhere. A
+/// reference stays if one of the `conditions` may follow it, or if its field is dropped later.
+fn admit_migrations(table: &mut Table, wanted: &Table, conditions: &str) {
+    let named = table.clone();
+    let protected = named.with_current_keys(&table.fields);
+    for (field, setter) in &named.with_current_keys(&wanted.fields) {
+        if (setter == "created_at" || setter == "updated_at") && !protected.contains_key(field) {
+            table.protect(field, setter);
+        }
+    }
+    let references = named.with_current_keys(&wanted.references);
+    let target = |to: &String| to.split_whitespace().next().map(String::from);
+    let is_followed = |name: &str| conditions.contains(&format!("{name}.")) || conditions.contains(&format!(".{name}"));
+    if let Some(all) = table.references.typed_mut() {
+        all.retain(|field, to| {
+            target(to) == references.get(named.current(field)).and_then(target)
+                || wanted.is_dropped(field)
+                || named.names(field).into_iter().any(is_followed)
+        });
+    }
+}
+
+/// Returns the database during the switch: the new one, which still admits what the old code writes.
+pub fn switched(old: &Database, new: &Database) -> Database {
+    let mut stage = with_closed_tables(new, old);
+    declared::before_switch(&mut stage, old, new);
+    widen_all(&mut stage, old);
+    hide_dropped_fields(&mut stage, old, new);
+    if stage != *new && !*old.strict {
+        stage.strict.unset();
+    }
+    stage
+}
+
+/// Lets only those read a table whom both releases admit, while it has fields that the new one drops. The new rule was
+/// written for records without them.
+fn hide_dropped_fields(stage: &mut Database, old: &Database, new: &Database) {
+    for (name, table) in stage.tables_mut() {
+        let [before, after] = [old, new].map(|database| database.table(name));
+        let [was, is] = [before, after].map(|table| table.rules.read.as_str());
+        if is.trim().is_empty() || after.dropped.iter().all(|field| table.is_dropped(field)) {
+            continue;
+        }
+        let both = if was == is { is.into() } else { format!("({was}) and ({is})") };
+        let is_unusable = was.trim().is_empty() || both.len() > RULE_BYTES_MAX || uses_changed_lookup(was, old, new);
+        table.rules.edit().read.set(if is_unusable { String::new() } else { both });
+    }
+}
+
+/// Returns whether a rule uses a lookup that differs between two definitions of a database.
+pub fn uses_changed_lookup(rule: &str, old: &Database, new: &Database) -> bool {
+    let words = rule.split(|c: char| !c.is_alphanumeric() && !"_$".contains(c));
+    words.filter_map(|word| word.strip_prefix('$')).any(|name| old.lookups.get(name) != new.lookups.get(name))
+}
+
+/// Returns the tables whose read rule in a stage of the switch is not yet that of the new release.
+pub fn hidden_tables<'a>(stage: &'a Database, new: &'a Database) -> impl Iterator<Item = &'a String> {
+    new.tables.keys().filter(|name| new.table(name).rules.read != stage.table(name).rules.read)
+}
+
+/// Returns the database after a failure: the old one, which also admits what has been written under `live`.
+pub fn abandoned(old: &Database, live: &Database) -> Database {
+    let mut stage = with_closed_tables(old, live);
+    widen_all(&mut stage, live);
+    stage
+}
+
+/// Gives a stage the validation and indexes of the new release alone. This is for a database that would exceed a limit
+/// with those of both.
+pub fn narrow(stage: &mut Database, new: &Database) {
+    stage.strict.unset();
+    for (name, table) in stage.tables_mut() {
+        if let Some(wanted) = new.tables.get(name) {
+            table.schema.set(wanted.schema.cloned());
+            table.indexes.set(wanted.indexes.cloned());
+        }
+    }
+}
+
+/// Returns a standalone table before the switch: it has its old rules, and the indexes of both releases.
+pub fn prepared_table(old: &Table, new: &Table) -> Table {
+    let mut stage = Table { rules: old.rules.clone(), ..new.clone() };
+    if !old.search.is_empty() {
+        stage.search = old.search.clone();
+    }
+    indexes::keep(&mut stage, &old.indexes);
+    stage
+}
+
+/// Returns the old rules for files without those that change together with a lookup that they use. Two services cannot
+/// switch at once, and an old rule with a new lookup could admit callers whom neither release admits.
+pub fn unaffected_rules(rules: &Entry, databases: &[&Entry]) -> Option<FileRules> {
+    let mut changed = vec![];
+    for database in databases {
+        let lookups = database.canonical.database().lookups.iter();
+        let lookups = lookups.filter(|(name, text)| database.old().database().lookups.get(*name) != Some(*text));
+        changed.extend(lookups.map(|(name, _)| format!(".{name}")));
+    }
+    let old = rules.old().file_rules();
+    let mut kept = old.clone();
+    kept.retain(|prefix, rule| {
+        let text = format!("{prefix}{}", to_json(rule));
+        rules.canonical.file_rules().get(prefix) == Some(&*rule) || !changed.iter().any(|lookup| text.contains(lookup))
+    });
+    (kept.len() < old.len()).then_some(kept)
+}
+
+/// Returns `base` with the tables that only `other` has. They are closed to end users, because their rules belong with
+/// the other lookups.
+fn with_closed_tables(base: &Database, other: &Database) -> Database {
+    let mut stage = base.clone();
+    for (name, table) in other.tables.iter().filter(|(name, _)| !base.tables.contains_key(*name)) {
+        let mut table = table.clone();
+        table.rules.unset();
+        for (_, setter) in table.fields.typed_mut().into_iter().flatten() {
+            *setter = without_rule(setter).into();
+        }
+        stage.tables.edit().insert(name.clone(), table);
+    }
+    stage
+}
+
+fn widen_all(stage: &mut Database, other: &Database) {
+    for (name, table) in stage.tables_mut() {
+        if let Some(other) = other.tables.get(name) {
+            widen(table, other, Additions::Ignore);
+        }
+    }
+}
+
+/// Makes a table admit the records of `other` too.
+fn widen(table: &mut Table, other: &Table, additions: Additions) {
+    if *table.schema == *other.schema {
+        return;
+    }
+    let [base, added] = [&*table, other].map(|it| json_schema::normalised(&it.schema, table));
+    let protected = table.with_current_keys(&table.fields);
+    // Where only the validation kept end users from setting a value, the other release's protection takes over.
+    let mut protections = table.with_current_keys(&other.fields);
+    for field in json_schema::properties(&added) {
+        if json_schema::is_limited(property(&base, field)) && has_own_rule_about(&other.rules, &table.rules, field) {
+            protections.entry(field.into()).or_insert("server".into());
+        }
+    }
+    for (field, setter) in &protections {
+        let is_widened =
+            !covers(property(&base, field), property(&added, field)) || !json_schema::others(&base).is_empty();
+        if is_widened && !protected.contains_key(field) {
+            let is_kept = additions == Additions::Apply || setter == "fixed";
+            table.protect(field, if is_kept { without_rule(setter) } else { "server" });
+        }
+    }
+    table.schema.set(json_schema::union(&base, &added, additions));
+}
+
+/// Returns whether there is a rule for writes that names a field, and that `base` does not have.
+fn has_own_rule_about(rules: &Rules, base: &Rules, field: &str) -> bool {
+    let names_field = |rule: &str| rule.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word == field);
+    [(&rules.create, &base.create), (&rules.update, &base.update)]
+        .iter()
+        .any(|(own, base)| own != base && names_field(own))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::document::Document;
+    use serde_json::json;
+
+    #[test]
+    fn a_new_read_rule_does_not_expose_a_field_that_is_about_to_be_dropped() {
+        let database = |lookup: &str, read: &str, dropped: &[&str]| {
+            let table = json!({"rules": {"read": read}, "dropped": dropped});
+            Database::parse(json!({"lookups": {"mine": lookup}, "tables": {"t": table}}))
+        };
+        for (old, expected) in [
+            (database("same", "team in $mine", &[]), "(team in $mine) and (true)"),
+            (database("other", "team in $mine", &[]), ""),
+            (database("same", "", &[]), ""),
+            (database("other", "true", &[]), "true"),
+            (database("same", "team in $mine", &["email"]), "true"),
+        ] {
+            let stage = switched(&old, &database("same", "true", &["email"]));
+            assert_eq!(*stage.table("t").rules.read, expected, "{old:?}");
+        }
+    }
+}

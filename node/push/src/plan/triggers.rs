@@ -1,0 +1,104 @@
+//! The topics of functions and workflows in a release.
+//!
+//! | Code that gets a topic | Starts |
+//! |---|---|
+//! | in place of code in another group | at the topic's end. What the other leaves becomes dead letters |
+//! | with the `group` of earlier code, in a rollback, or after a rollback took it | where its group stopped |
+//! | otherwise | with the events since the switch began |
+
+use crate::model::file::dotted;
+use crate::model::history::Reservation;
+use crate::model::kind::Kind;
+use crate::model::spec::Spec;
+use crate::model::step::{Action, Step};
+use std::collections::BTreeSet;
+
+/// Returns the topic that a step's code gets.
+pub fn gained(step: &Step) -> Option<&str> {
+    only_in(&step.entry.spec, step.entry.old()).filter(|_| step.is_change())
+}
+
+pub fn lost(step: &Step) -> Option<&str> {
+    only_in(step.entry.old(), &step.entry.spec).filter(|_| step.is_change())
+}
+
+fn only_in<'a>(one: &'a Spec, other: &Spec) -> Option<&'a str> {
+    one.code().topic.nonzero().map(String::as_str).filter(|topic| *other.code().topic != *topic)
+}
+
+pub fn new_group(Step { entry, .. }: &Step) -> String {
+    entry.group(&entry.spec)
+}
+
+pub fn old_group(Step { entry, .. }: &Step) -> String {
+    entry.group(entry.old())
+}
+
+/// Sorts code so that the consumers of a new topic are deployed before the changed code that may publish to it. Other
+/// new scripts come first, because the consumers may call them. The consumer of a topic in use keeps its place, because
+/// it starts at once, and would call code that has not been switched.
+pub fn consumers_first(code: &mut [Step], new: &BTreeSet<String>) {
+    if !new.is_empty() {
+        code.sort_by_key(|step| match (gained(step), step.action, step.entry.kind) {
+            (None, Action::Create, Kind::Function | Kind::Actor | Kind::Workflow) => 0,
+            (Some(topic), ..) if new.contains(topic) => 1,
+            _ => 2,
+        });
+    }
+    successors_first(code);
+}
+
+/// Lets code keep its topic until the code that takes it over has it, so that no event reaches neither.
+pub fn successors_first(steps: &mut [Step]) {
+    let topics: BTreeSet<String> = steps.iter().filter_map(gained).map(String::from).collect();
+    steps.sort_by_key(|step| lost(step).is_some_and(|topic| topics.contains(topic)));
+}
+
+/// Returns the code that loses the topic which `new` gets, unless other code takes over its group.
+pub fn predecessor<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
+    let topic = Some(gained(new)?);
+    let losers = || steps.iter().copied().filter(|old| lost(old) == topic);
+    let has_heir = |old: &Step| steps.iter().any(|it| gained(it) == topic && new_group(it) == old_group(old));
+    losers().find(|old| old_group(old) == new_group(new)).or_else(|| losers().find(|old| !has_heir(old)))
+}
+
+/// Warns of each consumer that replaces another without taking over its group, or that takes the group of one that stays.
+pub fn warnings(steps: &[Step]) -> Vec<String> {
+    let mut found = vec![];
+    let steps = Vec::from_iter(steps);
+    for new in &steps {
+        let Some(topic) = gained(new) else { continue };
+        let (path, group) = (dotted(&new.entry.path), new_group(new));
+        if let Some(old) = predecessor(&steps, new).filter(|old| old_group(old) != group) {
+            let (kind, name, from) = (new.entry.kind.id(), &new.entry.name[0], old_group(old));
+            let key = from.strip_prefix(&format!("{kind}:")).filter(|_| new.restored.is_none());
+            let advice = key.map(|key| format!(". A rename with group = \"{key}\" avoids this")).unwrap_or_default();
+            let old = dotted(&old.entry.path);
+            found.push(format!(
+                "{path} does not continue where {old} stops, but at the end of the topic {topic}. Events \
+                 during the switch can reach both. Those that {old} leaves become dead letters: see `commons {kind} \
+                 dead-letters {name} --from {from}`{advice}"
+            ));
+        }
+        let is_rival = |it: &Step| it.entry.path != new.entry.path && *it.entry.spec.code().topic == topic;
+        if let Some(other) = steps.iter().find(|it| is_rival(it) && new_group(it) == group) {
+            let other = dotted(&other.entry.path);
+            found.push(format!("{path} and {other} share the group {group}, so only one of them gets its events"));
+        }
+    }
+    found
+}
+
+/// Returns the reservations that steps may make, including those inside installations.
+pub fn reservations(steps: &[Step]) -> Vec<Reservation> {
+    let mut found = vec![];
+    for step in steps {
+        if let Some(topic) = gained(step) {
+            found.push(Reservation { installation: None, topic: topic.into(), group: new_group(step) });
+        }
+        for inner in reservations(&step.inner) {
+            found.push(Reservation { installation: Some(step.entry.name[0].clone()), ..inner });
+        }
+    }
+    found
+}

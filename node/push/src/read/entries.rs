@@ -1,0 +1,128 @@
+//! Finds the entries in a project file, and refuses unknown keys.
+
+use crate::document::{Document, Object};
+use crate::error::Problem;
+use crate::model::file::File;
+use crate::model::kind::Kind;
+use crate::model::project::{Content, Definition, Project};
+use crate::model::spec::{Spec, as_set};
+use crate::tools::Tools;
+use node_server::ingress::catalogue::did_you_mean;
+use serde_json::Value;
+
+const NAME_BYTES_MAX: usize = 64;
+
+impl Project {
+    /// Returns what the file itself says. The files that it names are not read.
+    pub fn outline(tools: &Tools, file: &File) -> Project {
+        let mut project = Project {
+            name: String::new(),
+            entries: vec![],
+            mistakes: vec![],
+            file: file.clone(),
+            migrations: vec![],
+            deployable: None,
+        };
+        let mut root = file.root.clone();
+        let name = root.name.unset();
+        if name.mistyped().is_none() && name.len() <= NAME_BYTES_MAX {
+            project.name = name.cloned();
+        } else {
+            project.refuse(&["name".into()], format!("must be a text of at most {NAME_BYTES_MAX} bytes"));
+        }
+        let test = root.test.unset();
+        if test.check_keys().is_err() || test.strict.mistyped().is_some() {
+            project.refuse(&["test".into()], "its only key is strict, which is true or false");
+        }
+        // Reading a package checks these.
+        if root.service.unset().is_given() {
+            root.endpoints.unset();
+        }
+        project.walk(tools, &[], &root.to_object(), &Kind::ALL);
+        project.entries.sort_by_key(|entry| entry.kind);
+        project
+    }
+
+    fn refuse(&mut self, path: &[String], why: impl Into<String>) {
+        self.mistakes.push(self.file.locate(None, path, Problem::Invalid(why.into())));
+    }
+
+    /// Collects the entries in the TOML table at `path`. `kinds` are the kinds of entry whose paths start with `path`.
+    fn walk(&mut self, tools: &Tools, path: &[String], table: &Object, kinds: &[Kind]) {
+        if kinds[0].path().len() == path.len() {
+            return self.add(tools, path, table, kinds);
+        }
+        let part = |kind: &Kind| kind.path()[path.len()];
+        for (key, value) in table {
+            let below = [path, std::slice::from_ref(key)].concat();
+            let fitting: Vec<_> = kinds.iter().copied().filter(|kind| ["*", key].contains(&part(kind))).collect();
+            let why = match value {
+                _ if fitting.is_empty() => unknown(key, kinds.iter().map(part).collect()),
+                Value::Object(table) => {
+                    self.walk(tools, &below, table, &fitting);
+                    continue;
+                }
+                _ => format!("must be a table, as in [{}]", fitting[0].path().join(".").replace('*', "NAME")),
+            };
+            self.refuse(&below, why);
+        }
+    }
+
+    fn add(&mut self, tools: &Tools, path: &[String], table: &Object, kinds: &[Kind]) {
+        if let Err(error) = actors::unbuilt::check(kinds[0].service()) {
+            return self.refuse(path, error.detail);
+        }
+        let keys: Vec<Vec<String>> = kinds.iter().map(|kind| tools.keys(*kind)).collect();
+        let known: Vec<&str> = keys.iter().flatten().map(String::as_str).collect();
+        let before = self.mistakes.len();
+        for key in table.keys().filter(|key| !known.is_empty() && !known.contains(&key.as_str())) {
+            let why = match (kinds[0], key.as_str()) {
+                (Kind::Table, "renamed" | "backfill" | "dropped") => {
+                    "only the tables of a database have this. Use a migration".into()
+                }
+                _ => unknown(key, known.clone()),
+            };
+            self.refuse(&[path, std::slice::from_ref(key)].concat(), why);
+        }
+        if self.mistakes.len() > before {
+            return;
+        }
+        for (&kind, keys) in kinds.iter().zip(&keys) {
+            let named = path.iter().zip(kind.path()).filter(|(_, part)| **part == "*");
+            let name: Vec<String> = named.map(|(name, _)| kind.normal(name)).collect();
+            let mut value = table.clone();
+            value.retain(|key, _| keys.is_empty() || keys.contains(key));
+            if name.iter().any(String::is_empty) {
+                self.refuse(path, "the name is empty");
+            } else if self.of_kind(kind).any(|other| other.name == name) {
+                self.refuse(path, "another entry has the same name in a different spelling");
+            } else if !(kind == Kind::Domains && value.is_empty()) {
+                let spec = Spec::new(kind, value);
+                let unlisted = self.unlisted_installations(tools, &spec);
+                self.entries.push(Definition {
+                    kind,
+                    name,
+                    path: path.into(),
+                    spec,
+                    content: Ok(Content::None),
+                    unlisted,
+                });
+            }
+        }
+    }
+
+    fn unlisted_installations(&self, tools: &Tools, spec: &Spec) -> Vec<String> {
+        let grants = as_set(spec.installation().grants.iter());
+        let scopes = spec.code().scopes.iter().chain(spec.code().publishable.iter()).chain(&grants);
+        let names = scopes.filter_map(|scope| scope.split(':').next()).filter(|name| tools.is_installation(name));
+        names.filter(|name| !self.file.root.services.contains_key(*name)).map(String::from).collect()
+    }
+}
+
+pub fn unknown(key: &str, mut known: Vec<&str>) -> String {
+    known.dedup();
+    match did_you_mean(key, known.iter().copied()).as_str() {
+        "" => format!("unknown key, expected one of {}", known.join(", ")),
+        suggestion => format!("unknown key{suggestion}"),
+    }
+}

@@ -1,0 +1,62 @@
+//! The risks of a push, and what its dry run shows.
+
+use super::{drops, outdated, survey};
+use crate::api::calls::Reader;
+use crate::error::Result;
+use crate::model::kind::Kind;
+use crate::model::migration::Migration;
+use crate::model::step::{Action, Step};
+use crate::report::Report;
+use std::collections::BTreeMap;
+
+/// Returns how the push could lose values, or give new code records that it would misread.
+pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
+    let of_step = |Step { entry, inner, migrations: own, .. }: &Step| match entry.kind {
+        Kind::Database => drops::objections(api, entry, migrations),
+        Kind::Installation => risks(&api.inside(&entry.name[0]), report, inner, own),
+        _ => vec![],
+    };
+    let mut found: Vec<String> = steps.iter().flat_map(of_step).collect();
+    let readers = outdated::readers(api, report, steps, migrations);
+    // The work that waits for a held table cannot finish before this push does.
+    if readers.is_empty() || migrations.iter().any(Migration::holds_its_table) {
+        readers.iter().for_each(|why| report.warn(why));
+    } else {
+        found.push(format!(
+            "{}. Push a rename or a backfill first, and such code once the earlier work has finished. This risk does \
+                 not apply to pinned runs, or to code that accepts both forms",
+            readers.join("; ")
+        ));
+    }
+    found
+}
+
+/// Prints what a push would do, and what it would find in the real data.
+pub fn preview(api: &Reader, report: &Report, steps: Vec<Step>, migrations: &[Migration]) -> Result<()> {
+    report.warn_of_triggers(&steps);
+    let mut samples = BTreeMap::new();
+    let (removals, steps): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.action == Action::Remove);
+    let (code, data): (Vec<_>, Vec<_>) = steps.into_iter().partition(|step| step.entry.kind.is_after_migrations());
+    for mut step in data {
+        if !step.inner.is_empty() {
+            let name = &step.entry.name[0];
+            preview(&api.inside(name), report, std::mem::take(&mut step.inner), &step.migrations)?;
+        }
+        report.step(&step)?;
+        let entry = &step.entry;
+        let found = match (entry.kind, step.action) {
+            (Kind::Database, Action::Update | Action::Leave) => {
+                survey::database(api, &entry.name[0], entry.canonical.database(), migrations)?
+            }
+            (Kind::Table, Action::Update) => survey::table(api, &entry.name[0], &entry.spec.table().indexes)?,
+            _ => continue,
+        };
+        report.warn_of(&step, &[found.misfits, found.duplicates, found.failures, found.remarks].concat());
+        samples.extend(found.samples);
+    }
+    for migration in migrations {
+        let details = [migration.details(), samples.remove(&migration.path).unwrap_or_default()].concat();
+        report.change("run", &migration.path, &details, "")?;
+    }
+    code.into_iter().chain(removals.into_iter().rev()).try_for_each(|step| report.step(&step))
+}
