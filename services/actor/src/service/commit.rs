@@ -6,7 +6,7 @@
 use super::inbox::{self, new_chain};
 use super::mutants::Mutant;
 use super::rows::*;
-use super::{calls, events, workflow};
+use super::{calls, events, workflow_engine};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace;
@@ -63,11 +63,11 @@ pub fn apply(tx: &mut Tx, mut req: ApplyRequest) -> Result<Applied> {
         None => {
             let run = req.run.take();
             if run.is_some() {
-                workflow::before_commit(tx, &messages, &mut req.outcomes)?;
+                workflow_engine::before_commit(tx, &messages, &mut req.outcomes)?;
             }
             let cause = messages.last().map(|queued| trace::parse(&queued.trace)).unwrap_or_default();
             succeed(tx, &mut record, req, messages)?;
-            run.map_or(Ok(()), |changes| trace::with(cause, || workflow::commit(tx, &mut record, changes)))?;
+            run.map_or(Ok(()), |changes| trace::with(cause, || workflow_engine::commit(tx, &mut record, changes)))?;
         }
     }
     (record.revision, record.reserved) = (tx.new_id(), 0);

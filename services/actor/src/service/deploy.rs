@@ -2,7 +2,7 @@
 
 use super::classes::{self, ClassRecord, WORKER};
 use super::rows::fresh;
-use super::{script, workflow};
+use super::{script, workflow_engine};
 use crate::api::*;
 use sdk::prelude::*;
 use service_support_common::inner;
@@ -77,7 +77,7 @@ pub async fn prepare(cx: &Cx, req: &DeployRequest, kind: Kind) -> Result<Vec<Sto
 fn settings(cx: &Cx, req: &DeployRequest, runtime: &str, kind: Kind, old: Option<&Loaded>) -> Result<Settings> {
     let (entrypoint, timeout, needed): (_, _, &[&str]) = match kind {
         Kind::Class => (script::ENTRYPOINT, TIMEOUT_SECS, &[SEND_SCOPE]),
-        Kind::Workflow => (workflow::ENTRYPOINT, STEP_TIMEOUT_SECS, &[]),
+        Kind::Workflow => (workflow_engine::ENTRYPOINT, STEP_TIMEOUT_SECS, &[]),
     };
     let is_worker = runtime == WORKER;
     let mut settings = match old.filter(|old| (old.class.runtime == WORKER) == is_worker) {

@@ -27,8 +27,8 @@ mod spans;
 mod survey;
 mod watch;
 mod workers;
-pub mod workflow;
 mod workflow_classes;
+pub mod workflow_engine;
 
 use crate::api::*;
 use sdk::Service;
@@ -62,15 +62,15 @@ pub fn service() -> Service {
         .row(&workers::QUEUE)
         .table(&workers::QUEUED)
         .table(&workers::POSITIONS)
-        .row(&workflow::concurrency::QUEUE)
-        .table(&workflow::concurrency::ADMITTED)
-        .table(&workflow::concurrency::ORDER)
-        .table(&workflow::concurrency::QUEUED)
-        .table(&workflow::concurrency::PLACES)
-        .table(&workflow::results::LARGE)
-        .row(&workflow::RUN)
-        .row(&workflow::restored::RESTORED)
-        .surveyed(workflow::RUN.name(), survey::failed_run)
+        .row(&workflow_engine::concurrency::QUEUE)
+        .table(&workflow_engine::concurrency::ADMITTED)
+        .table(&workflow_engine::concurrency::ORDER)
+        .table(&workflow_engine::concurrency::QUEUED)
+        .table(&workflow_engine::concurrency::PLACES)
+        .table(&workflow_engine::results::LARGE)
+        .row(&workflow_engine::RUN)
+        .row(&workflow_engine::restored::RESTORED)
+        .surveyed(workflow_engine::RUN.name(), survey::failed_run)
         .surveyed(rows::DEAD_LETTERS.name(), survey::dead_letters)
         .handler(deploy::deploy)
         .handler(runner::call)
@@ -125,20 +125,20 @@ pub fn service() -> Service {
         .query(workflow_classes::logs)
         .command(workflow_classes::delete_class)
         .handler(workflow_classes::call)
-        .query(workflow::show)
-        .gather(workflow::list())
-        .query(workflow::read)
-        .command(workflow::step::end)
-        .job(workflow::step::run)
-        .command(workflow::concurrency::admit)
-        .command(workflow::concurrency::release)
-        .command(workflow::concurrency::review)
-        .command(workflow::concurrency::wake)
-        .command(workflow::results::store)
+        .query(workflow_engine::show)
+        .gather(workflow_engine::list())
+        .query(workflow_engine::read)
+        .command(workflow_engine::step::end)
+        .job(workflow_engine::step::run)
+        .command(workflow_engine::concurrency::admit)
+        .command(workflow_engine::concurrency::release)
+        .command(workflow_engine::concurrency::review)
+        .command(workflow_engine::concurrency::wake)
+        .command(workflow_engine::results::store)
         .command(classes::pin)
-        .restore_keeps_effects::<workflow::restored::Begun>()
-        .command(workflow::restored::mark)
-        .query(workflow::restored::check)
+        .restore_keeps_effects::<workflow_engine::restored::Begun>()
+        .command(workflow_engine::restored::mark)
+        .query(workflow_engine::restored::check)
         .user_handler(Audience::SignedIn, end_users::call)
         .user_handler(Audience::SignedIn, presence::signal_as_user)
         .user_stream(Audience::SignedIn, watch::watch_as_user)
@@ -155,5 +155,7 @@ pub fn service() -> Service {
         .refuses::<TailRequest>(&[CLASS_NOT_FOUND])
         .refuses::<TakeRequest>(&[CLASS_NOT_FOUND, BAD_RUNTIME])
         .refuses::<CommitRequest>(&[BAD_OUTCOMES]);
-    examples::add(service_support_guest::replies::declare::<workflow::step::Steps>(service.on_retain(post::retain)))
+    examples::add(service_support_guest::replies::declare::<workflow_engine::step::Steps>(
+        service.on_retain(post::retain),
+    ))
 }

@@ -8,7 +8,7 @@ use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::{OUTLIVES_CALLER, fresh, problem, split, within};
 use super::script::Ran;
-use super::{ahead, finish, post, shared_read, spans, workers, workflow};
+use super::{ahead, finish, post, shared_read, spans, workers, workflow_engine};
 use crate::api::*;
 use futures::FutureExt;
 use sdk::Format;
@@ -212,10 +212,10 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Arc<Loaded>, String)>, c
             let span = spans::begin_workflow(cx, &turn, &causes);
             // Any node may run the turn, even one whose clock is wrong (P13).
             let now = now.unwrap_or_else(|| cx.node_context().now());
-            let result = workflow::turn::run(cx, loaded.as_deref(), &turn, now).boxed().await;
+            let result = workflow_engine::turn::run(cx, loaded.as_deref(), &turn, now).boxed().await;
             spans::end_workflow(span, &result);
             let (mut ran, changes) = result?;
-            ran.output.iter_mut().for_each(|output| workflow::results::refer(&mut output.outcomes));
+            ran.output.iter_mut().for_each(|output| workflow_engine::results::refer(&mut output.outcomes));
             (request.code, request.run) =
                 (loaded.map(|loaded| loaded.revision.clone()).unwrap_or_default(), Some(changes));
             ran

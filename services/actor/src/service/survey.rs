@@ -1,7 +1,7 @@
 //! Counts failed runs and dead letters for the node's metrics.
 
 use super::rows::{ACTOR, DEAD_LETTERS};
-use super::workflow::RUN;
+use super::workflow_engine::RUN;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 

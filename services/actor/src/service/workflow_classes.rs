@@ -4,8 +4,8 @@ use super::classes::{self, ClassRecord, is_workflow};
 use super::deploy::{self, Kind};
 use super::rows::{NESTING_MAX, is_too_deep};
 use super::rows::{ROWS, STATE, split};
-use super::workflow::journal::{self, Journal, STEPS_MAX, StepStatus};
-use super::workflow::{messages, step};
+use super::workflow_engine::journal::{self, Journal, STEPS_MAX, StepStatus};
+use super::workflow_engine::{messages, step};
 use super::{inbox, runner, shared_read};
 use crate::api::{runs::*, *};
 use sdk::JobState;
@@ -51,7 +51,7 @@ pub async fn call(cx: Cx, req: CallRunRequest) -> Result<RunReply> {
 pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
     let mut next = inbox::read_turn(view, req)?;
     if is_workflow(&next.turn.class) {
-        super::workflow::results::resolve_messages(view, &mut next.turn.messages)?;
+        super::workflow_engine::results::resolve_messages(view, &mut next.turn.messages)?;
         next.now = view.is_active(sdk::Format::V6).then(|| view.now());
     }
     Ok(next)

@@ -1,7 +1,7 @@
 use sdk::Json;
 use serde_json::json;
-use service_actor::internals::workflow::journal::*;
-use service_actor::internals::workflow::messages::Report;
+use service_actor::internals::workflow_engine::journal::*;
+use service_actor::internals::workflow_engine::messages::Report;
 
 #[test]
 fn a_step_fails_if_its_result_or_signal_would_exceed_the_size_limit_of_the_run() {
