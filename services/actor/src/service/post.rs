@@ -15,10 +15,7 @@ use wire::error::reasons::{BAD_FIELD, UPGRADE_PENDING};
 
 /// Returns a random (version 4) UUID, like the ids that commands give to messages.
 pub fn new_id(cx: &Cx) -> String {
-    let mut bytes = cx.node_context().random::<16>();
-    (bytes[6], bytes[8]) = ((bytes[6] & 0x0f) | 0x40, (bytes[8] & 0x3f) | 0x80);
-    let digits = sdk::hex(&bytes);
-    [0..8, 8..12, 12..16, 16..20, 20..32].map(|part| &digits[part]).join("-")
+    sdk::runtime::uuid(cx.node_context().random())
 }
 
 /// Sends the command under the caller's request id. If its turn is rejected, the message is stored without it.

@@ -72,7 +72,7 @@ fn give_up_waiting_steps(tx: &mut Tx) -> Result<()> {
     let journal = Journal::decode(StoredRun { state: tx.get_or_default(&STATE)?, rows })?;
     let Some(journal) = journal.filter(|journal| !journal.is_running()) else { return Ok(()) };
     for stored in journal.steps.into_values().filter(|stored| stored.status == StepStatus::Running) {
-        if tx.job(&step::job_name(&stored.attempt))? == Some(JobState::Waiting) {
+        if tx.job(&journal::job_name(&stored.attempt))? == Some(JobState::Waiting) {
             let end = EndStepRequest::default().entity(tx.key().into()).id(stored.attempt);
             step::end(tx, end.why("the run is being deleted".into()))?;
         }

@@ -5,8 +5,6 @@
 //! parent never reads its child, which may have expired. All of this needs format 6.
 
 use super::journal::*;
-use super::messages::TurnContext;
-use super::name_and_id;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Message};
 use crate::service::rows::{NESTING_MAX, is_too_deep};
@@ -14,11 +12,10 @@ use sdk::prelude::*;
 use serde_json::json;
 use service_support_guest::code::digest;
 
-const START: &str = "start_child";
-const ENDED: &str = "child_ended";
+pub(super) const START: &str = "start_child";
+pub(super) const ENDED: &str = "child_ended";
 pub const CANCEL: &str = "cancel_child";
 pub const UNDO: &str = "undo_child";
-pub const METHODS: [&str; 4] = [START, ENDED, CANCEL, UNDO];
 
 /// A child runs with the scopes of its own workflow, so its parent needs the same scope as any caller that starts it.
 pub const SCOPE: &str = "workflow:Start";
@@ -28,7 +25,6 @@ const DEPTH_MAX: u32 = 16;
 
 const CHILD_FAILED: Reason = Reason::internal("child_failed");
 const CHILD_CANCELLED: Reason = Reason::conflict("child_cancelled");
-const RUN_EXISTS: Reason = Reason::conflict("run_exists");
 
 /// The child that a function asks for.
 #[derive(Debug, Default, PartialEq, Deserialize)]
@@ -40,53 +36,20 @@ pub struct WantedChild {
     input: Json,
 }
 
-/// What the row of a child stores about it.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Child {
-    pub entity: String,
-    /// Whether the child is known to have run. To start it from the top would then repeat its effects.
-    has_run: bool,
-    /// Whether the parent's last retry was forced.
-    pub force: bool,
-}
-
-/// The row of a parent that a child belongs to.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Parent {
-    pub entity: String,
-    /// The row's [`StoredStep::attempt`], which no other row or run has.
-    row: String,
-    /// The number of the last [`START`]. The parent ignores answers to earlier ones.
-    number: u32,
-    /// How many ancestors the child has.
-    depth: u32,
-}
-
 /// The arguments of a message between a parent and its child.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Args {
-    parent: Parent,
-    child: Child,
+pub(super) struct Args {
+    pub(super) parent: Parent,
+    pub(super) child: Child,
     /// The child's input or result.
-    value: Json,
-    error: Option<StepError>,
+    pub(super) value: Json,
+    pub(super) error: Option<StepError>,
 }
 
-fn message(entity: &str, method: &str, args: Args) -> DeliverRequest {
+pub(super) fn message(entity: &str, method: &str, args: Args) -> DeliverRequest {
     let message = Message::default().method(method.into()).args(Json(json!(args)));
     DeliverRequest::default().entity(entity.into()).message(message)
-}
-
-fn failure(parent: &Parent, error: StepError) -> DeliverRequest {
-    message(&parent.entity, ENDED, Args { parent: parent.clone(), error: Some(error), ..Args::default() })
-}
-
-/// Returns a run's entity as `NAME/ID`.
-pub fn shown(entity: &str) -> String {
-    workflow_name(entity).unwrap_or_default().into()
 }
 
 /// Fails unless the input of a child or of a restart can be stored.
@@ -139,49 +102,6 @@ impl StoredStep {
     }
 }
 
-/// Handles one of [`METHODS`], and returns the answer to a `START` that is refused. Nobody waits for the outcome of
-/// these messages, so those that no longer apply are ignored.
-pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContext) -> Result<Option<DeliverRequest>> {
-    let (args, method): (Args, _) = (decode(message.args.clone())?, message.method.as_str());
-    let Some(journal) = run.as_mut() else {
-        return Ok(if method == START { create(run, args, context) } else { None });
-    };
-    if method != ENDED && journal.state.parent.row != args.parent.row {
-        let (name, id) = name_and_id(context.entity);
-        let error = StepError::of(RUN_EXISTS, format!("the workflow {name} already has a run {id:?}"));
-        return Ok((method == START).then(|| failure(&args.parent, error)));
-    }
-    journal.state.updated = context.now.max(journal.state.updated);
-    match method {
-        ENDED => journal.record_child(args),
-        START => {
-            journal.state.parent = args.parent;
-            if journal.state.status != Status::Failed {
-                journal.tell_parent();
-            } else if let Err(error) = journal.retry(args.child.force, false, context) {
-                return Ok(Some(failure(&journal.state.parent, journal.error_for_parent(&error.detail))));
-            }
-        }
-        _ if !journal.is_running() => {}
-        UNDO => journal.request_undo(),
-        _ => journal.cancel(),
-    }
-    Ok(None)
-}
-
-fn create(run: &mut Option<Journal>, args: Args, context: &TurnContext) -> Option<DeliverRequest> {
-    let (Args { parent, child, value: input, .. }, now) = (args, context.now);
-    if child.has_run && !child.force {
-        let why = "the child run was deleted or has expired. A forced retry starts it again from the top";
-        return Some(failure(&parent, StepError::of(RUN_NOT_FOUND, why)));
-    }
-    // A restored parent that starts the child again gives its steps the same keys.
-    let seed = format!("{}-{}", parent.row, parent.number);
-    let state = State { seed, input, parent, created: now, updated: now, ..State::default() };
-    *run = Some(Journal { state, ..Journal::default() });
-    None
-}
-
 impl Journal {
     /// Tells the parent, if there is one, how the run has ended.
     pub fn tell_parent(&mut self) {
@@ -200,7 +120,7 @@ impl Journal {
     }
 
     /// Returns the error of a failed run, whose outcome is unknown if that of the step that ended it is.
-    fn error_for_parent(&self, message: &str) -> StepError {
+    pub(super) fn error_for_parent(&self, message: &str) -> StepError {
         let is_unknown = |step: &StoredStep| step.name == self.state.failed_step && step.status == StepStatus::Unknown;
         StepError { is_unknown: self.steps.values().any(is_unknown), ..StepError::of(CHILD_FAILED, message) }
     }
@@ -215,7 +135,7 @@ impl Journal {
         }
     }
 
-    fn record_child(&mut self, Args { parent, child, value, mut error }: Args) {
+    pub(super) fn record_child(&mut self, Args { parent, child, value, mut error }: Args) {
         let too_large = self.check_room(&value).err().map(StepError::unstored);
         let is_meant = |step: &&mut StoredStep| {
             step.is_running_child() && step.attempt == parent.row && step.attempts == parent.number

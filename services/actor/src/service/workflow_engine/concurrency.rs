@@ -4,8 +4,7 @@
 //! a message wakes it. An attempt keeps its place for as long as its job exists, so the loss of a node admits nobody
 //! else. Both sides also check on a timer, in case the other has lost its rows.
 
-use super::journal::{STEPS_MAX, StepStatus, StoredStep, decode};
-use super::step::job_name;
+use super::journal::{STEPS_MAX, StepStatus, StoredStep, decode, job_name};
 use crate::api::runs::RunStepRequest;
 use crate::api::steps::*;
 use crate::api::{Done, class_id};

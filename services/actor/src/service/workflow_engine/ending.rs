@@ -1,8 +1,8 @@
 //! What becomes of a run when its function has ended: it completes, fails, is cancelled or restarts.
 
-use super::cancel::Undo;
 use super::journal::*;
 use sdk::prelude::*;
+use std::time::Duration;
 
 /// How the function has ended.
 #[derive(Debug, Default, PartialEq, Deserialize)]
@@ -49,5 +49,13 @@ impl Journal {
         let kept = State { created, updated, keep_seconds, signals, parent, version, ..State::default() };
         self.state = State { seed, input, restarts, restarted, undo, ..kept };
         self.steps.clear();
+    }
+
+    pub fn end(&mut self, status: Status) {
+        let state = &mut self.state;
+        let kept = state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
+        (state.status, state.expires) = (status, Some(state.updated.plus(kept)));
+        state.checkpoint.clear();
+        self.tell_parent();
     }
 }

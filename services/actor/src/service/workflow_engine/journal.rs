@@ -1,11 +1,6 @@
 //! The journal of a workflow run, which records what the run has done so far. It is stored as JSON in the actor's state
 //! and rows, so no serde name may change.
 
-use super::cancel::Undo;
-use super::children::{self, Child, Parent};
-use super::name_and_id;
-use super::signals::Signal;
-use super::versions::Pin;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Entry};
 use sdk::prelude::*;
@@ -15,6 +10,8 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
+
+pub(super) const RUN_CANCELLED: Reason = Reason::conflict("run_cancelled");
 
 /// The most steps, sleeps and waits of a run.
 pub const STEPS_MAX: usize = 1000;
@@ -120,6 +117,58 @@ pub struct State {
     /// The orders of the rows that this code no longer asks for, but whose times it needs.
     #[serde(skip_serializing_if = "is_default")]
     pub removed: Vec<u32>,
+}
+
+/// How far a cancellation with `undo` has come. It is written from format 6 on.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Undo {
+    #[default]
+    None,
+    /// The turn that has received the request has yet to find the cleanup steps.
+    Requested,
+    /// The rows whose keys are in `cleanup` may still run. See [`rehearsal`](super::rehearsal).
+    Stopping {
+        cleanup: Vec<String>,
+    },
+    Thrown,
+}
+
+/// What the row of a child stores about it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Child {
+    pub entity: String,
+    /// Whether the child is known to have run. To start it from the top would then repeat its effects.
+    pub(super) has_run: bool,
+    /// Whether the parent's last retry was forced.
+    pub force: bool,
+}
+
+/// The row of a parent that a child belongs to.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Parent {
+    pub entity: String,
+    /// The row's [`StoredStep::attempt`], which no other row or run has.
+    pub(super) row: String,
+    /// The number of the last [`START`](super::children::START). The parent ignores answers to earlier ones.
+    pub(super) number: u32,
+    /// How many ancestors the child has.
+    pub(super) depth: u32,
+}
+
+/// A signal's name and value. From format 6 on, it also has its time of arrival if a row was overdue by then, as
+/// happens in a failed run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Signal(pub String, pub Json, #[serde(default, skip_serializing_if = "Option::is_none")] pub Option<Time>);
+
+/// The version that a run stays on. It is written from format 6 on.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Pin {
+    pub version: i32,
+    /// When the workflow was created. One that is deleted and deployed again numbers its versions from 1.
+    pub(super) created: Time,
 }
 
 /// A step, a sleep or a wait. Each is one row.
@@ -268,6 +317,10 @@ pub fn key(kind: Kind, name: &str) -> String {
     format!("{}/{name}", word(kind))
 }
 
+pub fn job_name(attempt: &str) -> String {
+    format!("step/{attempt}")
+}
+
 pub fn bytes(value: &Json) -> usize {
     wire::exact::print(value.0.to_string()).len()
 }
@@ -275,6 +328,19 @@ pub fn bytes(value: &Json) -> usize {
 pub fn cut(mut text: String) -> String {
     text.truncate(text.floor_char_boundary(ERROR_BYTES_MAX));
     text
+}
+
+impl State {
+    /// Returns whether a row must neither begin nor fail, because it is about to get the cancellation.
+    pub fn holds_back(&self, step: &StoredStep) -> bool {
+        // A step that a deploy has added comes before the code that knows what to undo.
+        let is_exempt = step.is_protected || step.is_added && step.kind == Kind::Step;
+        match &self.undo {
+            Undo::None | Undo::Thrown => false,
+            Undo::Requested => !is_exempt,
+            Undo::Stopping { cleanup } => !(is_exempt || cleanup.contains(&key(step.kind, &step.name))),
+        }
+    }
 }
 
 impl StepError {
@@ -325,6 +391,12 @@ impl StoredStep {
     pub fn fail(&mut self, state: &mut State, error: StepError) {
         self.finish(state, if error.is_unknown { StepStatus::Unknown } else { StepStatus::Failed });
         self.error = Some(error);
+    }
+
+    /// Returns whether the cancellation of the run was thrown at this row.
+    pub fn is_cancelled(&self, state: &State) -> bool {
+        let has_reason = self.error.as_ref().is_some_and(|error| error.reason == RUN_CANCELLED.word);
+        state.undo == Undo::Thrown && self.has_failed() && has_reason
     }
 }
 
@@ -392,72 +464,8 @@ impl Journal {
         Err(format!("the results and signals of a run may have {} MiB in total", RESULTS_BYTES_MAX >> 20))
     }
 
-    pub fn end(&mut self, status: Status) {
-        let state = &mut self.state;
-        let kept = state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
-        (state.status, state.expires) = (status, Some(state.updated.plus(kept)));
-        state.checkpoint.clear();
-        self.tell_parent();
-    }
-
-    /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
-    pub fn next_due(&self) -> Option<Time> {
-        let due = self.steps.values().filter_map(|step| step.alarm(&self.state));
-        self.state.expires.or_else(|| due.min())
-    }
-
-    pub fn summary(&self, entity: &str) -> Run {
-        let ((name, id), State { status, error, created, updated, expires, .. }) = (name_and_id(entity), &self.state);
-        let run = Run::default().name(name.into()).id(id.into()).status(word(status)).error(error.clone());
-        let run = run.version(self.state.version).parent(children::shown(&self.state.parent.entity));
-        run.created(*created).updated(*updated).expires(*expires)
-    }
-
-    pub fn show(self, entity: &str) -> StatusResponse {
-        let (Run { name, id, status, error, created, updated, expires, version, parent }, is_running) =
-            (self.summary(entity), self.is_running());
-        let warnings = self.warnings();
-        let mut steps: Vec<StoredStep> = self.steps.into_values().collect();
-        steps.sort_by_key(|step| step.position);
-        let shown = |step: StoredStep| {
-            let is_active = step.status == StepStatus::Running || step.is_running_child();
-            let is_cancelled =
-                step.is_cancelled(&self.state) || step.error.as_ref().is_some_and(StepError::is_of_cancelled_child);
-            let is_abandoned =
-                !is_running && step.order == 0 && !is_active || is_cancelled && step.status == StepStatus::Failed;
-            Step {
-                name: step.name,
-                kind: word(step.kind),
-                status: word(if is_abandoned { StepStatus::Cancelled } else { step.status }),
-                attempts: step.attempts,
-                result: step.result,
-                error: step.error.map(|error| error.message).unwrap_or_default(),
-                started: step.started,
-                finished: step.finished,
-                due: step.due.filter(|_| is_running),
-                child: children::shown(&step.child.entity),
-            }
-        };
-        let steps = steps.into_iter().map(shown).collect();
-        let State { input, result, signals, undo, restarts, .. } = self.state;
-        let (signals, cancelling) = (signals.into_iter().map(|one| one.0).collect(), is_running && undo != Undo::None);
-        StatusResponse {
-            name,
-            id,
-            status,
-            input,
-            result,
-            error,
-            created,
-            updated,
-            expires,
-            steps,
-            signals,
-            warnings,
-            version,
-            parent,
-            restarts,
-            cancelling,
-        }
+    pub(super) fn check_running(&self) -> Result<()> {
+        let finished = || RUN_FINISHED.because(format!("the run has the status {}", word(self.state.status)));
+        if self.is_running() { Ok(()) } else { Err(finished()) }
     }
 }

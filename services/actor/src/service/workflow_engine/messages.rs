@@ -1,11 +1,11 @@
 //! How each message changes a run's journal. A message that is refused changes nothing.
 
+use super::backoff::{RETRIES_MAX, backoff};
 use super::journal::*;
 use super::not_found;
 use crate::api::runs::*;
 use crate::api::{METHOD_NOT_FOUND, Message};
 use sdk::prelude::*;
-use std::time::Duration;
 
 pub const START: &str = "start";
 /// The message of the run's timer.
@@ -13,9 +13,6 @@ pub const ALARM: &str = "alarm";
 /// The message that reports the result of an attempt.
 pub const REPORT: &str = "report";
 
-pub const RETRIES_MAX: u32 = 20;
-/// A back-off doubles up to this value or its first one, whichever is greater.
-const BACKOFF_SECONDS_MAX: f64 = 3600.0;
 /// A step fails after this many attempts whose replay did not reach it. One such miss is normal after a deploy.
 const MISSES_MAX: u32 = 10;
 /// Before format 6, a step counts the refusals of at most this many calls. Further calls keep their request ids.
@@ -105,29 +102,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     Ok(false)
 }
 
-/// Returns how long a step that has just failed waits for its next attempt.
-fn backoff(step: &StoredStep, now: Time) -> Duration {
-    // A step is not repeated once its request ids may have expired, so a long wait leaves an hour for each retry.
-    let retries_left = f64::from(step.policy.retries.min(RETRIES_MAX) + 1 - step.failures);
-    let time_left = now.until(step.started.unwrap_or(now).plus(REPEATABLE_FOR)).as_secs_f64();
-    let first = step.policy.backoff_seconds;
-    let longest = first.min(time_left - retries_left * BACKOFF_SECONDS_MAX).max(BACKOFF_SECONDS_MAX);
-    Duration::try_from_secs_f64((first * f64::from(1 << (step.failures - 1))).min(longest)).unwrap_or_default()
-}
-
-impl Policy {
-    /// Returns whether [`backoff`] shortens a wait even if the attempts take no time.
-    pub fn is_shortened(&self) -> bool {
-        self.backoff_seconds * f64::from(self.retries) + BACKOFF_SECONDS_MAX > REPEATABLE_FOR.as_secs_f64()
-    }
-}
-
 impl Journal {
-    pub(super) fn check_running(&self) -> Result<()> {
-        let finished = || RUN_FINISHED.because(format!("the run has the status {}", word(self.state.status)));
-        if self.is_running() { Ok(()) } else { Err(finished()) }
-    }
-
     /// Records how an attempt has ended, even if the run has been cancelled meanwhile.
     pub fn record(&mut self, attempt: &str, mut report: Report) {
         if let Err(why) = self.check_room(&report.result) {

@@ -1,4 +1,5 @@
-//! The built-in class whose actors are the runs of workflows (P38). The `workflow` service is its public interface.
+//! The workflow engine: the built-in class whose actors are the runs of workflows (P38). The `workflow` service is its
+//! public interface. The engine is part of `actor` because a run's journal and inbox change in one command.
 //!
 //! A run's state and rows are its [`journal`]. A [`turn`] records the waiting messages in the journal, and then
 //! *replays* the user's function: the script runs from the top with the recorded results, has no effect, and says which
@@ -10,18 +11,22 @@
 //!
 //! The class is Rust and not part of the script, so a script that crashes can fail its run but cannot lose a message.
 
+mod backoff;
 mod cache;
 mod cancel;
+mod child_messages;
 mod children;
 mod closed_tables;
 pub(super) mod concurrency;
 mod ending;
 pub mod journal;
 pub mod messages;
+mod rehearsal;
 mod replay;
 pub mod restored;
 pub(super) mod results;
 mod signals;
+mod status;
 pub mod step;
 pub mod turn;
 mod versions;

@@ -3,10 +3,9 @@
 //! The attempt stores such a result in a table of its own. Its report and its step's row hold a *reference* instead,
 //! which is replaced when they are read. A script cannot forge one, because it never learns the id of an attempt.
 
-use super::journal::bytes;
+use super::journal::{bytes, job_name};
 use super::messages::REPORT;
 use super::replay::check_result;
-use super::step::job_name;
 use crate::api::runs::VALUE_BYTES_MAX;
 use crate::api::steps::*;
 use crate::api::{Done, Message, Outcome};

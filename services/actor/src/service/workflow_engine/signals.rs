@@ -12,11 +12,6 @@ use std::cmp::Reverse;
 const SIGNALS_MAX: usize = 1000;
 const SIGNALS_BYTES_MAX: usize = 128 << 10;
 
-/// A signal's name and value. From format 6 on, it also has its time of arrival if a row was overdue by then, as
-/// happens in a failed run.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Signal(pub String, Json, #[serde(default, skip_serializing_if = "Option::is_none")] Option<Time>);
-
 impl StoredStep {
     /// Returns when the row is due. A wait does not time out while a signal is stored that came in time for it, because
     /// one that has lost a race takes that signal if it is awaited again.
@@ -208,5 +203,11 @@ impl Journal {
                 Kind::Signal => step.finish(&mut self.state, StepStatus::TimedOut),
             }
         }
+    }
+
+    /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
+    pub fn next_due(&self) -> Option<Time> {
+        let due = self.steps.values().filter_map(|step| step.alarm(&self.state));
+        self.state.expires.or_else(|| due.min())
     }
 }

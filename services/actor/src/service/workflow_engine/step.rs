@@ -3,7 +3,7 @@
 //! If the job's node is lost, the job runs again as the same attempt. All attempts of a step are one invocation, with
 //! one journal (P39). For a step that may run only once, the job durably records that the step has begun.
 
-use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, key};
+use super::journal::{Details, Journal, Kind, StepError, StepStatus, StoredStep, cut, is_default, job_name, key};
 use super::journal::{KEPT_BY_DEFAULT, REPEATABLE_FOR};
 use super::messages::{Args, REFUSALS_MAX, REPORT, Report};
 use super::replay::WOULD_REPEAT;
@@ -58,10 +58,6 @@ struct Output {
     effects: Arc<Effects>,
     details: Details,
     pause: Option<Arc<Pause>>,
-}
-
-pub fn job_name(attempt: &str) -> String {
-    format!("step/{attempt}")
 }
 
 pub fn start(tx: &mut Tx, attempt: RunStepRequest) -> Result<()> {

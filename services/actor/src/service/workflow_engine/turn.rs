@@ -1,11 +1,11 @@
 //! Runs one turn (a batch of messages) of a workflow run. Like any actor's turn, it has no effect until it is committed
 //! (P33).
 
-use super::cancel::{self, Rehearsal, Undo};
-use super::journal::{Journal, Status, StoredStep, word};
+use super::journal::{Journal, Status, StoredStep, Undo, word};
 use super::messages::{self, ALARM, Args, TurnContext};
+use super::rehearsal::{self, Rehearsal};
 use super::replay::Replayed;
-use super::{cache, children, name_and_id, versions};
+use super::{cache, child_messages, children, name_and_id, versions};
 use crate::api::runs::*;
 use crate::api::*;
 use crate::service::load;
@@ -104,8 +104,8 @@ fn handle(
     outbox: &mut Vec<DeliverRequest>,
 ) -> Result<bool> {
     let mut started = false;
-    if children::METHODS.contains(&message.method.as_str()) {
-        outbox.extend(children::handle(run, message, context)?);
+    if child_messages::METHODS.contains(&message.method.as_str()) {
+        outbox.extend(child_messages::handle(run, message, context)?);
     } else {
         started = messages::handle(run, message, context)?;
     }
@@ -237,7 +237,7 @@ async fn find_cleanup(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &
             }
         }
     }
-    Ok(cancel::cleanup(journal, undisturbed, thrown))
+    Ok(rehearsal::cleanup(journal, undisturbed, thrown))
 }
 
 /// Replays the workflow function once. Returns `None` if the replay crashed or timed out and should be retried. An

@@ -3,19 +3,11 @@
 //! Such a run tells its class when it begins and ceases to need a version, and a deploy deletes no version that is
 //! needed.
 
-use super::journal::{State, Status};
+use super::journal::{Pin, State, Status};
 use crate::api::*;
 use crate::service::classes;
 use sdk::Format;
 use sdk::prelude::*;
-
-/// The version that a run stays on. It is written from format 6 on.
-#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Pin {
-    pub version: i32,
-    /// When the workflow was created. One that is deleted and deployed again numbers its versions from 1.
-    created: Time,
-}
 
 /// Reads the version with which a run continues. Returns `None` if the workflow is not deployed.
 pub async fn find(cx: &Cx, class: &str, state: &State) -> Result<Option<Loaded>> {
