@@ -178,7 +178,7 @@ pub fn service() -> Service {
         .command(part::store)
         .command(part::remove)
         .command(head::end)
-        .command(|tx, req| routing::timer(tx, req, database::catalog::build_indexes))
+        .command(|tx, req| routing::timer(tx, req, database::schema_change::build_indexes))
         .query(|view, req| routing::query(view, req, head::look))
         .query(|view, req| by_kind(view, req, access::reads::step, database::reads::step))
         .query(directory::await_table)

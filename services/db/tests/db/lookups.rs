@@ -1,10 +1,12 @@
 //! Tests of the language of a database's rules, and of lookups.
 
 use super::*;
-use service_db::internals::query::find::{self, Budget};
-use service_db::internals::query::lookup::{self, Lookup, Resolved};
+use service_db::internals::query::budget::Budget;
+use service_db::internals::query::find;
+use service_db::internals::query::lookup::Lookup;
 use service_db::internals::query::merge;
-use service_db::internals::query::related::{Operand, Relations};
+use service_db::internals::query::related::{Operand, Resolved};
+use service_db::internals::query::relations::Relations;
 use service_db::internals::query::rule::{self, User};
 use service_db::internals::table::part::Part;
 
@@ -138,7 +140,7 @@ fn a_lookup_with_too_many_values_cannot_be_listed_but_testing_one_value_reads_on
         assert!(joined.has(&Relations::new(rows, budget(1)), &json!(1500)).unwrap());
         assert!(!joined.has(&Relations::new(rows, budget(0)), &json!(-2)).unwrap());
         let count = |field: &str, limit| {
-            find::records(rows, part, &find::equals(field, "ann".into()), limit, &mut budget(3))
+            find::records(rows, part, &query::is_exactly(field, "ann".into()), limit, &mut budget(3))
                 .map(|found| found.len())
         };
         assert_eq!(count("user", 3).unwrap(), 3);
@@ -154,7 +156,7 @@ fn a_sorted_page_under_a_team_rule_examines_one_page_of_rows() {
     sandbox.ask::<CreateIndexRequest>(json!({"field": "team,status,due"})).unwrap();
     create_all(&sandbox, (0..count).map(|n: usize| json!({"team": n % 10, "status": n % 3, "due": count - n})));
     let teams = rule::parse("team in $joined", &user("ann", ""), &["joined"]).unwrap();
-    let teams = rule::bind(teams, &mut |_| Ok(lookup::keys(&[json!(1), json!(4), json!(7)]))).unwrap();
+    let teams = rule::bind(teams, &mut |_| Ok(rule::keys(&[json!(1), json!(4), json!(7)]))).unwrap();
     let asked = query::parse("", "status == 1", &Default::default()).unwrap();
     let both = service_support_query::syntax::Expr::All(vec![teams, asked]);
     let first = inner::StepRequest { order_by: "due".into(), ..Default::default() };

@@ -93,7 +93,7 @@ fn a_count_that_an_index_covers_reads_no_records() {
                 &Default::default(),
                 (&query, &Default::default()),
                 "",
-                query::related::STEP_BUDGET,
+                query::relations::STEP_BUDGET,
             )
             .unwrap()
         });

@@ -3,7 +3,7 @@
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
 use super::conversion::hold::Hold;
 use super::tombstones::{self, Replaced};
-use super::{deletion, events, migrations, misfits};
+use super::{deletion, deletion_rows, events, migrations, misfits, schema_change};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
@@ -18,7 +18,7 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
     for name in schema.names() {
         let (section, in_schema) = (view.read_section(name), schema.tables.contains_key(name));
         let (state, progress) = (TableState::load(&section)?, section.get_or_default(&misfits::PROGRESS)?);
-        ready &= !in_schema || catalog::is_ready(&section)?;
+        ready &= !in_schema || schema_change::is_ready(&section)?;
         states.push(TableStatus {
             name: name.into(),
             count: state.head.count,
@@ -33,7 +33,7 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         });
     }
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
-    let (deletions, strict) = (deletion::statuses(view)?, schema.source.strict);
+    let (deletions, strict) = (deletion_rows::statuses(view)?, schema.source.strict);
     let retired = schema.source.retired.iter().map(|(table, names)| (table.clone(), serde_json::json!(names)));
     Ok(DescribeDatabaseResponse {
         lookups,
@@ -115,7 +115,7 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
     if tx.get(&RESTORE)?.is_some() {
         let restored = migrations::record_restore(tx)?;
         for name in schema.names() {
-            catalog::check_table_name(tx, name)?;
+            schema_change::check_table_name(tx, name)?;
             let (incarnation, mut section) = (tx.random(), tx.section(name));
             section.put(&INCARNATION, &incarnation)?;
             let since = migrations::unwritten_since(&section, &TableState::load(&section)?)?.or(restored);
@@ -124,7 +124,7 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
             migrations::set_unwritten_since(&mut section, &state, since)?;
         }
         for table in schema.tables.values() {
-            catalog::retire_indexes(&mut tx.section(&table.name), table)?;
+            schema_change::retire_indexes(&mut tx.section(&table.name), table)?;
         }
         tombstones::after_restore(tx)?;
         deletion::resume(tx)?;

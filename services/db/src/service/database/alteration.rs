@@ -2,13 +2,13 @@
 //! the schema. The entries of an index hold no field names, so an index of a renamed field only gets a new name.
 
 use super::declared::{self, Declared};
-use super::schema::{Schema, TableSchema, bad};
-use super::{deletion, events, marks, migrations, names, review};
+use super::schema::{Schema, TableSchema};
+use super::schema_syntax::bad;
+use super::{deletion_rows, events, marks, migrations, names, review};
 use crate::api::*;
 use crate::service::index::{State, definition, postings};
 use crate::service::query;
 use crate::service::record::field;
-use crate::service::record::stored::{RECORDS, Record, place};
 use crate::service::record::upgrades::{self, UPGRADES, Upgrade};
 use crate::service::table::head::TableState;
 use crate::service::table::history;
@@ -197,7 +197,7 @@ fn with_other_values(change: &FieldChange) -> Vec<&String> {
 fn check_unused(tx: &Tx, table: &TableSchema, name: &str) -> Result<()> {
     let is_followed = table.references.contains_key(name) && !marks::running(tx)?.is_empty();
     let is_tested = |query: &String| table.declared.names(name).any(|name| declared::mentions(query, name));
-    if is_followed || deletion::running_queries(tx)?.iter().any(is_tested) {
+    if is_followed || deletion_rows::running_queries(tx)?.iter().any(is_tested) {
         return Err(TABLE_IN_USE.because(format!("a deletion uses {name}: send the schema again when it is done")));
     }
     Ok(())
@@ -235,18 +235,4 @@ pub fn scan_rows(declared: &Declared, state: &TableState) -> i64 {
     let building = state.own.indexes.iter().filter(|index| matches!(index.state, State::Building(_)));
     let is_rebuilding = building.flat_map(|index| indexed_names(&index.field)).any(is_changed);
     state.head.scan_rows + if is_rebuilding { state.head.count } else { 0 }
-}
-
-/// Stores the next batch of a pass over the table in this section, in the form in which it was loaded.
-pub fn rewrite(tx: &mut Tx, batch: &[Record], is_last: bool) -> Result<()> {
-    let mut all = upgrades::of(tx)?;
-    if all.iter().all(Upgrade::is_finished) {
-        return Ok(());
-    }
-    for record in batch.iter().filter(|record| all.iter().any(|upgrade| record.needs(upgrade))) {
-        tx.put_at(&RECORDS, &place(record.created), record)?;
-    }
-    let reached = batch.last().filter(|_| !is_last).map_or(i64::MAX, |last| last.created);
-    all.iter_mut().for_each(|upgrade| upgrade.rewritten = upgrade.rewritten.max(reached));
-    tx.put(&UPGRADES, &all)
 }

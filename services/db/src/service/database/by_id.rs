@@ -3,7 +3,7 @@
 use super::permissions::Visibility;
 use super::reads;
 use crate::api::inner::Reader;
-use crate::service::query::related::{Relations, STEP_BUDGET};
+use crate::service::query::relations::{Relations, STEP_BUDGET};
 use crate::service::query::unparsed::Equalities;
 use crate::service::record::outline;
 use crate::service::record::stored::OwnId;

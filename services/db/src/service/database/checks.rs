@@ -5,11 +5,11 @@
 use super::conditions::{self, Asked};
 use super::permissions::Visibility;
 use super::schema::Schema;
-use super::{catalog, transaction};
+use super::{catalog, limits};
 use crate::api::{inner::*, *};
-use crate::service::query::find::Budget;
+use crate::service::query::budget::Budget;
 use crate::service::query::page::page_size;
-use crate::service::query::{ALWAYS, NEVER, merge, order, related};
+use crate::service::query::{ALWAYS, NEVER, merge, order, relations};
 use crate::service::table::part::{self, Part};
 use crate::service::write::positions::of_check;
 use sdk::prelude::*;
@@ -29,7 +29,7 @@ pub fn run(tx: &Tx, schema: &Schema, reader: Option<&Reader>, checks: &[Check], 
             }
             Err(CONFLICT.because(format!("what was read from {table} has changed")))
         };
-        verify().map_err(|error| of_check(tx, transaction::explained(error, reader.is_some()), at))?;
+        verify().map_err(|error| of_check(tx, limits::explained(error, reader.is_some()), at))?;
     }
     Ok(())
 }
@@ -52,10 +52,10 @@ fn holds(rows: &View, check: &Check, request: StepRequest, asked: &Asked, budget
         let Some(record) = part::record(rows, &check.id)? else { return Ok(check.version == 0) };
         // A record that the caller may not read is not charged to the budget, because exceeding the budget would reveal
         // that the record exists.
-        if !related::matches(rows, query, &record.document()?)? {
+        if !relations::matches(rows, query, &record.document()?)? {
             return Ok(check.version == 0);
         }
-        return transaction::charge(budget, &record).map(|()| check.version == record.version);
+        return limits::charge(budget, &record).map(|()| check.version == record.version);
     }
     let part = Part::load(rows)?;
     let mut run = |request, limit| match *query == NEVER {

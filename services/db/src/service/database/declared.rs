@@ -3,8 +3,7 @@
 //! Inside `db` a field has only its *current* name. This module translates the *old* names in definitions and requests,
 //! [`old_names`](super::old_names) handles them in records, and [`alteration`](super::alteration) changes the data.
 
-use super::fields::Data;
-use super::schema::{bad, top_level};
+use super::schema_syntax::{bad, top_level};
 use crate::api::inner::StepRequest;
 use crate::service::index::postings;
 use crate::service::query::order;
@@ -12,7 +11,7 @@ use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
 use crate::service::write::validation::check_depth;
 use sdk::prelude::*;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use service_event::fields::{DIGESTS, FieldChange};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +28,7 @@ const BACKFILL_BYTES_MAX: usize = 4096;
 pub struct Declared {
     /// The current name for each old name.
     pub renamed: BTreeMap<String, String>,
-    pub backfill: Data,
+    pub backfill: Map<String, Value>,
     pub dropped: BTreeSet<String>,
     /// The current name for each old name whose declaration has been removed. Such a name is refused, because a write
     /// would go unseen and a condition would take the field for missing.
@@ -214,12 +213,12 @@ impl Declared {
     }
 
     /// Gives a record the backfilled fields that it lacks.
-    pub fn fill(&self, data: &mut Data) {
+    pub fn fill(&self, data: &mut Map<String, Value>) {
         FieldChange::Fill(JsonObject(self.backfill.clone())).apply(data);
     }
 
     /// Changes a record as these declarations would.
-    pub fn preview(&self, data: &mut Data) {
+    pub fn preview(&self, data: &mut Map<String, Value>) {
         for to in self.targets() {
             let sources = self.names(to).map(String::from).collect();
             FieldChange::Rename { to: to.clone(), sources, strays: vec![] }.apply(data);

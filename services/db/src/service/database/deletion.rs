@@ -5,16 +5,20 @@
 
 use super::cascade::{self, STEP_RECORDS};
 use super::conversion::guard;
+use super::deletion_rows::{DELETIONS, Deletion, KEPT_MAX, all, save};
+use super::limits::{self, READ_BUDGET};
 pub use super::marks::STEP_PAUSE;
-use super::marks::{self, Cascade, timer};
+use super::marks::{self, Cascade};
 use super::references::{self, Plan};
 use super::schema::{OnDelete, Schema, Setter, TableSchema};
-use super::transaction::{self, READ_BUDGET, Transaction};
+use super::transaction::Transaction;
 use super::{catalog, conditions, misfits};
 use crate::api::{inner::*, *};
 use crate::service::query::Query;
-use crate::service::query::find::{self, Budget};
-use crate::service::query::related::{Related, Relations};
+use crate::service::query::budget::Budget;
+use crate::service::query::find;
+use crate::service::query::related::Related;
+use crate::service::query::relations::Relations;
 use crate::service::record::field;
 use crate::service::record::stored::Record;
 use crate::service::table::head::TableState;
@@ -23,9 +27,6 @@ use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use service_support_query::syntax::Expr;
 use std::time::Duration;
-
-/// The deletions that did not finish in their first step and so continued in the background, by id.
-pub static DELETIONS: Table<String, Deletion> = Table::new("deletions").large();
 
 /// The limit on the total size of the index entries of the records that one step changes. A step that changes only one
 /// record is exempt.
@@ -37,26 +38,7 @@ const SEARCHED_MAX: Limit<i64> = Limit { normal: 50_000, in_tests: 16 };
 const WAIT_PAUSE: Duration = Duration::from_secs(1);
 /// What one step may read of related records. It ends when it has used a tenth of that.
 const RELATED: Budget = Budget { rows: 20_000, bytes: 32 << 20 };
-const STEP_FAILED: &str = "a step could not be committed";
 const RUNNING_MAX: usize = 10;
-/// The most deletions that are stored. When a new deletion needs room, the oldest finished one is removed.
-const KEPT_MAX: usize = 20;
-
-#[derive(Serialize, Deserialize)]
-pub struct Deletion {
-    status: DeletionStatus,
-    began: Time,
-    query: String,
-    params: JsonObject,
-    /// The table's version when the deletion began. Records that are created later are not deleted.
-    until: i64,
-    /// The `created` version up to which the table has been scanned. It is `None` while a query finds the records
-    /// cheaply.
-    scanned: Option<i64>,
-    /// Where release 0.1.2 was within a large cascade. This release finds its root again, and begins a new cascade.
-    opened: Vec<(String, String, String)>,
-    survey: Vec<(String, String, usize, Bytes)>,
-}
 
 impl Deletion {
     fn condition(&self, schema: &Schema) -> Result<Query> {
@@ -71,31 +53,6 @@ pub fn check_schema(tx: &Tx, old: &Schema, new: &Schema) -> Result<()> {
         return Err(TABLE_IN_USE.because("the query of a deletion uses a field that would change: wait for it"));
     }
     Ok(())
-}
-
-fn all(rows: &impl Read) -> Result<Vec<Deletion>> {
-    let mut all: Vec<_> = rows.scan(&DELETIONS).take(KEPT_MAX)?.into_iter().map(|(_, deletion)| deletion).collect();
-    all.sort_by_key(|deletion| deletion.began.0);
-    for Deletion { status, .. } in &mut all {
-        // A timer is removed if its command fails, for example because it would change too much at once.
-        if !status.done && rows.timer(&timer(&status.id))?.is_none() {
-            (status.done, status.failure) = (true, STEP_FAILED.into());
-        }
-    }
-    Ok(all)
-}
-
-pub fn running_queries(rows: &impl Read) -> Result<Vec<String>> {
-    Ok(all(rows)?.into_iter().filter(|deletion| !deletion.status.done).map(|deletion| deletion.query).collect())
-}
-
-pub fn statuses(rows: &impl Read) -> Result<Vec<DeletionStatus>> {
-    let mut statuses: Vec<_> = all(rows)?.into_iter().map(|deletion| deletion.status).collect();
-    for Cascade { id, table, .. } in marks::running(rows)?.into_iter().filter(|it| !it.is_part_of_query) {
-        let failure = if rows.timer(&timer(&id))?.is_none() { STEP_FAILED } else { "" };
-        statuses.push(DeletionStatus::default().id(id).table(table).failure(failure.into()));
-    }
-    Ok(statuses)
 }
 
 /// Ends the running deletions of a table that is being dropped. No other table refers to it.
@@ -119,12 +76,6 @@ pub fn resume(tx: &mut Tx) -> Result<()> {
         marks::continue_after(tx, &status.id, STEP_PAUSE)?;
     }
     marks::resume(tx)
-}
-
-fn save(tx: &mut Tx, deletion: &Deletion, pause: Duration) -> Result<()> {
-    let id = &deletion.status.id;
-    tx.put_at(&DELETIONS, id, deletion)?;
-    if deletion.status.done { tx.cancel_timer(&timer(id)) } else { marks::continue_after(tx, id, pause) }
 }
 
 pub fn delete_where(tx: &mut Tx, mut req: DeleteWhereRequest) -> Result<DeleteWhereResponse> {
@@ -185,7 +136,7 @@ fn step(tx: &mut Tx, schema: &Schema, deletion: &mut Deletion) -> Result<Result<
     let mut step = Step { schema, deletion, transaction, entries_bytes: 0, is_writing: false, pause: STEP_PAUSE };
     let next = match step.run(tx) {
         Ok(()) => Ok(step.pause),
-        Err(error) if error.is_refusal() && !step.is_writing => Err(transaction::explained(error, false)),
+        Err(error) if error.is_refusal() && !step.is_writing => Err(limits::explained(error, false)),
         Err(error) => return Err(error),
     };
     step.transaction.finish(tx).map(|()| next)
@@ -269,12 +220,12 @@ impl<'a> Step<'a> {
     /// Deletes a record with its cascades and returns true, or returns false if the step must end before that.
     fn delete(&mut self, tx: &mut Tx, table: &'a TableSchema, record: Record) -> Result<bool> {
         let (id, room) = (record.id.clone(), STEP_RECORDS.get() - self.transaction.changed);
-        let plan = transaction::charge(&mut self.transaction.budget, &record)
+        let plan = limits::charge(&mut self.transaction.budget, &record)
             .and_then(|()| references::plan(tx, self.schema, (table, record), room, &mut self.transaction.budget))
             .and_then(|plan| self.reserve(tx, &plan).map(|()| plan));
         match plan {
             Ok(plan) => self.carry_out(tx, plan).map(|()| true),
-            Err(error) if !transaction::is_too_large(&error) => Err(error),
+            Err(error) if !limits::is_too_large(&error) => Err(error),
             Err(_) if self.transaction.changed > 0 => Ok(false),
             Err(_) => self.begin_cascade(tx, table, id).map(|()| false),
         }
@@ -285,7 +236,7 @@ impl<'a> Step<'a> {
     fn reserve(&mut self, tx: &Tx, plan: &Plan) -> Result<()> {
         self.entries_bytes += plan.entries_bytes(tx)?;
         if self.transaction.changed + plan.records() > 1 && self.entries_bytes > STEP_ENTRIES_BYTES {
-            return Err(transaction::too_large("bytes"));
+            return Err(limits::too_large("bytes"));
         }
         self.transaction.check_room(plan)
     }

@@ -4,8 +4,10 @@ use super::declared::Declared;
 use super::permissions::Visibility;
 use super::resolver::{DEPTH_MAX, suggest_link};
 use crate::api::{inner::*, *};
-use crate::service::query::find::{self, Budget};
-use crate::service::query::related::{Derived, Link, Relations};
+use crate::service::query;
+use crate::service::query::budget::Budget;
+use crate::service::query::related::{Derived, Link};
+use crate::service::query::relations::Relations;
 use crate::service::query::{NEVER, merge};
 use crate::service::record::document::Document;
 use crate::service::record::stored;
@@ -99,7 +101,7 @@ fn related(relations: &Relations, expansions: &[Expansion], document: &Document)
     for expansion @ Expansion { name, link, is_backwards, .. } in expansions {
         let (section, part) = relations.table(&link.table)?;
         if *is_backwards {
-            let query = link.visible(find::equals(&link.path, document.id.clone()));
+            let query = link.visible(query::is_exactly(&link.path, document.id.clone()));
             let (before, mut left) = (relations.left(), relations.left());
             let wanted = (&query, &Derived::new());
             let found = merge::here(&section, &part, StepRequest::default(), wanted, CHILDREN_MAX, &mut left)?;

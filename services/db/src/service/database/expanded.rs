@@ -5,9 +5,10 @@ use super::permissions::Visibility;
 use super::reads;
 use super::schema::Schema;
 use crate::api::{inner::*, *};
-use crate::service::query::find;
+use crate::service::query;
 use crate::service::query::merge;
-use crate::service::query::related::{Derived, Link, Relations};
+use crate::service::query::related::{Derived, Link};
+use crate::service::query::relations::Relations;
 use crate::service::table::part;
 use sdk::prelude::*;
 use serde_json::{Value, json};
@@ -92,7 +93,7 @@ fn parents(rows: &Relations, table: &str, ids: &Ids, link: &Link) -> Result<Ids>
 fn children(rows: &Relations, ids: &Ids, link: &Link) -> Result<Ids> {
     let ((section, part), mut found) = (rows.table(&link.table)?, Ids::new());
     for id in ids {
-        let query = link.visible(find::equals(&link.path, Value::from(id.as_str())));
+        let query = link.visible(query::is_exactly(&link.path, Value::from(id.as_str())));
         let (step, before, mut left) =
             (StepRequest { keys_only: true, ..Default::default() }, rows.left(), rows.left());
         let page = merge::here(&section, &part, step, (&query, &Derived::new()), CHILDREN_MAX, &mut left)?;

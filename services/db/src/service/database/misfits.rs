@@ -2,11 +2,11 @@
 //! The same pass stores the records that have been [upgraded](upgrades).
 
 use super::schema::TableSchema;
-use super::{alteration, catalog, references};
+use super::{catalog, references};
 use crate::api::{inner::*, *};
 use crate::service::index::BUILD_PAUSE;
 use crate::service::record::stored::{self, RECORDS, Record, place};
-use crate::service::record::upgrades::{self, Upgrade};
+use crate::service::record::upgrades::{self, UPGRADES, Upgrade};
 use crate::service::table::head::TableState;
 use crate::service::table::part;
 use sdk::prelude::*;
@@ -114,7 +114,7 @@ pub fn check_records(tx: &mut Tx, req: CheckRecordsRequest) -> Result<Done> {
     progress.misfits.extend(found);
     progress.misfits.truncate(MISFITS_KEPT);
     let next = continues(&section, &records)?.filter(|last| *last < progress.until);
-    alteration::rewrite(&mut section, &records, next.is_none())?;
+    rewrite(&mut section, &records, next.is_none())?;
     match next {
         Some(last) => {
             (progress.after, progress.unchecked) = (last, (progress.unchecked - records.len() as i64).max(1));
@@ -138,4 +138,18 @@ pub fn validate_records(view: &View, req: ValidateRecordsRequest) -> Result<Vali
     let records = batch(&section, position(&req.cursor)?)?;
     let cursor = continues(&section, &records)?.map(|last| last.to_string()).unwrap_or_default();
     Ok(ValidateRecordsResponse { misfits: misfits(view, table, &records)?, cursor })
+}
+
+/// Stores the next batch of a pass over the table in this section, in the form in which it was loaded.
+fn rewrite(tx: &mut Tx, batch: &[Record], is_last: bool) -> Result<()> {
+    let mut all = upgrades::of(tx)?;
+    if all.iter().all(Upgrade::is_finished) {
+        return Ok(());
+    }
+    for record in batch.iter().filter(|record| all.iter().any(|upgrade| record.needs(upgrade))) {
+        tx.put_at(&RECORDS, &place(record.created), record)?;
+    }
+    let reached = batch.last().filter(|_| !is_last).map_or(i64::MAX, |last| last.created);
+    all.iter_mut().for_each(|upgrade| upgrade.rewritten = upgrade.rewritten.max(reached));
+    tx.put(&UPGRADES, &all)
 }

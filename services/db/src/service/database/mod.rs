@@ -8,7 +8,9 @@
 //! |---|---|
 //! | [`schema`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
 //! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
-//! | [`catalog`] | Stores the schema, and brings the tables in line with it. |
+//! | [`catalog`], [`deletion_rows`] | Store the schema and the progress of deletions. |
+//! | [`schema_change`] | Sets the schema, and brings the tables in line with it. |
+//! | [`limits`] | Bounds what one transaction reads and writes. |
 //! | [`declared`], [`old_names`], [`alteration`] | Rename, backfill and drop fields. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
 //! | [`submit`], [`transaction`] | Make writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
@@ -32,11 +34,13 @@ pub mod conditions;
 pub mod conversion;
 pub mod declared;
 pub mod deletion;
+pub mod deletion_rows;
 pub mod events;
 mod examples;
 pub mod expand;
 pub mod expanded;
 pub mod fields;
+pub mod limits;
 mod marks;
 mod migrations;
 pub mod misfits;
@@ -49,6 +53,8 @@ pub mod resolver;
 mod review;
 pub mod routing;
 pub mod schema;
+pub mod schema_change;
+mod schema_syntax;
 mod shape;
 mod shortcut;
 pub mod submit;
@@ -102,7 +108,7 @@ pub fn register(service: Service) -> Service {
         .row(&catalog::INCARNATION)
         .row(&misfits::PROGRESS)
         .row(&super::record::upgrades::UPGRADES)
-        .table(&deletion::DELETIONS)
+        .table(&deletion_rows::DELETIONS)
         .row(&marks::CASCADES)
         .table(&marks::MARKS)
         .table(&cascade::STACK)
@@ -114,7 +120,7 @@ pub fn register(service: Service) -> Service {
         .row(&migrations::RESTORING_TO)
         .row(&migrations::RESTORES)
         .row(&migrations::UNWRITTEN)
-        .command(catalog::set_schema)
+        .command(schema_change::set_schema)
         .command(transaction::transact)
         .query(admin::describe)
         .gather(admin::list())
@@ -127,7 +133,7 @@ pub fn register(service: Service) -> Service {
         .command(transaction::apply_erasure)
         .ignore_in_retries(|apply: &mut super::unparsed::Apply| clear_address(&mut apply.body.user))
         .ignore_in_retries(|erasure: &mut inner::ApplyErasureRequest| clear_address(&mut erasure.apply.user))
-        .command(catalog::edit_table)
+        .command(schema_change::edit_table)
         .query(reads::access)
         .handler(address_use::of_table)
         .query(permissions::lookup)

@@ -6,9 +6,8 @@ use super::schema::{Schema, TableSchema};
 use super::{catalog, marks, tombstones};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::not_allowed;
-use crate::service::query::find::Budget;
-use crate::service::query::lookup as lookups;
-use crate::service::query::related::Relations;
+use crate::service::query::budget::Budget;
+use crate::service::query::relations::Relations;
 use crate::service::query::rule::{self, Keys, User};
 use crate::service::query::{ALWAYS, NEVER, Query};
 use crate::service::record::document::Object;
@@ -95,7 +94,7 @@ impl<'a> Visibility<'a> {
         let mut resolver = Resolver::new(schema, rows.now(), Author::Rule(user));
         let bound = rule::bind(parse(schema, &table.rules.read, user)?, &mut |name| {
             if !self.values.contains_key(name) {
-                self.values.insert(name.into(), lookups::keys(&resolver.lookup(name, user)?.values(rows)?));
+                self.values.insert(name.into(), rule::keys(&resolver.lookup(name, user)?.values(rows)?));
             }
             Ok(self.values[name].clone())
         })?;

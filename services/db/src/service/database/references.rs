@@ -1,11 +1,12 @@
 //! References between records. A deletion is planned in full before anything is written.
 
 use super::fields::{self, Data};
+use super::limits::too_large;
 use super::schema::{OnDelete, Reference, Schema, TableSchema};
-use super::transaction::too_large;
 use crate::api::*;
 use crate::service::index::{self, arrays::Extra};
-use crate::service::query::find::{self, Budget};
+use crate::service::query::budget::Budget;
+use crate::service::query::find;
 use crate::service::query::plan::{self as planner, Goal};
 use crate::service::query::{self, walk};
 use crate::service::record::stored::{self, Record};
@@ -40,7 +41,7 @@ fn referring(
     budget: &mut Budget,
 ) -> Result<Vec<Record>> {
     let section = rows.read_section(&child.name);
-    find::records(&section, &Part::load(&section)?, &find::equals(&reference.path, id.into()), limit, budget)
+    find::records(&section, &Part::load(&section)?, &query::is_exactly(&reference.path, id.into()), limit, budget)
 }
 
 /// A position among the records that refer to one record through one field.
@@ -71,7 +72,7 @@ impl Position {
         id: &str,
         mut limit: usize,
     ) -> Result<Vec<Candidate>> {
-        let (section, query) = (rows.read_section(&child.name), find::equals(&reference.path, id.into()));
+        let (section, query) = (rows.read_section(&child.name), query::is_exactly(&reference.path, id.into()));
         let (part, goal) = (Part::load(&section)?, Goal { query: &query, order: None, search: None });
         let resumed = self.plans.last().map(|plan| planner::resumed(&section, &part, &goal, *plan));
         let plan = match resumed.filter(|plan| !plan.as_ref().is_err_and(|error| error.is(&INDEX_DROPPED))) {

@@ -5,7 +5,7 @@
 
 use super::conversion::guard;
 use super::events::Events;
-use super::{catalog, deletion, misfits, review};
+use super::{catalog, deletion, misfits, review, schema_change};
 use crate::api::{inner::*, *};
 use crate::service::index::definition;
 use crate::service::table::kind::Kind;
@@ -87,7 +87,7 @@ pub fn drop_table(tx: &mut Tx, req: DropTableRequest) -> Result<DropTableRespons
     tx.section(&name).delete_all()?;
     guard::note_changed_fields(tx, &name, &[])?;
     deletion::cancel(tx, &old, &name)?;
-    catalog::replace(tx, Some(&old), source).map(|_| DropTableResponse {})
+    schema_change::replace(tx, Some(&old), source).map(|_| DropTableResponse {})
 }
 
 pub fn add_index(tx: &mut Tx, mut req: AddIndexRequest) -> Result<CreateIndexResponse> {
@@ -119,7 +119,7 @@ pub fn end_index(tx: &mut Tx, req: EndIndexRequest) -> Result<Done> {
 }
 
 fn set_indexes(tx: &mut Tx, table: String, listed: Vec<Value>) -> Result<()> {
-    catalog::edit_table(tx, edit(table, "indexes", listed.into())).map(|_| ())
+    schema_change::edit_table(tx, edit(table, "indexes", listed.into())).map(|_| ())
 }
 
 /// Returns the request that replaces one part of a table's definition.

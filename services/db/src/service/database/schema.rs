@@ -1,6 +1,7 @@
 //! The schema of a database: the form in which it is written and stored, and the checked form that calls use.
 
 use super::declared::Declared;
+use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
 use super::shape::Shape;
 use super::validator::{Measure, Validator};
 use crate::api::{inner::*, *};
@@ -24,7 +25,6 @@ const LOOKUPS_MAX: usize = 32;
 const ALL_INDEXES_MAX: usize = 16;
 const PATTERNS_MAX: usize = 64;
 const RULE_BYTES_MAX: usize = 4096;
-const NAME_BYTES_MAX: usize = 256;
 
 /// A schema as it was given. It is stored as JSON, so every later release must accept what this one does.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -129,10 +129,6 @@ pub enum OnDelete {
     Restrict,
     Cascade,
     Unset,
-}
-
-pub fn bad(place: &str, why: impl std::fmt::Display) -> Error {
-    BAD_SCHEMA.because(format!("{place}: {why}"))
 }
 
 impl Schema {
@@ -262,15 +258,6 @@ impl TableSchema {
 
 fn is_required(schema: &Value, field: &str) -> bool {
     schema["required"].as_array().is_some_and(|names| names.iter().any(|name| name == field))
-}
-
-/// Returns the canonical form of the name of a top-level field. A nested path is refused, because only top-level fields
-/// can be protected.
-pub fn top_level(place: &str, name: &str) -> Result<String> {
-    if name.is_empty() || name.len() > NAME_BYTES_MAX || name.contains(['.', '`', '"']) || name == "id" {
-        return Err(bad(place, "must be the plain name of a top-level field other than id"));
-    }
-    field::canonical_path(&format!("`{name}`")).map_err(|error| bad(place, error.detail))
 }
 
 struct Parser<'a> {

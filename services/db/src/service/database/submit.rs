@@ -1,6 +1,6 @@
 //! The handlers' side of a [transaction](super::transaction): it sends the command, and waits for a large cascade.
 
-use super::transaction::explained;
+use super::limits::explained;
 use crate::api::{inner::*, *};
 use crate::service::access::rules;
 use crate::service::unparsed::bodies::{Apply, TableWrite, Transact, Write};

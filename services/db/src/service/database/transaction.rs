@@ -8,12 +8,15 @@
 use super::conversion::guard::{self, Written};
 use super::events::Events;
 use super::fields::{self, Data};
+use super::limits::{
+    BYTES_MAX, ENTRIES_BYTES_MAX, KEPT_BYTES_MAX, READ_BUDGET, RECORDS_MAX, charge, explained, is_too_large, too_large,
+};
 use super::references::{self, Plan};
 use super::schema::{Schema, Setter, TableSchema};
 use super::{catalog, checks, marks, permissions, tombstones};
 use crate::api::{inner::*, *};
-use crate::service::access::rules::{hide_table, not_allowed};
-use crate::service::query::find::Budget;
+use crate::service::access::rules::not_allowed;
+use crate::service::query::budget::Budget;
 use crate::service::query::rule::User;
 use crate::service::record::document::Object;
 use crate::service::record::stored::{self, Record};
@@ -29,50 +32,6 @@ use serde_json::Value;
 use service_support_common::versions;
 use std::collections::BTreeMap;
 use wire::failed_at::{BadField, FailedAt};
-
-/// The most records that a transaction changes, including those changed by `cascade` and `unset` references.
-pub const RECORDS_MAX: usize = 500;
-/// The most bytes of records that a transaction writes.
-const BYTES_MAX: usize = 1 << 20;
-/// A single deletion goes on in steps if the index entries of its cascade are larger than this.
-const ENTRIES_BYTES_MAX: usize = 2 << 20;
-/// A larger record is parsed again when its turn comes, so that a transaction holds only one such record in parsed form.
-const KEPT_BYTES_MAX: usize = 2048;
-/// What a transaction may read for its checks, rules and references.
-pub const READ_BUDGET: Budget = Budget { rows: 2000, bytes: 4 << 20 };
-
-/// Returns the error for the limit `records`, `bytes` or `reads`.
-pub fn too_large(limit: &str) -> Error {
-    TRANSACTION_TOO_LARGE.because(match limit {
-        "records" => {
-            format!("a transaction changes at most {RECORDS_MAX} records, counting cascades: Delete has no such limit")
-        }
-        "bytes" => format!("a transaction writes at most {BYTES_MAX} bytes of records"),
-        _ => format!(
-            "a transaction reads at most {} rows or {} bytes: add an index, or wait until it is built",
-            READ_BUDGET.rows, READ_BUDGET.bytes
-        ),
-    })
-}
-
-/// Returns whether the error says that a deletion does not fit into its transaction.
-pub fn is_too_large(error: &Error) -> bool {
-    error.is(&TRANSACTION_TOO_LARGE) || error.is(&NEEDS_INDEX)
-}
-
-/// Charges the budget for a record that was read by its id.
-pub fn charge(budget: &mut Budget, record: &Record) -> Result<()> {
-    budget.spend(0, record.json.len())
-}
-
-/// Converts an error to the form that the caller receives.
-pub fn explained(error: Error, is_end_user: bool) -> Error {
-    match error {
-        error if error.is(&NEEDS_INDEX) => too_large("reads"),
-        error if is_end_user => hide_table(error),
-        error => error,
-    }
-}
 
 pub fn transact(tx: &mut Tx, req: unparsed::Transact) -> Result<TransactResponse> {
     run(tx, bodies::Apply { transaction: req.body, user: None }, false)

@@ -1,7 +1,7 @@
 //! `TryRule`, which evaluates a rule for a given user with the code that judges that user's calls, and writes nothing.
 
+use super::limits::{READ_BUDGET, explained};
 use super::resolver::{Author, Resolver};
-use super::transaction::{READ_BUDGET, explained};
 use super::{catalog, conditions, fields, permissions, routing};
 use crate::api::*;
 use crate::service::access::rules;

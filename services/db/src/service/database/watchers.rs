@@ -8,8 +8,8 @@ use super::reads;
 use super::resolver::{Author, Resolver};
 use crate::api::inner::*;
 use crate::service::live::{feed, interests};
+use crate::service::query::budget::Budget;
 use crate::service::query::dependencies::{Dependencies, Dependency, LISTING};
-use crate::service::query::find::Budget;
 use crate::service::query::fingerprint::{self, Clauses};
 use sdk::prelude::*;
 

@@ -3,7 +3,7 @@
 
 use crate::api::{inner::*, *};
 use crate::service::access::rules;
-use crate::service::query::{self, ALWAYS, Query, related};
+use crate::service::query::{self, ALWAYS, Query, relations};
 use crate::service::record::stored::Record;
 use crate::service::table::head::{self, TableState};
 use crate::service::table::history;
@@ -122,7 +122,7 @@ impl Examiner<'_> {
     fn test(&self, condition: &Query, record: &Record) -> Result<bool> {
         let document = record.document()?;
         self.charge(query::cost(condition, &document, record.json.len()));
-        related::matches(self.view, condition, &document)
+        relations::matches(self.view, condition, &document)
     }
 
     fn charge(&self, bytes: usize) {

@@ -3,11 +3,11 @@
 //! `project.owner == 'ann'` depends on the projects that Ann owns, and on the records that refer to one of them. The
 //! second clause lists the ids of her projects, so it holds only until one of them changes: they are its *source*.
 
-use super::find::{self, Budget};
+use super::budget::Budget;
 use super::fingerprint::{self, Clauses};
-use super::lookup::Resolved;
-use super::related::{self, Link, Operand, Related};
+use super::related::{Link, Operand, Related, Resolved};
 use super::{NEVER, Query};
+use super::{find, relations};
 use crate::api::NEEDS_INDEX;
 use crate::service::table::part::Part;
 use sdk::{Read, Result, View};
@@ -109,7 +109,7 @@ impl<'a> Dependencies<'a> {
         match related {
             Related::Parent(link, condition) => {
                 let condition = if wanted { condition.clone() } else { Expr::Not(Box::new(condition.clone())) };
-                if !related::matches(self.view, &condition, &related::missing())? {
+                if !relations::matches(self.view, &condition, &relations::missing())? {
                     return self.listed(link, condition, ("id", &link.path), most);
                 }
                 // Hiding or deleting any parent makes the condition hold.

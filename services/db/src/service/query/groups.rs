@@ -3,8 +3,8 @@
 //! A step that computes totals groups the records by the `fields` of its request. It returns each group as a hit, whose
 //! key is the sort key of the group's values. Without such fields, one group carries the first and the last text.
 
-use super::step::add;
 use crate::api::{inner::*, *};
+use crate::service::record::decimal;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
@@ -104,5 +104,16 @@ pub fn check_sum(totals: &AggregateResponse) -> Result<()> {
         Ok(())
     } else {
         Err(OVERFLOW.because("field: the sum is too large for a 64-bit float"))
+    }
+}
+
+/// Adds `more` to `totals`.
+pub fn add(totals: &mut AggregateResponse, more: &AggregateResponse) {
+    if totals.count == 0 {
+        *totals = more.clone();
+    } else if more.count > 0 {
+        let (count, sum) = (totals.count.saturating_add(more.count), decimal::add(totals.sum, more.sum));
+        let (min, max) = (totals.min.min(more.min), totals.max.max(more.max));
+        *totals = AggregateResponse { count, sum, avg: sum / f64::from(count), min, max };
     }
 }

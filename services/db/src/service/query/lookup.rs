@@ -1,9 +1,11 @@
 //! Lookups: the values that a field has in the records of another table that concern the caller, as in
 //! `members.team where user == $user`. [Rules](super::rule) test whether a value is among them.
 
-use super::find::{self, Budget};
-use super::related::{Operand, Related, Relations};
-use super::rule::{self, Keys, User};
+use super::budget::Budget;
+use super::find;
+use super::related::Resolved;
+use super::relations::Relations;
+use super::rule::{self, User};
 use super::{Comparison, NOBODY, Query, Test, plan};
 use crate::api::{BAD_QUERY, LOOKUP_TOO_LARGE, LOOKUP_VALUES_MAX, NEEDS_INDEX};
 use crate::service::index::definition;
@@ -16,7 +18,6 @@ use service_support_query::sort_key::SortKey;
 use service_support_query::syntax::{Expr, is_scalar, word};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::sync::Arc;
 
 /// The read budget for listing a lookup's values. It allows more rows than values, because several records can have the
 /// same value.
@@ -31,7 +32,7 @@ pub struct Lookup {
     /// The field in canonical form.
     pub field: String,
     /// The text of the condition.
-    condition: String,
+    pub(super) condition: String,
     /// The references of the table, and each `table.field` that refers to it.
     pub links: Vec<String>,
 }
@@ -93,18 +94,6 @@ impl Lookup {
     }
 }
 
-/// A lookup for one user, with its paths resolved.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Resolved {
-    /// The table and the field, for messages.
-    pub name: String,
-    pub table: String,
-    pub field: Operand,
-    pub condition: Query,
-    /// Whether the user has every attribute that the condition uses.
-    pub is_known: bool,
-}
-
 impl Resolved {
     /// Returns the distinct values, sorted. They include null if the condition uses a user id or email address that the
     /// caller does not have.
@@ -131,31 +120,6 @@ impl Resolved {
             Ok(()) => Ok((!self.is_known).then_some(Value::Null).into_iter().chain(values.into_values()).collect()),
         }
     }
-
-    /// Returns whether a record gives the lookup this value, however many values it has.
-    pub fn has(&self, relations: &Relations, value: &Value) -> Result<bool> {
-        if value.is_null() || !is_scalar(value) || self.condition == query::NEVER {
-            return Ok(false);
-        }
-        let query = Expr::All(vec![self.condition.clone(), equals(&self.field, value)]);
-        Ok(find::count(relations, &self.table, &query, 1)? > 0)
-    }
-
-    /// Returns the result of `value in $lookup`, given that of [`has`](Self::has).
-    pub fn answer(&self, value: &Value, is_found: bool) -> Option<bool> {
-        (is_found || (self.is_known && is_scalar(value) && !value.is_null())).then_some(is_found)
-    }
-}
-
-fn equals(field: &Operand, value: &Value) -> Query {
-    match field {
-        Operand::Field(field) => {
-            let test = Test::Among(keys(std::slice::from_ref(value)));
-            Expr::Is(Comparison { field: field.clone(), test, is_strict: true })
-        }
-        Operand::Parent(link, inner) => Related::Parent(link.clone(), equals(inner, value)).into_query(),
-        Operand::Value(_) | Operand::Count(..) => query::NEVER,
-    }
 }
 
 /// If `condition` restricts a field to one value, returns whether that value depends on the caller, and the index key
@@ -176,9 +140,4 @@ fn fixed_key(condition: &Query) -> Option<(bool, String)> {
         }),
         _ => None,
     }
-}
-
-/// Returns the keys of a lookup's values.
-pub fn keys(values: &[Value]) -> Keys {
-    Arc::new(values.iter().map(Some).map(SortKey::of).collect())
 }

@@ -2,11 +2,11 @@
 //! page.
 
 use super::Query;
-use super::find::Budget;
-use super::groups::Groups;
+use super::budget::Budget;
+use super::groups::{Groups, add};
 use super::plan::split_id;
 use super::related::Derived;
-use super::step::{self, add};
+use super::step;
 use crate::api::{inner::*, *};
 use crate::service::index::arrays::Extra;
 use crate::service::table::kind::Kind;

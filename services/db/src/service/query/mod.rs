@@ -7,6 +7,7 @@
 //! `any(path, condition)` tests the items of an array one at a time, and the fields of the condition are those of the
 //! item. It is false for an empty array. A value that is not an array, and an item that is not an object, are unknown.
 
+pub mod budget;
 pub mod cache;
 pub mod dependencies;
 pub mod find;
@@ -20,6 +21,7 @@ pub mod page;
 pub mod plan;
 mod ranges;
 pub mod related;
+pub mod relations;
 pub(crate) mod released_text;
 pub mod rule;
 pub mod step;
@@ -82,7 +84,7 @@ pub enum Test {
     Among(Keys),
     /// Two [terms] are compared. The result is unknown until they are resolved.
     Terms(Box<[Term; 2]>, Operator),
-    /// A test that only [`related::Relations`] can evaluate. Elsewhere its result is unknown.
+    /// A test that only [`relations::Relations`] can evaluate. Elsewhere its result is unknown.
     Related(Arc<Related>),
 }
 
@@ -427,4 +429,9 @@ fn is_on(side: Side, order: std::cmp::Ordering) -> bool {
         Side::AtLeast => order.is_ge(),
         Side::Above => order.is_gt(),
     }
+}
+
+/// Returns the condition that `field` equals `value` and has the same type. `value` must not be null.
+pub fn is_exactly(field: &str, value: Value) -> Query {
+    Expr::Is(Comparison { field: field.into(), test: Test::In(vec![value]), is_strict: true })
 }

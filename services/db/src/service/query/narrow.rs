@@ -4,9 +4,10 @@
 //! which the index of the reference serves. A test of children likewise becomes a list of ids. The result matches the
 //! same records. Each pass allows longer lists, and is skipped if the table's own indexes already do as well.
 
-use super::find::{self, Budget};
+use super::budget::Budget;
 use super::plan::{self, Goal};
-use super::related::{self, Link, Related, Relations};
+use super::related::{Link, Related};
+use super::relations::{self, Relations};
 use super::{Comparison, NEVER, Query, Test};
 use crate::api::NEEDS_INDEX;
 use crate::service::table::part::Part;
@@ -68,7 +69,7 @@ fn replaced(relations: &Relations, query: &Query, most: usize) -> Result<Query> 
     let (field, ids) = match (query, Related::of(query)) {
         (Expr::All(parts), _) => return each(parts).map(Expr::All),
         (Expr::Any(parts), _) => return each(parts).map(Expr::Any),
-        (_, Some(Related::Parent(link, condition))) if !relations.matches(condition, &related::missing())? => {
+        (_, Some(Related::Parent(link, condition))) if !relations.matches(condition, &relations::missing())? => {
             (link.path.as_str(), list(relations, link, condition, "id", most)?)
         }
         (_, Some(Related::Children(link, condition))) => ("id", list(relations, link, condition, &link.path, most)?),
@@ -94,7 +95,7 @@ fn list(
         return Ok(None);
     }
     let mut ids = BTreeSet::new();
-    find::visit(relations, (&section, &part), &query, most, &mut |_, document| {
+    relations::visit(relations, (&section, &part), &query, most, &mut |_, document| {
         ids.extend(document.value(field).and_then(|id| id.as_str().map(SortKey::text)));
         ControlFlow::Continue(())
     })?;

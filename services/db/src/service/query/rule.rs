@@ -192,3 +192,8 @@ pub fn bind_user(query: Query, probe: &mut dyn FnMut(&str, &Value) -> Result<Opt
     });
     failure.map_or_else(|| Ok(query::simplify(bound)), Err)
 }
+
+/// Returns the keys of a lookup's values.
+pub fn keys(values: &[Value]) -> Keys {
+    Arc::new(values.iter().map(Some).map(SortKey::of).collect())
+}

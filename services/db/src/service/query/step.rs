@@ -1,11 +1,12 @@
 //! One step of a query in one part of a table. A step reads a bounded number of rows from one snapshot, so that no scan
 //! holds a thread for long.
 
-use super::find::Budget;
-use super::groups::{Groups, Texts};
+use super::budget::Budget;
+use super::groups::{Groups, Texts, add};
 use super::narrow;
 use super::plan::{self, Goal, PROBE_ROWS, Plan};
-use super::related::{Derived, Relations, STEP_BUDGET};
+use super::related::Derived;
+use super::relations::{Relations, STEP_BUDGET};
 use super::unparsed::{self, Equalities};
 use super::values::{self, Values};
 use super::walk::{self, Found};
@@ -16,7 +17,7 @@ use crate::service::record::document::Document;
 use crate::service::record::keys::{self, Key};
 use crate::service::record::stored::{OwnId, Record, place};
 use crate::service::record::text::{Text, Wanted};
-use crate::service::record::{decimal, field, outline};
+use crate::service::record::{field, outline};
 use crate::service::table::head::{STUBS, TableState};
 use crate::service::table::part::Part;
 use sdk::prelude::*;
@@ -398,15 +399,4 @@ impl<'a> Step<'a> {
 fn hit(req: &StepRequest, key: SortKey, mut record: Record, own_id: OwnId) -> Result<Hit> {
     let json = if req.keys_only { String::new() } else { record.take_shown(own_id, &req.fields)? };
     Ok(Hit { key: Bytes(key.0), id: record.id, version: record.version, json })
-}
-
-/// Adds `more` to `totals`.
-pub fn add(totals: &mut AggregateResponse, more: &AggregateResponse) {
-    if totals.count == 0 {
-        *totals = more.clone();
-    } else if more.count > 0 {
-        let (count, sum) = (totals.count.saturating_add(more.count), decimal::add(totals.sum, more.sum));
-        let (min, max) = (totals.min.min(more.min), totals.max.max(more.max));
-        *totals = AggregateResponse { count, sum, avg: sum / f64::from(count), min, max };
-    }
 }

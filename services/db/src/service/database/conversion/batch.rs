@@ -5,7 +5,7 @@ use super::state::{self, Conversion, QUEUE};
 use crate::api::*;
 use crate::service::database::fields::{self, Data};
 use crate::service::database::schema::{Schema, TableSchema};
-use crate::service::database::{catalog, deletion, marks, migrations, references, tombstones};
+use crate::service::database::{catalog, deletion_rows, marks, migrations, references, tombstones};
 use crate::service::index::definition;
 use crate::service::record::stored::{self, Record};
 use crate::service::table::head::{CHANGES_KEPT, TableState};
@@ -47,7 +47,7 @@ pub fn store<'a>(
 /// A cascade relies on references that stay as they are, and the query of a deletion was written for the old values.
 /// Earlier conversions need the old values too.
 fn must_wait(tx: &Tx, table: &TableSchema, running: &[Conversion], at: usize) -> Result<bool> {
-    let is_deleting = deletion::statuses(tx)?.iter().any(|it| !it.done && it.table == table.name);
+    let is_deleting = deletion_rows::statuses(tx)?.iter().any(|it| !it.done && it.table == table.name);
     let is_early = || state::are_complete(&tx.read_section(&table.name), &running[..at]).map(|is| !is);
     Ok(!marks::running(tx)?.is_empty() || (running[at].holds() && (is_deleting || is_early()?)))
 }
