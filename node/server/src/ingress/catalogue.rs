@@ -3,28 +3,15 @@
 pub use crate::suggest::did_you_mean;
 
 use super::Operation;
+use super::resolved::ResolvedEndpoint;
 use actors::lookup::LookupMap;
-use bytes::Bytes;
 use sdk::Service;
 use sdk::describe::{Described, describe};
 use sdk::end_user::UserEntry;
 use sdk::shortcut::Shortcut;
-use serde_json::Value;
 use std::sync::{Arc, OnceLock};
-use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
 use wire::{Endpoint, Error, Format};
-
-/// One endpoint, ready to be called.
-pub struct ResolvedEndpoint {
-    pub endpoint: Endpoint,
-    /// The endpoint's id, such as `wallet.credit`.
-    pub id: String,
-    pub request: Coercer,
-    pub response: Coercer,
-    /// The [`Endpoint::schema_hash`]. A binary body is accepted only if it has the same hash.
-    pub schema: u64,
-}
 
 /// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
@@ -54,48 +41,6 @@ struct Entry {
 impl Entry {
     fn operation(&self) -> &Arc<Operation> {
         self.compiled.get_or_init(|| Arc::new(Operation::new(&self.released, &self.extensions)))
-    }
-}
-
-impl ResolvedEndpoint {
-    pub fn of(endpoint: Endpoint) -> ResolvedEndpoint {
-        ResolvedEndpoint {
-            id: endpoint.id(),
-            request: Coercer::of(&(endpoint.request)()),
-            response: Coercer::of(&(endpoint.response)()),
-            schema: (endpoint.schema_hash)(),
-            endpoint,
-        }
-    }
-
-    /// Converts a caller's JSON into the binary request that the service reads.
-    pub fn body(&self, mut json: Value) -> Result<Bytes, Error> {
-        wire::exact::restrict(&mut json, &self.request, Format::V4);
-        let strict = self.request.coerce(json, Origin::Json).map_err(|error| Error::from(error).at(&self.id))?;
-        (self.endpoint.request_from_json)(strict).map(Bytes::from).map_err(|error| error.at(&self.id))
-    }
-
-    /// Gives an error this endpoint's id, unless it has one. The handler that runs a package's endpoints is never named.
-    pub(super) fn identify(&self, error: Error) -> Error {
-        match crate::accounts::installations::runs_main(&self.endpoint) {
-            true => Error { id: self.id.clone(), ..error },
-            false => error.at(&self.id),
-        }
-    }
-
-    /// Returns the text of [`ResolvedEndpoint::shown`].
-    pub(crate) fn printed(&self, reply: &[u8]) -> Result<String, Error> {
-        (self.endpoint.text.reply)(reply).map_or_else(|| Ok(super::json::print(&self.shown(reply)?)), Ok)
-    }
-
-    /// Converts a service's binary reply into the JSON that callers receive.
-    pub fn shown(&self, reply: &[u8]) -> Result<Value, Error> {
-        let strict = (self.endpoint.response_to_json)(reply).map_err(|error| {
-            // The service ran, but its reply does not match its declared type.
-            let detail = format!("the reply cannot be read: {}", error.detail);
-            reasons::PANICKED.refuse(detail).with_outcome(wire::Outcome::Ran).at(&self.id)
-        })?;
-        Ok(self.response.render(strict))
     }
 }
 

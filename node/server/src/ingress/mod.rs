@@ -11,6 +11,7 @@ pub(crate) mod gateway;
 pub mod http;
 pub mod json;
 mod operation;
+mod resolved;
 mod resolver;
 pub mod rpc;
 mod scopes;
@@ -20,8 +21,9 @@ pub mod simulated;
 #[cfg(test)]
 mod tests;
 
-pub use catalogue::{Catalogue, ResolvedEndpoint};
+pub use catalogue::Catalogue;
 use operation::Operation;
+pub use resolved::ResolvedEndpoint;
 #[doc(hidden)]
 pub use scopes::check_for_code;
 

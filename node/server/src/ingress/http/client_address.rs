@@ -7,6 +7,10 @@ use axum::http::HeaderMap;
 use ipnet::IpNet;
 use std::net::{IpAddr, SocketAddr};
 
+/// The peer's address. It is stored in the `extensions` of each request that goes through an axum router.
+#[derive(Clone, Copy, Debug)]
+pub struct Peer(pub SocketAddr);
+
 /// Parses a trusted proxy: an address such as `10.0.0.5`, or a network such as `10.0.0.0/8`.
 pub fn parse_proxy(text: &str) -> Result<IpNet, String> {
     let text = text.trim();

@@ -1,9 +1,9 @@
 //! Accepts HTTP connections, limits their number and idle time, and drains them at shutdown.
 
+use super::client_address::Peer;
 use super::connection_guard::ConnectionGuard;
 use super::middleware::{Client, Middleware};
 use super::public::OverTls;
-use super::routes::Peer;
 use super::timeout_stream::TimeoutStream;
 use super::tls::Tls;
 use crate::ingress::DRAIN;

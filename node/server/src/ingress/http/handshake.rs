@@ -1,24 +1,16 @@
 //! The WebSocket handshake, over HTTP/1.1 (RFC 6455) and as an extended CONNECT of HTTP/2 (RFC 8441).
-//!
-//! A valid handshake is always accepted. Errors of the call itself, including a bad token, are sent over the socket,
-//! because M3O's JavaScript client does not listen for errors until the socket is open.
 
-use super::body::ParsedBody;
-use super::call::Admitted;
-use super::connection_guard::ConnectionGuard;
-use super::{headers, origin, reply, socket};
-use crate::ingress::{IngressState, text_bytes_max};
+use super::reply;
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header, request::Parts};
 use axum::response::Response;
 use hyper::ext::Protocol;
 use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper_util::rt::TokioIo;
-use std::sync::Arc;
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
-use wire::{Error, Reason};
+use wire::Reason;
 
 /// The request asks for a WebSocket, but its handshake is invalid.
 pub const BAD_HANDSHAKE: Reason = Reason::bad_request("bad_handshake");
@@ -47,21 +39,6 @@ fn protocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
     let lines = headers.get_all(header::SEC_WEBSOCKET_PROTOCOL).into_iter();
     let names = lines.filter_map(|line| line.to_str().ok()).flat_map(|line| line.split(','));
     names.map(str::trim).filter(|name| !name.is_empty())
-}
-
-/// Accepts the WebSocket. The call then continues in a task of its own, after the HTTP request has ended.
-pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
-    // Only the query is known so far. If its fields are rejected, the error is sent later over the socket.
-    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut ParsedBody::Nothing).ok());
-    let bytes_max = admitted
-        .as_ref()
-        .map_or(UNAUTHENTICATED_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
-    let mut response = upgrade(parts, bytes_max, async move |socket, mut parts: Parts| {
-        let guard = parts.extensions.remove::<ConnectionGuard>();
-        socket::serve(&ingress, socket, admitted, origin::credential(&parts), guard).await;
-    });
-    headers::set_ignored_fields(response.headers_mut(), &ignored.unwrap_or_default());
-    response
 }
 
 /// Answers the handshake, and runs `serve` in a task of its own with a socket that takes messages of up to `bytes_max`.

@@ -1,7 +1,7 @@
 //! Serves `GET /metrics`, which is the endpoint `_.Metrics` as plain text and needs the same scope.
 
+use super::admitted::{self, Admitted};
 use super::body::ParsedBody;
-use super::call::{self, Admitted};
 use super::reply;
 use crate::ingress::{IngressResponse, IngressState};
 use crate::request::IngressRequest;
@@ -29,7 +29,7 @@ async fn scrape(ingress: &IngressState, parts: &Parts) -> Result<MetricsResponse
     let (resolved, request) = admitted.prepare(ParsedBody::Nothing, Instant::now())?;
     // Metrics are needed most when the quorum has just been lost, so the token check may use stale data.
     let ingress_request = IngressRequest { stale_ok: true, ..request };
-    match call::run(ingress, &resolved, ingress_request).await? {
+    match admitted::run(ingress, &resolved, ingress_request).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
         IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }

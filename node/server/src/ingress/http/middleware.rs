@@ -3,11 +3,11 @@
 //! They are plain function calls and not axum layers. Each layer boxes the request again, and four layers cost a tenth
 //! of the time of a write call.
 
+use super::client_address::Peer;
 use super::compress::Compressor;
 use super::connection_guard::ConnectionGuard;
 use super::public::OverTls;
 use super::public_routes::{Diverted, Routes};
-use super::routes::Peer;
 use super::{call, cors, headers, origin, reply, routes};
 use crate::hint::Credential;
 use crate::ingress::IngressState;

@@ -41,6 +41,7 @@
 //!
 //! An error has the headers `Commons-Outcome` and `Commons-Source`, and `Retry-After` if a retry may help.
 
+mod admitted;
 mod body;
 mod call;
 mod client_address;
@@ -77,14 +78,13 @@ mod timeout_stream;
 pub mod tls;
 mod tunnel;
 
-pub use client_address::parse_proxy;
+pub use client_address::{Peer, parse_proxy};
 pub(crate) use connection::Limits;
 pub use cors::parse_origin;
 pub(crate) use https::Https;
 pub use ipnet::IpNet;
 #[doc(hidden)]
 pub use openapi::account as describe_account;
-pub use routes::Peer;
 
 use crate::ingress::IngressState;
 use crate::shutdown::Stop;

@@ -1,7 +1,7 @@
 //! Authenticates HTTP requests. For requests without a token in dev mode, it also checks that they do not come from a
 //! foreign web page (P21).
 
-use super::routes::Peer;
+use super::client_address::Peer;
 use super::{client_address, handshake, headers};
 use crate::accounts::Caller;
 use crate::accounts::secret::is_commons_token;

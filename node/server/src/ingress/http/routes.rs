@@ -1,9 +1,9 @@
 //! Maps the node's own paths to their handlers.
 
-use super::call::Called;
+use super::admitted::Called;
 use super::{
     call, client_module, console, explore, files, handshake, installed, keys, mcp, metrics, multiplex, openapi, origin,
-    outcome, reply, tunnel,
+    outcome, reply, socket, tunnel,
 };
 use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH};
 use axum::Router;
@@ -11,12 +11,7 @@ use axum::extract::{Request, State};
 use axum::http::{Method, StatusCode, request::Parts};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
-use std::net::SocketAddr;
 use std::sync::Arc;
-
-/// The peer's address. It is stored in the `extensions` of each request that goes through an axum router.
-#[derive(Clone, Copy, Debug)]
-pub struct Peer(pub SocketAddr);
 
 /// Returns the router for the node's own paths.
 pub fn router(ingress: Arc<IngressState>) -> Router {
@@ -81,7 +76,7 @@ async fn no_such_path(State(ingress): State<Arc<IngressState>>, request: Request
     let error = NO_SUCH_PATH.refuse(detail).at("v1");
     let (parts, _) = request.into_parts();
     match handshake::is_requested(&parts) {
-        true => handshake::accept(ingress, parts, Err(error)),
+        true => socket::accept(ingress, parts, Err(error)),
         false => reply::error(&error),
     }
 }

@@ -3,16 +3,23 @@
 //!
 //! Apart from a final error, nothing else is sent as text, because M3O's clients pass every text frame to the
 //! application.
+//!
+//! A valid handshake is always accepted. Errors of the call itself, including a bad token, are sent over the socket,
+//! because M3O's JavaScript client does not listen for errors until the socket is open.
 
+use super::admitted::{self, Admitted};
 use super::body::{self, ParsedBody};
-use super::call::{self, Admitted};
 use super::connection_guard::{ConnectionGuard, STALL_TIMEOUT, stopped};
-use super::reply;
+use super::handshake::{UNAUTHENTICATED_BYTES_MAX, upgrade};
+use super::{headers, origin, reply};
 use crate::hint::Credential;
-use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json};
+use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json, text_bytes_max};
 use crate::limiter::Counted;
+use axum::http::request::Parts;
+use axum::response::Response;
 use futures::{SinkExt, StreamExt};
 use serde_json::Value;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -29,6 +36,21 @@ pub const PING_EVERY: Duration = Duration::from_secs(15);
 pub const PONG_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for the client to close its side too.
 const LINGER: Duration = Duration::from_secs(2);
+
+/// Accepts the WebSocket. The call then continues in a task of its own, after the HTTP request has ended.
+pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
+    // Only the query is known so far. If its fields are rejected, the error is sent later over the socket.
+    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut ParsedBody::Nothing).ok());
+    let bytes_max = admitted
+        .as_ref()
+        .map_or(UNAUTHENTICATED_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
+    let mut response = upgrade(parts, bytes_max, async move |socket, mut parts: Parts| {
+        let guard = parts.extensions.remove::<ConnectionGuard>();
+        serve(&ingress, socket, admitted, origin::credential(&parts), guard).await;
+    });
+    headers::set_ignored_fields(response.headers_mut(), &ignored.unwrap_or_default());
+    response
+}
 
 /// Why a WebSocket session ended.
 #[derive(Debug)]
@@ -96,7 +118,7 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
     admitted.check_fields(&mut parsed)?;
     let (resolved, ingress_request) = admitted.prepare(parsed, arrived)?;
     permit.shrink();
-    let mut items = match session.during(call::run(ingress, &resolved, ingress_request)).await?? {
+    let mut items = match session.during(admitted::run(ingress, &resolved, ingress_request)).await?? {
         IngressResponse::Reply(bytes) | IngressResponse::Stale(bytes) => {
             return session.send(Message::text(resolved.printed(&bytes)?)).await;
         }

@@ -14,7 +14,7 @@ pub mod range;
 mod tests;
 
 use super::call::{self, PathParam, invalid_path};
-use super::{headers, origin, reply};
+use super::{admitted, headers, origin, reply};
 use crate::accounts::Caller;
 use crate::accounts::api::STORAGE_QUOTA;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
@@ -171,7 +171,7 @@ impl FileTarget {
         let body = wire::endpoint::encode(request)?.into();
         let (caller, trace) = (self.caller.clone(), self.trace);
         let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
-        let answered = call::run(ingress, &resolved, ingress_request).await?;
+        let answered = admitted::run(ingress, &resolved, ingress_request).await?;
         Ok((resolved, answered))
     }
 }

@@ -3,8 +3,8 @@
 
 use crate::accounts::{Caller, scope};
 use crate::described::{outline, unknown_fields};
+use crate::ingress::http::admitted::{Admitted, run};
 use crate::ingress::http::body::ParsedBody;
-use crate::ingress::http::call::{Admitted, run};
 use crate::ingress::http::console::destructive::is_destructive;
 use crate::ingress::http::{installed, reply};
 use crate::ingress::{IngressResponse, IngressState, check_request_id};

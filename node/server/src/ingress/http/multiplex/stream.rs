@@ -1,7 +1,8 @@
 //! Runs one stream of a shared WebSocket: it admits the call, and passes its items on as fast as the client takes them.
 
+use crate::ingress::http::admitted::{self, Admitted};
 use crate::ingress::http::body::ParsedBody;
-use crate::ingress::http::call::{self, Admitted};
+use crate::ingress::http::call;
 use crate::ingress::http::connection_guard::STALL_TIMEOUT;
 use crate::ingress::http::{headers, origin, reply};
 use crate::ingress::{IngressResponse, IngressState, TOO_SLOW};
@@ -101,7 +102,7 @@ async fn forward(
     let mut parsed = request.map_or(ParsedBody::Nothing, ParsedBody::Json);
     let ignored = admitted.check_fields(&mut parsed)?;
     let (resolved, request) = admitted.prepare(parsed, arrived)?;
-    let IngressResponse::Items(mut items) = call::run(ingress, &resolved, request).await? else {
+    let IngressResponse::Items(mut items) = admitted::run(ingress, &resolved, request).await? else {
         return Err(no_stream());
     };
     let time = opening.get(ingress).unwrap_or_else(|| Rfc3339(SystemEnv.wall_ns()));

@@ -9,7 +9,7 @@ mod guests;
 mod put;
 mod sandboxing;
 
-use super::{Https, call, files, public, reply};
+use super::{Https, admitted, files, public, reply};
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
 use crate::request::IngressRequest;
@@ -227,7 +227,7 @@ impl RouteCall {
         // Anonymous visitors cannot ask for tracing.
         let (deadline, trace) = (Instant::now() + DEADLINE_DEFAULT, Trace::default());
         let ingress_request = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
-        match call::run(&self.ingress, &self.found.resolved, ingress_request).await.map_err(redact_for_visitors)? {
+        match admitted::run(&self.ingress, &self.found.resolved, ingress_request).await.map_err(redact_for_visitors)? {
             IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
             IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a public route's endpoint must not stream")),
         }

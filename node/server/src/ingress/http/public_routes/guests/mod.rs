@@ -15,7 +15,7 @@ mod user;
 use super::{Origin, redact_for_visitors, sandboxing};
 use crate::accounts::secret;
 use crate::ingress::http::origin::{client, credential};
-use crate::ingress::http::{call, files, headers, public, reply};
+use crate::ingress::http::{admitted, files, headers, public, reply};
 use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
 use crate::request::IngressRequest;
 use crate::telemetry::Observed;
@@ -295,7 +295,7 @@ async fn enter(
     let request_id = RequestId::None;
     let ingress_request =
         IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    call::run(ingress, resolved, ingress_request).await.map_err(redact_for_visitors)
+    admitted::run(ingress, resolved, ingress_request).await.map_err(redact_for_visitors)
 }
 
 fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
