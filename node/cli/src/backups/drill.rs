@@ -1,6 +1,6 @@
 //! `commons backup drill`, which proves that the backups can be restored, and measures how long that takes.
 
-use super::restore::Origin;
+use super::origin::Origin;
 use super::scratch::{Scratch, until_signal};
 use super::time::point;
 use crate::connect::ConnectArgs;

@@ -3,6 +3,7 @@
 mod confirm;
 mod drill;
 mod inspect;
+mod origin;
 mod part;
 mod restore;
 mod scratch;

@@ -2,7 +2,6 @@
 
 use super::chance::Fault;
 use super::executor::Role;
-use super::redeploy::changes_code;
 use super::shards::PUBLIC_URL;
 use super::timeline::{self, quote};
 use super::world::World;
@@ -372,4 +371,18 @@ fn no_answer() -> Error {
 
 fn unauthorized() -> Error {
     reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1")
+}
+
+/// Returns whether an endpoint replaces or deletes code. A test that calls one decides itself which version runs.
+fn changes_code(service: &str, endpoint: &str) -> bool {
+    match built_in(service) {
+        "actor" | "workflow" => ["Deploy", "Rollback", "DeleteClass", "DeleteWorkflow"].contains(&endpoint),
+        "function" | "app" => ["Deploy", "Run", "Update", "Rollback", "Delete"].contains(&endpoint),
+        _ => false,
+    }
+}
+
+/// Returns the name of a service without that of its installation.
+pub fn built_in(service: &str) -> &str {
+    service.rsplit('.').next().unwrap_or(service)
 }

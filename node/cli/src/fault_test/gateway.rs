@@ -44,7 +44,7 @@ impl World {
 
     /// Makes a call, unless its service has an outage. A write during which one begins may still take effect.
     async fn call_unless_down(&self, request: simulated::Request, writes: bool) -> Result<String> {
-        let (service, now) = (super::redeploy::built_in(&request.service).to_lowercase(), self.executor.now());
+        let (service, now) = (super::client::built_in(&request.service).to_lowercase(), self.executor.now());
         let error = NO_LEADER.refuse(format!("{service} has no quorum (an injected fault)")).retry_after_ms(1000);
         let (down, until) = lock(&self.outage).clone();
         if down == service && now < until && self.chance().is_on(Fault::Outage) {

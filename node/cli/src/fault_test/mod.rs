@@ -29,7 +29,9 @@ mod runner;
 mod session;
 mod shards;
 mod sql;
+mod survey;
 mod timeline;
+mod work;
 mod world;
 
 use crate::failure::Failure;

@@ -1,26 +1,12 @@
 //! The fault that deploys running code again, as a new version.
 
 use super::chance::Fault;
-use super::client::Client;
+use super::client::{Client, built_in};
 use super::executor::Role;
 use super::world::World;
 use crate::function::text;
 use sdk::Result;
 use serde_json::{Value, json};
-
-/// Returns whether an endpoint replaces or deletes code. A test that calls one decides itself which version runs.
-pub fn changes_code(service: &str, endpoint: &str) -> bool {
-    match built_in(service) {
-        "actor" | "workflow" => ["Deploy", "Rollback", "DeleteClass", "DeleteWorkflow"].contains(&endpoint),
-        "function" | "app" => ["Deploy", "Run", "Update", "Rollback", "Delete"].contains(&endpoint),
-        _ => false,
-    }
-}
-
-/// Returns the name of a service without that of its installation.
-pub fn built_in(service: &str) -> &str {
-    service.rsplit('.').next().unwrap_or(service)
-}
 
 impl World {
     /// May begin a deploy of the code that `service` runs as `name`.

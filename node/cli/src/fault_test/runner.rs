@@ -3,8 +3,9 @@
 use super::chance::{CALM_SEED, Chance, Points};
 use super::client::Client;
 use super::executor::{Role, Stall, lock};
-use super::findings::{Violation, add_warnings_of_runs};
+use super::findings::Violation;
 use super::session::{self, Script};
+use super::survey::add_warnings_of_runs;
 use super::world::{Program, Snapshot, World};
 use crate::failure::Failure;
 use crate::output::Format;

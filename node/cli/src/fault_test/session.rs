@@ -183,7 +183,7 @@ impl Session {
     /// differently.
     fn request(&self, args: Value) -> Result<Request> {
         let mut request: Request = typed(args)?;
-        let service = self.client.world.program.services.get(super::redeploy::built_in(&request.service));
+        let service = self.client.world.program.services.get(super::client::built_in(&request.service));
         let mut endpoints = service.into_iter().flat_map(|service| service.endpoints());
         if let Some(found) =
             endpoints.find(|known| !known.internal && known.name.eq_ignore_ascii_case(&request.endpoint))

@@ -1,21 +1,16 @@
-//! The simulated cluster of one run: its clock, its shards, and the tasks that carry commands, messages, timers and jobs
-//! between them. Each of these takes a random time, which is what decides their order.
+//! The simulated cluster of one run: its clock, its shards, and the delays and faults that its tasks meet.
 
 use super::chance::{Chance, Fault};
 use super::executor::{Executor, Role, lock};
-use super::findings::{self, Findings};
-use super::shards::{Address, Memory, Shards, Stored, Work};
+use super::findings::Findings;
+use super::shards::{Shards, Stored};
 use super::timeline::Timeline;
-use actors::call::Call;
-use actors::messaging::{IncomingBatch, Launch, MessageBatch};
-use actors::shard::{Now, Shard, Step};
 use futures::channel::{mpsc, oneshot};
 use node_egress::Permits;
 use node_server::accounts::installations::Installations;
 use node_server::ingress::Catalogue;
-use rand::Rng;
-use sdk::runtime::{Due, Envelope, Stamps};
-use sdk::{Error, Fetch, Fetched, Resources, Service, Time};
+use sdk::runtime::{Due, Stamps};
+use sdk::{Fetch, Fetched, Resources, Service, Time};
 use service_support_guest::engine::SharedEngine;
 use service_support_guest::engine::slots::Slots;
 use std::collections::BTreeMap;
@@ -24,13 +19,10 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 use wire::extension::Versions;
-use wire::rpc::RequestId;
 
 /// The clock starts at 2030-01-01T00:00:00Z.
 const START: Time = wire::Rfc3339(1_893_456_000 * SECOND_NS);
 const SECOND_NS: i64 = 1_000_000_000;
-/// The time limit of a job's attempt on a node.
-const JOB_TIME: Duration = Duration::from_secs(3600);
 /// After a fault, [`World::settle`] waits for the timers that are due within this time. They include the expiry of a
 /// job's lease and the first retries.
 const RECOVERY: Duration = Duration::from_secs(30);
@@ -42,7 +34,7 @@ const SETTLING_MAX: Duration = Duration::from_secs(120);
 /// The longest that a call is delayed so that it races with a timer. A client's timeout is longer than this.
 const MEETING_MAX: Duration = Duration::from_secs(5);
 /// The endpoint of the timer that starts a job, or ends its lease.
-const JOB_TIMER: &str = "~Job";
+pub(super) const JOB_TIMER: &str = "~Job";
 const TIMER_POLL: Duration = Duration::from_millis(5);
 
 /// The services and the script engine, which all runs of the tests share.
@@ -59,7 +51,7 @@ pub struct Program {
 /// The state from which a run starts.
 #[derive(Clone)]
 pub struct Snapshot {
-    stored: Stored,
+    pub(super) stored: Stored,
     now: Time,
     code: BTreeMap<String, Arc<Vec<u8>>>,
 }
@@ -118,10 +110,9 @@ impl Deref for World {
 }
 
 impl World {
-    /// Starts a cluster. It is freed only by [`World::stop`].
-    pub fn start(program: &Arc<Program>, Snapshot { stored, now, code }: Snapshot, chance: Chance) -> World {
-        let used = stored.used.clone();
-        let world = World(Arc::new(Parts {
+    /// Returns a cluster whose shards have not run yet.
+    pub(super) fn new(program: &Arc<Program>, Snapshot { stored, now, code }: Snapshot, chance: Chance) -> World {
+        World(Arc::new(Parts {
             program: program.clone(),
             executor: Executor::new(now),
             shards: Mutex::new(Shards::new(stored)),
@@ -142,9 +133,7 @@ impl World {
             began: Instant::now(),
             recovered_at: Mutex::new(now),
             last_task: Mutex::new(0),
-        }));
-        used.into_iter().for_each(|address| world.on_shard(address, |_, _, _, _| vec![]));
-        world
+        }))
     }
 
     pub fn snapshot(&self) -> Snapshot {
@@ -278,78 +267,5 @@ impl World {
         let shards = lock(&self.shards);
         let timers = shards.stored.used.iter().flat_map(|address| shards.timers(*address, until));
         timers.filter(is_wanted).map(|one| one.due).min()
-    }
-
-    /// Calls `act` with a shard, the current time and a source of random seeds for commands. Then starts the resulting
-    /// work, such as delivering messages.
-    pub fn on_shard(
-        &self,
-        address: Address,
-        act: impl FnOnce(&mut Shard, &Memory, Now, &mut dyn FnMut() -> [u8; 32]) -> Vec<Step>,
-    ) {
-        let (service, now) =
-            (&self.program.services[address.0], Now { time: self.executor.now(), instant: self.instant() });
-        let act = |shard: &mut Shard, rows: &Memory| act(shard, rows, now, &mut || self.chance().random.random());
-        let Work { batches, launches, alarm, may_have_failed } = lock(&self.shards).run(service, address.1, now, act);
-        if address.0 == super::installations::SERVICE {
-            *lock(&self.installations) = None;
-        }
-        if may_have_failed && self.outside.get().is_some() {
-            findings::survey(self);
-        }
-        for (batch, failures) in batches {
-            drop(self.executor.spawn(Role::Work, "", self.clone().deliver(address, batch, failures)));
-        }
-        for launch in launches {
-            let label = format!("job {}", self.next_task());
-            drop(self.executor.spawn(Role::OnNode, &label, self.clone().launch(launch)));
-        }
-        if let Some(time) = alarm {
-            drop(self.executor.spawn(Role::Background, "", self.clone().fire(address, time)));
-        }
-    }
-
-    async fn deliver(self, from: Address, batch: MessageBatch, failures: u32) {
-        self.executor.sleep(Duration::from_millis(100) * failures).await;
-        let (to, (acknowledge, ack)) = (batch.to.clone(), oneshot::channel());
-        self.travel(|| format!("a message from {} to {}", from.0, to.service)).await;
-        let Some((service, _)) = self.program.services.get_key_value(to.service.as_str()) else { return };
-        let incoming = IncomingBatch { batch, disk_full: None, reply: Box::new(|ack| drop(acknowledge.send(ack))) };
-        self.on_shard((*service, to.group), |shard, rows, now, seed| {
-            shard.run([].into(), vec![incoming], rows, now, seed)
-        });
-        let ack = ack.await.ok().flatten();
-        self.hop().await;
-        self.on_shard(from, |shard, _, _, _| {
-            shard.on_ack(&to, ack.as_ref());
-            vec![]
-        });
-    }
-
-    /// Runs one attempt of a job. The job reports its own result. If it cannot, its lease expires.
-    async fn launch(self, Launch { account, letter }: Launch) -> Result<(), Error> {
-        self.travel(|| format!("a job of {}", letter.endpoint.service)).await;
-        let body = Envelope::request(&letter.endpoint, &letter.body)?.into();
-        let (endpoint, request_id, deadline) = (letter.endpoint, RequestId::None, self.instant() + JOB_TIME);
-        let call = Call { account, endpoint, request_id, deadline, trace: Default::default(), body, stale_ok: false };
-        self.dispatch(call).await.map(drop)
-    }
-
-    async fn fire(self, address: Address, time: Time) {
-        self.executor.sleep(self.executor.now().until(time)).await;
-        let due = lock(&self.shards).timers(address, time);
-        if let Some(one) = due.iter().find(|one| one.timer.endpoint != JOB_TIMER) {
-            // Delay the timer by about as long as a client's call takes to arrive, so that either may win a race.
-            self.jitter().await;
-            self.jitter().await;
-            self.travel(|| format!("a timer of {} {}", address.0, one.entity)).await;
-        } else {
-            self.hop().await;
-        }
-        if lock(&self.shards).take_alarm(address, time) {
-            self.on_shard(address, |shard, rows, now, seed| {
-                shard.fire(rows, now, None, seed).expect("reading in-memory rows cannot fail")
-            });
-        }
     }
 }

@@ -10,7 +10,7 @@ mod files;
 mod replies;
 mod table;
 
-use super::restore::Origin;
+use super::origin::Origin;
 use super::scratch::{Scratch, until_signal};
 use super::time::point;
 use crate::account_data::addresses::Address;

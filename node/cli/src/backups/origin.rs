@@ -1,0 +1,132 @@
+//! Selects a backup or a restore point, and restores it into a data directory.
+
+use super::{Source, inspect, progress_bar, time};
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::output;
+use actors::env::{Env, SystemEnv};
+use backup::archive::{self, Catalog, Wanted};
+use backup::manifest::Manifest;
+use node_server::recovery::regroup::Regroup;
+use node_server::recovery::restore::{self, RestoreError, Restored};
+use serde_json::json;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use wire::Rfc3339;
+
+/// How long a cluster may take to tell its time. A restore must also work when the cluster is lost.
+const TIME_WITHIN: Duration = Duration::from_secs(5);
+
+/// What to restore, and from where.
+#[derive(Clone, clap::Args)]
+pub struct Origin {
+    #[command(flatten)]
+    source: Source,
+    /// Restore exactly this backup; with --at, use it as the starting point [default: the newest restore point]
+    pub(super) name: Option<String>,
+    /// Restore the last point at or before this time, such as "2026-03-01 14:05" or "10m ago"; without a zone it is UTC
+    #[arg(long, value_name = "TIME", value_parser = Moment::parse)]
+    at: Option<Moment>,
+    /// The cluster to restore, if the location has backups of several; the start of its id is enough
+    #[arg(long, value_name = "ID", conflicts_with = "name")]
+    cluster: Option<String>,
+    /// The file with the secret that the cluster had when the backup was made
+    #[arg(long, value_name = "FILE")]
+    secret_file: PathBuf,
+}
+
+/// A time, and the text that it was given as.
+#[derive(Clone)]
+struct Moment {
+    text: String,
+    ns: i64,
+}
+
+impl Moment {
+    fn parse(text: &str) -> Result<Moment, String> {
+        Ok(Moment { text: text.into(), ns: time::parse(text, SystemEnv.wall_ns())? })
+    }
+}
+
+impl Origin {
+    /// Returns a text that stays the same when the command is repeated, even if its time is relative.
+    pub(super) fn as_typed(&self) -> String {
+        json!([self.source.from, self.name, self.cluster, self.at.as_ref().map(|at| &at.text)]).to_string()
+    }
+
+    /// Returns the origin with a relative time counted back from `now`, instead of from this machine's clock.
+    pub(super) fn relative_to(&self, now: Rfc3339) -> Result<Origin, Failure> {
+        let mut origin = self.clone();
+        if let Some(at) = &mut origin.at {
+            at.ns = time::parse(&at.text, now.0).map_err(Failure::Usage)?;
+        }
+        Ok(origin)
+    }
+
+    /// Like [`Origin::relative_to`], with the time of the cluster that made the backups. If that does not answer, this
+    /// machine's clock counts, unless it is behind the last restore point.
+    pub(super) async fn relative_to_cluster(&self, target: &ConnectArgs) -> Result<Origin, Failure> {
+        let is_absolute = |at: &Moment| time::parse(&at.text, 0) == Ok(at.ns);
+        if self.at.as_ref().is_none_or(is_absolute) {
+            return Ok(self.clone());
+        }
+        let wall_ns = SystemEnv.wall_ns();
+        let last = archive::choose(&*self.source.open()?, &Wanted { at_ns: None, ..self.wanted() }, wall_ns).await?;
+        let ask = async {
+            let mut status = target.connect().await.ok()?.call_json("_", "Status", &json!({})).await.ok()?;
+            let time = serde_json::from_value::<Rfc3339>(status["time"].take()).ok()?;
+            (status["cluster_id"] == last.manifest.cluster.as_str()).then_some(time)
+        };
+        let told = tokio::time::timeout(TIME_WITHIN, ask).await.ok().flatten();
+        self.relative_to(told.unwrap_or(Rfc3339(wall_ns.max(last.point_ns))))
+    }
+
+    fn wanted(&self) -> Wanted {
+        Wanted { name: self.name.clone(), cluster: self.cluster.clone().unwrap_or_default(), at_ns: self.at_ns() }
+    }
+
+    /// Returns the origin with its time fixed to a point that it has selected before.
+    pub(super) fn fixed_to(&self, point: Rfc3339) -> Origin {
+        let is_fixed = self.name.is_some() && self.at.is_none();
+        Origin { at: (!is_fixed).then(|| Moment { text: point.to_string(), ns: point.0 }), ..self.clone() }
+    }
+
+    /// Returns whether `--at` names this point, to the precision with which points are printed.
+    pub(super) fn is_at(&self, point: Rfc3339) -> bool {
+        self.at_ns().is_some_and(|ns| time::point(ns) == time::point(point.0))
+    }
+
+    fn at_ns(&self) -> Option<i64> {
+        self.at.as_ref().map(|at| at.ns)
+    }
+
+    /// Creates the data directory `data`, and prints any warnings about the chosen point.
+    pub(super) async fn restore_into(&self, data: &Path) -> Result<Restored, Failure> {
+        self.restore_regrouped(data, None).await
+    }
+
+    /// Fails if a file of the log archive is missing between the backup `base` and the requested restore point.
+    pub(super) async fn check_archive(&self, base: &Manifest) -> Result<(), Failure> {
+        if self.name.is_some() && self.at.is_none() {
+            return Ok(());
+        }
+        let store = self.source.open()?;
+        let catalog = Catalog::list(&*store, &base.cluster).await?;
+        Ok(catalog.check_holes(&*store, base, self.at_ns().unwrap_or(i64::MAX)).await?)
+    }
+
+    pub(super) async fn restore_regrouped(&self, data: &Path, groups: Option<u16>) -> Result<Restored, Failure> {
+        let regroup = groups.map(|groups| Regroup { groups, services: crate::linked::services() });
+        let (store, secrets) = (self.source.open()?, inspect::secrets(&self.secret_file)?);
+        let wanted = self.wanted();
+        let restored = restore::restore(&*store, &secrets, &wanted, data, regroup, &progress_bar("restoring")).await;
+        let restored = restored.map_err(|error| match error {
+            RestoreError::Backup(backup::Error::Damaged { .. }) => {
+                Failure::Run(format!("{error}. Name another backup; `commons backup verify` shows which are intact"))
+            }
+            error => Failure::Run(error.to_string()),
+        })?;
+        restored.warnings.iter().for_each(|warning| output::remark(&format!("warning: {warning}")));
+        Ok(restored)
+    }
+}
