@@ -1,16 +1,13 @@
 //! The imports of QuickJS, and the one host function on which the prelude is built: `host(operation, json, data)`.
 
-use super::checkpoint::Orders;
-use super::requests::{self, Requests};
-use super::source_map::SourceMap;
-use super::vm::{Exports, MODULE, Span, UNDEFINED, Value, Vm};
+use super::exports::{Span, Value};
+use super::requests;
+use super::session::{Next, Returned, State};
+use super::vm::{MODULE, UNDEFINED, Vm};
 use super::{modules, web};
 use crate::child::upload;
-use crate::child::wasi::Core;
 use serde_json::{from_slice, to_string};
-use service_support_guest::engine::{Failure, Invocation, STEP_MISSED};
-use service_support_guest::http::HttpResponse;
-use std::sync::Arc;
+use service_support_guest::engine::{Failure, STEP_MISSED};
 use wasmtime::{AsContextMut, Caller, Linker, Result, bail, format_err};
 
 /// The operations whose result depends only on their arguments or on the environment variables. If a script's top-level
@@ -21,51 +18,6 @@ const REPEATABLE: [&str; 9] = ["env", "log", "encode", "decode", "encoding", "ur
 const REPLAYABLE: [&str; 3] = ["map_trace", "checkpoint", "is_unrepeatable"];
 /// The maximum number of random bytes in one call, as in the Web Crypto standard.
 const RANDOM_BYTES_MAX: usize = 65_536;
-
-pub type State = Core<Session>;
-
-/// The functions that the prelude exports.
-#[derive(Clone, Copy)]
-pub struct Entries {
-    pub load: Value,
-    pub start: Value,
-    pub step: Value,
-    pub deliver: Value,
-    pub resume: Value,
-    pub describe: Value,
-}
-
-/// The host's state for one instance of QuickJS.
-#[derive(Default)]
-pub struct Session {
-    pub exports: Option<Arc<Exports>>,
-    /// How many calls the instance has finished.
-    pub calls: u32,
-    /// The pages of its snapshot that the instance had copied before this call, if page faults are being counted.
-    pub copied: Option<Vec<usize>>,
-    /// This is `None` while the prelude is being evaluated.
-    pub entries: Option<Entries>,
-    pub invocation: Option<Invocation>,
-    pub source_map: Option<Arc<SourceMap>>,
-    pub has_read_env: bool,
-    pub has_logged: bool,
-    /// Whether the call replays a workflow.
-    pub is_replay: bool,
-    /// This is `None` unless the call is a replay that may have checkpoints.
-    pub checkpoints: Option<Orders>,
-    pub next: Next,
-    pub requests: Requests,
-}
-
-/// What the prelude has asked the host to do when `step` returns.
-#[derive(Default)]
-pub enum Next {
-    #[default]
-    Continue,
-    /// Wait for a reply, for at most this many milliseconds.
-    Wait(Option<f64>),
-    Respond(HttpResponse),
-}
 
 /// The error that ends the deploy-time check of a script whose top level makes a host call, because a deploy must have
 /// no side effects.
@@ -79,20 +31,6 @@ impl std::fmt::Display for Unchecked {
 }
 
 impl std::error::Error for Unchecked {}
-
-/// The result of the host function.
-pub enum Returned {
-    Nothing,
-    Text(String),
-    Buffer(Vec<u8>),
-}
-
-impl Session {
-    /// Returns a session for the same instance, without the state of the last call.
-    pub fn for_next_call(&self) -> Session {
-        Session { exports: self.exports.clone(), calls: self.calls + 1, entries: self.entries, ..Session::default() }
-    }
-}
 
 pub fn define(linker: &mut Linker<State>) -> Result<()> {
     linker.func_wrap("env", "host_call", host_call)?;

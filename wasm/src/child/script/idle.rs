@@ -1,7 +1,7 @@
 //! Instances that have finished a call and have been reset to their snapshot. Most of the cost of a new instance is its
 //! page faults, which a reused instance avoids. An instance serves only one script, and so only one account.
 
-use super::host::State;
+use super::session::State;
 use super::snapshot::{STACK_END, Snapshot};
 use crate::child::call::Call;
 use crate::child::task;

@@ -6,12 +6,14 @@
 //! [`snapshot`](mod@snapshot). A script waits with an empty stack, so it needs no thread meanwhile.
 
 mod checkpoint;
+mod exports;
 mod host;
 mod idle;
 mod modules;
 mod order;
 mod prelude;
 mod requests;
+mod session;
 mod snapshot;
 mod source_map;
 mod vm;
@@ -22,16 +24,17 @@ use super::task::cpu_time;
 use super::wasi::{self, Core};
 use crate::SUCRASE;
 use checkpoint::{Checkpoint, Checkpoints, Orders, RunRequest};
-use host::{Entries, Next, Session, State};
+use exports::Exports;
 use idle::IdleInstances;
 use service_support_guest::engine::{Delivery, Failure, Invocation};
 use service_support_guest::http::HttpResponse;
+use session::{Entries, Next, Session, State};
 use snapshot::{Snapshot, TopLevels};
 use source_map::SourceMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use vm::{Exports, GLOBAL, MODULE, UNDEFINED, Vm};
+use vm::{GLOBAL, MODULE, UNDEFINED, Vm};
 use wasmtime::{AsContextMut, InstancePre, Memory, Module, Result, Store};
 
 /// How much of its 1 MiB stack QuickJS lets a script use.

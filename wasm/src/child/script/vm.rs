@@ -1,15 +1,11 @@
 //! Wraps the functions of `wasm/quickjs/interface.c` for one instance.
 
-use super::host::State;
+use super::exports::{Exports, Span, Value};
+use super::session::State;
 use crate::child::wasi::Memory;
 use service_support_guest::engine::Failure;
 use std::sync::Arc;
-use wasmtime::{Global, Instance, Result, Store, StoreContextMut, TypedFunc, ensure, format_err};
-
-/// A JavaScript value. Most are never freed, because the instance is reset after one call.
-pub type Value = u64;
-/// Bytes in the instance's memory, with their address in the low half and their length in the high half.
-pub type Span = u64;
+use wasmtime::{Result, StoreContextMut, ensure, format_err};
 
 pub const UNDEFINED: Value = 3 << 32;
 const EXCEPTION: Value = 6 << 32;
@@ -17,45 +13,6 @@ const EXCEPTION: Value = 6 << 32;
 /// The flags of `JS_Eval`.
 pub const GLOBAL: u32 = 0;
 pub const MODULE: u32 = 1;
-
-macro_rules! exports {
-    ($($name:ident: $params:ty => $result:ty,)*) => {
-        /// The exports of an instance, which are looked up once.
-        pub struct Exports {
-            pub memory: wasmtime::Memory,
-            pub stack_pointer: Global,
-            $($name: TypedFunc<$params, $result>,)*
-        }
-
-        impl Exports {
-            pub fn of(instance: Instance, store: &mut Store<State>) -> Result<Exports> {
-                let missing = || format_err!("QuickJS must export its memory and its stack pointer");
-                Ok(Exports {
-                    memory: instance.get_memory(&mut *store, "memory").ok_or_else(missing)?,
-                    stack_pointer: instance.get_global(&mut *store, "__stack_pointer").ok_or_else(missing)?,
-                    $($name: instance.get_typed_func(&mut *store, stringify!($name))?,)*
-                })
-            }
-        }
-    };
-}
-
-exports! {
-    allocate: u32 => u32,
-    new_text: Span => Value,
-    new_buffer: Span => Value,
-    bytes_of: Value => Span,
-    start: u32 => (),
-    evaluate: (Span, Span, u32) => Value,
-    compile: (Span, Span, u32) => Value,
-    run_bytecode: Span => Value,
-    exported: (Value, Span) => Value,
-    call: (Value, Value, Value) => Value,
-    run_jobs: () => Value,
-    take_exception: () => Value,
-    track_rejections: Value => (),
-    prepare_snapshot: u32 => u32,
-}
 
 pub struct Vm<'a> {
     pub store: StoreContextMut<'a, State>,

@@ -10,7 +10,7 @@ mod intl;
 mod rsa_keys;
 mod signatures;
 
-use super::host::Returned;
+use super::session::Returned;
 use serde_json::{from_slice, json};
 use url::{Url, quirks};
 use wasmtime::{Result, bail};
