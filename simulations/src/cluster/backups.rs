@@ -1,6 +1,5 @@
 //! Gives a simulated node the production code that takes backups (P24).
 
-use super::tasks::KEY;
 use actors::env::Env;
 use actors::peers::{PeerError, Peers};
 use actors::router::GroupEntry;
@@ -20,6 +19,9 @@ use tokio::sync::watch;
 use wire::error::reasons;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId, Term};
 use wire::{Endpoint, Error};
+
+/// The key with which data is encrypted. It is the one that the founder stores in meta.
+pub const KEY: [u8; 32] = [3; 32];
 
 /// The prefix of requests between backup agents, which share the routers' connections. No router request begins with
 /// this prefix.

@@ -1,9 +1,9 @@
 //! Carries calls between routers and from clients. They travel over simulated connections, which either deliver once or
 //! break.
 
-use super::network::Arrival;
+use super::events::{Arrival, Event, Step};
 use super::tasks::{Caller, PeerResponse, TaskOutput};
-use super::world::{Event, MS, Step, World};
+use super::world::{MS, World};
 use crate::traffic::ClientEvent;
 use actors::peers::PeerError;
 use cluster::contact::{Contact, CutOff};

@@ -2,8 +2,9 @@
 //! through that leader. Each entry carries a fence (writer, epoch and sequence number), so that outdated ones are
 //! rejected.
 
-use super::plan::Plan;
-use super::world::{Event, World};
+use super::client_state::{Client, GroupView, writer};
+use super::events::Event;
+use super::world::World;
 use crate::invariants::EntryId;
 use bytes::Bytes;
 use cluster::entry::{Entry, Fence};
@@ -15,37 +16,6 @@ use wire::ids::{GroupId, Index, Term};
 /// The first key byte of the clients' rows. High-water marks and meta rows begin with other bytes.
 pub const ROW: u8 = 99;
 const KEYS: u64 = 12;
-
-/// A client's view of its group.
-#[derive(Clone, Copy)]
-struct GroupView {
-    machine: usize,
-    life: u64,
-    term: Term,
-    epoch: u64,
-    n: u64,
-    /// The group's clock when this view was opened. New entries must not have an earlier time.
-    floor_ns: i64,
-}
-
-/// Returns the names of all writers that may have stored a high-water mark.
-pub(super) fn writers(plan: &Plan) -> impl Iterator<Item = String> {
-    let clients = plan.clients * usize::from(plan.groups) + 1;
-    (0..clients).map(writer)
-}
-
-fn writer(number: usize) -> String {
-    format!("client-{number}")
-}
-
-/// One writer of one group.
-pub struct Client {
-    pub group: GroupId,
-    view: Option<GroupView>,
-    sent: u64,
-    /// Entries acknowledged and reads answered since faults stopped.
-    pub healed: (u64, u64),
-}
 
 impl World {
     pub(super) fn start_clients(&mut self) {

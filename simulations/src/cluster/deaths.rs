@@ -1,6 +1,7 @@
 //! Nodes that die for good while replicas move to them, and the operator who removes them.
 
-use super::world::{Event, MS, World};
+use super::events::Event;
+use super::world::{MS, World};
 use cluster::meta::{DesiredState, controller, desired_state};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{Index, NodeId};

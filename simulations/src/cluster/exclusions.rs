@@ -1,6 +1,7 @@
 //! Temporary conditions that exclude a node from leadership: a full disk, a slow disk or a graceful shutdown.
 
-use super::world::{MS, Step, World};
+use super::events::Step;
+use super::world::{MS, World};
 use cluster::exclusions::Exclusion;
 use cluster::group::Group;
 use cluster::runtime::DiskLevel;

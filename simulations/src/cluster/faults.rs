@@ -1,29 +1,11 @@
 //! The faults of the cluster world, injected as often as the plan specifies.
 
-use super::world::{Event, MS, World};
+use super::events::{Event, Fault};
+use super::world::{MS, World};
 use cluster::consensus::Role;
 use cluster::meta::{DesiredState, Meta, controller};
 use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId, ReplicaId};
-
-#[derive(Clone, Copy, Debug)]
-pub enum Fault {
-    Crash,
-    Power,
-    Pause,
-    Cut,
-    Move,
-    Resize,
-    Wipe,
-    Drain,
-    Remove,
-    Weigh,
-    Full,
-    Slow,
-    Stop,
-    Clock,
-    Disk,
-}
 
 const FAULTS: [Fault; 15] = [
     Fault::Crash,

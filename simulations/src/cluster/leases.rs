@@ -1,28 +1,17 @@
 //! Leases of worker numbers. A worker number is a node's unique part of the ids that it generates. The meta leader
 //! grants the leases, as in `actors::node_services` and `actors::router`.
 
-use super::network::Arrival;
-use super::world::{MS, Step, World};
+use super::events::{Arrival, Step};
+use super::process::Leasing;
+use super::world::{MS, World};
 use cluster::group::Group;
-use cluster::meta::{LEASE, MetaError, lease};
-use std::future::Future;
-use std::pin::Pin;
+use cluster::meta::{LEASE, lease};
 use std::task::{Context, Poll, Waker};
 use wire::ids::GroupId;
 
 const RETRY_MS: u64 = 2_000;
 /// Leases are renewed sooner than in production, because a run lasts only seconds.
 const RENEW_MS: u64 = 6_000;
-
-/// A worker number that is being leased to a node's process.
-pub struct Leasing {
-    future: Pin<Box<dyn Future<Output = Result<u16, MetaError>>>>,
-    to: (usize, u64),
-    asked: u64,
-}
-
-/// The holder of a worker number: the machine and its incarnation, and the lease's end on its monotonic clock.
-pub type Holder = ((usize, u64), u64);
 
 impl World {
     pub(super) fn lease_tick(&mut self, machine: usize) {

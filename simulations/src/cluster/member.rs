@@ -1,21 +1,19 @@
 //! The steps of `cluster::member`, driven by events. A node follows the meta group, maintains the groups that it leads,
 //! reports their status and registers itself.
 
+use super::events::{Arrival, Event, Step};
 use super::mutants::Mutant;
-use super::network::Arrival;
-use super::world::{Event, MS, Step, World};
+use super::world::{MS, World};
 use cluster::consensus::{GroupView, Input, Role};
 use cluster::group::Group;
-use cluster::meta::controller::PlacementController;
 use cluster::meta::reconciler::{self, MembershipAction};
 use cluster::meta::request::{GroupReport, MetaRequest, MetaResponse, Report};
 use cluster::meta::{self, Meta, NodeRow, Services};
 use cluster::runtime;
 use cluster::topology::Placement;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use storage::replica::{Generation, ReplicaStore};
-use wire::ids::{GroupId, Incarnation, Index, NodeId, ReplicaId};
+use storage::replica::ReplicaStore;
+use wire::ids::{GroupId, Incarnation, NodeId};
 
 /// The interval of the membership loop, as in production.
 const RECONCILE_MS: u64 = 100;
@@ -24,36 +22,6 @@ const REPORT_MS: u64 = 500;
 const REGISTER_MS: u64 = 300;
 /// A node that has been silent for longer than this is not asked for newer cluster metadata.
 const SILENCE_MS_MAX: u64 = 1000;
-
-/// The membership state of a node's process, which is lost when the process ends.
-#[derive(Default)]
-pub struct Membership {
-    pub controller: PlacementController,
-    /// The replica that should lead each group, according to the placement controller's last directives.
-    pub orders: BTreeMap<GroupId, ReplicaId>,
-    pub registered: bool,
-    pub founding: bool,
-    /// The node that another node last named as the meta leader.
-    pub hint: Option<NodeId>,
-    /// The latest report, and the holders of a meta replica to which it has not been sent.
-    untried: Option<(MetaRequest, Vec<NodeId>)>,
-    /// Whether the last report or registration got no answer, in which case the meta leader may be a node that this one
-    /// does not know.
-    unanswered: bool,
-    /// When a message last arrived from each machine.
-    pub heard: BTreeMap<usize, u64>,
-    /// The nodes whose disks are full, according to the placement controller's last directives.
-    pub full: BTreeSet<NodeId>,
-    pub was_slow: bool,
-    /// When the graceful shutdown began.
-    pub stopping: Option<u64>,
-    /// The groups that this node has led during its shutdown and that have no other leader yet.
-    pub open: BTreeSet<GroupId>,
-    /// The first replicas of rebuilt groups that this process has created.
-    pub rebuilt: BTreeSet<ReplicaId>,
-    seen: Option<(ReplicaId, Generation, Index)>,
-    ticks: u64,
-}
 
 impl World {
     /// Returns the registry row of this incarnation.

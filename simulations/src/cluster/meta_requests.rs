@@ -1,32 +1,20 @@
 //! Answers other nodes' meta requests. A change to meta runs as the production future, which is polled after every step
 //! of its node.
 
+use super::events::{Arrival, Step};
 use super::mutants::{Mutant, RecoveryMutant, retire_at_once};
-use super::network::Arrival;
-use super::world::{MS, Step, World};
+use super::process::{Amending, Caller};
+use super::world::{MS, World};
 use crate::invariants::who_may_lead;
 use cluster::consensus::Input;
 use cluster::group::Group;
 use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::meta::{DataKey, Meta, MetaError, accepts_reports, bootstrap, controller, update};
 use cluster::topology::Topology;
-use std::future::Future;
-use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use wire::ids::{ClusterId, GroupId};
 
 const CONTROLLER_MS: u64 = 500;
-
-/// Identifies a call by its machine, that machine's incarnation and the call's number.
-type Caller = (usize, u64, u64);
-
-type UpdateResult = Result<(MetaResponse, Meta), MetaError>;
-
-/// A change to meta that is in flight, and the caller that waits for it.
-pub struct Amending {
-    future: Pin<Box<dyn Future<Output = UpdateResult>>>,
-    caller: Option<Caller>,
-}
 
 /// A change to meta. `BuildResponse` builds the response to its caller.
 type Change = Box<dyn FnOnce(&mut Meta) -> Result<(), String>>;

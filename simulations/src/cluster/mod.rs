@@ -11,10 +11,12 @@
 mod backups;
 mod calls;
 mod checkers;
+mod client_state;
 mod clients;
 mod clocks;
 mod deaths;
 mod disks;
+mod events;
 mod eviction;
 mod exclusions;
 mod faults;
@@ -22,6 +24,7 @@ mod faults;
 pub(crate) mod formats;
 mod healing;
 mod leases;
+mod lifecycle;
 mod machine;
 mod member;
 mod meta_requests;
@@ -32,11 +35,14 @@ mod parts;
 mod plan;
 mod process;
 mod replicas;
+mod router;
 mod runner;
 mod snapshots;
+mod streams;
 mod tasks;
 #[cfg(test)]
 mod tests;
+mod wall;
 mod world;
 
 pub use crate::traffic::{ClientCall, ClientEvent};

@@ -1,82 +1,11 @@
 //! The simulated network for Raft messages and meta requests. It delays, reorders, duplicates and drops frames, and can
 //! be partitioned.
 
+use super::events::{Arrival, Event};
 use super::machine::Machine;
-use super::world::{Event, World};
-use crate::consensus::network::Network;
-use crate::traffic::ClientCall;
+use super::world::World;
 use actors::peers::PeerError;
-use bytes::Bytes;
-use cluster::consensus::Input;
-use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::runtime::{LoopRequest, node_down};
-use std::time::Duration;
-use wire::ids::{GroupId, NodeId, ReplicaId};
-
-/// The current network partitions.
-pub type Partitions = Network;
-
-/// A message that arrives at a machine.
-#[derive(Clone)]
-pub enum Arrival {
-    Frame {
-        from: usize,
-        messages: Vec<Input>,
-    },
-    /// The connections with this node have closed, and a new one was refused.
-    Down(NodeId),
-    Ask {
-        from: usize,
-        life: u64,
-        call: u64,
-        ask: MetaRequest,
-    },
-    Answer {
-        from: usize,
-        life: u64,
-        call: u64,
-        answer: Box<MetaResponse>,
-    },
-    Lease {
-        from: usize,
-        life: u64,
-        asked: u64,
-    },
-    Leased {
-        life: u64,
-        asked: u64,
-        number: u16,
-    },
-    /// A call from another node's router to this node's router.
-    Call {
-        from: usize,
-        life: u64,
-        call: u64,
-        body: Bytes,
-        left: Duration,
-    },
-    Answered {
-        life: u64,
-        call: u64,
-        answer: Result<Bytes, wire::Error>,
-    },
-    /// A call from a client.
-    Visit {
-        visit: u64,
-        asked: ClientCall,
-    },
-    /// The client of a call has closed its connection.
-    Left {
-        visit: u64,
-    },
-}
-
-impl Machine {
-    /// Returns the node that holds a replica, according to this machine's copy of meta.
-    pub fn node_of(&self, group: GroupId, replica: ReplicaId) -> Option<NodeId> {
-        self.meta.as_ref()?.topology.node_of(group, replica)
-    }
-}
 
 impl World {
     /// Sends a frame through the simulated network. As in production, each iteration of the ready loop sends one frame

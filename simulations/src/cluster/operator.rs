@@ -1,7 +1,8 @@
 //! Simulates an operator who drains nodes, returns them to service and removes them, and tracks the results.
 
+use super::events::Event;
 use super::machine::Machine;
-use super::world::{Event, MS, World};
+use super::world::{MS, World};
 use cluster::consensus::GroupView;
 use cluster::meta::{DesiredState, Meta, controller, desired_state};
 use cluster::topology::Placement;

@@ -1,9 +1,9 @@
 //! Steps the components of a node. Events take the place of the threads and channels of `cluster::runtime::threads`.
 
+use super::events::{Arrival, Step};
 use super::mutants::{self, Mutant};
-use super::network::Arrival;
 use super::process::NodeProcess;
-use super::world::{MS, Step, World};
+use super::world::{MS, World};
 use cluster::consensus::Input;
 use cluster::group::Group;
 use cluster::runtime::{ApplyJob, LoopJob, LoopRequest};

@@ -1,31 +1,34 @@
 //! One run of a node's process, from open to crash. It holds the production components and the queues between them.
 
-use super::clients::writers;
-use super::clocks::ClockComparison;
-use super::leases::Leasing;
-use super::member::Membership;
-use super::meta_requests::Amending;
+use super::client_state::writers;
 use super::mutants::Mutant;
 use super::plan::Plan;
-use super::snapshots::SnapshotData;
+use super::streams::SnapshotData;
 use super::tasks::Tasks;
+use super::wall::ClockComparison;
 use crate::invariants::EntryId;
 use crate::node::Queue;
 use actors::clock::SlewedClock;
 use cluster::consensus::{GroupView, Settings, SnapshotId};
 use cluster::group::Settled;
+use cluster::meta::controller::PlacementController;
 use cluster::meta::eviction::NodeLease;
+use cluster::meta::request::{MetaRequest, MetaResponse};
+use cluster::meta::{Meta, MetaError};
 use cluster::runtime::{
     Applier, ApplyJob, GroupHandle, LogJob, LogWriter, LoopRequest, OpenError, Origin, ReadyLoop, Receiver,
     ReplicaCell, RuntimeParts, SendRequest, mark,
 };
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::Future;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 use storage::disk::MemoryDisk;
 use storage::log::{Log, Options};
+use storage::replica::Generation;
 use storage::state::Memory;
-use wire::ids::{ClusterId, GroupId, Index, NodeId};
+use wire::ids::{ClusterId, GroupId, Index, NodeId, ReplicaId};
 
 pub struct NodeProcess {
     pub ready_loop: ReadyLoop,
@@ -155,4 +158,52 @@ impl NodeProcess {
             tasks: None,
         })
     }
+}
+
+/// The membership state of a node's process, which is lost when the process ends.
+#[derive(Default)]
+pub struct Membership {
+    pub controller: PlacementController,
+    /// The replica that should lead each group, according to the placement controller's last directives.
+    pub orders: BTreeMap<GroupId, ReplicaId>,
+    pub registered: bool,
+    pub founding: bool,
+    /// The node that another node last named as the meta leader.
+    pub hint: Option<NodeId>,
+    /// The latest report, and the holders of a meta replica to which it has not been sent.
+    pub(super) untried: Option<(MetaRequest, Vec<NodeId>)>,
+    /// Whether the last report or registration got no answer, in which case the meta leader may be a node that this one
+    /// does not know.
+    pub(super) unanswered: bool,
+    /// When a message last arrived from each machine.
+    pub heard: BTreeMap<usize, u64>,
+    /// The nodes whose disks are full, according to the placement controller's last directives.
+    pub full: BTreeSet<NodeId>,
+    pub was_slow: bool,
+    /// When the graceful shutdown began.
+    pub stopping: Option<u64>,
+    /// The groups that this node has led during its shutdown and that have no other leader yet.
+    pub open: BTreeSet<GroupId>,
+    /// The first replicas of rebuilt groups that this process has created.
+    pub rebuilt: BTreeSet<ReplicaId>,
+    pub(super) seen: Option<(ReplicaId, Generation, Index)>,
+    pub(super) ticks: u64,
+}
+
+/// A worker number that is being leased to a node's process.
+pub struct Leasing {
+    pub(super) future: Pin<Box<dyn Future<Output = Result<u16, MetaError>>>>,
+    pub(super) to: (usize, u64),
+    pub(super) asked: u64,
+}
+
+/// Identifies a call by its machine, that machine's incarnation and the call's number.
+pub(super) type Caller = (usize, u64, u64);
+
+type UpdateResult = Result<(MetaResponse, Meta), MetaError>;
+
+/// A change to meta that is in flight, and the caller that waits for it.
+pub struct Amending {
+    pub(super) future: Pin<Box<dyn Future<Output = UpdateResult>>>,
+    pub(super) caller: Option<Caller>,
 }

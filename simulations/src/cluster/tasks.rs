@@ -2,38 +2,29 @@
 //! runtime whose clock the world advances. When the machine stops, the runtime and all its tasks are dropped.
 
 use super::backups;
-use super::process::NodeProcess;
 use crate::consensus::Rng;
 use crate::node::Queue;
-use crate::outside::MockOutbound;
-use crate::run::RunState;
 use crate::traffic::{ClientCall, ClientEvent};
 use actors::call::{Answer, Call, Dispatch};
 use actors::env::Env;
 use actors::mutants::Mutants;
-use actors::node_services::NodeConfig;
-use actors::peers::{PeerError, Peers};
-use actors::router::{GroupEntry, Router};
+use actors::peers::PeerError;
+use actors::router::Router;
 use bytes::Bytes;
 use cluster::contact::CutOff;
 use cluster::meta::Meta;
-use cluster::runtime::DiskPressure;
-use futures::future::BoxFuture;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{oneshot, watch};
 use tokio::task::AbortHandle;
 use wire::Error;
 use wire::error::reasons;
-use wire::ids::{GroupId, Incarnation, NodeId};
-
-/// The key with which data is encrypted. It is the one that the founder stores in meta.
-pub const KEY: [u8; 32] = [3; 32];
+use wire::ids::{GroupId, NodeId};
 
 /// Identifies a call by its machine, that machine's incarnation and the call's number.
 pub type Caller = (usize, u64, u64);
@@ -54,13 +45,13 @@ pub enum TaskOutput {
 }
 
 pub struct Tasks {
-    runtime: Runtime,
+    pub(super) runtime: Runtime,
     /// The time of the runtime's clock, in microseconds of world time.
     at: u64,
-    env: Arc<VirtualEnv>,
-    router: Arc<OnceLock<Router>>,
+    pub(super) env: Arc<VirtualEnv>,
+    pub(super) router: Arc<OnceLock<Router>>,
     /// Sends newer versions of meta to the router. It is `None` until the router has started.
-    meta: Option<watch::Sender<Arc<Meta>>>,
+    pub(super) meta: Option<watch::Sender<Arc<Meta>>>,
     pub out: Arc<Queue<TaskOutput>>,
     /// The calls in flight to other machines, each with its target and the channel for its response.
     pub waiting: BTreeMap<u64, (usize, oneshot::Sender<PeerResponse>)>,
@@ -69,7 +60,7 @@ pub struct Tasks {
     client_calls: BTreeMap<u64, AbortHandle>,
     pub(super) backups: Option<backups::Mode>,
     pub(super) archiver: Option<backups::ArchiveTask>,
-    agent: Option<backup::cut::Agent>,
+    pub(super) agent: Option<backup::cut::Agent>,
 }
 
 /// The node's view of the cluster, as its membership logic reports it.
@@ -82,7 +73,7 @@ pub struct ClusterView {
 }
 
 /// A machine's simulated wall clock and randomness.
-struct VirtualEnv {
+pub(super) struct VirtualEnv {
     wall_ns: AtomicI64,
     slept_ns: AtomicI64,
     seeds: Mutex<Rng>,
@@ -243,89 +234,4 @@ impl Tasks {
 
 fn starting() -> Error {
     reasons::NO_LEADER.refuse("this node is starting").retry_after_ms(100)
-}
-
-impl NodeProcess {
-    /// Starts the router. This is called as soon as the node has the cluster metadata.
-    pub fn begin_router(
-        &mut self,
-        node: NodeId,
-        incarnation: Incarnation,
-        meta: &Arc<Meta>,
-        (services, outbound): (Vec<sdk::Service>, MockOutbound),
-    ) {
-        let disk_pressure = self.ready_loop.room();
-        let Some(tasks) = &mut self.tasks else { return };
-        let to_entry = |(group, handle): (&GroupId, &cluster::runtime::GroupHandle)| {
-            (*group, GroupEntry { handle: Arc::new(handle.clone()), rows: self.slots[group].clone() })
-        };
-        let mut groups = self.handles.iter().map(to_entry).collect();
-        let (sender, meta) = watch::channel(meta.clone());
-        #[cfg(test)]
-        super::formats::vary(&tasks.runtime, sender.clone(), outbound.0.clone());
-        tasks.meta = Some(sender);
-        let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.env.clone());
-        let (cluster_view, run_state) = (tasks.standing.clone(), outbound.0.clone());
-        let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), disk_pressure, cluster_view, run_state });
-        tasks.agent = tasks.backups.map(|mode| mode.agent(&mut groups, meta.clone(), peers.clone(), env.clone()));
-        if let Some((archiver, agent)) = tasks.archiver.as_ref().zip(tasks.agent.clone()) {
-            tasks.runtime.spawn(archiver(agent, self.handles[&GroupId::META].clone()));
-        }
-        let resources = crate::guests::resources(outbound.0.clone(), Arc::downgrade(&slot), &services);
-        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(outbound), env, resources };
-        tasks.runtime.spawn(async move {
-            match Router::start(services, groups, meta, KEY, peers, me).await {
-                Ok(router) => drop(slot.set(router)),
-                Err(error) => out.put(TaskOutput::Failed(error.to_string())),
-            }
-        });
-    }
-}
-
-/// A router's simulated connections to the other nodes.
-struct SimulatedPeers {
-    me: NodeId,
-    out: Arc<Queue<TaskOutput>>,
-    disk_pressure: DiskPressure,
-    cluster_view: Arc<ClusterView>,
-    run_state: Arc<RunState>,
-}
-
-impl Peers for SimulatedPeers {
-    fn me(&self) -> NodeId {
-        self.me
-    }
-
-    fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, PeerResponse> {
-        let (reply, answer) = oneshot::channel();
-        let left = deadline.saturating_duration_since(tokio::time::Instant::now().into_std());
-        self.out.put(TaskOutput::Call { to, body, left, reply });
-        Box::pin(async move {
-            match tokio::time::timeout_at(deadline.into(), answer).await {
-                Ok(answer) => answer.unwrap_or_else(|_| Err(PeerError::Lost("the connection broke".into()))),
-                Err(_) => Err(PeerError::TimedOut),
-            }
-        })
-    }
-
-    fn cut_off(&self, group: GroupId) -> Option<CutOff> {
-        self.cluster_view.cut_off.lock().unwrap_or_else(PoisonError::into_inner).get(&group).copied()
-    }
-
-    fn clock_off(&self) -> Option<Error> {
-        let off = self.cluster_view.clock_off.load(Ordering::Relaxed);
-        off.then(|| reasons::CLOCK_OFF.refuse("the clock of this node is off").retry_after_ms(1000))
-    }
-
-    fn clock_agreed(&self, _: i64) -> Option<i64> {
-        Some(self.cluster_view.agreed_ns.load(Ordering::Relaxed)).filter(|ns| *ns != 0)
-    }
-
-    fn disk_full(&self, group: GroupId) -> Option<Error> {
-        if !self.disk_pressure.refuses(group) {
-            return None;
-        }
-        self.run_state.count_full_disk();
-        Some(reasons::DISK_FULL.refuse("a disk is full").retry_after_ms(5000))
-    }
 }

@@ -2,70 +2,29 @@
 //! machines, the network, the clients and the checkers.
 
 use super::checkers::Checkers;
-use super::clients::Client;
-use super::clocks::Wall;
-use super::faults::Fault;
-use super::leases::Holder;
+use super::client_state::{Client, WorkloadRunner};
+use super::events::{Event, Step};
 use super::machine::Machine;
-use super::network::{Arrival, Partitions};
 use super::plan::Plan;
-use super::runner::WorkloadRunner;
-use super::snapshots::Stream;
+use super::streams::Stream;
+use super::wall::Wall;
+use crate::consensus::network::Network;
 use crate::consensus::{Rng, Trace};
-use crate::traffic::ClientEvent;
 use crate::workload::Workload;
 use actors::peers::PeerError;
 use cluster::meta::Meta;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use wire::ids::{GroupId, Index, NodeId, ReplicaId};
+use wire::ids::NodeId;
 
 pub const MS: u64 = 1000;
 
-/// A scheduled event.
-pub enum Event {
-    /// A machine's process starts.
-    Start(usize),
-    /// A machine without a node asks to join.
-    Join(usize),
-    /// A paused process resumes.
-    Wake(usize),
-    /// A step of one incarnation of a machine. It is dropped when that incarnation ends.
-    Of(usize, u64, Step),
-    Arrive(usize, Arrival),
-    /// The next chunk of a snapshot.
-    Chunk(u64),
-    Client(usize),
-    /// A response or stream event reaches a client of a service.
-    Back(u64, ClientEvent),
-    Fault(Fault),
-    /// The operator removes a node that has died.
-    RemoveDead(NodeId),
-}
+/// The holder of a worker number: the machine and its incarnation, and the lease's end on its monotonic clock.
+pub type Holder = ((usize, u64), u64);
 
-/// A scheduled step of a node's process.
-pub enum Step {
-    Turn,
-    Tick,
-    Written,
-    Applied,
-    Flush,
-    Flushed(BTreeMap<GroupId, (ReplicaId, Index)>),
-    Seal,
-    Beat,
-    Report,
-    Register,
-    Controller,
-    /// The node compares its clock with those of the other nodes.
-    Clocks,
-    Judge,
-    /// A stopping node checks whether it may exit.
-    Leave,
-    Lease,
-    /// The router notices that the connection of one of its calls has broken.
-    Broken(u64),
-}
+/// The current network partitions.
+pub type Partitions = Network;
 
 /// How often each kind of event happened in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]

@@ -1,63 +1,14 @@
 //! The users of the groups: writers, readers, and a stand-in for the meta group that changes memberships.
 
 use super::checkers::Violation;
+use super::client_state::{ClientAction, Clients};
 use super::disk::State;
 use super::node::Item;
 use super::plan::{Kind, Sabotage};
 use super::world::{Event, MS, World};
 use bytes::Bytes;
-use cluster::consensus::{Change, Conf, GroupView, Input, Outcome, ReplicaSeed, Role, Ticket};
-use std::collections::{BTreeMap, BTreeSet};
+use cluster::consensus::{Change, GroupView, Input, Outcome, ReplicaSeed, Role, Ticket};
 use wire::ids::{GroupId, Index, ReplicaId};
-
-/// What a client does next.
-pub enum ClientAction {
-    Write,
-    Read,
-    LeaseRead,
-    Change,
-    Transfer,
-}
-
-/// The state of the simulated clients.
-#[derive(Default)]
-pub struct Clients {
-    next_ticket: u64,
-    writes: BTreeMap<Ticket, (usize, GroupId)>,
-    reads: BTreeMap<Ticket, (usize, GroupId, Index)>,
-    changes: BTreeMap<Ticket, usize>,
-    /// Replicas that have been created but are not members yet.
-    waiting: BTreeSet<(GroupId, ReplicaId)>,
-    /// Former members, each with the index at which it was removed.
-    removed: BTreeMap<(GroupId, ReplicaId), Index>,
-    pub quiet: bool,
-    pub refused: u64,
-}
-
-impl Clients {
-    fn ticket(&mut self) -> Ticket {
-        self.next_ticket += 1;
-        Ticket(self.next_ticket)
-    }
-
-    /// Records an applied membership change, as the meta group would observe it.
-    pub fn membership(&mut self, group: GroupId, before: &Conf, after: &Conf, index: Index) {
-        let members = |conf: &Conf| -> BTreeSet<ReplicaId> {
-            [&conf.voters, &conf.voters_outgoing, &conf.learners, &conf.learners_next]
-                .into_iter()
-                .flatten()
-                .copied()
-                .collect()
-        };
-        let (before, after) = (members(before), members(after));
-        for joined in &after {
-            self.waiting.remove(&(group, *joined));
-        }
-        for left in before.difference(&after) {
-            self.removed.entry((group, *left)).or_insert(index);
-        }
-    }
-}
 
 impl World {
     /// Schedules the first action of every client.

@@ -2,22 +2,12 @@
 
 use super::node::Item;
 use super::plan::Sabotage;
-use super::world::{Event, MS, World};
+use super::world::{Event, Fault, MS, World};
 use cluster::consensus::{FailedDial, Input};
 use wire::ids::GroupId;
 
 /// How a dial to a node fails after its process has ended.
 pub(super) const REFUSED: FailedDial = FailedDial { is_refused: true, has_inbound: false };
-
-/// A kind of fault that recurs at random times.
-#[derive(Clone, Copy)]
-pub enum Fault {
-    Crash,
-    Pause,
-    Cut,
-    /// All nodes lose power at once.
-    Blackout,
-}
 
 impl World {
     /// Schedules the first occurrence of every fault in the plan.

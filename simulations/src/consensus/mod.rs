@@ -4,6 +4,7 @@
 //! group recovers.
 
 pub mod checkers;
+mod client_state;
 mod clients;
 mod disk;
 mod faults;

@@ -1,7 +1,7 @@
 //! The state and event loop of the consensus world: a virtual clock, the nodes, the network and one event queue.
 
 use super::checkers::{Checkers, Violation};
-use super::clients::Clients;
+use super::client_state::Clients;
 use super::disk::{State, StoredReplica};
 use super::network::Network;
 use super::node::{Item, Node, format_effect};
@@ -14,6 +14,16 @@ use wire::ids::{GroupId, Index, ReplicaId};
 
 /// A millisecond of virtual time.
 pub const MS: u64 = 1_000_000;
+
+/// A kind of fault that recurs at random times.
+#[derive(Clone, Copy)]
+pub enum Fault {
+    Crash,
+    Pause,
+    Cut,
+    /// All nodes lose power at once.
+    Blackout,
+}
 
 /// A scheduled event. `life` is the node's incarnation when it was scheduled, and the event is dropped if the node has
 /// crashed since.
@@ -69,8 +79,8 @@ pub enum Event {
     Restart {
         node: usize,
     },
-    Fault(super::faults::Fault),
-    Client(super::clients::ClientAction),
+    Fault(Fault),
+    Client(super::client_state::ClientAction),
 }
 
 /// The whole state of a run.

@@ -1,7 +1,7 @@
 //! The life cycle of a call: how it is sent, delivered, answered, abandoned and retried.
 
-use super::calls::{Attempt, Done, Reply, show};
-use super::clients::Style;
+use super::calls::{Attempt, Done, Reply, known_outcome, show};
+use super::client_state::Style;
 use super::world::{Event, World};
 use crate::node::calls::Kind;
 use actors::shard::{Command, ReplyTo};
@@ -9,9 +9,9 @@ use cluster::topology::Topology;
 use sdk::runtime::Run;
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
+use wire::Outcome;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
-use wire::{Error, Outcome};
 
 impl World {
     /// Returns the group that holds an entity.
@@ -256,14 +256,5 @@ impl World {
         } else if ran && self.faulty && self.calls[number].has_id() && self.rng.chance(self.plan.copies_pm / 2) {
             self.send_duplicate(number);
         }
-    }
-}
-
-/// Returns an attempt's outcome according to its reply, or `None` if the outcome is unknown.
-pub fn known_outcome(reply: &Reply) -> Option<Outcome> {
-    match reply {
-        Ok(_) => Some(Outcome::Ran),
-        Err(Error { outcome: Outcome::Unknown, .. }) => None,
-        Err(error) => Some(error.outcome),
     }
 }

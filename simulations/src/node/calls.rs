@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use wire::endpoint::encode;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Request};
+use wire::{Endpoint, Error, Outcome, Request};
 
 pub type Reply = Result<Bytes, Error>;
 
@@ -155,7 +155,21 @@ const SHOWN: usize = 60;
 /// Formats a reply for the trace.
 pub fn show(reply: &Reply) -> String {
     match reply {
-        Ok(bytes) => format!("ok {:016x}", crate::node::checkers::digest(bytes)),
+        Ok(bytes) => format!("ok {:016x}", digest(bytes)),
         Err(error) => format!("{} {:?} {:.SHOWN$}", error.code, error.outcome, error.detail),
     }
+}
+
+/// Returns an attempt's outcome according to its reply, or `None` if the outcome is unknown.
+pub fn known_outcome(reply: &Reply) -> Option<Outcome> {
+    match reply {
+        Ok(_) => Some(Outcome::Ran),
+        Err(Error { outcome: Outcome::Unknown, .. }) => None,
+        Err(error) => Some(error.outcome),
+    }
+}
+
+/// Returns a digest of the bytes, for traces.
+pub fn digest(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3))
 }

@@ -1,25 +1,11 @@
 //! The faults of the node world, injected as often as the plan specifies.
 
-use super::process::ShardId;
-use super::world::{Event, MS, World};
+use super::queues::ShardId;
+use super::world::{Event, Fault, MS, World};
 use actors::driver::Inbox;
 use cluster::consensus::Input;
 use cluster::runtime::LoopRequest;
 use wire::ids::GroupId;
-
-#[derive(Clone, Copy, Debug)]
-pub enum Fault {
-    Crash,
-    /// The node loses the leadership of a group while proposals may be in flight.
-    StepDown,
-    /// A shard's actor is replaced while its proposals are in flight.
-    DropShard,
-    /// The machine's wall clock jumps.
-    WallJump,
-    Disk,
-    /// The consensus loop rejects some proposals at admission.
-    TurnAway,
-}
 
 const FAULTS: [Fault; 6] =
     [Fault::Crash, Fault::StepDown, Fault::DropShard, Fault::WallJump, Fault::Disk, Fault::TurnAway];

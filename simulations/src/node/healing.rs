@@ -41,7 +41,7 @@ impl World {
         // that passes next.
         let mut latest = self.clocks.wall_ns(self.now);
         for group in (1..=u64::from(self.plan.groups)).map(GroupId) {
-            for service in super::process::SERVICES {
+            for service in super::queues::SERVICES {
                 latest = latest.max(self.group_time(group, service)?.0);
             }
         }
@@ -109,7 +109,7 @@ impl World {
         entities.dedup_by_key(|call| (call.account.clone(), call.entity.clone()));
         let entities: Vec<_> = entities.into_iter().map(|call| (call.account.clone(), call.entity.clone())).collect();
         for (account, entity) in entities {
-            let client = self.add_client(account.clone(), super::clients::Style::Bare);
+            let client = self.add_client(account.clone(), super::client_state::Style::Bare);
             let number = self.issue(client, Kind::Look, entity.clone());
             self.calls[number].done = Some(super::calls::Done::Unknown);
             let call = self.calls[number].clone();

@@ -1,65 +1,11 @@
 //! Carries message batches between shards. Like calls, they can be lost, delayed or duplicated.
 
-use super::process::{Queue, ShardId};
+use super::queues::ShardId;
 use super::world::{Event, World};
-use actors::driver::Inbox;
-use actors::messaging::{Ack, AckCallback, IncomingBatch, Launch, MessageBatch, OutboxRelay, TimerBlockers};
-use actors::shard::Command;
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::Arc;
-use wire::ids::GroupId;
+use actors::messaging::{Ack, AckCallback, IncomingBatch, MessageBatch};
 
 /// The longest time after which the sender gives up on an unacknowledged batch.
 const ACK_TIMEOUT_US: u64 = 200_000;
-
-/// The work that is queued for a shard.
-#[derive(Default)]
-pub struct ShardInbox {
-    pub commands: Queue<Command>,
-    pub batches: Queue<IncomingBatch>,
-}
-
-impl Inbox for ShardInbox {
-    fn is_empty(&self) -> bool {
-        self.commands.is_empty() && self.batches.is_empty()
-    }
-
-    fn drain(&self) -> VecDeque<Command> {
-        self.commands.take_all()
-    }
-
-    fn take_batches(&self) -> Vec<IncomingBatch> {
-        self.batches.take_all().into()
-    }
-}
-
-/// The outgoing message batches and their receivers' acknowledgements.
-#[derive(Default)]
-pub struct MessageQueues {
-    outgoing: Queue<(MessageBatch, u32, AckCallback)>,
-    acks: Arc<Queue<(u64, Option<Ack>)>>,
-}
-
-/// The message batches in flight, by number. The sender of each gets its result once.
-#[derive(Default)]
-pub struct BatchesInFlight {
-    batches: BTreeMap<u64, (MessageBatch, Option<AckCallback>)>,
-    last_id: u64,
-}
-
-impl OutboxRelay for MessageQueues {
-    fn send(&self, batch: MessageBatch, tries: u32, done: AckCallback) {
-        self.outgoing.put((batch, tries, done));
-    }
-
-    fn launch(&self, _: Launch) {
-        // No service of this world has async code.
-    }
-
-    fn timer_blockers(&self, _: GroupId) -> TimerBlockers {
-        TimerBlockers::default()
-    }
-}
 
 impl World {
     pub(super) fn schedule_messages(&mut self) {
@@ -123,6 +69,6 @@ impl World {
 }
 
 fn shard_of(batch: &MessageBatch) -> Option<ShardId> {
-    let service = super::process::SERVICES.iter().find(|name| **name == batch.to.service)?;
+    let service = super::queues::SERVICES.iter().find(|name| **name == batch.to.service)?;
     Some((service, batch.to.group))
 }

@@ -9,7 +9,9 @@
 mod answers;
 mod calls;
 pub mod checkers;
+mod client_state;
 mod clients;
+mod counts;
 mod faults;
 mod healing;
 mod machine;
@@ -19,16 +21,18 @@ mod parts;
 mod plan;
 mod process;
 mod queries;
+mod queues;
 mod report;
 #[cfg(test)]
 mod tests;
 mod time;
 mod world;
 
+pub use counts::Counts;
 pub use mutants::Mutant;
 pub use plan::Plan;
-pub(crate) use process::Queue;
-pub use report::{Counts, Report};
+pub(crate) use queues::Queue;
+pub use report::Report;
 pub use world::World;
 
 use crate::consensus::{Trace, panic_text};

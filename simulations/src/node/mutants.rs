@@ -1,7 +1,7 @@
 //! The mutants of the node world. Each removes one rule, and the checkers must detect that. The shard's mutants need
 //! the feature `mutants`. The rest are implemented in this world, so production code does not contain them.
 
-use super::process::ShardId;
+use super::queues::ShardId;
 use cluster::consensus::EntryPayload;
 use cluster::entry::{Entry, Fence};
 use cluster::group::{Done, Group, ReadDone, Settled};
@@ -108,5 +108,5 @@ impl Unfence {
 
 /// Returns a service's name as a static string, by looking it up among the few known names.
 fn static_service_name(writer: &str) -> &'static str {
-    super::process::SERVICES.iter().copied().find(|name| *name == writer).unwrap_or("other")
+    super::queues::SERVICES.iter().copied().find(|name| *name == writer).unwrap_or("other")
 }

@@ -1,7 +1,8 @@
 //! Steps the components of the node. Events take the place of the threads and channels of `cluster::runtime::threads`.
 
 use super::mutants::Mutant;
-use super::process::{NodeProcess, ShardId};
+use super::process::NodeProcess;
+use super::queues::ShardId;
 use super::world::{Event, MS, World};
 use actors::driver::{ProposalOutcome, ShardEvent};
 use cluster::consensus::Input;
@@ -213,7 +214,7 @@ impl World {
         let now = self.moment();
         let plan = self.plan.clone();
         let life = self.process_mut();
-        let shards: Vec<ShardId> = super::process::SERVICES
+        let shards: Vec<ShardId> = super::queues::SERVICES
             .iter()
             .flat_map(|service| life.stores.keys().map(move |group| (*service, *group)))
             .filter(|(_, group)| *group != GroupId::META)

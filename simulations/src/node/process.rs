@@ -1,8 +1,8 @@
 //! One run of the node's process, from open to crash. It holds the production components and the queues between them.
 
-use super::messages::{BatchesInFlight, MessageQueues, ShardInbox};
 use super::mutants::{EarlyReplyGroup, Mutant, Unfence};
 use super::plan::Plan;
+use super::queues::{BatchesInFlight, MessageQueues, Queue, SERVICES, ShardId, ShardInbox};
 use crate::probe;
 use actors::clock::SlewedClock;
 use actors::driver::{EventCallback, ShardConfig, ShardDriver, ShardEvent};
@@ -11,45 +11,13 @@ use cluster::group::Group;
 use cluster::runtime::{Applier, ApplyJob, LogJob, LogWriter, LoopRequest, ReadyLoop, RuntimeParts, SendRequest};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use storage::log::{Log, Options};
 use storage::replica::ReplicaStore;
 use storage::state::Memory;
 use wire::ids::{ClusterId, GroupId, NodeId};
-
-/// Identifies a shard by its service and group.
-pub type ShardId = (&'static str, GroupId);
-
-pub const SERVICES: [&str; 3] = ["cache", "probe", "wallet"];
-
-/// A queue that callbacks fill and the event loop drains. Production uses channels for this.
-pub struct Queue<T>(Mutex<VecDeque<T>>);
-
-impl<T> Default for Queue<T> {
-    fn default() -> Queue<T> {
-        Queue(Mutex::default())
-    }
-}
-
-impl<T> Queue<T> {
-    pub fn put(&self, what: T) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push_back(what);
-    }
-
-    pub fn take(&self) -> Option<T> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
-    }
-
-    pub fn take_all(&self) -> VecDeque<T> {
-        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
-    }
-}
 
 /// The number of a finished read, and whether its read round succeeded.
 pub type ReadEnded = (u64, bool);

@@ -3,11 +3,11 @@
 
 use super::calls::{Attempt, Call};
 use super::checkers::Checkers;
-use super::clients::Client;
-use super::faults::Fault;
+use super::client_state::Client;
+use super::counts::Counts;
 use super::plan::Plan;
-use super::process::{NodeProcess, ShardId};
-use super::report::Counts;
+use super::process::NodeProcess;
+use super::queues::ShardId;
 use super::time::Clocks;
 use crate::consensus::{Rng, Trace};
 use actors::driver::ShardEvent;
@@ -19,6 +19,20 @@ use std::time::Duration;
 use storage::disk::MemoryDisk;
 use storage::state::Memory;
 use wire::ids::{GroupId, Index};
+
+#[derive(Clone, Copy, Debug)]
+pub enum Fault {
+    Crash,
+    /// The node loses the leadership of a group while proposals may be in flight.
+    StepDown,
+    /// A shard's actor is replaced while its proposals are in flight.
+    DropShard,
+    /// The machine's wall clock jumps.
+    WallJump,
+    Disk,
+    /// The consensus loop rejects some proposals at admission.
+    TurnAway,
+}
 
 /// A scheduled event. One that belongs to an incarnation carries its number, and is dropped when that incarnation ends.
 #[derive(Debug)]

@@ -6,7 +6,7 @@ use super::directed::{cut_off, until};
 use super::lost_nodes::{Operator, holders, kill, quorum_of, run_for_ms};
 use crate::cluster::backups::{Mode, SECRET};
 use crate::cluster::clients::ROW;
-use crate::cluster::clocks::true_ns;
+use crate::cluster::wall::true_ns;
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
 use crate::consensus::Trace;

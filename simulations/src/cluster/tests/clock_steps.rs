@@ -2,7 +2,7 @@
 //! many more orders of such faults on the clocks alone, and has the mutants.
 
 use super::directed::until;
-use crate::cluster::clocks::true_ns;
+use crate::cluster::wall::true_ns;
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
 use crate::consensus::Trace;

@@ -1,8 +1,9 @@
 //! Scripted scenarios in which nodes die for good, or are cut off, while replicas move (P22, P29, P30).
 
 use super::directed::{settled, until};
+use crate::cluster::events::Event;
 use crate::cluster::machine::Machine;
-use crate::cluster::world::{Event, MS};
+use crate::cluster::world::MS;
 use crate::cluster::{Plan, RecoveryMutant, World};
 use crate::consensus::Trace;
 use cluster::contact::CutOff;

@@ -1,7 +1,8 @@
 //! Scripted scenarios in which two of five nodes are lost and an operator removes them by force (P29).
 
 use super::directed::{cut_off, settled, until};
-use crate::cluster::world::{Event, MS};
+use crate::cluster::events::Event;
+use crate::cluster::world::MS;
 use crate::cluster::{Plan, RecoveryMutant, World};
 use cluster::meta::Meta;
 use cluster::meta::eviction::{self, Eviction, Holding, SILENCE, Survey};

@@ -1,8 +1,9 @@
 //! Scripted scenarios in which the cluster replaces lost replicas without an operator's command (P30).
 
 use super::directed::{settled, until};
+use crate::cluster::events::Event;
 use crate::cluster::machine::Machine;
-use crate::cluster::world::{Event, MS};
+use crate::cluster::world::MS;
 use crate::cluster::{Plan, RecoveryMutant, World};
 use cluster::meta::Meta;
 use cluster::topology::ReplicaStage;

@@ -1,6 +1,8 @@
 //! The checkers of the node world, with one property in each file. They see every reply when the node produces it,
 //! whether or not the client receives it.
 
+pub use super::calls::digest;
+
 mod counters;
 mod histories;
 mod once;
@@ -78,11 +80,6 @@ impl Checkers {
         self.counters.at_rest(calls)?;
         self.wallets.at_rest(calls)
     }
-}
-
-/// Returns a digest of the bytes, for traces.
-pub fn digest(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3))
 }
 
 /// Decodes an answer that was Ok.

@@ -1,9 +1,8 @@
 //! Checks P5. A call under one request id takes effect once and always gets the same reply, even if that reply is an
 //! error.
 
-use crate::node::answers::known_outcome;
-use crate::node::calls::{Call, Done, Kind, Reply};
-use crate::node::report::Counts;
+use crate::node::calls::{Call, Done, Kind, Reply, known_outcome};
+use crate::node::counts::Counts;
 use std::collections::BTreeSet;
 use wire::Outcome;
 use wire::error::reasons;

@@ -2,10 +2,9 @@
 
 use crate::consensus::Trace;
 use crate::invariants::leftovers;
-use crate::node::calls::{Done, Kind, Reply};
-use crate::node::checkers::digest;
-use crate::node::clients::Style;
-use crate::node::process::ShardId;
+use crate::node::calls::{Done, Kind, Reply, digest};
+use crate::node::client_state::Style;
+use crate::node::queues::ShardId;
 use crate::node::world::{Event, MS};
 use crate::node::{Plan, World};
 use crate::probe::{Position, Seen};
