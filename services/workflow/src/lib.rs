@@ -2,7 +2,7 @@
 //!
 //! A workflow is a class of the `actor` service, and each run is an actor. The `actor` service stores the code and the
 //! runs, and executes them (P38). The `workflow` service is their public interface, and stores only each workflow's
-//! schedule and topic.
+//! schedule and topic. The workflow engine is in `services/actor/src/service/workflow_engine`.
 
 mod api;
 #[cfg(feature = "implementation")]
