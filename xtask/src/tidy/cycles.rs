@@ -1,9 +1,12 @@
-//! Checks that a crate's top-level modules have no dependency cycle, so that each can be read without the modules that
-//! use it. A service keeps its logic in one module, `service`, so the children of that module are checked likewise.
+//! Checks that sibling modules have no dependency cycle, so that each can be read without the modules that use it.
+//! The rule covers the top level of every crate, the module `service` of every service, and every folder with more than
+//! [`LARGE_FOLDER_LINES`] lines of Rust, counting its subfolders.
 //!
-//! A module depends on another if it has a path starting with `crate` or `super` that names the other module, or an
-//! item that their parent imports from that module. Test code does not count. `// tidy: cycle because …` exempts the
-//! paths on one line or, in the crate root, the whole crate.
+//! A module depends on a sibling if it has a path starting with `crate` or `super` that names the sibling, or an item
+//! that their parent imports from it. Test code does not count. `// tidy: cycle because …` exempts the paths on one
+//! line or, in the crate root, the crate's top level.
+//!
+//! The check reads paths and knows no types, so it does not see a call of a method that a sibling adds to a type.
 
 use super::Finding;
 use super::paths::{self, Source};
@@ -11,52 +14,92 @@ use super::scan::excuse;
 use super::workspace::{File, Workspace};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+const LARGE_FOLDER_LINES: usize = 2_000;
+
 /// For each module, the modules that it uses, with the file and line of the first use.
 type Graph<'a> = BTreeMap<&'a str, BTreeMap<&'a str, (&'a str, usize)>>;
 
+struct Crate<'a> {
+    root: &'a File,
+    /// Each file with its module, as a path from the crate root.
+    files: Vec<(Vec<String>, &'a File)>,
+}
+
 pub fn between_modules(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let (crates, services) = (sources(workspace, "", &[]), sources(workspace, "services/", &["service".into()]));
-    for sources in crates.values().chain(services.values()) {
-        let graph = graph(sources);
-        let mut reported = BTreeSet::new();
-        for cycle in graph.keys().filter_map(|module| shortest_cycle(&graph, module)) {
-            if !reported.insert(BTreeSet::from_iter(cycle.clone())) {
-                continue;
-            }
-            let edge = |pair: &[&str]| {
-                let (path, line) = graph[pair[0]][pair[1]];
-                format!("{} uses {} at {path}:{line}", pair[0], pair[1])
-            };
-            let (names, edges) = (cycle.join(" -> "), cycle.windows(2).map(edge).collect::<Vec<_>>().join(", "));
-            let (path, line) = graph[cycle[0]][cycle[1]];
-            let what = format!("modules form the cycle {names} ({edges}): move what they share into a lower module");
-            findings.push(Finding::new(path, line, what));
+    for krate in crates(workspace) {
+        let tests = krate.test_modules();
+        for parent in krate.checked_parents() {
+            findings.extend(cycles(&graph(&krate.sources(parent, &tests))));
         }
     }
     findings
 }
 
-/// For each crate under `folder`, the files of its module `parent` without test modules, by the directory of the crate
-/// root. A crate whose root file exempts it from this rule is left out.
-fn sources<'a>(workspace: &'a Workspace, folder: &str, parent: &[String]) -> BTreeMap<&'a str, Vec<Source<'a>>> {
-    let roots: BTreeMap<&str, &File> = workspace.rust().filter_map(|file| Some((root_dir(file)?, file))).collect();
-    let mut crates: BTreeMap<&str, Vec<Source>> = BTreeMap::new();
-    for file in workspace.rust().filter(|file| file.path.starts_with(folder)) {
-        let Some((dir, root)) = roots.iter().rfind(|(dir, _)| file.path.starts_with(**dir)) else { continue };
-        if root.text.lines().any(|line| excuse(line, "cycle")) {
+fn cycles(graph: &Graph) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let mut reported = BTreeSet::new();
+    for cycle in graph.keys().filter_map(|module| shortest_cycle(graph, module)) {
+        if !reported.insert(BTreeSet::from_iter(cycle.clone())) {
             continue;
         }
+        let edge = |pair: &[&str]| {
+            let (path, line) = graph[pair[0]][pair[1]];
+            format!("{} uses {} at {path}:{line}", pair[0], pair[1])
+        };
+        let names = cycle.join(" -> ");
+        let edges = cycle.windows(2).map(edge).collect::<Vec<_>>().join(", ");
+        let (path, line) = graph[cycle[0]][cycle[1]];
+        let what = format!("modules form the cycle {names} ({edges}): move what they share into a lower module");
+        findings.push(Finding::new(path, line, what));
+    }
+    findings
+}
+
+fn crates(workspace: &Workspace) -> Vec<Crate<'_>> {
+    let roots = workspace.rust().filter_map(|root| Some((root_dir(root)?, Crate { root, files: Vec::new() })));
+    let mut crates: BTreeMap<&str, Crate> = roots.collect();
+    for file in workspace.rust() {
+        let Some((dir, krate)) = crates.iter_mut().rfind(|(dir, _)| file.path.starts_with(**dir)) else { continue };
         let name = file.path[dir.len()..].trim_end_matches(".rs").trim_end_matches("/mod");
         let module = if root_dir(file).is_some() { vec![] } else { name.split('/').map(String::from).collect() };
-        let Some(module) = module.strip_prefix(parent) else { continue };
-        crates.entry(dir).or_default().push(paths::read(file, parent, module.to_vec()));
+        krate.files.push((module, file));
     }
-    for sources in crates.values_mut() {
-        let tests: Vec<Vec<String>> = sources.iter().flat_map(|source| source.test_modules.clone()).collect();
-        sources.retain(|source| !tests.iter().any(|test| source.module.starts_with(test)));
+    crates.into_values().collect()
+}
+
+impl<'a> Crate<'a> {
+    /// The modules whose children must have no cycle. The crate root is the empty path.
+    fn checked_parents(&self) -> Vec<&[String]> {
+        let mut sizes: BTreeMap<&[String], usize> = BTreeMap::new();
+        for (module, file) in &self.files {
+            let lines = file.text.lines().count();
+            for depth in 0..=module.len() {
+                *sizes.entry(&module[..depth]).or_default() += lines;
+            }
+        }
+        sizes.retain(|module, lines| match module {
+            [] => !self.root.text.lines().any(|line| excuse(line, "cycle")),
+            [name] if name == "service" && self.root.layer() == "services" => true,
+            _ => *lines > LARGE_FOLDER_LINES,
+        });
+        sizes.into_keys().collect()
     }
-    crates
+
+    /// The modules that are declared under `#[cfg(test)]`.
+    fn test_modules(&self) -> Vec<Vec<String>> {
+        let declaring = self.files.iter().filter(|(_, file)| file.text.contains("#[cfg("));
+        declaring.flat_map(|(module, file)| paths::read(file, &[], module.clone()).test_modules).collect()
+    }
+
+    /// Reads the files of the module `parent`, except those of the modules in `tests`.
+    fn sources(&self, parent: &[String], tests: &[Vec<String>]) -> Vec<Source<'a>> {
+        self.files
+            .iter()
+            .filter(|(module, _)| !tests.iter().any(|test| module.starts_with(test)))
+            .filter_map(|(module, file)| Some(paths::read(file, parent, module.strip_prefix(parent)?.to_vec())))
+            .collect()
+    }
 }
 
 /// Returns the file's directory if the file is the root of a crate.
@@ -216,6 +259,9 @@ mod tests {
             ("a/inner.rs", "use crate::{api::C as D, service::b::B};", true),
             ("a/inner.rs", "use super::b;", false),
             ("a.rs", "use super::Own;", false),
+            ("a.rs", "use crate::service;\nfn f() { service::b::f() }", true),
+            ("a.rs", "use crate::service::{self as parent};\nfn f(b: parent::B) {}", true),
+            ("a.rs", "use other::service;\nfn f() { service::b::f() }", false),
             ("a.rs", "use crate::b;\nuse super::super::B;", false),
             ("a.rs", "// tidy: cycle because the grammar is recursive\nuse super::b;", false),
             ("fixture.rs", "use super::b;", false),
@@ -225,8 +271,38 @@ mod tests {
         assert!(!closes_cycle_in_service("node", "a.rs", "use super::b;"));
     }
 
+    /// The findings for a folder of so many lines, most of them in a subfolder, whose modules `a` and `b` form a cycle.
+    fn findings_in_folder(root: &str, lines: usize) -> Vec<String> {
+        findings(&[
+            ("x/src/lib.rs", root),
+            ("x/src/outer/inner/mod.rs", "pub use b::B;"),
+            ("x/src/outer/inner/a.rs", "use super::B;"),
+            ("x/src/outer/inner/b.rs", "use crate::outer::inner::a;"),
+            ("x/src/outer/inner/c/long.rs", &"\n".repeat(lines - 3)),
+            ("x/src/outer/other.rs", "pub struct Other;"),
+        ])
+    }
+
     #[test]
-    fn an_exception_covers_its_line_or_the_whole_crate_if_it_is_in_the_root() {
+    fn a_folder_at_any_depth_is_checked_once_it_has_more_than_two_thousand_lines() {
+        assert!(findings_in_folder("", 2_000).is_empty());
+        let found = findings_in_folder("", 2_001);
+        assert_eq!(found.len(), 1, "{found:?}");
+        assert!(found[0].starts_with("x/src/outer/inner/a.rs:1: modules form the cycle a -> b -> a"), "{found:?}");
+    }
+
+    #[test]
+    fn a_large_folder_inside_a_test_module_is_not_checked() {
+        assert!(findings_in_folder("#[cfg(test)]\nmod outer;", 2_001).is_empty());
+    }
+
+    #[test]
+    fn an_exception_in_the_crate_root_does_not_cover_large_folders() {
+        assert_eq!(findings_in_folder("// tidy: cycle because both are released", 2_001).len(), 1);
+    }
+
+    #[test]
+    fn an_exception_covers_its_line_or_the_top_level_if_it_is_in_the_root() {
         let excused = "// tidy: cycle because both are released\nuse crate::b;\n";
         assert!(!closes_cycle("", "a.rs", excused));
         assert!(closes_cycle("", "a.rs", &format!("{excused}use crate::b::B;")));

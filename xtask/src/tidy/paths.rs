@@ -37,7 +37,7 @@ pub fn read<'a>(file: &'a File, root: &[String], module: Vec<String>) -> Source<
     let tokens = lines.iter().filter(|line| !line.test).flat_map(|line| split(&line.code).map(move |it| (it, line)));
     let (words, lines) = tokens.unzip();
     let source = Source { file: &file.path, module, paths: vec![], test_modules: vec![], public_items: vec![] };
-    let mut reader = Reader { words, lines, at: 0, root, sees_root: false, source };
+    let mut reader = Reader { words, lines, at: 0, root, sees_root: false, root_name: None, source };
     reader.block(&reader.source.module.clone());
     reader.source
 }
@@ -62,6 +62,8 @@ struct Reader<'a, 'w> {
     root: &'w [String],
     /// Whether the file has imported everything in the root, so that any path may start there.
     sees_root: bool,
+    /// The name under which the file has imported the root itself.
+    root_name: Option<String>,
     source: Source<'a>,
 }
 
@@ -103,6 +105,10 @@ impl<'w> Reader<'_, 'w> {
                     self.tree(within, [self.root, within].concat(), true);
                 }
                 ["crate" | "super", "::", ..] => self.tree(within, [self.root, within].concat(), false),
+                [name, "::", ..] if self.root_name.as_deref() == Some(name) => {
+                    self.at += 1;
+                    self.tree(within, self.root.to_vec(), false);
+                }
                 [_, "::", ..] if self.sees_root => self.tree(within, self.root.to_vec(), false),
                 ["pub", "const" | "async", "fn", name, ..] => self.public_item(name),
                 ["pub", kind, name, ..] if ITEM_KINDS.contains(&kind) => self.public_item(name),
@@ -163,6 +169,9 @@ impl<'w> Reader<'_, 'w> {
         self.sees_root |= is_glob && segments == self.root;
         let alias = if self.take("as") { self.next() } else { is_glob.then_some("*") };
         let imported_as = alias.map(String::from).or_else(|| segments.last().cloned()).filter(|_| is_import);
+        if is_import && !is_glob && segments == self.root {
+            self.root_name.clone_from(&imported_as);
+        }
         let Some(segments) = segments.strip_prefix(self.root).map(<[String]>::to_vec) else { return };
         let (within, is_excused) = (within.to_vec(), line.excused("cycle"));
         self.source.paths.push(Path { within, segments, imported_as, line: line.number, is_excused });
