@@ -86,7 +86,7 @@ async fn check_migrations(client: &Client, database: &str, names: &[&str]) -> Re
     if described.migrations.as_ref().is_none_or(|recorded| recorded != names) {
         return violation(format!("the migrations {names:?} are recorded as {:?}", described.migrations));
     }
-    Ok(described.restored)
+    Ok(described.restores.last().cloned())
 }
 
 fn upsert(database: &str, values: &BTreeMap<String, u64>) -> TransactRequest {
