@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from clock import HOUR, wait_while
+from clock import DAY, HOUR, wait_while
 from oracle import Order
 from shop import Shop
 
@@ -118,8 +118,11 @@ def resend_mail(shop: Shop) -> list[Any]:
     for mail in mails:
         if mail["status"] == "unknown":
             n = next(json.loads(it["title"])["n"] for it in notifications if it["mail"] == mail["id"])
-            expect_cause(shop, n, "mail", UNKNOWN_OUTCOMES, mail)
-            shop.partner.cancel(n, "mail")
+            # Jumps stretch a mail's three days of attempts, and the package lists any mail that has waited for a week.
+            is_overdue = shop.oracle.orders[n].wait > 7 * DAY and shop.is_refused({"n": n, "carrier": "mail"})
+            if not is_overdue:
+                expect_cause(shop, n, "mail", UNKNOWN_OUTCOMES, mail)
+                shop.partner.cancel(n, "mail")
         shop.account.call("my-inbox.Resend", id=mail["id"])
     return mails
 
