@@ -144,3 +144,20 @@ async fn a_consumer_that_is_rolled_back_continues_in_the_next_push_and_other_res
     assert_eq!(json!([groups[0]["name"], groups[0]["reserved"], groups[1]]), json!(["function:send", true, null]));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_failed_push_ends_the_reservation_of_code_that_waited_for_the_address_of_an_app() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "waited").await?;
+    project.write("site/index.html", "hello")?;
+    project.write("bad.wat", "(module")?;
+    project.write("f.js", CODE)?;
+    let file = "apps.site.folder = 'site'
+        functions.bad = { file = 'bad.wat', env.SITE = '${apps.site.url}' }
+        functions.pay = { file = 'f.js', env.SITE = '${apps.site.url}', topic = 'orders' }";
+    project.write("commons.toml", file)?;
+    assert_has(&project.refused("push")?, &["the push stopped at the stage switch"]);
+    let reply = project.call("event.Groups", json!({"topic": "orders", "triggers": true})).await?;
+    assert_eq!(reply["groups"], json!([]));
+    node.check_no_panic()
+}

@@ -178,11 +178,12 @@ impl<'a> Rollout<'a> {
         let is_new = self.stages.is_empty() && steps.iter().all(|step| step.stored.is_none());
         self.earlier.is_first |= is_new && !self.history.0.iter().any(is_complete);
         let release = &mut self.history.0[0];
+        let wanted = triggers::reservations(steps);
         if self.stages.is_empty() {
-            let wanted = triggers::reservations(steps);
             reservations::cancel(self.api, &release.reservations, &wanted)?;
-            release.reservations = wanted;
+            release.reservations.clear();
         }
+        release.reservations.extend(wanted);
         for step in steps {
             if let Some(verb) = step.action.verb() {
                 self.earlier.add(step);
