@@ -55,7 +55,7 @@ pub struct Saved {
     /// The state inside an installation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inner: Option<Earlier>,
-    /// The [`installation::contents`] of one that the release removes.
+    /// The digest of the contents of one that the release removes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub contents: Option<String>,
 }
