@@ -105,6 +105,7 @@ def restore_database(shop: Shop, variant: str) -> None:
         lost = [order for order in oracle.orders.values() if order.n not in backup.oracle.orders]
         for order in lost:
             order.acknowledged -= {"place", "edit"}
+            order.met.add("lost-write")
         if backup.oracle.live != oracle.live:
             return False
         resend_lost_writes(shop)

@@ -8,7 +8,7 @@ from carriers import CARRIERS
 from oracle import Order, require
 from partner import Line
 from release import numbered
-from shop import Account, Shop
+from shop import CALLERS, Account, Shop
 
 # No end user may read or write this value.
 MARKED = "marked"
@@ -29,6 +29,8 @@ def check_lines(shop: Shop) -> list[tuple[Order, str]]:
         order, carrier = orders[line["n"]], line["carrier"]
         if counts[order.n, carrier, "deposit" in line] > 1:
             shop.report(order, carrier, "repeated", line)
+        if carrier in [*CALLERS, "trigger"] and not counts[order.n, carrier, True]:
+            shop.report(order, carrier, "lost deposit", line)
         for name, value in order.values().items():
             if line.get(name, value) != value:
                 shop.report(order, carrier, f"wrong {name}", line)
