@@ -29,20 +29,24 @@ def attempt_job(shop: Shop, topic: str, write: Callable[[Any], Reply], is_last: 
 
 
 def refuse_debit(shop: Shop, _: str) -> None:
-    """A worker's debit is refused, and succeeds two days later, when the wallet has money."""
-    wallet = shop.account.call("wallet.Create")["account"]["id"]
+    """A worker's debit is refused, so it debits another wallet. Its attempt after a top-up must not pay again."""
+    wallet, reserve = (shop.account.call("wallet.Create")["account"]["id"] for _wallet in range(2))
     payment = {"id": wallet, "amount": 1, "reference": "debt"}
+    fallback = payment | {"id": reserve}
+    shop.account.call("wallet.Credit", **fallback)
 
     def debit(event: Any) -> Reply:
-        return shop.account.send("wallet.Debit", payment, event["request_id"])
+        first = shop.account.send("wallet.Debit", payment, event["request_id"] + ":first")
+        require(first.reason == "insufficient_credit", "a debit was made as well as its fallback", first)
+        return shop.account.send("wallet.Debit", fallback, event["request_id"] + ":fallback")
 
     shop.account.call("event.Publish", topic="debts", message=payment)
     reply = attempt_job(shop, "debts", debit, is_last=False)
-    require(reply.reason == "insufficient_credit", "an empty wallet was debited", reply)
+    require(reply.code == 200, "a fallback was refused", reply)
     shop.account.call("wallet.Credit", **payment)
     days.pass_time(shop, 2 * DAY)
     reply = attempt_job(shop, "debts", debit, is_last=True)
-    require(reply.code == 200, "a debit stays refused", reply)
+    require(reply.code == 200, "a worker does not get its first reply", reply)
 
 
 def archive_across_rename(shop: Shop, _: str) -> None:

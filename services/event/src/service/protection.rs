@@ -8,7 +8,7 @@ use super::retry::read_event;
 use super::{names, upgrades};
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::retain::{RetainRequest, unless_refused, unmarked};
+use sdk::retain::RetainRequest;
 use sdk::{Format, JobState, Retry, hex};
 use service_support_common::numbered::show_id;
 use sha2::{Digest, Sha256};
@@ -209,13 +209,14 @@ pub async fn run(job: Job, ProtectRequest { topic, events }: ProtectRequest) -> 
     for event in &events {
         match names::is_trigger(&event.group) {
             true => request.entities.push(("function".into(), event.target.clone())),
-            false if event.is_upgraded => upgraded.prefixes.push(unless_refused(&event.target)),
-            false => request.prefixes.push(unless_refused(&event.target)),
+            // A worker's refusals stay too, because any of its other writes may be a fallback.
+            false if event.is_upgraded => upgraded.prefixes.push(event.target.clone()),
+            false => request.prefixes.push(event.target.clone()),
         }
     }
     let (until, mut used) = (request.until, vec![]);
     for request in [upgraded, request].into_iter().filter(|it| !it.prefixes.is_empty() || !it.entities.is_empty()) {
-        used.extend(job.call(request).await?.iter().map(|prefix| unmarked(prefix).to_string()));
+        used.extend(job.call(request).await?);
     }
     job.call(EndProtectingRequest { topic, events, used, until }).await.map(drop)
 }

@@ -42,10 +42,12 @@ const FLAKY: &str = r#"export default async () => {
   return commons.call("my-desk", "Ship", {});
 }"#;
 const DEBIT: &str = r#"export default ({ body }) => commons.call("wallet", "Debit", { ...body, reference: "order" })"#;
+const OPEN: &str = r#"export default () => commons.call("my-desk", "Open", {})"#;
 const DEBITING: &str = r#"export const order = workflow((flow) => flow.step("pay", async () => {
   await commons.call("cache", "Increment", { key: "total", value: 1 });
   const debit = (amount) => commons.call("function", "Call", { name: "debit", request: { amount } });
   if (flow.id === "plain") return debit(1);
+  if (flow.id === "desk") return commons.call("function", "Call", { name: "open", request: {} });
   await debit(10).catch(() => commons.call("cache", "Increment", { key: "total", value: 100 }));
   throw new Error("the carrier is down");
 }, { retries: 0 }))"#;
@@ -286,9 +288,10 @@ async fn a_run_that_is_retried_twice_after_29_days_repeats_no_write() -> Result<
 }
 
 #[tokio::test]
-async fn a_refused_write_can_be_made_after_its_usual_retention_unless_it_has_had_a_fallback() -> Result<()> {
+async fn a_refused_write_can_be_made_after_its_usual_retention_unless_it_may_have_had_a_fallback() -> Result<()> {
     let mut shop = Shop::start().await?;
     shop.http.deploy("debit", DEBIT, json!({})).await?;
+    shop.http.deploy("open", OPEN, json!({})).await?;
     shop.call("workflow/Deploy", json!({"source": DEBITING})).await?;
     let attempt = async |shop: &Shop, endpoint: &str, id: &str| {
         let run = json!({"name": "order", "id": id});
@@ -298,7 +301,7 @@ async fn a_refused_write_can_be_made_after_its_usual_retention_unless_it_has_had
         })
         .await
     };
-    for id in ["plain", "fallback"] {
+    for id in ["plain", "desk", "fallback"] {
         assert_eq!(attempt(&shop, "workflow/Start", id).await?, "failed");
     }
     shop.call("event/ConfigureGroup", json!({"topic": "orders", "group": "g", "max_attempts": 1})).await?;
@@ -310,11 +313,12 @@ async fn a_refused_write_can_be_made_after_its_usual_retention_unless_it_has_had
     shop.end_outage().await?;
     shop.pass(8).await?;
     assert_eq!(attempt(&shop, "workflow/Retry", "plain").await?, "completed");
+    assert_eq!(attempt(&shop, "workflow/Retry", "desk").await?, "completed");
     assert_eq!(attempt(&shop, "workflow/Retry", "fallback").await?, "failed");
     shop.replay("g").await?;
-    assert_eq!(shop.fail_job(writes).await?, [200, 200]);
-    assert_eq!(shop.call("wallet/Balance", json!({})).await?["balance"], "10");
-    assert_eq!(shop.call("cache/Get", json!({"key": "total"})).await?["value"], "102");
+    assert_eq!(shop.fail_job(writes).await?, [400, 409], "a worker may have had a fallback");
+    assert_eq!(shop.call("wallet/Balance", json!({})).await?["balance"], "110");
+    assert_eq!(shop.call("cache/Get", json!({"key": "total"})).await?["value"], "103");
     shop.node.check_no_panic()
 }
 
