@@ -12,7 +12,7 @@ endpoints! { location [BuiltIn]:
     [Grantable] Gather Search(SearchRequest) -> SearchResponse, page(entities: Entity, 25..1000);
     [Grantable] Handler SaveBatch(SaveBatchRequest) -> SaveResponse;
     [Grantable] Query Track(TrackRequest) -> TrackResponse, key id;
-    [ChangesDefinitions] Command Fence(FenceRequest) -> FenceResponse, key id;
+    [ChangesDefinitions, Destroys] Command Fence(FenceRequest) -> FenceResponse, key id;
     [Grantable] reads Stream Follow(FollowRequest) -> ReadResponse;
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     internal Query Peek(PeekRequest) -> PeekResponse, key id;

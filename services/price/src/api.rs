@@ -7,7 +7,7 @@ endpoints! { price since(Format::V4) [BuiltIn]:
     [Grantable] Command Add(AddRequest) -> AddResponse, key(book, "the account, which has only one");
     [Grantable, SpendsMoney] reads Handler Get(GetRequest) -> GetResponse;
     [Grantable, SpendsMoney] reads Handler List(ListRequest) -> ListResponse;
-    [Grantable, SpendsMoney] reads Handler Index(IndexRequest) -> IndexResponse;
+    [Grantable] reads Handler Index(IndexRequest) -> IndexResponse;
     [Grantable] Command Report(ReportRequest) -> ReportResponse, key(book, "the account, which has only one");
     [Grantable] Query History(HistoryRequest) -> HistoryResponse, key(book, "the account, which has only one");
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key(book, "the account, which has only one");

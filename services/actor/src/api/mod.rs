@@ -29,7 +29,7 @@ endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, 
     [ChangesDefinitions] sensitive body(5 << 20) Handler Deploy(DeployRequest) -> DeployResponse;
     [Grantable, RunsActor, KeepsResults, Subject("class")] fills(context) Handler Call(CallRequest) -> CallResponse;
     [Grantable, RunsActor, Subject("class")] Handler Send(SendRequest) -> SendResponse;
-    [Grantable] reads Stream Watch(WatchRequest) -> Update;
+    [Grantable, RevealsCredentials, RunsActor] reads Stream Watch(WatchRequest) -> Update;
     [Grantable] Handler Signal(SignalRequest) -> SignalResponse;
     [Grantable] Gather List(ListRequest) -> ListResponse, page(actors: Actor, 100..1000);
     [Grantable]
