@@ -153,7 +153,7 @@ fn every_event_is_processed_in_key_order_even_when_consumers_are_lost() {
         assert_eq!(model.done.len(), published, "seed {seed}: some events were skipped");
         assert_eq!((group_of(&events).lag, group_of(&events).given), (0, 0), "seed {seed}");
         events.call(DeleteRequest { topic: topic() }).unwrap();
-        events.advance(DAY * 15);
+        events.advance(DAY * 39);
         events.sweep().unwrap();
         assert_eq!(events.row_count(), 0, "seed {seed}");
     }

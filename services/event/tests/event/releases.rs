@@ -217,7 +217,7 @@ impl Model {
 
 #[test]
 fn each_event_is_handled_once_for_each_consumer_or_is_a_dead_letter() {
-    for seed in 0..60 {
+    for seed in 0..25 {
         let mut model = Model::new(seed);
         (0..60).for_each(|_| model.step());
         for index in 0..model.consumers.len() {

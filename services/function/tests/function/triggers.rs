@@ -164,7 +164,10 @@ fn a_trigger_that_is_paused_during_the_upgrade_joins_its_group_before_its_events
     both.publish(json!({"calls": ["Debit"], "fail": true}));
     (0..3).for_each(|_| both.run(3600));
     both.set_format(Format::V7);
-    both.run(3600);
+    // A sandbox holds no jobs, so the hourly timer must fire between two of the refused attempts.
+    both.functions.advance(Duration::from_millis(3_599_999));
+    both.functions.advance(Duration::from_millis(1));
+    both.run(0);
     both.events.advance(Duration::from_secs(8 * 86_400));
     let listed = both.events.call(service_event::DeadLettersRequest::default().topic("orders".into())).unwrap();
     assert_eq!(listed.dead_letters.len(), 1);
