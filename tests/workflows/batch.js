@@ -5,7 +5,7 @@ import { Reference } from "./reference.js";
 /** @typedef {import("./cases.js").Case} Case */
 /** @typedef {import("./cases.js").Operation} Operation */
 /** @typedef {import("./context.js").Effect & { time: number }} Received */
-/** @typedef {{ status: string, result: any, effects: Received[] }} Outcome */
+/** @typedef {{ status: string, result: any, effects: Received[], warnings?: string[] }} Outcome */
 
 /** Each instant has a *slot* of this length, which is far longer than the delays of calls. */
 const SLOT_MS = 30_000;
@@ -94,7 +94,8 @@ export async function runBatch(t, operation, cases) {
     await reference.run(input);
     const [actual, expected] = [outcomes[index], reference].map((outcome) => describe(outcome, slotOf));
     const hasStopped = operation.mayFail && outcomes[index].status === "failed" && actual.slice(1).every((step) => expected.includes(step));
-    if (!hasStopped && String(actual) !== String(expected)) differences.push({ ...cases[index], actual: actual.join("; "), expected: expected.join("; ") });
+    if (hasStopped || String(actual) === String(expected)) continue;
+    differences.push({ ...cases[index], actual: actual.join("; "), expected: expected.join("; "), warnings: String(outcomes[index].warnings) });
   }
   return differences;
 }

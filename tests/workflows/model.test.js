@@ -23,6 +23,8 @@ const check = (name) => async (t) => {
     for (const difference of await runBatch(t, operation, cases.splice(0, BATCH_CASES))) {
       const title = titleOf(difference);
       if (!excepted.delete(title)) problems.push(`${title}\n  workflow: ${difference.actual}\n  promises: ${difference.expected}`);
+      const warning = rows.find(({ carrier }) => carrier === difference.program)?.warning ?? "";
+      if (!difference.warnings.includes(warning)) problems.push(`${title}\n  lacks the warning "${warning}"`);
     }
   }
   for (const title of [...excepted].filter(isWanted)) problems.push(`${title}\n  no longer differs: remove it from the exceptions`);

@@ -61,7 +61,7 @@ add("race", "handler sets a variable", ["rival resume", "timeout resume", "a1"],
 });
 
 for (const where of ["before", "inside"]) {
-  add(where === "inside" ? "race" : "alone", `variable is read ${where} a step`, ["rival resume", "timeout resume", "a1"], async (c) => {
+  add("alone", `variable is read ${where} a step`, ["rival resume", "timeout resume", "a1"], async (c) => {
     let answer = null;
     await Promise.race([c.wait("a", "timeout").then((value) => (answer = value)), c.sleep("rival")]);
     await c.sleep("resume");
@@ -78,6 +78,13 @@ for (const isFound of [true, false]) {
     return Boolean(await c.step("check", isFound)) === isFound && c.wait("a");
   });
 }
+
+add("alone", "then, replaced if a result is large", ["rival resume", "timeout resume", "a1"], async (c) => {
+  await Promise.race([c.wait("a", "timeout").then((value) => ({ value })), c.sleep("rival")]);
+  c.abandonWaits();
+  await c.sleep("resume");
+  return Number(await c.step("total", 500)) > 100 && c.wait("a");
+});
 
 add("alone", "handlers count votes", ["rival resume", "a1", "b1"], async (c) => {
   const votes = [];

@@ -94,16 +94,6 @@ impl Replayed {
         self.end.is_none() && self.open.iter().all(|wanted| wanted.is_lost)
     }
 
-    pub fn has_new_step(&self, journal: &Journal) -> bool {
-        let mut steps = self.open.iter().filter(|wanted| wanted.kind == Kind::Step);
-        steps.any(|wanted| !journal.steps.contains_key(&key(Kind::Step, &wanted.name)))
-    }
-
-    /// Returns whether the function waits for one of these signals, or takes them along into a restart.
-    pub fn may_take(&self, signals: &[&str]) -> bool {
-        self.restarts() || self.open.iter().any(|wanted| !wanted.is_lost && signals.contains(&&*wanted.signal))
-    }
-
     fn restarts(&self) -> bool {
         self.end.as_ref().is_some_and(|end| end.is_restart)
     }

@@ -98,11 +98,11 @@ impl Journal {
     /// Returns a copy in which the overdue waits with handlers have got their signals, if there are such waits.
     ///
     /// They have lost a race, so their signals are kept for later waits. But other code may rely on a handler to run by
-    /// its timeout. The copy therefore replaces the journal as soon as the function acts differently in it, or
-    /// begins a step and will not wait for those signals again.
+    /// its timeout. The copy therefore replaces the journal as soon as the function acts differently in it.
     pub fn with_overdue_signals(&self, replayed: &Replayed) -> Option<Journal> {
         // A wait without a timeout is overdue once nothing else can make the function go on.
-        let is_stuck = replayed.has_only_lost_waits() && self.steps.values().all(|row| row.order > 0 || row.is_lost);
+        let is_idle = |row: &StoredStep| row.order > 0 || row.is_lost && row.alarm(&self.state).is_none();
+        let is_stuck = replayed.has_only_lost_waits() && self.steps.values().all(is_idle);
         let mut overdue = self.next_overdue(is_stuck)?;
         let mut copy = self.clone();
         copy.state.checkpoint.clear();
@@ -117,22 +117,6 @@ impl Journal {
             copy.steps.entry(key).and_modify(|wait| (wait.order, wait.finished) = (order, due));
             let Some(next) = copy.next_overdue(is_stuck) else { return Some(copy) };
             overdue = next;
-        }
-    }
-
-    /// Returns the names of the signals that waits have got in this copy of `original`.
-    pub fn signals_used_since(&self, original: &Journal) -> Vec<&str> {
-        let was_open = |key: &str| original.steps.get(key).is_some_and(|row| row.order == 0);
-        self.steps.iter().filter(|(key, row)| row.order > 0 && was_open(key)).map(|(_, row)| &*row.signal).collect()
-    }
-
-    /// Ends the open steps and children with a made-up result or, if there are none, the sleeps and waits.
-    pub fn pretend(&mut self, result: &Json) {
-        let is_work = |row: &StoredStep| matches!(row.kind, Kind::Step | Kind::Child);
-        let has_work = self.steps.values().any(|row| row.order == 0 && is_work(row));
-        for row in self.steps.values_mut().filter(|row| row.order == 0 && !row.is_lost && is_work(row) == has_work) {
-            row.finish(&mut self.state, StepStatus::Completed);
-            (row.result, row.memo.is_pretended) = (result.clone(), true);
         }
     }
 

@@ -18,8 +18,6 @@ use std::time::Duration;
 
 /// The most replays in one turn. Each signal that arrived before the workflow called `waitFor` needs another replay.
 const REPLAYS_MAX: usize = 16;
-/// How far a turn looks ahead for a later wait.
-const REHEARSED_REPLAYS_MAX: usize = 20;
 /// A run fails when this many replays in a row have crashed or timed out. The first failures are tolerated, because a
 /// busy node can cause them.
 const CRASHES_MAX: u32 = 3;
@@ -154,11 +152,7 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
             && let Some(mut signalled) = journal.with_overdue_signals(&replayed)
         {
             let other = replay(cx, loaded, entity, &mut signalled, &mut vec![]).await?;
-            // No replay shows what the body of a step reads, so the handlers also run before a new step.
-            if other.is_none_or(|other| !other.acts_like(&replayed))
-                || replayed.has_new_step(journal)
-                    && ends_without(cx, loaded, entity, &signalled, &signalled.signals_used_since(journal)).await?
-            {
+            if other.is_none_or(|other| !other.acts_like(&replayed)) {
                 *journal = signalled;
                 progress.logs.truncate(logged);
                 continue;
@@ -192,29 +186,6 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         }
     }
     Ok(Progress { again: Some(journal.state.updated), ..progress })
-}
-
-/// Rehearses the rest of a run, and returns whether it ends without waiting for one of these signals.
-async fn ends_without(cx: &Cx, loaded: Option<&Loaded>, entity: &str, run: &Journal, signals: &[&str]) -> Result<bool> {
-    let mut has_ended = false;
-    // With these results, the function takes both branches of a test for a result.
-    'results: for result in [Json(json!({})), Json(Value::Null)] {
-        let mut journal = run.clone();
-        for _ in 0..REHEARSED_REPLAYS_MAX {
-            journal.state.checkpoint.clear();
-            let replayed = replay(cx, loaded, entity, &mut journal, &mut vec![]).await?;
-            let Some(replayed) = replayed.filter(|replayed| !replayed.may_take(signals)) else { return Ok(false) };
-            if let Some(end) = &replayed.end {
-                // Code that stumbles over a made-up result shows nothing about its later waits.
-                has_ended |= end.error.is_none() || end.is_real_error;
-                continue 'results;
-            }
-            journal.advance(replayed, entity, &mut vec![]);
-            journal.pretend(&result);
-        }
-        return Ok(false);
-    }
-    Ok(has_ended)
 }
 
 fn may_start_children(cx: &Cx, loaded: Option<&Loaded>) -> Result<bool> {
