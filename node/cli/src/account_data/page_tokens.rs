@@ -1,21 +1,18 @@
 //! The publishable tokens of an account's pages, from which a copy of the account gets tokens of its own.
 
-use super::calls::{find_account, found, read_rows, text};
-use super::{Lock, addresses};
+use super::Lock;
+use super::calls::{find_account, found, text};
 use crate::failure::Failure;
 use client::Client;
 use node_server::accounts::api::{
     CreatePublishableTokenRequest, ListTokensRequest, RevokeTokenRequest, TOO_MANY_TOKENS, Token,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use wire::Rfc3339;
-use wire::error::reasons::BAD_FIELD;
 
 /// The description of such a token ends with this text and the name of its app.
 const PURPOSE: &str = "pages of the app ";
-/// The secrets in which a push describes the entries of a project.
-const NOTES: &str = "commons-project/entries/";
 
 /// The valid tokens of an account's pages, without their secrets.
 #[derive(Serialize, Deserialize)]
@@ -36,41 +33,6 @@ impl PageTokens {
         Ok(PageTokens { cluster: text(&status["cluster_id"]).into(), account_created, tokens })
     }
 
-    /// Takes the tokens from the notes of pushes in the locked account, for an export that has not recorded them.
-    /// Returns `None` if they were issued by the account that `here` describes, or if there are no such notes.
-    pub async fn from_notes(lock: &Lock, here: &PageTokens) -> Result<Option<PageTokens>, Failure> {
-        if !lock.is_upgraded {
-            return Ok(None);
-        }
-        let mut keys = vec![];
-        read_rows(&lock.client, &lock.account, "secret", |row| {
-            keys.extend((row.table == "secret" && row.entity.starts_with(NOTES)).then_some(row.entity));
-        })
-        .await?;
-        let nodes = json!([addresses::public_url(lock).await?]);
-        let mut tokens = vec![];
-        for key in keys {
-            let secret = match lock.step("secret.Get", json!({ "key": key })).await {
-                // A node of an older release does not offer this step.
-                Err(error) if error.is(&BAD_FIELD) => return Ok(None),
-                secret => found(secret)?.unwrap_or_default(),
-            };
-            let note: Value = serde_json::from_str(text(&secret["value"])).unwrap_or_default();
-            let Some(token) = token_of_note(&note, &secret) else { continue };
-            // A token that is not listed has been revoked, if the push went to this URL while the account existed.
-            let has_existed = here.tokens.is_some() && here.account_created <= Some(token.created);
-            if here.has(&token) || has_existed && note["memo"]["nodes"] == nodes {
-                return Ok(None);
-            }
-            tokens.push(token);
-        }
-        Ok((!tokens.is_empty()).then(|| PageTokens {
-            cluster: String::new(),
-            account_created: None,
-            tokens: Some(tokens),
-        }))
-    }
-
     /// Names the cluster that has issued the tokens, if they were read from a scratch node.
     pub fn of_cluster(self, cluster: &str) -> PageTokens {
         PageTokens { cluster: cluster.into(), ..self }
@@ -81,6 +43,10 @@ impl PageTokens {
         self.cluster == other.cluster
             || self.account_created.is_some() && self.account_created == other.account_created
             || self.tokens.iter().flatten().any(|token| other.has(token))
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.tokens.as_ref().is_none_or(Vec::is_empty)
     }
 
     fn has(&self, token: &Token) -> bool {
@@ -115,15 +81,4 @@ impl PageTokens {
             created => Ok(Some(created?.secret)),
         }
     }
-}
-
-fn token_of_note(note: &Value, secret: &Value) -> Option<Token> {
-    Some(Token {
-        id: note["memo"]["token_id"].as_str().filter(|_| note["kind"] == "app")?.into(),
-        description: format!("{PURPOSE}{}", text(&note["name"][0])),
-        scopes: serde_json::from_value(note["memo"]["scopes"].clone()).ok()?,
-        created: serde_json::from_value(secret["updated"].clone()).ok()?,
-        expires: None,
-        last_used: None,
-    })
 }

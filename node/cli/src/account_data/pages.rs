@@ -28,12 +28,13 @@ struct File {
     range: Range<usize>,
 }
 
-/// Changes the apps that have been imported from the account `source`, and returns the lines for the report.
+/// Changes the apps that have been imported from the account `source`, and returns the lines for the report. An export
+/// that has not recorded its tokens is taken to be from this cluster, unless that has none for its pages. They then get
+/// no token, because theirs may have been revoked.
 pub async fn redirect(lock: &Lock, source: &str, recorded: Option<&PageTokens>) -> Result<Vec<String>, Failure> {
     let here = PageTokens::read(&lock.client, source).await?;
-    let noted = if recorded.is_none() { PageTokens::from_notes(lock, &here).await? } else { None };
-    let recorded = recorded.or(noted.as_ref()).unwrap_or(&here);
-    let has_moved = !recorded.is_of_same_cluster(&here);
+    let has_moved = recorded.map_or(here.is_empty(), |recorded| !recorded.is_of_same_cluster(&here));
+    let recorded = recorded.unwrap_or(&here);
     if !has_moved && lock.account == source {
         return Ok(vec![]);
     }

@@ -105,8 +105,7 @@ fn the_same_endpoints_need_admin_or_no_scope() {
 #[test]
 fn a_restore_has_the_same_steps() {
     let mut steps = restores::steps(&services::all());
-    // Of the released endpoints, only `secret.Get` has become a step since.
-    steps.retain(|step| step.since <= Format::V6 && step.id() != "secret.get");
+    steps.retain(|step| step.since <= Format::V6);
     let audited = "db.DropTable db.RenameTable db.Swap db.BeginDatabaseRestore app.Attach account.NameSuccessor";
     let others = "db.ListTables db.Find db.Open db.Advance db.LocateDatabase db.DescribeDatabase \
         db.FinishDatabaseRestore space.Names space.Head space.Piece space.Begin space.Part function.List \

@@ -272,13 +272,16 @@ async fn pushed_pages_call_the_account_that_they_are_restored_or_imported_into()
     let listed = call(&copy, "app/List", json!({})).await?;
     check(listed["services"][0]["id"].as_str().context("the copy has no app")?, "copy").await?;
     let elsewhere = Site::start().await?;
-    elsewhere.run(&["import", &export])?;
-    check_at(&elsewhere.node, "site", "shop").await?;
-    // Releases before 0.1.4 did not record the tokens.
+    // Releases before 0.1.4 did not record the tokens. Such pages must neither call the original nor regain a token.
     let path = project.path().join("export/manifest.json");
-    let mut manifest: serde_json::Map<_, _> = serde_json::from_slice(&std::fs::read(&path)?)?;
+    let complete = std::fs::read(&path)?;
+    let mut manifest: serde_json::Map<_, _> = serde_json::from_slice(&complete)?;
     manifest.remove("page_tokens").context("the export has no tokens")?;
     std::fs::write(&path, serde_json::to_vec(&manifest)?)?;
+    elsewhere.run(&["import", &export])?;
+    let config = Http::new(elsewhere.node.http(), None).get("/apps/site/commons.json").await?.json()?;
+    ensure!(config["token"] == "cmn_revoked", "{config}");
+    std::fs::write(&path, complete)?;
     elsewhere.run(&["import", "--account", "shop", "--replace", &export])?;
     check_at(&elsewhere.node, "site", "shop").await?;
 
