@@ -62,7 +62,7 @@ fn until_fence<'a>(lines: impl Iterator<Item = &'a str>, fence: &str, indent: &s
     None
 }
 
-/// A caption is a line that holds only a file name, as bold code.
+/// A caption is a line that holds only a file name, as bold code, and perhaps a colon.
 fn file_in_caption(line: &str) -> Option<&str> {
-    line.strip_prefix("**`")?.strip_suffix("`**").filter(|file| !file.contains('`'))
+    line.trim_end_matches(':').strip_prefix("**`")?.strip_suffix("`**").filter(|file| !file.contains('`'))
 }

@@ -61,7 +61,7 @@ console.log(greet(who), counted());
 Goodbye, Ann 2
 ```
 
-**`README.md`**
+**`README.md`**:
 
 ````md
 ```console
@@ -79,6 +79,14 @@ $ cat ~/shop/lib/greet.js ~/shop/README.md | wc -l
 async fn commands_files_diffs_and_scripts_build_on_each_other() -> Result<()> {
     assert_eq!(Page::parse("page.md", WORKING)?.steps.len(), 7);
     assert_eq!(failures(WORKING).await?, [""; 0]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_variable_that_is_declared_again_with_the_same_value_replaces_the_earlier_one() -> Result<()> {
+    let scripts = ["let n = 0;", "let n = 0; const add = () => n++;", "add(); console.log(n);"];
+    let page = scripts.map(|code| format!("```js run\n{code}\n```\n")).concat() + "```text output\n1\n```";
+    assert_eq!(failures(&page).await?, [""; 0]);
     Ok(())
 }
 

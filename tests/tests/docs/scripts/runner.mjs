@@ -9,14 +9,20 @@ import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 
 /** @typedef {{ source: string, status: string, edits: number, env: Record<string, string> }} Job */
+/** @typedef {(code: string, value?: unknown) => unknown} Evaluate Evaluates code in the scope of a block. */
+
+/** @type {Map<string, Evaluate>} For each shared variable, the last block that has declared it. */
+const declarations = new Map();
 
 /**
  * Makes a block's top-level variables visible to later blocks. A module cannot list its variables, so this tries each
  * word of its code.
  * @param {string} code
- * @param {(code: string, value?: unknown) => unknown} evaluate Evaluates code in the scope of the block.
+ * @param {Evaluate} evaluate
  */
 function shareVariables(code, evaluate) {
+  // Hide the variables of earlier blocks, so that only this block's own and the built-in ones can be evaluated.
+  for (const name of declarations.keys()) Reflect.deleteProperty(globalThis, name);
   for (const name of new Set(code.match(/[\p{ID_Start}_$][\p{ID_Continue}$]*/gu))) {
     let value;
     try {
@@ -25,11 +31,14 @@ function shareVariables(code, evaluate) {
       continue;
     }
     if (name in globalThis && Object.is(value, Reflect.get(globalThis, name))) continue;
+    declarations.set(name, evaluate);
+  }
+  for (const [name, inItsBlock] of declarations) {
     Object.defineProperty(globalThis, name, {
       configurable: true,
-      get: () => evaluate(name),
+      get: () => inItsBlock(name),
       set: (next) => {
-        evaluate(`${name} = __value`, next);
+        inItsBlock(`${name} = __value`, next);
       },
     });
   }
