@@ -14,7 +14,7 @@ use wire::error::reasons::STORAGE;
 
 /// The SHA-256 of [`SCHEMA`]. A database exists if it has this row.
 pub static DATABASE: Row<[u8; 32]> = Row::new("database");
-/// The [`Source`] as JSON.
+/// The [`Source`](super::schema::Source) as JSON.
 pub static SCHEMA: Row<String> = Row::new("schema").large();
 /// This row exists while the database's rows are being imported.
 pub static RESTORE: Row<()> = Row::new("restore");
