@@ -97,6 +97,7 @@ def check_access(shop: Shop) -> None:
         ]:
             reply = shop.send_as_user(endpoint, request)
             require(reply.code != 200, "an end user wrote a guarded field", request)
+            require(reply.code < 500 or not is_at_rest, "a guarded write failed instead of being refused", reply)
 
 
 def check_site(shop: Shop) -> None:

@@ -64,10 +64,13 @@ def archive_across_rename(shop: Shop, _: str) -> None:
 
 
 def close_other_table(shop: Shop, _: str) -> None:
-    """An order's work finishes while a conversion has closed a table that it does not use."""
+    """An order's work finishes while a conversion has closed a table that it does not use.
+
+    Only a step with `once` waits for the table, because nobody knows before it begins which tables it will need.
+    """
     conversion = {"table": "shop/posts", "name": "other/1"}
     shop.account.call("db.Convert", **conversion, step="begin")
     days.place(shop)
-    missing = days.drain(shop)
+    missing = [carrier for _order, carrier in days.drain(shop) if carrier != "once"]
     require(not missing, "a closed table delays work that does not use it", missing)
     shop.account.call("db.Convert", **conversion, step="cancel")

@@ -63,6 +63,7 @@ def attempt(shop: Shop, verb: str, *flags: str) -> bool:
         result = run(shop, verb, *flags)
         require(result.code in (0, None), f"an interrupted {verb} cannot be finished", result.output)
     if result.code != 0:
+        require(result.code in (1, 2), f"a {verb} crashed", result.output)
         changed = [name for name, now in invariants.definitions(shop.account).items() if now != before[name]]
         require(not changed, f"a refused {verb} changed the account", f"{changed}\n{result.output}")
     return result.code == 0

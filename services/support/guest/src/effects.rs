@@ -7,8 +7,6 @@ use crate::journal::entry::{Caller, Changed, Entry, Write};
 use crate::journal::mutants::Mutant;
 use crate::journal::pass::{Begun, Conflict, Mode, Pass};
 use crate::journal::rows::{Loaded, Revision, Store};
-use crate::pause::Pause;
-use crate::policy::{Policy, Success};
 use crate::reasons::FAILED;
 use crate::visitors;
 use futures::FutureExt;
@@ -32,8 +30,32 @@ pub struct Effects {
     pub(crate) older: OlderAttempts,
     pub(crate) announcement: Announcement,
     pub(crate) contract: Option<Arc<dyn Contract>>,
-    pub(crate) pause: Option<Arc<Pause>>,
     pub(crate) state: Mutex<State>,
+}
+
+/// How the kinds of invocation differ.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Policy {
+    /// Whether a refused write gets a new request id when its attempt fails. A caller's own retry keeps its refusals,
+    /// so that a late duplicate never charges somebody who was refused.
+    pub renews: bool,
+    /// Whether the attempt is given up, to be repeated later, when the account is blocked or the engine has no memory.
+    pub can_wait: bool,
+    /// Whether the code must not be started again without being asked.
+    pub runs_once: bool,
+    /// Whether the invocation's key cannot be guessed, so that a retry with other headers is from the same caller.
+    pub has_one_caller: bool,
+    pub success: Success,
+}
+
+/// What is stored when an attempt succeeds.
+#[derive(Clone, Copy, Default)]
+pub(crate) enum Success {
+    #[default]
+    Response,
+    Status,
+    /// Nothing, because the service stores the result. The function tells whether a response reports a failure.
+    Nothing(fn(&HttpResponse) -> bool),
 }
 
 /// What is known of the attempts that ran before format 6.
@@ -117,15 +139,6 @@ impl Effects {
         matches!(self.policy.success, Success::Nothing(_))
     }
 
-    pub(crate) fn is_resumed(&self) -> bool {
-        self.pause.as_ref().is_some_and(|pause| pause.is_resumed())
-    }
-
-    /// Returns the tables of which the journal certainly has no read.
-    pub(crate) fn unread_tables(&self) -> &[String] {
-        self.pause.as_ref().map(|pause| &pause.tables[..]).unwrap_or_default()
-    }
-
     pub(crate) fn only_reads(&self) -> bool {
         self.contract.as_ref().is_some_and(|contract| contract.only_reads())
     }
@@ -158,19 +171,13 @@ impl Effects {
         if is_finished && has_other_caller {
             return Err(has_run());
         }
-        if entries.is_empty() && self.is_resumed() {
-            let detail = "the step has waited for a table so long that its journal has expired";
-            return Err(FAILED.because(detail).with_outcome(Outcome::Unknown));
-        }
         if entries.is_empty() {
             entries.push(Entry::Caller(self.caller.clone()));
             entries.extend(self.older.may_exist.then_some(Entry::Inherited));
         }
         let mut pass = Pass::new(entries, stored);
         pass.is_strict |= has_other_caller;
-        if self.is_resumed() {
-            pass.resume();
-        } else if is_finished {
+        if is_finished {
             // The response is made again from new data, so the code's access checks must see new data too.
             pass = pass.again(Mode::Reread, true);
         } else if has_other_caller && !self.policy.has_one_caller {
@@ -192,7 +199,7 @@ impl Effects {
     /// Begins the pass that follows a failed or stopped one, and returns whether there is any.
     pub(crate) fn begin_following_pass(&self) -> bool {
         let state = &mut *self.lock();
-        if state.is_closed || state.appending.is_some() || self.is_resumed() {
+        if state.is_closed || state.appending.is_some() {
             return false;
         }
         if state.pass.mode == Mode::Replay && state.pass.stored == state.pass.entries.len() {

@@ -312,7 +312,7 @@ impl GuestHost<'_, '_> {
         if may_have_moved && gateway(self.cx)?.ran_on_another_entity(call.clone()).await? {
             return Err(self.effects.conflict(write));
         }
-        outdated::check_replay(self.cx, &call, replayed_read, self.effects.unread_tables()).await?;
+        outdated::check_replay(self.cx, &call, replayed_read).await?;
         self.send(call).await
     }
 

@@ -33,10 +33,6 @@ mod journal;
 pub mod logs;
 mod outbound;
 mod outdated;
-#[doc(hidden)]
-pub mod pause;
-mod pausing_host;
-mod policy;
 pub mod reasons;
 mod released_text;
 pub mod replies;

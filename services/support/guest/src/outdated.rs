@@ -25,18 +25,18 @@ pub fn is_held(error: &Error) -> bool {
 
 /// Refuses a write if its table has been migrated since `began`.
 pub async fn check(cx: &Cx, call: &GuestCall, began: Time) -> Result<()> {
-    check_since(cx, call, began, GRACE, &[]).await
+    check_since(cx, call, began, GRACE).await
 }
 
 /// Refuses a write if its table has been migrated since an earlier attempt made a `read` that the code has got again.
-/// The attempt's next pass then reads the converted records. The code has read nothing from the `unread` tables.
-pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>, unread: &[String]) -> Result<()> {
+/// The attempt's next pass then reads the converted records.
+pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>) -> Result<()> {
     let Some(read) = read else { return Ok(()) };
     // `db` reports 0 for a table that has never been migrated.
-    Box::pin(check_since(cx, call, read, Duration::from_millis(1), unread)).await
+    Box::pin(check_since(cx, call, read, Duration::from_millis(1))).await
 }
 
-async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration, exempt: &[String]) -> Result<()> {
+async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) -> Result<()> {
     let age = || began.until(cx.node_context().now());
     let writes = call.is_to_db() && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint));
     if !writes || age() < grace || !cx.is_active(sdk::Format::V6) {
@@ -47,9 +47,6 @@ async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration, ex
         false => vec![format!("{DB}:ReadConversion")],
     };
     for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {
-        if !call.service.contains('.') && exempt.contains(&normal(&table)) {
-            continue;
-        }
         let question = GuestCall {
             scopes: scopes.clone(),
             endpoint: "ReadConversion".into(),
@@ -72,13 +69,8 @@ async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration, ex
     Ok(())
 }
 
-/// Returns a name as `db` stores it.
-pub fn normal(name: &str) -> String {
-    name.to_ascii_lowercase().replace('-', "_")
-}
-
-/// Returns the tables of databases that a request names.
-pub fn tables(request: &Value) -> BTreeSet<String> {
+/// Returns the tables of databases that a request writes to.
+fn tables(request: &Value) -> BTreeSet<String> {
     let parts = request["writes"].as_array().into_iter().flatten().chain([request]);
     let full_name = |table: &str| match table.contains('/') {
         true => Some(table.to_string()),

@@ -8,14 +8,12 @@ pub use crate::visitors::is_unguessable;
 
 use crate::announcement::Announcement;
 use crate::attempts::{self, ATTEMPTS, OVERFLOW, Recall, Record, Start, without_id};
-use crate::effects::{Effects, OlderAttempts, has_run, not_stored};
+use crate::effects::{Effects, OlderAttempts, Policy, Success, has_run, not_stored};
 use crate::endpoint::Contract;
 use crate::gateway::{Context, Invoker};
 use crate::http::{HttpResponse, Serve};
 use crate::journal::entry::{Caller, digest};
 use crate::journal::rows::{self, Store};
-use crate::pause::Pause;
-use crate::policy::{Policy, Success};
 use crate::visitors;
 use sdk::retain::RetainRequest;
 use sdk::{Bytes, Cx, Error, Format, Result, Service, Tx, View, hex};
@@ -84,7 +82,6 @@ pub struct Retriable<'a, S> {
     /// The announcement of an invocation that a job has called.
     job_announcement: Announcement,
     contract: Option<Arc<dyn Contract>>,
-    pause: Option<Arc<Pause>>,
     service: PhantomData<S>,
 }
 
@@ -124,7 +121,6 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             announcement,
             job_announcement: Announcement::default(),
             contract: None,
-            pause: None,
             service,
         }
     }
@@ -188,12 +184,6 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         let (runs_once, success) = (step.once, Success::Nothing(has_failed));
         let policy = Policy { renews: true, can_wait: !runs_once, runs_once, success, ..self.policy };
         Retriable { entity: self.entity.filter(|_| self.cx.is_active(Format::V6)), policy, step, ..self }
-    }
-
-    /// Lets a step with `once` be paused or resumed.
-    #[doc(hidden)]
-    pub fn with_pause(self, pause: Option<Arc<Pause>>) -> Self {
-        Retriable { pause, ..self }
     }
 
     /// Makes one write under the handler's own request id. The guest's calls have other ids, so without this write a
@@ -312,8 +302,8 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         if let Some(id) = self.id_of_user.as_ref().filter(|_| !may_exist) {
             caller.id.clone_from(id);
         }
-        let (policy, contract, pause) = (self.policy, self.contract.clone(), self.pause.clone());
-        Arc::new(Effects { policy, store, caller, older, announcement, contract, pause, state: Default::default() })
+        let (policy, contract) = (self.policy, self.contract.clone());
+        Arc::new(Effects { policy, store, caller, older, announcement, contract, state: Default::default() })
     }
 
     async fn run_in_format_5<F: Future<Output = Result<HttpResponse>>>(

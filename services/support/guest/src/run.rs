@@ -9,7 +9,6 @@ use crate::host::GuestHost;
 use crate::http::{HttpRequest, HttpResponse};
 use crate::logs::{self, LogLine};
 use crate::outdated::MIGRATING;
-use crate::pausing_host::PausingHost;
 use crate::reasons::{BAD_CODE, BAD_ENV, FAILED, TOO_DEEP};
 use crate::released_text;
 use crate::resources::engine;
@@ -173,8 +172,8 @@ impl<'code> Guest<'code> {
                 (Ok(result), _) => {
                     // A trigger or a step waits for the end of a migration, and uses up no retry. One that may run only
                     // once can wait if it has done nothing yet.
-                    let has_acted = has_fetched || effects.is_resumed() || effects.lock().pass.has_acted();
-                    let can_wait = effects.policy.can_wait || effects.policy.runs_once && !has_acted;
+                    let can_wait = effects.policy.can_wait
+                        || effects.policy.runs_once && !has_fetched && !effects.lock().pass.has_acted();
                     if let Some(held) = host.counts().held.take().filter(|_| can_wait) {
                         return Err(held.with_outcome(Outcome::NotRun));
                     }
@@ -221,9 +220,7 @@ impl<'code> Guest<'code> {
         logged: &mut Logged,
     ) -> Result<Result<HttpResponse>, Stop> {
         let effects = host.effects;
-        let pausing = effects.pause.as_deref().map(|pause| PausingHost::new(host, pause));
-        let pausing = pausing.as_ref().map(|pausing| pausing as &dyn Host);
-        let report = match select(pin!(effects.stopped()), pin!(self.invoke(host, Some(request), pausing))).await {
+        let report = match select(pin!(effects.stopped()), pin!(self.invoke(host, Some(request), None))).await {
             Either::Left((stop, _)) => return Err(stop),
             Either::Right((report, _)) => report,
         };

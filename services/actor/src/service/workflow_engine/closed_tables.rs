@@ -1,5 +1,6 @@
-//! Finds the tables that migrations have closed, so that a step with `once` can [pause](service_support_guest::pause)
-//! before it uses one.
+//! Keeps a step with `once` from beginning while a migration has closed a table that it may write to.
+//!
+//! Such a step cannot wait halfway, because the migration refuses the writes of code that began before it ended.
 
 use crate::api::Loaded;
 use crate::service::load;
@@ -27,23 +28,20 @@ const REUSE_PER_ROUND: Duration = Duration::from_millis(100);
 const CALLS_AT_ONCE: usize = 8;
 const CALL_TIME: Duration = Duration::from_secs(2);
 
-/// The explanations of closed tables, by their full names.
-pub type Closed = BTreeMap<String, String>;
-
 #[derive(Clone)]
 struct Answer {
-    closed: Closed,
+    closed: Option<String>,
     expires: Time,
 }
 
 #[derive(Default)]
 struct Answers(Mutex<BTreeMap<Arc<str>, Answer>>);
 
-/// Returns the account's closed tables, if the workflow may write to tables.
-pub async fn find(cx: &Cx, loaded: &Loaded) -> Result<Closed> {
+/// Returns the explanation of a closed table, if the account has one and the workflow may write to tables.
+pub async fn find(cx: &Cx, loaded: &Loaded) -> Result<Option<String>> {
     let gateway = load::gateway(cx)?;
     if !WRITES.iter().any(|scope| gateway.check_scopes(&loaded.settings.scopes, &[scope.to_string()]).is_ok()) {
-        return Ok(Closed::new());
+        return Ok(None);
     }
     let answers = cx.node_context().resources().get_or_default::<Answers>();
     let current = || {
@@ -62,13 +60,15 @@ pub async fn find(cx: &Cx, loaded: &Loaded) -> Result<Closed> {
 
 /// Examines every database. One that does not answer is passed over, because the step may not need it.
 async fn search(cx: &Cx, loaded: &Loaded) -> Answer {
-    let (mut closed, mut rounds, mut cursor) = (Closed::new(), 0, Some(String::new()));
+    let mut closed = None;
+    let mut rounds = 0;
+    let mut cursor = Some(String::new());
     while let Some(after) = cursor {
         let listed = ask(cx, loaded, "ListDatabases", json!({ "cursor": after })).await.unwrap_or_default();
         rounds += 1;
         for databases in listed["databases"].as_array().map_or(&[][..], Vec::as_slice).chunks(CALLS_AT_ONCE) {
             let calls: Vec<_> = databases.iter().map(|database| closed_in(cx, loaded, database)).collect();
-            closed.extend(join_all(calls).await.into_iter().flatten());
+            closed = closed.or(join_all(calls).await.into_iter().flatten().next());
             rounds += 1;
         }
         cursor = listed["cursor"].as_str().filter(|next| !next.is_empty()).map(String::from);
@@ -76,13 +76,10 @@ async fn search(cx: &Cx, loaded: &Loaded) -> Answer {
     Answer { closed, expires: cx.node_context().now().plus(REUSE_PER_ROUND * rounds) }
 }
 
-async fn closed_in(cx: &Cx, loaded: &Loaded, database: &Value) -> Closed {
-    let described = ask(cx, loaded, "DescribeDatabase", json!({ "database": database })).await.unwrap_or_default();
-    let closed = |table: &Value| {
-        let why = table["closed"].as_str().filter(|why| !why.is_empty())?;
-        Some((format!("{}/{}", database.as_str()?, table["name"].as_str()?), why.to_string()))
-    };
-    described["states"].as_array().into_iter().flatten().filter_map(closed).collect()
+async fn closed_in(cx: &Cx, loaded: &Loaded, database: &Value) -> Option<String> {
+    let described = ask(cx, loaded, "DescribeDatabase", json!({ "database": database })).await.ok()?;
+    let mut explanations = described["states"].as_array()?.iter().filter_map(|table| table["closed"].as_str());
+    explanations.find(|text| !text.is_empty()).map(String::from)
 }
 
 async fn ask(cx: &Cx, loaded: &Loaded, endpoint: &str, request: Value) -> Result<Value> {

@@ -24,7 +24,6 @@ use service_support_guest::code::digest;
 use service_support_guest::effects::Effects;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{HttpRequest, HttpResponse};
-use service_support_guest::pause::{Pause, Paused};
 use service_support_guest::reasons::{STEP_NOT_REACHED, TIME_LIMIT, TOO_BUSY};
 use service_support_guest::replies::{self, GuestService, Retriable};
 use service_support_guest::run::Guest;
@@ -40,8 +39,6 @@ const BUSY_WAIT_MAX: Duration = Duration::from_secs(60);
 const STORE_RETRIES: usize = 60;
 const STORE_WAIT: Duration = Duration::from_secs(1);
 const REASON_BYTES_MAX: usize = 64;
-/// The name under which the job stores that its attempt has been paused.
-const PAUSED: &str = "paused";
 
 /// A marker type that supplies this service's name to the internal endpoints that store the journals of steps.
 #[derive(Clone, Default)]
@@ -57,7 +54,6 @@ struct Output {
     lines: Vec<(String, String)>,
     effects: Arc<Effects>,
     details: Details,
-    pause: Option<Arc<Pause>>,
 }
 
 pub fn start(tx: &mut Tx, attempt: RunStepRequest) -> Result<()> {
@@ -116,36 +112,30 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
     let journal = Journal::decode(cx.call(read).await?)?.unwrap_or_default();
     let is_current = |step: &&StoredStep| step.status == StepStatus::Running && step.attempt == req.id;
     let Some(step) = journal.steps.get(&key(Kind::Step, &req.step)).filter(is_current) else { return Ok(()) };
-    let paused = stored_pause(job).await?;
-    let is_resumed = paused.as_ref().is_some_and(|paused| paused.has_acted);
-    // An attempt that may have begun is finished, so that the code knows whether to undo it.
-    let may_run = journal.is_running() && (job.is_repeated() || is_resumed || !journal.state.holds_back(step));
+    // An attempt that may have begun on a lost node is finished, so that the code knows whether to undo it.
+    let may_run = journal.is_running() && (job.is_repeated() || !journal.state.holds_back(step));
     let loaded = if may_run { versions::find(cx, class, &journal.state).await? } else { None };
     if loaded.as_ref().is_some_and(|loaded| loaded.concurrency > 0) {
         concurrency::enter(job, &req).await?;
     }
-    let mut closed = closed_tables::Closed::new();
     if let Some(loaded) = loaded.as_ref().filter(|_| step.policy.once) {
-        // Such a step cannot wait for room halfway, and it may write to any service.
+        // Such a step cannot wait halfway, and it may write to any service.
         load::gateway(cx)?.check_room(cx.account()).await.inspect_err(|_| job.declare_no_effect())?;
-        closed = closed_tables::find(cx, loaded).await?;
+        if let Some(why) = closed_tables::find(cx, loaded).await? {
+            if job.attempt() == 1 {
+                classes::log(cx, class, id, vec![("warn".into(), format!("the step {:?} waits: {why}", step.name))])
+                    .await;
+            }
+            return Err(postpone(job));
+        }
     }
-    // Gate: pauses of steps with `once`.
-    let can_pause = cx.is_active(Format::V7) && req.number == 1 && paused.is_none();
-    if !closed.is_empty() && !can_pause {
-        return Err(wait_for(job, &req, &closed).await);
-    }
-    let pause = match paused.filter(|_| is_resumed) {
-        Some(paused) => Some(Pause::after(paused)),
-        None => (!closed.is_empty()).then(|| Pause::before(closed.keys().cloned().collect())),
-    };
     let uncertain = restored::error_of(cx, &req.entity, journal.state.restarts, step).await?;
-    let mut output = Output { pause: pause.map(Arc::new), ..Output::default() };
+    let mut output = Output::default();
     let effect = async {
         if let Some(error) = uncertain {
             return Ok(failed(error));
         }
-        let report = match &loaded {
+        match &loaded {
             // The job has waited so long that the request ids of an earlier attempt may have expired.
             Some(_) if req.number > 1 && step.is_too_old(cx.node_context().now()) => {
                 Ok(failed(StepError { is_final: true, ..StepError::unknown(WOULD_REPEAT) }))
@@ -158,20 +148,6 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
                 report
             }
             None => Ok(Report { is_missed: true, ..Report::default() }),
-        };
-        match (report, output.pause.as_ref().and_then(|pause| pause.paused().cloned())) {
-            (_, Some(paused)) => {
-                if paused.has_acted {
-                    retain(cx, &journal, step, &req).await;
-                }
-                let stored = job.run(PAUSED, async { Ok(paused) }).await;
-                stored.map_err(|error| error.with_outcome(wire::Outcome::Unknown))?;
-                Err(wait_for(job, &req, &closed).await)
-            }
-            (Ok(report), _) if report.is_missed && is_resumed => {
-                Ok(failed(StepError::unknown("the step had begun before it waited for a table, and cannot go on")))
-            }
-            (report, _) => report,
         }
     };
     let report = match step.policy.once && !Mutant::RepeatOnce.is_on() {
@@ -196,25 +172,6 @@ async fn attempt(job: &Job, req: RunStepRequest) -> Result<()> {
         output.effects.drop_observations().await;
     }
     Ok(())
-}
-
-/// Returns what the job has stored under [`PAUSED`]. An effect that fails stores nothing.
-async fn stored_pause(job: &Job) -> Result<Option<Paused>> {
-    match job.run(PAUSED, async { Err(STEP_NOT_REACHED.refuse("the step has not been paused")) }).await {
-        Err(error) if error.is(&STEP_NOT_REACHED) => Ok(None),
-        stored => stored.map(Some),
-    }
-}
-
-/// Returns the error with which the job waits for closed tables. Its first attempt logs them.
-async fn wait_for(job: &Job, req: &RunStepRequest, closed: &closed_tables::Closed) -> Error {
-    if job.attempt() == 1 {
-        let (class, id) = split(&req.entity);
-        let lines =
-            closed.values().map(|why| ("warn".into(), format!("the step {:?} waits: {why}", req.step))).collect();
-        classes::log(&fresh(job), class, id, lines).await;
-    }
-    postpone(job)
 }
 
 fn invocation_id(journal: &Journal, req: &RunStepRequest) -> String {
@@ -299,13 +256,11 @@ async fn execute(
     let earlier = replies::Step::default().once(step.policy.once).is_retry(is_retry).refusals(step.refusals.clone());
     let has_failed = |response: &HttpResponse| report_of(response, true).error.is_some();
     let invocation = Retriable::<Steps>::new(job, &label, &context).for_step(earlier, has_failed);
-    let invocation = invocation.with_pause(output.pause.clone());
     let (guest, context, kept) = (Guest { label, settings, digest, code: &read }, &context, &mut *output);
     let attempt = |effects: Arc<Effects>| async move {
         let ran = guest.run_recording(job, context, request, &effects).await;
         let details = ran.result.as_ref().map(Details::of).unwrap_or_default();
-        kept.lines = ran.logs.into_iter().map(|line| (line.level, line.text)).collect();
-        (kept.effects, kept.details) = (effects, details);
+        *kept = Output { lines: ran.logs.into_iter().map(|line| (line.level, line.text)).collect(), effects, details };
         ran.result
     };
     let mut report = match invocation.run(attempt).await {

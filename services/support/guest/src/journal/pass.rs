@@ -108,8 +108,6 @@ pub struct Pass {
     has_new_read: bool,
     /// The fetches after the last journalled write that have no reply yet.
     unanswered: Vec<RequestKey>,
-    /// If the pass [resumes](crate::pause) a step, the journalled fetches that it has yet to replay.
-    before_pause: Option<Vec<RequestKey>>,
     refused: Vec<Refused>,
     /// For each write that may have taken effect, how many refusals the code had received when it began.
     refusals_seen: Vec<usize>,
@@ -133,16 +131,6 @@ impl Pass {
             stored,
             ..Pass::default()
         }
-    }
-
-    /// Lets the pass make no new fetch or write until it has replayed all those of the journal.
-    pub fn resume(&mut self) {
-        self.is_strict = true;
-        self.before_pause = Some(self.replies.values().filter(|it| it.is_fetch()).map(|it| it.request).collect());
-    }
-
-    pub fn is_behind_pause(&self) -> bool {
-        self.before_pause.as_ref().is_some_and(|fetches| !fetches.is_empty() || self.missing().is_some())
     }
 
     /// Returns the passes that follow this failed replay, whose entries must all be stored.
@@ -269,7 +257,6 @@ impl Pass {
 
     /// Returns the reply that the code must get instead of sending a request.
     pub fn recorded(&mut self, request: RequestKey) -> Option<Observed> {
-        self.before_pause.iter_mut().for_each(|fetches| fetches.retain(|fetch| *fetch != request));
         if let Some(reply) = self.replies.get(&request).filter(|reply| self.mode == Mode::Replay || !reply.has_failed())
         {
             self.has_replayed_failure |= reply.has_failed();
@@ -312,9 +299,6 @@ impl Pass {
 
     /// Notes that a fetch is about to be sent, and returns whether it may be.
     pub fn begin_fetch(&mut self, request: RequestKey, source: Source) -> bool {
-        if self.is_behind_pause() {
-            return false;
-        }
         if self.unrepeated().next().is_none() {
             self.unanswered.push(request);
             return true;
@@ -405,7 +389,7 @@ impl Pass {
         if has_left_tape && self.skipped().any(|old| old.key != write.key && old.endpoint == write.endpoint) {
             return Err(Conflict::TooEarly);
         }
-        if self.missing().is_some() || self.is_behind_pause() { Err(Conflict::TooEarly) } else { Ok(()) }
+        self.missing().map_or(Ok(()), |_| Err(Conflict::TooEarly))
     }
 
     /// Notes the error of a write. After any error but a refusal, a concurrent attempt may still make the write.

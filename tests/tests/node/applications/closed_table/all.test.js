@@ -16,56 +16,15 @@ const meets = (id, when, expected) => async (t) => {
   t.equal({ status: (await run.status()).status, charges, count }, expected);
 };
 
-export const aOnceStepWaitsAfterItsFetch = meets("charge", "before", { status: "completed", charges: 1, count: 1 });
+export const aOnceStepDoesNotBegin = meets("charge", "before", { status: "completed", charges: 1, count: 1 });
 export const aOnceStepThatHasDoneNothingWaits = meets("slowSave", "during", { status: "completed", charges: 0, count: 1 });
 export const aOnceStepNeverRepeatsItsFetch = meets("slowCharge", "during", { status: "failed", charges: 1, count: 0 });
 export const aStepWaitsForItsFunction = meets("nested", "before", { status: "completed", charges: 0, count: 1 });
 export const aStepDoesNotRepeatTheFetchOfItsFunction = meets("nestedCharge", "before", { status: "failed", charges: 1, count: 0 });
 
-export const aPauseAwaitsAFetchInFlight = meets("parallel", "before", { status: "completed", charges: 1, count: 1 });
-export const aOnceStepWaitsBeforeAFunction = meets("callsFunction", "before", { status: "completed", charges: 1, count: 1 });
-
-/** Starts a run while the table is closed, and returns a function that reports its status and its number of charges. */
-async function startWhileClosed(t, id) {
-  let charges = 0;
-  t.onFetch("https://bank.example/", () => Response.json(++charges));
-  await convert(t, "begin");
-  const run = t.owner.workflow("order", id);
-  await run.start();
-  await t.sleep("1m");
-  return async () => [(await run.status()).status, charges];
-}
-
-export async function aClosedTableDelaysNoStepThatUsesOnlyOthers(t) {
-  const progress = await startWhileClosed(t, "elsewhere");
-  t.equal(await progress(), ["completed", 1]);
-}
-
-export async function aOnceStepReadsNoClosedTableEvenBeyondTheFirstPageOfDatabases(t) {
+export async function aOnceStepWaitsForATableBeyondTheFirstPageOfDatabases(t) {
   for (let n = 0; n < 100; n++) await t.owner.db.setSchema({ database: `a${n}`, tables: { items: {} } });
-  const progress = await startWhileClosed(t, "readsFirst");
-  t.equal(await progress(), ["running", 0]);
-  await convert(t, "cancel");
-  await t.advance("2m");
-  t.equal(await progress(), ["completed", 1]);
-}
-
-export async function aResumedStepRepeatsNothingAfterAFinishedConversion(t) {
-  const progress = await startWhileClosed(t, "busy");
-  t.equal(await progress(), ["running", 1]);
-  for (const step of ["store", "switch", "finish", "finish"]) await convert(t, step);
-  await t.advance("2m");
-  t.equal(await progress(), ["completed", 1]);
-  for (const table of ["shop/notes", "shop/orders"]) t.equal(await t.owner.db.count({ table }), { count: 1 });
-}
-
-export async function aResumedStepWhoseFetchHasChangedSendsNoOther(t) {
-  const progress = await startWhileClosed(t, "charge");
-  const step = `() => fetch("https://bank.example/", { method: "POST", body: "new" }).then(() => 1)`;
-  await t.owner.workflow.deploy({ source: `export const order = workflow((flow) => flow.step("pay", ${step}, { once: true }))` });
-  await convert(t, "cancel");
-  await t.advance("2m");
-  t.equal(await progress(), ["failed", 1]);
+  await aOnceStepDoesNotBegin(t);
 }
 
 export async function aFunctionAnswers503AndItsRetrySucceeds(t) {
