@@ -3,7 +3,7 @@
 pub use crate::suggest::did_you_mean;
 
 use super::Operation;
-use super::resolved::ResolvedEndpoint;
+pub use super::resolved::ResolvedEndpoint;
 use actors::lookup::LookupMap;
 use sdk::Service;
 use sdk::describe::{Described, describe};
