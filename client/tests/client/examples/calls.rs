@@ -1463,7 +1463,7 @@ example!(event_extend_1, "event", "Extend", r#"{"topic":"jobs","group":"workers"
         .ack_wait(600)).await?;
 });
 
-example!(event_reservetrigger_1, "event", "ReserveTrigger", r#"{"topic":"user","group":"function:welcome","resume":false,"cancel":false}"#, |client| {
+example!(event_reservetrigger_1, "event", "ReserveTrigger", r#"{"topic":"user","group":"function:welcome","resume":false,"cancel":false,"replaces":""}"#, |client| {
     let reply = client.call(event::ReserveTriggerRequest::default()
         .topic("user".into())
         .group("function:welcome".into())).await?;
