@@ -195,6 +195,26 @@ async fn a_fill_follows_the_old_code_again_after_a_rollback_and_keeps_what_the_n
 }
 
 #[tokio::test]
+async fn a_field_that_the_new_code_fills_during_a_rollback_follows_the_old_code_too() -> Result<()> {
+    let node = node().await?;
+    let project = shop(&node, "overlapping", 3).await?;
+    project.write("migrations/1-cents.js", conversion("'cents'", "return { cents: record.price * 100 }"))?;
+    project.done("push")?;
+    project.done("rollback")?;
+    for id in ["1", "2", "3"] {
+        let record = json!({"price": 7, "cents": 777});
+        project.call("db.Update", json!({"table": "shop/items", "id": id, "record": record})).await?;
+    }
+    for (id, price) in [("1", 5), ("2", 7)] {
+        set_price(&project, id, price).await?;
+    }
+    project.done("push")?;
+    let items = records(&project, "shop/items").await?;
+    assert_eq!(json!([0, 1, 2].map(|at| &items[at]["cents"])), json!([500, 777, 777]));
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_dry_run_finds_misfits_duplicates_and_wrong_declarations_and_writes_nothing() -> Result<()> {
     let node = node().await?;
     let project = shop(&node, "surveyed", 5).await?;

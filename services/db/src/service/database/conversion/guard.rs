@@ -62,8 +62,16 @@ pub fn follow(tx: &mut Tx, table: &TableSchema, written: &Written) -> Result<()>
         let is_sent_back = |name: &str| {
             has_others && written.given.get(name).is_some_and(|value| replaced.contains(&state::digest(name, value)))
         };
-        let kept =
-            conversion.keep(&mut section, table, written.position, |name| is_set(name) && !is_sent_back(name))?;
+        let is_chosen = |name: &str| is_set(name) && !is_sent_back(name);
+        let mut kept = conversion.keep(&mut section, table, written.position, is_chosen)?;
+        // The new code still serves while a rollback runs. What it has set since then counts like what it set before:
+        // it stays until a later write changes the function's result.
+        let follows_old_code = conversion.is_reopened && conversion.follows_writes && !written.is_of_migration;
+        if follows_old_code && kept == filled && !filled.iter().any(|name| is_chosen(name)) {
+            section.delete_at(&KEPT, &key)?;
+            section.delete_at(&EARLIER, &key)?;
+            kept.clear();
+        }
         if conversion.is_reopened && section.get_at(&EARLIER, &key)?.is_none() {
             let earlier = serde_json::Value::Object(written.old.cloned().unwrap_or_default());
             section.put_at(&EARLIER, &key, &wire::exact::print(earlier.to_string()))?;
