@@ -112,15 +112,19 @@ def retry_runs(shop: Shop, name: str, causes: set[str]) -> list[Any]:
     return runs
 
 
+def is_mail_overdue(shop: Shop, order: Order) -> bool:
+    """The package lists a mail that has waited for a week, as in a suspension or when jumps stretch its attempts."""
+    was_held = "suspend" in order.met or shop.is_refused({"n": order.n, "carrier": "mail"})
+    return was_held and shop.clock.now() > order.placed + 7 * DAY
+
+
 def resend_mail(shop: Shop) -> list[Any]:
     mails = shop.account.items("my-inbox.Undelivered", "mails")
     notifications = shop.account.records("main/notifications", "my-inbox.db").values() if mails else []
     for mail in mails:
         if mail["status"] == "unknown":
             n = next(json.loads(it["title"])["n"] for it in notifications if it["mail"] == mail["id"])
-            # Jumps stretch a mail's three days of attempts, and the package lists any mail that has waited for a week.
-            is_overdue = shop.oracle.orders[n].wait > 7 * DAY and shop.is_refused({"n": n, "carrier": "mail"})
-            if not is_overdue:
+            if not is_mail_overdue(shop, shop.oracle.orders[n]):
                 expect_cause(shop, n, "mail", UNKNOWN_OUTCOMES, mail)
                 shop.partner.cancel(n, "mail")
         shop.account.call("my-inbox.Resend", id=mail["id"])

@@ -6,7 +6,7 @@ from typing import Any
 
 import days
 import pushes
-from clock import DAY, HOUR
+from clock import DAY, HOUR, wait_while
 from oracle import require
 from shop import Shop
 
@@ -23,7 +23,7 @@ def attempt_job(shop: Shop, topic: str, write: Callable[[Any], Reply], is_last: 
         shop.account.call("event.Nack", **group, ids=[event["id"]], delay_ms=1000 * HOUR)
     if is_last:
         require(event["attempt"] > 1, "a failed job was not delivered again", event)
-        shop.account.call("event.DeleteGroup", **group)
+        wait_while("the worker to leave", lambda: shop.account.send("event.DeleteGroup", group).code != 200)
     shop.cluster.settle()
     return reply
 
