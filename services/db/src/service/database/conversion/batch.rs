@@ -1,7 +1,7 @@
 //! Writes converted records in the commit that moves their conversion's cursor.
 
 use super::guard;
-use super::state::{self, Conversion, QUEUE};
+use super::state::{self, Conversion, QUEUE, has_value};
 use crate::api::*;
 use crate::service::database::fields::{self, Data};
 use crate::service::database::schema::{Schema, TableSchema};
@@ -52,11 +52,6 @@ fn must_wait(tx: &Tx, table: &TableSchema, running: &[Conversion], at: usize) ->
     Ok(!marks::running(tx)?.is_empty() || (running[at].holds() && (is_deleting || is_early()?)))
 }
 
-/// Returns whether a field has a value that a conversion must not fill over.
-pub fn has_value(data: &Data, defaults: &Data, name: &str) -> bool {
-    data.get(name).is_some_and(|value| !value.is_null() && defaults.get(name) != Some(value))
-}
-
 struct Batch<'a, 'b> {
     schema: &'a Schema,
     table: &'a TableSchema,
@@ -102,11 +97,14 @@ impl<'a> Batch<'a, '_> {
     }
 
     /// An outdated result is stored too, so that a record which is written all the time has a value. It stays queued.
-    fn take_queued(&mut self, tx: &mut Tx, result: ConvertedRecord) -> Result<()> {
+    fn take_queued(&mut self, tx: &mut Tx, mut result: ConvertedRecord) -> Result<()> {
         let (name, key) = (&self.table.name, (self.conversion.number, result.position));
         let Some(queued) = tx.read_section(name).get_at(&QUEUE, &key)? else { return Ok(()) };
         if result.version >= queued {
             tx.section(name).delete_at(&QUEUE, &key)?;
+        } else if self.conversion.is_reopened {
+            // Somebody may have set the fields since the record was read.
+            result.keep.extend(self.filled.iter().cloned());
         }
         let record = super::record_at(&tx.read_section(name), result.position)?;
         self.apply(tx, &record, result)

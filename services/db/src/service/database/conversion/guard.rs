@@ -1,7 +1,7 @@
 //! What conversions mean for other calls: their writes are held back or followed, and some of their rules are suspended.
 
 use super::hold::Hold;
-use super::state::{self, Conversion, EARLIER, KEPT, QUEUE};
+use super::state::{self, Conversion, EARLIER, KEPT, QUEUE, has_value};
 use crate::api::*;
 use crate::service::database::declared::mentions;
 use crate::service::database::fields::{self, Data};
@@ -67,7 +67,8 @@ pub fn follow(tx: &mut Tx, table: &TableSchema, written: &Written) -> Result<()>
         // The new code still serves while a rollback runs. What it has set since then counts like what it set before:
         // it stays until a later write changes the function's result.
         let follows_old_code = conversion.is_reopened && conversion.follows_writes && !written.is_of_migration;
-        if follows_old_code && kept == filled && !filled.iter().any(|name| is_chosen(name)) {
+        let is_untouched = |name: &String| !is_chosen(name) && has_value(written.new, &fields::defaults(table), name);
+        if follows_old_code && kept == filled && filled.iter().all(is_untouched) {
             section.delete_at(&KEPT, &key)?;
             section.delete_at(&EARLIER, &key)?;
             kept.clear();

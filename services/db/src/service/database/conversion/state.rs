@@ -3,6 +3,7 @@
 //! The *position* of a record is the version at which it was created.
 
 use crate::api::ConversionStatus;
+use crate::service::database::fields::Data;
 use crate::service::database::schema::TableSchema;
 use sdk::prelude::*;
 use serde_json::Value;
@@ -88,6 +89,11 @@ impl Conversion {
         let is_remembered = self.is_finished || (self.holds() && self.has_changed);
         if is_remembered { section.put_at(&ENDED, &self.name, &self) } else { Ok(()) }
     }
+}
+
+/// Returns whether a field has a value that a conversion must not fill over.
+pub fn has_value(data: &Data, defaults: &Data, name: &str) -> bool {
+    data.get(name).is_some_and(|value| !value.is_null() && defaults.get(name) != Some(value))
 }
 
 pub fn digest(name: &str, value: &Value) -> [u8; 32] {

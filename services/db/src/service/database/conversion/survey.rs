@@ -1,7 +1,7 @@
 //! Predicts what a schema and a conversion make of given records.
 
-use super::batch::{has_value, resolve};
-use super::state::Conversion;
+use super::batch::resolve;
+use super::state::{Conversion, has_value};
 use crate::api::{inner::*, *};
 use crate::service::database::fields::{self, Data};
 use crate::service::database::{catalog, schema::TableSchema};
