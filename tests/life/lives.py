@@ -8,9 +8,15 @@ import exceptions
 from steps import OPERATIONS, PUSHES
 
 THREE_NODES = "three-nodes"
+WITH_EDITION = "with-edition"
 # These are just beyond the times in docs/retention.md on which a carrier depends.
 WAITS = ["16m", "25h", "170h", "15d", "31d"]
 FIELD_CHANGES = ["rename", "fill", "convert"]
+
+
+def with_edition(lives: list[str]) -> list[str]:
+    """Returns the lives that can have the edition from their first push."""
+    return [f"{WITH_EDITION} {life}" for life in lives if "adopt-edition" not in life]
 
 
 def pair(first: str, second: str) -> str:
@@ -107,11 +113,13 @@ def random_life(seed: int) -> str:
 
 
 def sample(seed: int) -> list[str]:
-    """Six pairs that have each operation once, and one killed operation."""
+    """Six pairs that have each operation once, half of them under the edition, and one killed operation."""
     chance = random.Random(seed)
-    operations = chance.sample(list(OPERATIONS), len(OPERATIONS))
+    others = [name for name in OPERATIONS if name != "adopt-edition"]
+    operations = chance.sample(others, len(others))
+    lives = list(map(pair, operations[::2], operations[1::2]))
     killed = chance.choice(stops()).replace("@each", f"@{chance.randint(3, 8)}")
-    return [*map(pair, operations[::2], operations[1::2]), killed]
+    return [*with_edition(lives[:3]), f"{lives[3]} adopt-edition", *lives[4:], killed]
 
 
 # Each takes the seed. For `kills`, the runner replaces `@each` with the number of each write in turn.
@@ -121,6 +129,7 @@ FAMILIES: dict[str, Callable[[int], list[str]]] = {
     "stops": lambda _: stops(),
     "kills": lambda _: stops(),
     "undoing": lambda _: undoing(),
+    "edition": lambda _: with_edition(pairs() + stops() + undoing()),
     "waits": lambda _: waits(),
     "year": lambda _: year(),
     "exceptions": lambda _: sorted({row.life for row in exceptions.ROWS}),

@@ -12,28 +12,29 @@ from shop import USER, Account, Shop
 NOTIFICATIONS = Path(__file__).resolve().parents[2] / "packages/notifications"
 
 
-def open_shop(shop: Shop, saved: Path) -> None:
+def open_shop(shop: Shop, first: Release, saved: Path) -> None:
     """The first pushes cost a third of a short life, so later lives on one node start from their `saved` files."""
     token = shop.folder / "token"
     if shop.nodes > 1:
-        install(shop)
+        install(shop, first)
     elif saved.exists():
         shutil.copytree(saved, shop.folder, dirs_exist_ok=True)
         shop.account = Account(shop.start_cluster(), token.read_text())
     else:
-        install(shop)
+        install(shop, first)
         token.write_text(shop.account.token)
         shop.cluster.settle()
         shop.cluster.stop()
         shutil.copytree(shop.folder, saved)
         shop.cluster.start()
-    shop.oracle.releases.append(Release())
-    shop.commits.append((Release(), pushes.git(shop, "rev-parse", "HEAD")))
+    shop.oracle.head = first
+    shop.oracle.releases.append(first)
+    shop.commits.append((first, pushes.git(shop, "rev-parse", "HEAD")))
     shop.access_token = shop.account.call("user.SignIn", **USER)["access_token"]
     carriers.work(shop)
 
 
-def install(shop: Shop) -> None:
+def install(shop: Shop, first: Release) -> None:
     account = shop.account = shop.new_account()
     # The shipped package that sends the mail is a project of its own, so that other pushes need not check it.
     inbox = shop.folder / "inbox"
@@ -43,7 +44,7 @@ def install(shop: Shop) -> None:
     (inbox / "commons.toml").write_text(toml({"name": "inbox", "services": {"my-inbox": installation}}))
     shop.run("push", inbox, token=account.token)
 
-    pushes.commit(shop, Release())
+    pushes.commit(shop, first)
     shop.run("push", pushes.folder(shop), token=account.token)
 
     summary = {"id": "summary", "is_sale": True, "title0": "Summary", "note0": "None", "weight0": 0, "count": 0}

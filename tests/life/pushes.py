@@ -199,6 +199,10 @@ def upgrade_package(shop: Shop, variant: str) -> None:
     release_change(shop, variant, replace(shop.oracle.head, package=shop.oracle.head.package + 1))
 
 
+def adopt_edition(shop: Shop, variant: str) -> None:
+    release_change(shop, variant, replace(shop.oracle.head, has_edition=True))
+
+
 def add_unique_index(shop: Shop, _: str) -> None:
     head = shop.oracle.head
     if not head.has_unique_index:
@@ -214,7 +218,7 @@ def add_unique_index(shop: Shop, _: str) -> None:
 def roll_back(shop: Shop, variant: str) -> None:
     """With `required`, the rollback must not be refused."""
     releases = shop.oracle.releases
-    if len(releases) == 1 and releases != [Release()]:
+    if len(releases) == 1 and releases[0] != shop.commits[0][0]:
         # The last push followed the restore of a database. Undoing it would put the old schema under the new code.
         return
     intend(shop, releases[-2:][0])

@@ -12,6 +12,7 @@ APPLICATION = Path(__file__).resolve().with_name("application")
 RETRIES = {"max_attempts": 6, "backoff_ms": 3_600_000, "max_backoff_ms": 3_600_000}
 # There is a post and a profile of each rank, which limits how often a life can change the rule or drop a field.
 RANK_MAX = 9
+EDITION = 2027
 
 
 @dataclass(frozen=True)
@@ -41,6 +42,7 @@ class Release:
     consumer: int = 0
     package: int = 0
     revision: int = 0
+    has_edition: bool = False
     has_unique_index: bool = False
     has_flat_fee: bool = False
     is_healthy: bool = True
@@ -55,6 +57,9 @@ class Release:
     def constant_fields(self) -> dict[str, Any]:
         fee = {"fee_flat": 10**self.form.price} if self.has_flat_fee else {}
         return ({"status": "open"} if self.drops else {}) | fee
+
+    def edition_key(self) -> dict[str, int]:
+        return {"edition": EDITION} if self.has_edition else {}
 
     def roles(self) -> list[str]:
         return numbered("role", self.rule)
@@ -107,7 +112,7 @@ def files(release: Release, partner: str) -> dict[str, str]:
         **{f"{name}.js": code(name, release.workflows) for name in ["run", "once"]},
         **{f"{name}.js": code(name) for name in ["checkout", "pay", "remind", "timer"]},
         **{f"migrations/{number}.js": source for number, source in enumerate(release.migrations, 1)},
-        **{f"services/my-points/{path}": text for path, text in package(release.package, partner).items()},
+        **{f"services/my-points/{path}": text for path, text in package(release, partner).items()},
     }
 
 
@@ -120,6 +125,7 @@ def project(release: Release, partner: str) -> dict[str, Any]:
     trigger = entry("trigger", private=True, topic="orders", group="trigger0", **RETRIES)
     functions[f"trigger{release.consumer}"] = trigger
     return {
+        **release.edition_key(),
         "name": "shop",
         "databases": {"shop": {"tables": tables(release)}},
         "topics": {"orders": {"groups": {"webhook": {"webhook_url": f"{partner}/webhook", **RETRIES}}}},
@@ -129,6 +135,18 @@ def project(release: Release, partner: str) -> dict[str, Any]:
         "apps": {"site": {"folder": "site", "scopes": ["db", "wallet"]}},
         "services": {"my-points": {"grants": grants(partner)}},
     }
+
+
+def order_properties(release: Release) -> dict[str, Any]:
+    """The edition closes the table, so all its fields must then be declared."""
+    form = release.form
+    price = {"price": {"type": "integer" if form.price else "string"}}
+    if not release.has_edition:
+        return price
+    names = ["is_sale", "count", "last", "paid", f"title{form.title}", f"note{release.drops}"]
+    names += [*release.weight_units(), *release.constant_fields()]
+    names += numbered("fee", form.price)[1:] if form.price else ["city"]
+    return price | dict.fromkeys(names, {})
 
 
 def tables(release: Release) -> dict[str, Any]:
@@ -141,7 +159,7 @@ def tables(release: Release) -> dict[str, Any]:
         "topic": "orders",
         "schema": {
             "required": [f"title{form.title}", f"weight{form.weight}", *release.constant_fields()],
-            "properties": {"price": {"type": "integer" if form.price else "string"}},
+            "properties": order_properties(release),
         },
         "renamed": renames("title"),
         "backfill": release.constant_fields(),
@@ -173,15 +191,16 @@ def grants(partner: str) -> list[str]:
     return ["wallet:Credit", f"fetch:{urlsplit(partner).hostname}"]
 
 
-def package(version: int, partner: str) -> dict[str, str]:
-    points = numbered("points", version)
-    factors = numbered("factor", version)
+def package(release: Release, partner: str) -> dict[str, str]:
+    points = numbered("points", release.package)
+    factors = numbered("factor", release.package)
     integer = {"type": "integer"}
     earn = {
         "request": {"properties": {"n": integer} | dict.fromkeys(factors, integer | {"default": 1})},
         "response": {"additionalProperties": False, "required": points, "properties": dict.fromkeys(points, integer)},
     }
     declaration = {
+        **release.edition_key(),
         "service": {"main": "api.js", "needs": grants(partner)},
         "endpoints": {"Earn": earn},
         "databases": {"main": {"tables": {"entries": {}}}},

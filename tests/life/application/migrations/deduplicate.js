@@ -1,6 +1,8 @@
 /* global commons */
 
 export async function migrate() {
-  const { records } = await commons.db.read({ table: "shop/posts", query: "code == 'same'", limit: 100 });
-  for (const { id } of records) await commons.db.update({ table: "shop/posts", id, record: { code: id } });
+  const { records, versions } = await commons.db.read({ table: "shop/posts", query: "code == 'same'", limit: 100 });
+  for (const [at, { id }] of records.entries()) {
+    await commons.db.update({ table: "shop/posts", id, if_version: versions[at], record: { code: id } });
+  }
 }
