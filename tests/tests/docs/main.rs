@@ -10,6 +10,7 @@ mod markdown;
 mod mechanism;
 mod page;
 mod reader;
+mod released;
 mod scripts;
 mod shell;
 

@@ -69,6 +69,12 @@ pub fn upgrade() -> Result<()> {
     run_within(15, &mut drill::command(&["upgrade".into(), "--services".into()])?)
 }
 
+/// Runs the commands of the last release's manual.
+pub fn released_manual() -> Result<()> {
+    let targets = ["--test", "docs", "--run-ignored", "only"];
+    nextest::run(&cargo::build(Profile::Dev, "commons")?, &targets, "test(/^released::/)")
+}
+
 /// Runs a cluster through 40 simulated days. No other test runs at the same time, because this one compares CPU times.
 pub fn forty_days() -> Result<()> {
     nextest::run(&cargo::build(Profile::Dev, "commons")?, &["--test", "full", "--no-capture"], FORTY_DAYS)

@@ -105,7 +105,9 @@ pub fn doc_tests() -> Result<()> {
 /// Checks the binary against the recorded API, flags, data directories, export, backup and scripts of every release.
 pub fn released() -> Result<()> {
     let node = cargo::build(Profile::Dev, "commons")?;
-    run_within(10, Command::new("python3").arg("tests/released/scripts.py").arg(&node).current_dir(paths::root()))?;
+    for program in ["tests/released/scripts.py", "tests/released/editions.py"] {
+        run_within(10, Command::new("python3").args(["-B", program]).arg(&node).current_dir(paths::root()))?;
+    }
     let mut check = Command::new("python3");
     // Without a shared cache, every node would compile the script engine again.
     check.env("COMMONS_WASM_CACHE", node.with_file_name("wasm-cache"));

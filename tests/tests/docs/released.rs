@@ -1,0 +1,46 @@
+//! Runs the manual of the last release against today's binary.
+
+use crate::page::{Page, Step};
+use crate::{ABOUT_THE_SOURCE, reader, root};
+use anyhow::{Result, ensure};
+use std::process::Command;
+
+const RELEASE: &str = "c7dd7f7";
+const FOLDERS: [&str; 4] = ["docs/", "docs/guides/", "docs/reference/", "docs/operations/"];
+
+fn git(args: &[&str]) -> Result<String> {
+    let output = Command::new("git").args(args).current_dir(root()).output()?;
+    ensure!(output.status.success(), "git failed: {}", String::from_utf8_lossy(&output.stderr));
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+/// Lets a command that prints something print further lines, such as warnings, and further fields of JSON objects.
+fn allow_additions(output: &str) -> String {
+    output.lines().map(|line| format!("…{}…\n", line.replace('}', "…}"))).collect()
+}
+
+#[tokio::test]
+#[ignore = "it needs the git history, and `cargo xtask test released-manual` runs it"]
+async fn the_commands_of_the_released_manual_still_run() -> Result<()> {
+    let only = std::env::var("DOCS_PAGE").unwrap_or_default();
+    let names = git(&[&["ls-tree", "--name-only", RELEASE, "README.md"][..], &FOLDERS].concat())?;
+    let (mut commands, mut failures) = (0, Vec::new());
+    for name in names.lines().filter(|name| name.ends_with(".md") && name.contains(&only)) {
+        if ABOUT_THE_SOURCE.iter().any(|other| name.ends_with(other)) {
+            continue;
+        }
+        let mut page = Page::parse(name, &git(&["show", &format!("{RELEASE}:{name}")])?)?;
+        for step in &mut page.steps {
+            if let Step::Command(example) = step {
+                example.output = allow_additions(&example.output);
+                commands += 1;
+            }
+        }
+        if !page.steps.is_empty() {
+            failures.extend(reader::follow(&tests::binary::commons()?, name, &page).await?);
+        }
+    }
+    ensure!(commands > 0, "no commands were found");
+    ensure!(failures.is_empty(), "the output differs from the manual of {RELEASE}:\n\n{}", failures.join("\n\n"));
+    Ok(())
+}
