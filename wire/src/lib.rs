@@ -5,6 +5,7 @@
 pub mod codec;
 pub mod coerce;
 mod coercion_error;
+pub mod edition;
 pub mod endpoint;
 pub mod error;
 pub mod exact;
@@ -31,6 +32,7 @@ pub mod text_file;
 pub mod unknown;
 pub mod value;
 
+pub use edition::Edition;
 pub use endpoint::{Endpoint, Key, Kind, Page, Request};
 pub use error::{Error, Outcome, Reason, Source};
 pub use format::{Format, Formats};
