@@ -49,6 +49,8 @@ pub enum Property {
     NeedsNoScope,
     /// A token may also call if it may make all of these writes, each given as `service:Endpoint`.
     AlsoAllowedWith(&'static [&'static str]),
+    /// A scope or grant that names this other endpoint of the service also allows a call, which can do no more.
+    AlsoAllowedBy(&'static str),
     /// The endpoint of `account` does not need `admin`, as the others do.
     SelfService,
     /// MCP clients are told to ask their user before a call, although it only reads.

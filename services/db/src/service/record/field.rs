@@ -1,8 +1,7 @@
 //! Fields: how a query, a sort order or an index names a value within a record.
 //!
 //! A field is a path of names joined by dots, such as `address.city`. A name that is not a plain word is written in
-//! backticks or double quotes. `instant(path)` is the point in time that the RFC 3339 string at `path` denotes, and
-//! `lower(path)` is that string in lower case.
+//! backticks or double quotes. A field can also be a [`Function`] of a path, such as `lower(email)`.
 //!
 //! Fields are passed around and stored as *canonical* text, in which exactly the names that need it are in backticks.
 //! Two spellings of one field therefore find the same index, and the plain paths of earlier releases are unchanged.
@@ -10,18 +9,72 @@
 use crate::api::BAD_PATH;
 use sdk::Result;
 use serde_json::Value;
-use service_support_query::syntax::{Parsed, quoted_name, sign, stop};
+use service_support_query::syntax::{Parsed, quoted_name, sign, stop, word};
 use std::borrow::Cow;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
-use winnow::ascii::{Caseless, multispace0};
-use winnow::combinator::{alt, opt, terminated};
+use winnow::ascii::multispace0;
+use winnow::combinator::opt;
 use winnow::prelude::*;
 use winnow::token::{one_of, take_while};
 
 /// This bias is added to the nanoseconds since 1970. It makes every instant of the years 0 to 9999 a positive number of
 /// at most 21 digits.
 const INSTANT_BIAS_NS: i128 = 10_i128.pow(20);
+
+/// A function of the value at a path. Indexes store its results, so they never change.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Function {
+    /// The point in time that an RFC 3339 string denotes.
+    Instant,
+    /// A string in lower case.
+    Lower,
+    /// A string in lower case and without accents.
+    Unaccent,
+    /// The number of items in a list.
+    Length,
+    /// The integer that a string spells. A number stays as it is.
+    Integer,
+}
+
+impl Function {
+    const ALL: [Self; 5] = [Self::Instant, Self::Lower, Self::Unaccent, Self::Length, Self::Integer];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Instant => "instant",
+            Self::Lower => "lower",
+            Self::Unaccent => "unaccent",
+            Self::Length => "length",
+            Self::Integer => "integer",
+        }
+    }
+
+    /// Returns the canonical field that applies the function to a canonical path.
+    pub fn of(self, path: &str) -> String {
+        format!("{}({path})", self.name())
+    }
+
+    fn argument(self, field: &str) -> Option<&str> {
+        field.strip_suffix(')')?.strip_prefix(self.name())?.strip_prefix('(')
+    }
+
+    fn apply(self, value: &Value) -> Option<Value> {
+        match self {
+            Self::Instant => instant(value),
+            Self::Lower => Some(lower(value)),
+            Self::Unaccent => Some(with_strings(value, service_support_text::fold)),
+            Self::Length => Some(value.as_array()?.len().into()),
+            Self::Integer if wire::exact::as_f64(value).is_some() => Some(value.clone()),
+            Self::Integer => value.as_str()?.parse::<i64>().ok().map(Value::from),
+        }
+    }
+}
+
+/// Returns the function of a canonical field, if it has one.
+pub fn function(field: &str) -> Option<Function> {
+    Function::ALL.into_iter().find(|function| function.argument(field).is_some())
+}
 
 /// Returns the canonical text of a field that is given on its own, as in `orderBy`.
 ///
@@ -38,15 +91,15 @@ pub fn canonical(text: &str) -> Result<String> {
     })
 }
 
-/// Like [`canonical`], but rejects `instant()` and `lower()`. It is for places where only a stored value makes sense.
+/// Like [`canonical`], but rejects a function. It is for places where only a stored value makes sense.
 pub fn canonical_path(text: &str) -> Result<String> {
     let field = canonical(text)?;
-    if path_of(&field) == field {
-        return Ok(field);
-    }
-    Err(BAD_PATH.because(format!(
-        "field {text} is invalid: instant() and lower() are allowed only in queries, sort orders and indexes"
-    )))
+    let subject = match function(&field) {
+        None => return Ok(field),
+        Some(Function::Instant | Function::Lower) => "instant() and lower() are".into(),
+        Some(other) => format!("{}() is", other.name()),
+    };
+    Err(BAD_PATH.because(format!("field {text} is invalid: {subject} allowed only in queries, sort orders and indexes")))
 }
 
 /// Parses a field within a query and returns its canonical text.
@@ -61,12 +114,16 @@ pub fn parse_path(input: &mut &str) -> Parsed<String> {
 
 fn field(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
     multispace0.parse_next(input)?;
-    let name = alt((Caseless("instant").value("instant"), Caseless("lower").value("lower")));
-    let Some(function) = opt(terminated(name, (multispace0, '(', multispace0))).parse_next(input)? else {
-        return path(input, continues);
-    };
-    let path = path(input, continues_name)?;
-    if sign(input, ')')? { Ok(format!("{function}({path})")) } else { stop("expected ')'") }
+    for function in Function::ALL {
+        let mut rest = *input;
+        if word(&mut rest, function.name())? && sign(&mut rest, '(')? {
+            *input = rest;
+            multispace0.parse_next(input)?;
+            let path = path(input, continues_name)?;
+            return if sign(input, ')')? { Ok(function.of(&path)) } else { stop("expected ')'") };
+        }
+    }
+    path(input, continues)
 }
 
 fn path(input: &mut &str, continues: fn(char) -> bool) -> Parsed<String> {
@@ -127,40 +184,41 @@ pub fn first_name(field: &str) -> String {
 
 /// Returns the path within a canonical `instant(path)`.
 pub fn instant_path(field: &str) -> Option<&str> {
-    field.strip_prefix("instant(")?.strip_suffix(')')
+    Function::Instant.argument(field)
 }
 
 /// Returns the path within a canonical `lower(path)`.
 pub fn lower_path(field: &str) -> Option<&str> {
-    field.strip_prefix("lower(")?.strip_suffix(')')
+    Function::Lower.argument(field)
 }
 
 /// Returns the path of a canonical field, without its function.
 pub fn path_of(field: &str) -> &str {
-    instant_path(field).or_else(|| lower_path(field)).unwrap_or(field)
+    Function::ALL.into_iter().find_map(|function| function.argument(field)).unwrap_or(field)
 }
 
 /// Returns the canonical field that has the function of `field`, if any, and another path.
 pub fn with_path(field: &str, path: &str) -> String {
-    match field.split_once('(').filter(|_| path_of(field) != field) {
-        Some((function, _)) => format!("{function}({path})"),
-        None => path.into(),
-    }
+    function(field).map_or_else(|| path.into(), |function| function.of(path))
 }
 
 /// Applies the function of a canonical field to a value at its path. `None` counts as missing.
 pub fn convert<'a>(field: &str, value: &'a Value) -> Option<Cow<'a, Value>> {
-    if instant_path(field).is_some() {
-        return instant(value).map(Cow::Owned);
+    match function(field) {
+        Some(function) => function.apply(value).map(Cow::Owned),
+        None => Some(Cow::Borrowed(value)),
     }
-    Some(if lower_path(field).is_some() { Cow::Owned(lower(value)) } else { Cow::Borrowed(value) })
 }
 
 /// Converts a string, or the strings in an array, to lower case.
 pub fn lower(value: &Value) -> Value {
+    with_strings(value, str::to_lowercase)
+}
+
+fn with_strings(value: &Value, convert: fn(&str) -> String) -> Value {
     match value {
-        Value::String(text) => text.to_lowercase().into(),
-        Value::Array(items) => items.iter().map(lower).collect(),
+        Value::String(text) => convert(text).into(),
+        Value::Array(items) => items.iter().map(|item| with_strings(item, convert)).collect(),
         other => other.clone(),
     }
 }
