@@ -46,6 +46,9 @@ api_types! {
         /// Whether names, types and keywords that do not fit the schema are refused, here and in every query. Otherwise
         /// they get `warnings`.
         pub strict: bool,
+        /// The edition that governs every call to the database: 2026 or 2027. Without it, a database keeps its
+        /// edition, and a new one gets 2026. Edition 2027 is always strict.
+        pub edition: i32,
     }
 
     /// The schema applies to every write from now on.
@@ -88,6 +91,8 @@ api_types! {
         pub restores: Vec<DatabaseRestore>,
         /// Whether a rename or a backfill also applies to the change events that wait. That needs format 7.
         pub upgrades_events: bool,
+        /// The edition of the database. It is 0 until the cluster has format 7.
+        pub edition: i32,
     }
 
     /// A restore, which has undone what happened to a database between two times.

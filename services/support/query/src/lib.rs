@@ -1,9 +1,11 @@
-//! Query syntax, sort keys and cursors, shared by `db` and `search`.
+//! Query syntax, sort keys and cursors, shared by `db` and `search`, and the field types of tables.
 //!
 //! The error reasons are always compiled. The rest needs the feature `implementation`.
 
 #[cfg(feature = "implementation")]
 pub mod by_json;
+#[cfg(feature = "implementation")]
+pub mod field_types;
 #[cfg(feature = "implementation")]
 pub mod lint;
 #[cfg(feature = "implementation")]

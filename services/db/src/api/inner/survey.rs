@@ -34,5 +34,7 @@ api_types! {
         pub problems: Vec<String>,
         /// For each record, its keys by the names of the unique indexes that apply to it.
         pub keys: Vec<JsonObject>,
+        /// For each record, a field that its closed table does not declare, or empty. It blocks no update.
+        pub undeclared: Vec<String>,
     }
 }

@@ -11,6 +11,7 @@ use crate::service::table::head::TableState;
 use crate::service::table::kind::is_name;
 use crate::service::table::{part, restore};
 use sdk::prelude::*;
+use wire::Edition;
 
 pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatabaseResponse> {
     let schema = catalog::load(view)?;
@@ -35,6 +36,8 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
     let (lookups, tables) = (JsonObject(schema.source.lookups.clone()), JsonObject(schema.source.tables.clone()));
     let (deletions, strict) = (deletion_rows::statuses(view)?, schema.source.strict);
     let retired = schema.source.retired.iter().map(|(table, names)| (table.clone(), serde_json::json!(names)));
+    let edition = schema.source.edition;
+    let has_editions = edition != Edition::default() || Edition::NEWEST.check_format(|it| view.is_active(it)).is_ok();
     Ok(DescribeDatabaseResponse {
         lookups,
         tables,
@@ -46,6 +49,7 @@ pub fn describe(view: &View, _: DescribeDatabaseRequest) -> Result<DescribeDatab
         migrations: migrations::are_recorded(view).then_some(view.get_or_default(&migrations::RECORDED)?),
         restores: view.get_or_default(&migrations::RESTORES)?,
         upgrades_events: events::can_upgrade(view),
+        edition: if has_editions { edition.year() } else { 0 },
     })
 }
 

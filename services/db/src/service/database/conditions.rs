@@ -98,7 +98,7 @@ fn resolve(resolver: &mut Resolver, table: &str, req: &StepRequest, bindings: &B
 /// Returns the warnings for a request, or the error with which it is refused.
 pub fn warnings(rows: &impl Read, schema: &Schema, findings: &Findings) -> Result<Vec<String>> {
     match findings.problems.first() {
-        Some(problem) if schema.source.strict => Err(problem.clone()),
+        Some(problem) if schema.is_strict() => Err(problem.clone()),
         _ if rows.is_active(Format::V6) => Ok(findings.problems.iter().map(|error| error.detail.clone()).collect()),
         _ if findings.needs_format_6 => Err(pending()),
         _ => Ok(vec![]),

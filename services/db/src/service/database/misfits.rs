@@ -86,7 +86,7 @@ fn misfits(rows: &impl Read, table: &TableSchema, records: &[Record]) -> Result<
     for record in records {
         let data = stored::object(&record.json)?;
         let problem = match table.problem(&record.id, &data)? {
-            None => references::dangling(rows, table, None, &data)?,
+            None => references::dangling(rows, table, None, &data)?.or_else(|| table.undeclared(&data)),
             problem => problem,
         };
         found.extend(problem.map(|problem| Misfit { id: record.id.clone(), problem }));

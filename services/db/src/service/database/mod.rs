@@ -6,7 +6,9 @@
 //!
 //! | Module | Job |
 //! |---|---|
-//! | [`schema`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
+//! | [`schema`], [`schema_parser`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
+//! | [`policy`] | Turns the edition into named rules. |
+//! | [`typed_values`], [`typed_write`] | Apply the types of fields to values and writes. |
 //! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
 //! | [`catalog`], [`deletion_rows`] | Store the schema and the progress of deletions. |
 //! | [`schema_change`] | Sets the schema, and brings the tables in line with it. |
@@ -47,6 +49,7 @@ pub mod misfits;
 mod names;
 mod old_names;
 pub mod permissions;
+pub mod policy;
 pub mod reads;
 pub mod references;
 pub mod resolver;
@@ -54,6 +57,7 @@ mod review;
 pub mod routing;
 pub mod schema;
 pub mod schema_change;
+mod schema_parser;
 mod schema_syntax;
 mod shape;
 mod shortcut;
@@ -61,6 +65,8 @@ pub mod submit;
 mod tombstones;
 pub mod transaction;
 mod trial;
+mod typed_values;
+pub mod typed_write;
 pub mod validator;
 pub mod watchers;
 
@@ -154,7 +160,7 @@ pub fn register(service: Service) -> Service {
         .query(|view, req| routing::by_kind(view, req, interests::fingerprints, watchers::fingerprints))
         .command(migrations::record)
         .user_handler(Audience::Anybody, submit::user_transact)
-        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, RESTORING, TABLE_IN_USE])
+        .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, wire::edition::BAD_EDITION, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)
         .refuses::<DescribeDatabaseRequest>(MISSING)
         .refuses::<RecordMigrationRequest>(MISSING)

@@ -44,7 +44,7 @@ pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<
         problems.extend(one.findings.problems.into_iter().map(|error| error.detail));
         remarks.extend(one.remarks);
     }
-    if schema.source.strict && !problems.is_empty() {
+    if schema.is_strict() && !problems.is_empty() {
         problems.truncate(LISTED_MAX);
         return Err(BAD_SCHEMA.because(problems.join("; ")));
     }

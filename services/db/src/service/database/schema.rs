@@ -1,30 +1,21 @@
 //! The schema of a database: the form in which it is written and stored, and the checked form that calls use.
 
 use super::declared::Declared;
-use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
-use super::shape::Shape;
-use super::validator::{Measure, Validator};
+use super::policy::Policy;
+use super::schema_syntax::bad;
+use super::typed_values;
+use super::validator::Validator;
 use crate::api::{inner::*, *};
-use crate::service::index::{definition, postings};
 use crate::service::query::lookup::Lookup;
-use crate::service::query::released_text;
-use crate::service::query::rule::{self, User};
-use crate::service::record::field;
-use crate::service::table::kind::is_name;
+use crate::service::record::{field, keys};
 use sdk::prelude::*;
-use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
+use service_support_query::field_types::{FieldType, Kind, Openness, TableTypes};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use wire::Edition;
 use wire::error::reasons::STORAGE;
 use wire::failed_at::BadField;
-
-const TABLES_MAX: usize = 100;
-const LOOKUPS_MAX: usize = 32;
-/// The most indexes of a table, including those for references, lookups and search.
-const ALL_INDEXES_MAX: usize = 16;
-const PATTERNS_MAX: usize = 64;
-const RULE_BYTES_MAX: usize = 4096;
 
 /// A schema as it was given. It is stored as JSON, so every later release must accept what this one does.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -40,58 +31,36 @@ pub struct Source {
     /// [`Declared::retired`], by table. Only format 6 has this.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub retired: BTreeMap<String, BTreeMap<String, String>>,
+    /// Only format 7 has this.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub edition: Edition,
 }
 
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct Definition {
-    schema: Option<Value>,
-    rules: WrittenRules,
-    fields: BTreeMap<String, String>,
-    indexes: Vec<WrittenIndex>,
-    references: BTreeMap<String, String>,
-    search: Vec<String>,
-    topic: String,
-    // [`Declared`] reads these.
-    #[serde(rename = "renamed")]
-    _renamed: IgnoredAny,
-    #[serde(rename = "backfill")]
-    _backfill: IgnoredAny,
-    #[serde(rename = "dropped")]
-    _dropped: IgnoredAny,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct WrittenRules {
-    read: String,
-    create: String,
-    update: String,
-    delete: String,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-struct WrittenIndex {
-    fields: Vec<String>,
-    unique: bool,
+fn is_default(edition: &Edition) -> bool {
+    *edition == Edition::default()
 }
 
 pub struct Schema {
     pub source: Source,
+    pub policy: Policy,
     pub lookups: BTreeMap<String, Lookup>,
     pub tables: BTreeMap<String, TableSchema>,
     pub warnings: Vec<String>,
     /// The declarations of a table that is left out.
-    nothing_declared: Declared,
+    pub(super) nothing_declared: Declared,
 }
 
 #[derive(Default)]
 pub struct TableSchema {
     pub name: String,
+    /// The policy of the database.
+    pub policy: Policy,
+    pub types: TableTypes,
+    /// Whether the definition has `ids = "users"`.
+    pub ids_are_users: bool,
     pub json_schema: Option<Value>,
     /// The validator for `json_schema`. It is compiled on first use, because reads do not need it.
-    validator: OnceCell<Result<Validator, String>>,
+    pub(super) validator: OnceCell<Result<Validator, String>>,
     pub rules: Rules,
     /// Those of the schema's warnings that are about `rules`.
     pub rule_warnings: Vec<String>,
@@ -132,31 +101,9 @@ pub enum OnDelete {
 }
 
 impl Schema {
-    pub fn parse(source: Source) -> Result<Schema> {
-        if source.tables.len() + source.left_out.len() > TABLES_MAX {
-            return Err(bad("tables", format!("a database has at most {TABLES_MAX} tables")));
-        }
-        if source.lookups.len() > LOOKUPS_MAX {
-            return Err(bad("lookups", format!("a database has at most {LOOKUPS_MAX} lookups")));
-        }
-        let mut declared = BTreeMap::new();
-        for (name, definition) in &source.tables {
-            let retired = source.retired.get(name).cloned().unwrap_or_default();
-            declared
-                .insert(name.clone(), Declared { retired, ..Declared::parse(&format!("tables.{name}"), definition)? });
-        }
-        let mut parser = Parser { source: &source, declared, warnings: vec![], patterns: BTreeSet::new() };
-        let (mut lookups, mut tables) = (BTreeMap::new(), BTreeMap::new());
-        for (name, text) in &source.lookups {
-            lookups.insert(name.clone(), parser.lookup(name, text)?);
-        }
-        for (name, definition) in &source.tables {
-            tables.insert(name.clone(), parser.table(name, definition, &lookups)?);
-        }
-        let left_out = |name| format!("tables.{name}: is left out of the schema, but keeps its records until dropped");
-        let mut warnings = parser.warnings;
-        warnings.extend(source.left_out.iter().map(left_out));
-        Ok(Schema { source, lookups, tables, warnings, nothing_declared: Declared::default() })
+    /// Whether names and types that do not fit the schema are refused.
+    pub fn is_strict(&self) -> bool {
+        self.source.strict || self.policy.closes_tables
     }
 
     pub fn declared(&self, table: &str) -> &Declared {
@@ -206,6 +153,54 @@ impl TableSchema {
         self.references.get(self.declared.current(name))
     }
 
+    pub fn has_integer_ids(&self) -> bool {
+        self.policy.typed_values && self.types.has_integer_ids()
+    }
+
+    /// Returns the declared type of the value at a canonical path.
+    pub fn type_at(&self, path: &str) -> Option<&FieldType> {
+        let (first, mut rest) = field::split_first(path);
+        let mut found = self.types.record.member(self.declared.current(&first))?;
+        while let Some((name, more)) = rest.map(field::split_first) {
+            found = found.member(&name)?;
+            rest = more;
+        }
+        Some(found)
+    }
+
+    /// Returns the name of the index that serves these canonical keys. It has current names, and times as instants.
+    pub fn index_name(&self, written: &str) -> String {
+        let name = self.declared.keys(written);
+        if !self.policy.typed_values || name == "id" {
+            return name;
+        }
+        let mut all = keys::of(&name);
+        for key in all.iter_mut().filter(|key| field::path_of(&key.field) == key.field) {
+            match self.type_at(&key.field).map(FieldType::kind) {
+                Some(Kind::Time | Kind::Date) => key.field = format!("instant({})", key.field),
+                // A reference is indexed as text, because that is how its records are looked up.
+                Some(Kind::IntegerId) if key.field == "id" => key.field = "integer(id)".into(),
+                _ => {}
+            }
+        }
+        keys::text(&all)
+    }
+
+    /// Whether the policy keeps writes from using a top-level name. Even an open table takes no undeclared path.
+    pub fn refuses_name(&self, name: &str) -> bool {
+        self.policy.closes_tables
+            && (self.types.openness != Openness::Open || name.contains('.'))
+            && self.types.get(name).is_none()
+            && !self.declared.is_dropped(name)
+            && self.declared.names(name).count() == 1
+    }
+
+    /// Reports a stored field that the table does not declare. Unlike a [problem](Self::problem), it blocks no update.
+    pub fn undeclared(&self, data: &Map<String, Value>) -> Option<String> {
+        let name = data.keys().find(|name| self.refuses_name(name))?;
+        Some(format!("{name:.256}: {} declares no such field. Declare it, or list it in `dropped`", self.name))
+    }
+
     fn validator(&self) -> Option<Result<&Validator, &String>> {
         let schema = self.json_schema.as_ref()?;
         Some(self.validator.get_or_init(|| Validator::new(schema)).as_ref())
@@ -213,7 +208,7 @@ impl TableSchema {
 
     /// Returns why a record does not fit the JSON Schema or has a reference that is not an id, if that is so.
     pub fn problem(&self, id: &str, data: &Map<String, Value>) -> Result<Option<String>> {
-        if let Some(BadField { field, problem, .. }) = self.bad_references(data).next() {
+        if let Some(BadField { field, problem, .. }) = self.bad_values(id, data).into_iter().next() {
             return Ok(Some(format!("{field}: {problem}")));
         }
         Ok(self.for_validation(id, data)?.and_then(|(validator, value)| validator.problem(value)))
@@ -222,7 +217,16 @@ impl TableSchema {
     /// Like [`TableSchema::problem`], but returns all problems.
     pub fn bad_fields(&self, id: &str, data: &Map<String, Value>) -> Result<Vec<BadField>> {
         let others = self.for_validation(id, data)?.map(|(validator, value)| validator.bad_fields(value));
-        Ok(self.bad_references(data).chain(others.unwrap_or_default()).collect())
+        Ok(self.bad_values(id, data).into_iter().chain(others.unwrap_or_default()).collect())
+    }
+
+    /// Returns the problems that the JSON Schema does not find.
+    fn bad_values(&self, id: &str, data: &Map<String, Value>) -> Vec<BadField> {
+        let mut found: Vec<_> = self.bad_references(data).collect();
+        if self.policy.typed_values {
+            found.extend(typed_values::bad_fields(&self.types.record, id, data));
+        }
+        found
     }
 
     fn bad_references(&self, data: &Map<String, Value>) -> impl Iterator<Item = BadField> {
@@ -245,196 +249,24 @@ impl TableSchema {
         } else {
             data.shift_remove("id");
         }
+        // An id that is declared as an integer is validated as one, although it is stored as text.
+        let is_number = |field: &FieldType| field.kind() == Kind::IntegerId && !field.allows_text();
+        for (name, _) in self.types.fields().filter(|(_, field)| self.policy.typed_values && is_number(field)) {
+            if let Some(number) = data.get(name).and_then(Value::as_str).and_then(typed_values::integer) {
+                data.insert(name.into(), number.into());
+            }
+        }
         Ok(Some((validator, Value::Object(data))))
     }
 
     /// Adds an index for a reference or a lookup, unless the table has it.
-    fn need_index(&mut self, name: String) {
+    pub(super) fn need_index(&mut self, name: String) {
         if name != "id" && self.indexes.iter().all(|(known, _)| *known != name) {
             self.indexes.push((name, false));
         }
     }
 }
 
-fn is_required(schema: &Value, field: &str) -> bool {
+pub(super) fn is_required(schema: &Value, field: &str) -> bool {
     schema["required"].as_array().is_some_and(|names| names.iter().any(|name| name == field))
-}
-
-struct Parser<'a> {
-    source: &'a Source,
-    declared: BTreeMap<String, Declared>,
-    warnings: Vec<String>,
-    patterns: BTreeSet<String>,
-}
-
-impl Parser<'_> {
-    fn known_table(&self, place: &str, written: &str) -> Result<String> {
-        let name = normalized(written);
-        if !self.source.tables.contains_key(&name) {
-            return Err(bad(place, format!("the schema has no table {written}")));
-        }
-        Ok(name)
-    }
-
-    fn lookup(&self, name: &str, text: &Value) -> Result<Lookup> {
-        let place = format!("lookups.{name}");
-        if !is_name(name) || name.contains('-') || name.starts_with(|c: char| c.is_ascii_digit()) || name == "user" {
-            return Err(bad(&place, "the name must be a word of letters, digits and _, other than user"));
-        }
-        let text = text.as_str().filter(|text| text.len() <= RULE_BYTES_MAX);
-        let text = text.ok_or_else(|| bad(&place, format!("must be a string of at most {RULE_BYTES_MAX} bytes")))?;
-        let mut lookup = Lookup::parse(text).map_err(|error| bad(&place, error.detail))?;
-        let own = self.known_table(&place, &lookup.table)?;
-        for (table, definition) in &self.source.tables {
-            for (field, to) in definition["references"].as_object().into_iter().flatten() {
-                let to = to.as_str().and_then(|to| to.split_whitespace().next()).map(normalized);
-                for field in self.declared[table].names(field) {
-                    lookup.links.extend((*table == own).then(|| field.to_string()));
-                    lookup.links.extend((to.as_ref() == Some(&own)).then(|| format!("{table}.{field}")));
-                }
-            }
-        }
-        Ok(lookup)
-    }
-
-    fn rule(&mut self, place: &str, text: &str) -> Result<String> {
-        if text.len() > RULE_BYTES_MAX {
-            return Err(bad(place, format!("a rule has at most {RULE_BYTES_MAX} bytes")));
-        }
-        let names: Vec<&str> = self.source.lookups.keys().map(String::as_str).collect();
-        rule::parse(text.trim(), &User::default(), &names)
-            .map_err(|error| BAD_SCHEMA.because(released_text::at_field(&error, place)))?;
-        for (name, written) in &self.source.lookups {
-            let lookup = written.as_str().and_then(|written| Lookup::parse(written).ok());
-            let keeps_case = lookup.is_some_and(|lookup| field::lower_path(&lookup.field).is_none());
-            if keeps_case && rule::looks_up_address(text, &names, name) {
-                self.warnings.push(format!(
-                    "{place}: $user.email is in lower case, so values of ${name} with capitals never match. Put the \
-                     lookup's field in lower(), as in invites.lower(email)"
-                ));
-            }
-        }
-        Ok(text.trim().into())
-    }
-
-    fn table(&mut self, name: &str, written: &Value, lookups: &BTreeMap<String, Lookup>) -> Result<TableSchema> {
-        let place = format!("tables.{name}");
-        if !written.is_object() {
-            return Err(bad(&place, "must be an object"));
-        }
-        let Definition { schema, rules, fields, indexes, references, search, topic, .. } =
-            Definition::deserialize(written).map_err(|why| bad(&place, why))?;
-        if topic.len() > NAME_BYTES_MAX {
-            return Err(bad(&place, format!("the topic has over {NAME_BYTES_MAX} bytes")));
-        }
-        let mut table = TableSchema { name: name.into(), json_schema: schema, topic, ..Default::default() };
-        self.measure(&format!("{place}.schema"), table.json_schema.as_ref())?;
-        table.declared = self.declared[name].clone();
-        if let Some(schema) = &mut table.json_schema {
-            self.warn_of_unlisted(&place, &table.declared, schema);
-            table.declared.json_schema(&format!("{place}.schema"), &written["schema"], schema)?;
-        }
-        let earlier_warnings = self.warnings.len();
-        table.rules = Rules::default()
-            .read(self.rule(&format!("{place}.rules.read"), &rules.read)?)
-            .create(self.rule(&format!("{place}.rules.create"), &rules.create)?)
-            .update(self.rule(&format!("{place}.rules.update"), &rules.update)?)
-            .delete(self.rule(&format!("{place}.rules.delete"), &rules.delete)?);
-        table.rule_warnings = self.warnings[earlier_warnings..].to_vec();
-        for (field, text) in table.declared.by_current_name(&format!("{place}.fields"), fields)? {
-            let setter = self.setter(&format!("{place}.fields.{field}"), &field, &text)?;
-            table.fields.insert(field, setter);
-        }
-        for (field, text) in table.declared.by_current_name(&format!("{place}.references"), references)? {
-            let reference = self.reference(&format!("{place}.references.{field}"), &table, &field, &text)?;
-            table.references.insert(field, reference);
-        }
-        add_indexes(&mut table, &indexes, &search, lookups).map_err(|error| bad(&place, error.detail))?;
-        Ok(table)
-    }
-
-    fn warn_of_unlisted(&mut self, place: &str, declared: &Declared, schema: &Value) {
-        let listed: Vec<&str> = Shape(schema).names(&[]).into_iter().map(|name| declared.current(name)).collect();
-        for name in declared.targets().into_iter().chain(declared.backfill.keys()) {
-            if !listed.is_empty() && !listed.contains(&name.as_str()) && !declared.dropped.contains(name) {
-                self.warnings.push(format!("{place}: records get the field {name}, which the JSON Schema lacks"));
-            }
-        }
-    }
-
-    fn measure(&mut self, place: &str, schema: Option<&Value>) -> Result<()> {
-        let Some(schema) = schema else { return Ok(()) };
-        let measure = Measure::of(schema).map_err(|why| bad(place, why))?;
-        if measure.has_format {
-            self.warnings.push(format!("{place}: format is only an annotation. Use pattern to enforce one"));
-        }
-        self.patterns.extend(measure.patterns);
-        if self.patterns.len() > PATTERNS_MAX {
-            return Err(bad(place, format!("a database has at most {PATTERNS_MAX} different patterns")));
-        }
-        Ok(())
-    }
-
-    fn setter(&mut self, place: &str, field: &str, text: &str) -> Result<Setter> {
-        top_level(place, field)?;
-        Ok(match text.trim() {
-            "fixed" => Setter::Fixed,
-            "server" => Setter::Server,
-            "creator" => Setter::Creator,
-            "created_at" => Setter::CreatedAt,
-            "updated_at" => Setter::UpdatedAt,
-            rule => Setter::Rule(self.rule(place, rule).map_err(|error| {
-                let detail = format!("{}. Give fixed, server, creator, created_at, updated_at or a rule", error.detail);
-                Error { detail, ..error }
-            })?),
-        })
-    }
-
-    fn reference(&self, place: &str, from: &TableSchema, field: &str, text: &str) -> Result<Reference> {
-        let (table, on_delete) = match text.split_whitespace().collect::<Vec<_>>()[..] {
-            [table] | [table, "restrict"] => (table, OnDelete::Restrict),
-            [table, "cascade"] => (table, OnDelete::Cascade),
-            [table, "unset"] => (table, OnDelete::Unset),
-            _ => return Err(bad(place, "must be a table followed by restrict, cascade or unset")),
-        };
-        if on_delete == OnDelete::Unset && from.json_schema.as_ref().is_some_and(|schema| is_required(schema, field)) {
-            return Err(bad(place, "a required field cannot be unset"));
-        }
-        Ok(Reference { table: self.known_table(place, table)?, on_delete, path: top_level(place, field)? })
-    }
-}
-
-/// Adds the indexes that the definition lists, and then those that lookups and references need.
-fn add_indexes(
-    table: &mut TableSchema,
-    listed: &[WrittenIndex],
-    search: &[String],
-    lookups: &BTreeMap<String, Lookup>,
-) -> Result<()> {
-    for index in listed {
-        let name = table.declared.keys(&definition::name(&index.fields, index.unique)?);
-        if table.indexes.iter().any(|(known, _)| *known == name) {
-            return Err(BAD_SCHEMA.because(format!("the index {name} is listed twice")));
-        }
-        table.indexes.push((name, index.unique));
-    }
-    for lookup in lookups.values() {
-        if let Some(name) = lookup.index().filter(|_| normalized(&lookup.table) == table.name) {
-            table.need_index(table.declared.keys(&name));
-        }
-    }
-    for path in table.references.values().map(|reference| reference.path.clone()).collect::<Vec<_>>() {
-        if !table.indexes.iter().any(|(name, _)| definition::leads_with(name, &path)) {
-            table.need_index(definition::name(&[path], false)?);
-        }
-    }
-    if !search.is_empty() {
-        let fields = search.iter().map(|field| field::canonical_path(field)).collect::<Result<Vec<_>>>()?;
-        table.search = postings::name(&Vec::from_iter(fields.iter().map(|field| table.declared.field(field))))?;
-    }
-    if table.indexes.len() + usize::from(!search.is_empty()) > ALL_INDEXES_MAX {
-        let why = format!("a table has at most {ALL_INDEXES_MAX} indexes, counting those for references and lookups");
-        return Err(BAD_SCHEMA.because(why));
-    }
-    Ok(())
 }

@@ -14,6 +14,7 @@ use crate::service::table::rules::{RULES, StoredRules};
 use sdk::prelude::*;
 use serde_json::Map;
 use sha2::{Digest, Sha256};
+use wire::Edition;
 
 /// The maximum length of a table's full name, which includes the name of its database.
 pub(super) const NAME_BYTES_MAX: usize = 64;
@@ -41,10 +42,15 @@ pub fn set_schema(tx: &mut Tx, req: SetSchemaRequest) -> Result<SetSchemaRespons
     let old = stored(tx)?;
     let earlier = old.iter().flat_map(|old| old.names());
     let left_out = earlier.filter(|name| !tables.contains_key(*name)).map(String::from).collect();
+    let stored_edition = old.as_ref().map(|old| old.source.edition).unwrap_or_default();
+    let edition = Edition::given(req.edition)?.unwrap_or(stored_edition);
+    if edition != stored_edition {
+        edition.check_format(|format| tx.is_active(format))?;
+    }
     replace(
         tx,
         old.as_deref(),
-        Source { lookups: req.lookups.0, tables, left_out, strict: req.strict, ..Default::default() },
+        Source { lookups: req.lookups.0, tables, left_out, strict: req.strict, edition, ..Default::default() },
     )
 }
 

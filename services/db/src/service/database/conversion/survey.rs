@@ -31,6 +31,7 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
         let document = Document { id: data.get("id").cloned().unwrap_or_default(), data };
         let id = document.id.as_str().unwrap_or_default();
         tried.problems.push(table.problem(id, &document.data)?.unwrap_or_default());
+        tried.undeclared.push(table.undeclared(&document.data).unwrap_or_default());
         tried.keys.push(JsonObject(unique_keys(table, &document, id)));
         tried.inputs.push(super::input(table, &filled, document.data.clone()));
         tried.records.push(JsonObject(document.data));

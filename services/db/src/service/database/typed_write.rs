@@ -1,0 +1,99 @@
+//! Applies the field types of a table to a write: it checks the names, and turns integer ids into text.
+
+use super::fields::Data;
+use super::schema::{Schema, TableSchema};
+use super::{catalog, shape, typed_values};
+use crate::api::*;
+use crate::service::table::part;
+use sdk::prelude::*;
+use serde_json::Value;
+use service_support_query::field_types::Kind;
+use std::borrow::Cow;
+use wire::failed_at::{BadField, FailedAt};
+
+/// An error lists this many undeclared fields, and this much of each name.
+const LISTED_MAX: usize = 100;
+const NAME_BYTES_MAX: usize = 256;
+
+/// Accepts a number as the `id` of a record, if the table has integer ids. Later checks report a missing table.
+pub fn id_as_text(rows: &impl Read, write: &mut TableWrite) {
+    if let Some(id) = write.record.0.get_mut("id").filter(|id| id.is_number())
+        && let Ok(schema) = catalog::load(rows)
+        && catalog::defined(rows, &schema, &write.table).is_ok_and(TableSchema::has_integer_ids)
+    {
+        typed_values::id_as_text(id);
+    }
+}
+
+/// Returns an unused id for the write at position `at` of a transaction, if its table has integer ids.
+///
+/// The id is the time in microseconds. Unlike a counter, that does not repeat after a restore, and no caller can use it
+/// up by choosing a large id.
+pub fn integer_id(rows: &impl Read, schema: &Schema, table: &str, at: usize) -> Result<Option<String>> {
+    let Some(table) = catalog::defined(rows, schema, table).ok().filter(|table| table.has_integer_ids()) else {
+        return Ok(None);
+    };
+    let section = rows.read_section(&table.name);
+    let mut id = rows.now().0 / 1000 + at as i64;
+    while part::record(&section, &id.to_string())?.is_some() {
+        id += 1;
+    }
+    Ok(Some(id.to_string()))
+}
+
+/// Turns the numbers that stand for integer ids into text.
+pub fn references_as_text(table: &TableSchema, data: &mut Data) {
+    for (name, value) in data {
+        if is_numeric_id(table, name, value) {
+            typed_values::id_as_text(value);
+        }
+    }
+}
+
+fn is_numeric_id(table: &TableSchema, name: &str, value: &Value) -> bool {
+    table.policy.typed_values && value.is_number() && table.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId)
+}
+
+/// Returns a write with the names and values that are stored. `readable` returns the stored record if the caller may
+/// read it.
+pub fn prepare<'a, 'b>(
+    table: &TableSchema,
+    given: &'a TableWrite,
+    mut readable: impl FnMut() -> Result<Option<&'b Data>>,
+) -> Result<Cow<'a, TableWrite>> {
+    let mut write = table.declared.write(given, &mut readable)?;
+    if write.record.0.iter().any(|(name, value)| is_numeric_id(table, name, value)) {
+        references_as_text(table, &mut write.to_mut().record.0);
+    }
+    let operands = [&write.record, &write.increment, &write.add, &write.remove];
+    let named = operands.into_iter().flat_map(|fields| fields.0.keys()).chain(&write.unset);
+    let mut unknown: Vec<&String> = named.filter(|name| table.refuses_name(name)).collect();
+    // A record can hold a field of an earlier schema, which may be saved back unchanged or removed.
+    if !unknown.is_empty()
+        && let Some(stored) = readable()?
+    {
+        unknown.retain(|name| match (stored.get(*name), write.record.0.get(*name)) {
+            (None, _) => true,
+            (Some(held), Some(value)) => held != value,
+            (Some(_), None) => !write.unset.contains(*name),
+        });
+    }
+    let bad: Vec<BadField> = unknown.into_iter().take(LISTED_MAX).map(|name| undeclared(table, name)).collect();
+    let Some(first) = bad.first() else { return Ok(write) };
+    let error = INVALID_RECORD.because(format!("{}: {}", first.field, first.problem));
+    Err(FailedAt::attach(error, true, |failed_at| failed_at.fields = bad))
+}
+
+fn undeclared(table: &TableSchema, name: &str) -> BadField {
+    // The caller may be an end user, so only a name that they have nearly written themselves is revealed.
+    let advice = match shape::nearest(name, table.types.fields().map(|(name, _)| name), 1) {
+        _ if name.contains('.') => ". A write takes top-level names, so send the whole object".into(),
+        Some(meant) => format!(". Did you mean {meant}?"),
+        None => String::new(),
+    };
+    BadField {
+        field: name[..name.floor_char_boundary(NAME_BYTES_MAX)].into(),
+        keyword: "additionalProperties".into(),
+        problem: format!("{} declares no such field{advice}", table.name),
+    }
+}
