@@ -31,6 +31,8 @@ pub enum FieldChange {
     /// A record gets those of these fields that it lacks.
     Fill(JsonObject),
     Drop(String),
+    /// Works like `Fill` on the nested object that these names lead to. Written since format 7.
+    FillWithin(Vec<String>, JsonObject),
 }
 
 impl FieldChange {
@@ -51,13 +53,22 @@ impl FieldChange {
                 let renamed = |(name, value)| (if Some(&name) == source { to.clone() } else { name }, value);
                 *data = std::mem::take(data).into_iter().map(renamed).collect();
             }
-            FieldChange::Fill(fields) => {
-                for (name, value) in &fields.0 {
-                    data.entry(name).or_insert_with(|| value.clone());
-                }
-            }
+            FieldChange::Fill(fields) => fill(data, &[], fields),
+            FieldChange::FillWithin(path, fields) => fill(data, path, fields),
             FieldChange::Drop(name) => _ = data.shift_remove(name),
         }
+    }
+}
+
+fn fill(data: &mut Map<String, Value>, path: &[String], fields: &JsonObject) {
+    let Some((first, rest)) = path.split_first() else {
+        for (name, value) in &fields.0 {
+            data.entry(name).or_insert_with(|| value.clone());
+        }
+        return;
+    };
+    if let Some(Value::Object(inner)) = data.get_mut(first).filter(|inner| exact::digits(inner).is_none()) {
+        fill(inner, rest, fields);
     }
 }
 

@@ -190,6 +190,7 @@ fn with_other_values(change: &FieldChange) -> Vec<&String> {
         }
         FieldChange::Fill(fields) => fields.0.keys().collect(),
         FieldChange::Drop(name) => vec![name],
+        FieldChange::FillWithin(path, _) => path.iter().take(1).collect(),
     }
 }
 
