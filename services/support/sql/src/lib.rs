@@ -1,6 +1,8 @@
 //! The interface between `db.Sql` and the engine that answers it. The crate `sql` implements it, and only the binary
 //! links that crate, so neither services nor simulations compile SQLite.
 
+pub mod file;
+
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
