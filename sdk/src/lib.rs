@@ -26,6 +26,7 @@ pub mod provider;
 pub mod public;
 mod read;
 mod reconcile;
+mod released;
 mod renamed;
 mod resources;
 #[doc(hidden)]

@@ -372,7 +372,7 @@ impl Service {
     /// Returns the properties that the service's table declares for all of its endpoints.
     #[doc(hidden)]
     pub fn properties(&self) -> &'static [Property] {
-        self.entries.first().map_or(&[], |(endpoint, _)| endpoint.table_properties)
+        self.entries.first().map_or(crate::released::properties(self.name), |(endpoint, _)| endpoint.table_properties)
     }
 
     /// Gives the table's properties also to the endpoints that are declared outside the table, such as those of jobs,
@@ -380,7 +380,7 @@ impl Service {
     fn share_properties(&mut self, added: &mut Endpoint) {
         if added.table_properties.is_empty() {
             added.table_properties = self.properties();
-        } else if self.properties().is_empty() {
+        } else if self.properties() == crate::released::properties(self.name) {
             self.entries.iter_mut().for_each(|(known, _)| known.table_properties = added.table_properties);
         }
         assert!(

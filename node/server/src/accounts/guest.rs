@@ -12,10 +12,11 @@ use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Kind};
 
 /// Returns whether a [`Context`] must be added to the endpoint's requests. `Serve` is excluded, because the public
-/// route builds its context.
+/// route builds its context. So is a program's own service, whose field `context` belongs to its callers.
 pub(crate) fn takes_context(endpoint: &Endpoint) -> bool {
     endpoint.kind == Kind::Handler
         && endpoint.name != "Serve"
+        && endpoint.has(Property::BuiltIn)
         && (endpoint.has(Property::HostsCode) || endpoint.has(Property::ManagesPackages))
 }
 
