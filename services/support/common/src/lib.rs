@@ -17,4 +17,6 @@ pub mod prose;
 pub mod records;
 #[doc(hidden)]
 pub mod test_limits;
+#[doc(hidden)]
+pub mod user_tables;
 pub mod versions;
