@@ -31,6 +31,11 @@ pub enum Property {
     RunsActor,
     /// A call makes the code of a workflow run, now or later.
     RunsWorkflow,
+    /// If the field is null or empty, the call acts on everything or on a default. Such a value is reported, and is
+    /// refused if the sender has edition 2027.
+    NeverEmpty(&'static str),
+    /// The same also applies if the field is left out, as an undefined value of JavaScript is.
+    NeverOmitted(&'static str),
 
     // Who may call.
     /// The table is one of ours, so its endpoints can be granted only if they say so.
