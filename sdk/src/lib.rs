@@ -37,6 +37,8 @@ pub mod runtime;
 mod sandbox;
 mod scan;
 pub mod schedule;
+#[doc(hidden)]
+pub mod screen;
 mod seal;
 mod section;
 mod send;

@@ -65,6 +65,11 @@ pub enum Property {
     /// The same, and the audit log records each such call.
     AuditedRestoreStep,
 
+    // How a request is read.
+    /// JSON callers reach the endpoint's extensions only where the addressed data has an edition after 2026. Elsewhere
+    /// their new fields stay unknown ones.
+    NeedsEdition,
+
     // What the code of a package may ask for.
     /// Each installation has its own data in the service.
     InPackages,

@@ -18,9 +18,10 @@ mod types;
 pub use check::check;
 
 use crate::coerce::{Coercer, Origin};
+use crate::endpoint::property::Property;
 use crate::error::reasons;
 use crate::unknown::{self, Strictness};
-use crate::{Endpoint, Error, Format, Kind, exact};
+use crate::{Endpoint, Error, Format, Kind, Reason, exact};
 use serde_json::Value;
 
 /// A released endpoint and its extensions, if it has any: everything that JSON callers reach under one name.
@@ -44,6 +45,28 @@ impl Versions {
         let version =
             |endpoint: &Endpoint| Version { endpoint: endpoint.clone(), request: Coercer::of(&(endpoint.request)()) };
         Versions { versions: endpoints.into_iter().map(version).collect() }
+    }
+
+    /// Leaves out the extensions that need an edition.
+    #[doc(hidden)]
+    pub fn without_edition(mut self) -> Versions {
+        if self.released().has(Property::NeedsEdition) {
+            self.versions.truncate(1);
+        }
+        self
+    }
+
+    /// Returns whether a request has neither [unknown](Versions::unknown_fields) nor [empty](Versions::empty_fields)
+    /// fields.
+    #[doc(hidden)]
+    pub fn is_plain(&self, request: &Value, never_empty: &[(&str, Reason)]) -> bool {
+        unknown::is_plain(&self.newest_version().request, request, never_empty)
+    }
+
+    /// Returns the path and the reason of each of these fields that the request gives as null or as empty text.
+    #[doc(hidden)]
+    pub fn empty_fields(&self, request: &Value, never_empty: &[(&str, Reason)]) -> Vec<(String, Reason)> {
+        unknown::empty_fields(&self.newest_version().request, request, never_empty)
     }
 
     /// Returns the released endpoint.

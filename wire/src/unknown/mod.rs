@@ -25,7 +25,7 @@ pub use crate::names::has_destructive_verb;
 use crate::coerce::Coercer;
 use crate::coerce::shape::{Message, Shape};
 use crate::error::reasons;
-use crate::{Endpoint, Error, names};
+use crate::{Endpoint, Error, Reason, names};
 use serde_json::{Map, Value};
 use targets::Targets;
 
@@ -54,6 +54,17 @@ struct Object<'a> {
 impl<'a> Object<'a> {
     fn has_unknown(self) -> bool {
         self.given.keys().any(|name| self.message.field(name).is_none())
+    }
+
+    fn has_ignored(self) -> bool {
+        self.has_unknown() || self.overruled().next().is_some()
+    }
+
+    /// Returns those of the `listed` fields that are given as null or as empty text.
+    fn empty(self, listed: &'a [(&'a str, Reason)]) -> impl Iterator<Item = (&'a str, Reason)> {
+        let empty = self.given.iter().filter(|(_, value)| value.is_null() || value.as_str() == Some(""));
+        let fields = empty.filter_map(move |(name, _)| self.message.field(name));
+        fields.filter_map(move |field| listed.iter().find(|(name, _)| *name == field.name).copied())
     }
 
     /// Returns the names whose values coercion drops in favour of another spelling of the same field. It prefers the
@@ -90,6 +101,9 @@ pub(crate) fn check(
         _ => None,
     };
     visit(schema, schema.root(), request, &Path::Root, &mut |object, path| {
+        if !object.has_ignored() {
+            return Ok(());
+        }
         let targets = Targets::of(endpoint, schema, object, matches!(path, Path::Root));
         let unknown = || object.given.iter().filter(|(name, _)| object.message.field(name).is_none());
         let refuse = |name: &str, advice: String| {
@@ -127,7 +141,23 @@ pub(crate) fn check(
     Ok(ignored)
 }
 
-/// Calls `found` for each object in `value` that has an unknown or overruled field.
+pub(crate) fn is_plain(schema: &Coercer, request: &Value, never_empty: &[(&str, Reason)]) -> bool {
+    let mut stop = |object: Object, _: &Path| {
+        if object.has_ignored() || object.empty(never_empty).next().is_some() { Err(Error::default()) } else { Ok(()) }
+    };
+    visit(schema, schema.root(), request, &Path::Root, &mut stop).is_ok()
+}
+
+pub(crate) fn empty_fields(schema: &Coercer, request: &Value, never_empty: &[(&str, Reason)]) -> Vec<(String, Reason)> {
+    let mut found = std::collections::BTreeMap::new();
+    let _ = visit(schema, schema.root(), request, &Path::Root, &mut |object, path| {
+        found.extend(object.empty(never_empty).map(|(name, reason)| (path.to(name), reason)));
+        Ok(())
+    });
+    found.into_iter().collect()
+}
+
+/// Calls `found` for each object in `value` that has declared fields.
 fn visit(
     schema: &Coercer,
     shape: &Shape,
@@ -137,10 +167,7 @@ fn visit(
 ) -> Result<(), Error> {
     match (schema.bare(shape), value) {
         (Shape::Message(message), Value::Object(given)) => {
-            let object = Object { message, given };
-            if object.has_unknown() || object.overruled().next().is_some() {
-                found(object, path)?;
-            }
+            found(Object { message, given }, path)?;
             given.iter().try_for_each(|(name, value)| match message.field(name) {
                 Some(field) => visit(schema, &field.shape, value, &Path::Field(path, &field.name), found),
                 None => Ok(()),
