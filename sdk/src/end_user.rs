@@ -185,7 +185,8 @@ impl Service {
     /// Opens an endpoint of any kind except a stream to end users, whose calls run `f` in place of the endpoint's own
     /// function. `f` acts with all rights of the account, so it must check that the user may do what they ask for.
     ///
-    /// Register the endpoint first. If it has extensions, `R` is the request of the newest one.
+    /// Register the endpoint first. If it has extensions, the newest one needs a function, which also serves the
+    /// versions that have none of their own.
     pub fn user_handler<R, F, Fut>(self, audience: Audience, f: F) -> Service
     where
         R: Request,
@@ -222,7 +223,7 @@ impl Service {
     fn add_user_entry(mut self, entry: UserEntry, run: Run) -> Service {
         let name = entry.public.name;
         assert!(self.run(name).is_some_and(|(known, _)| !known.internal), "register the public endpoint {name} first");
-        let is_new = self.user_entry(entry.public.public_name()).is_none();
+        let is_new = self.user_entries.iter().all(|known| known.public.name != name);
         assert!(is_new, "{} is opened to end users twice", entry.public.public_name());
         self.user_entries.push(entry.clone());
         self.add(entry.internal, run)
@@ -231,7 +232,16 @@ impl Service {
     /// Returns the end-user registration of the endpoint with this public name, or `None` if the endpoint is closed to
     /// end users.
     pub fn user_entry(&self, name: &str) -> Option<&UserEntry> {
-        self.user_entries.iter().find(|entry| entry.public.public_name() == name)
+        let versions = self.user_entries.iter().filter(|entry| entry.public.public_name() == name);
+        versions.max_by_key(|entry| entry.public.since)
+    }
+
+    /// Returns the registration that serves one version of an endpoint: the oldest that has all its fields.
+    #[doc(hidden)]
+    pub fn user_entry_of(&self, called: &Endpoint) -> Option<&UserEntry> {
+        let name = called.public_name();
+        let fits = |entry: &&UserEntry| entry.public.public_name() == name && entry.public.since >= called.since;
+        self.user_entries.iter().filter(fits).min_by_key(|entry| entry.public.since).or_else(|| self.user_entry(name))
     }
 }
 

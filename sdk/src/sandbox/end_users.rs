@@ -27,11 +27,11 @@ impl Sandbox {
 
     fn user_call<R: Request>(&self, user: &EndUser, request: R) -> Result<(UserEntry, Bytes)> {
         let (public, mut body) = (Endpoint::of::<R>(), encode(&request)?);
-        let entry = self.lock().service.user_entry(public.public_name()).cloned();
+        let entry = self.lock().service.user_entry_of(&public).cloned();
         let entry = entry.ok_or_else(|| end_user::closed(&public))?;
         entry.admit(user)?;
         public.check(&body)?;
-        // The function takes the newest version of the request, which has every field of the older ones.
+        // The function may take a newer version of the request, which has every field of the older ones.
         if entry.public.name != public.name {
             body = (entry.public.request_from_json)((public.request_to_json)(&body)?)?;
         }

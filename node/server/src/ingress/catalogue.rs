@@ -16,7 +16,7 @@ use wire::{Endpoint, Error, Format};
 /// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
     services: LookupMap<&'static str, LookupMap<&'static str, Entry>>,
-    /// The endpoints that are open to end users, by service and public name.
+    /// The endpoints that are open to end users, by service and name of the version.
     user_entries: LookupMap<(&'static str, &'static str), Arc<UserEntry>>,
     /// For each endpoint whose calls may belong in the audit log, the position of its service in `definitions`.
     audited: LookupMap<(&'static str, &'static str), usize>,
@@ -55,8 +55,8 @@ impl Catalogue {
         by_name.insert(crate::accounts::SERVICE, entries(registry));
         let user_entries = services
             .iter()
-            .flat_map(|service| service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)))
-            .map(|entry| ((entry.public.service, entry.public.public_name()), callable_entry(entry)))
+            .flat_map(|service| service.endpoints().filter_map(|called| Some((called, service.user_entry_of(called)?))))
+            .map(|(called, entry)| ((called.service, called.name), callable_entry(entry)))
             .collect();
         let audited = (services.iter().enumerate())
             .flat_map(|(at, service)| service.audited_endpoints().map(move |name| ((service.name(), name), at)))
@@ -89,7 +89,7 @@ impl Catalogue {
 
     /// Returns the entry through which end users can call an endpoint, or `None` if the endpoint is closed to them.
     pub(crate) fn user_entry(&self, endpoint: &Endpoint) -> Option<&Arc<UserEntry>> {
-        self.user_entries.get(&(endpoint.service, endpoint.public_name()))
+        self.user_entries.get(&(endpoint.service, endpoint.name))
     }
 
     /// Finds an endpoint by its exact service and endpoint names. It does not find extensions, which are the later

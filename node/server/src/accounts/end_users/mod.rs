@@ -50,7 +50,7 @@ impl UserProof {
 
 /// Runs a call with the endpoint's end-user function.
 pub(crate) async fn run(inside: &dyn Dispatch, entry: &UserEntry, user: EndUser, call: Call) -> Result<Answer, Error> {
-    // The function takes the newest version of the request, which has every field of the older ones.
+    // The function may take a newer version of the request, which has every field of the older ones.
     let (called, newest) = (call.endpoint.clone(), &entry.public);
     let is_older = called.name != newest.name;
     if is_older && called.kind == Kind::Stream {
