@@ -56,6 +56,8 @@ pub enum Property {
     AlsoAllowedWith(&'static [&'static str]),
     /// A scope or grant that names this other endpoint of the service also allows a call, which can do no more.
     AlsoAllowedBy(&'static str),
+    /// The extensions of the write can return stored data, so their callers must also be allowed this read.
+    ExtensionsNeed(&'static str),
     /// The endpoint of `account` does not need `admin`, as the others do.
     SelfService,
     /// MCP clients are told to ask their user before a call, although it only reads.

@@ -113,6 +113,17 @@ impl Route {
 
     /// Fails unless a caller with these scopes may call a built-in endpoint.
     pub fn allow(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
+        for property in endpoint.properties().filter(|_| endpoint.extends.is_some()) {
+            if let Property::ExtensionsNeed(name) = property {
+                let mut read = endpoint.clone();
+                (read.name, read.extends, read.reads) = (name, None, true);
+                self.allow_alone(scopes, &read)?;
+            }
+        }
+        self.allow_alone(scopes, endpoint)
+    }
+
+    fn allow_alone(&self, scopes: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         let (service, name) = (endpoint.service, endpoint.public_name());
         match (&self.code, &self.target) {
             (_, Target::Endpoint(_)) if runs_main(endpoint) => Ok(()),
