@@ -244,6 +244,6 @@ fn field_name(name: &str) -> String {
         out.extend(letter.to_lowercase());
     }
     let keywords =
-        ["as", "async", "fn", "for", "if", "in", "let", "loop", "match", "mod", "move", "ref", "type", "use"];
+        ["as", "async", "fn", "for", "if", "in", "let", "loop", "match", "mod", "move", "ref", "type", "use", "where"];
     if keywords.contains(&out.as_str()) { format!("r#{out}") } else { out }
 }
