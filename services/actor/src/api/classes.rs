@@ -2,7 +2,7 @@
 
 use super::{ANY_CLASS, CLASS, CLASS_PATTERN, METHODS, NUMBER, VERSION, WORD};
 use service_support_guest::gateway::Context;
-use service_support_guest::settings::{ENV, MEMORY, SCOPES, TIMEOUT};
+use service_support_guest::settings::{EDITION, ENV, MEMORY, RELEASE, SCOPES, TIMEOUT};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
 use wire::{Rfc3339, api_types};
@@ -36,6 +36,10 @@ api_types! {
         pub created: Rfc3339,
         /// When it was last changed.
         pub updated: Rfc3339,
+        /// The edition, or 0 for the default, which is 2026.
+        pub edition: i32,
+        /// The release that its writes carry, if it has one.
+        pub release: String,
     }
 
     /// Creates or updates the classes that a script exports, or a class that workers run.
@@ -70,6 +74,12 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 
     /// The deployed classes.

@@ -8,7 +8,7 @@ use super::{Class, Event, KEY, METHODS, Message, NUMBER, Outcome, Problem, Servi
 use super::{STATE, TEXT, VALUE, VERSION, WORD};
 use service_support_guest::code::{Code, OFFSET};
 use service_support_guest::logs::{LINES, LogLine};
-use service_support_guest::settings::{SCOPES, Settings};
+use service_support_guest::settings::{EDITION, RELEASE, SCOPES, Settings};
 use wire::limits::Bound;
 use wire::{Json, api_types};
 
@@ -334,6 +334,12 @@ api_types! {
         /// How long to reserve the next turn for a worker, or 0 to queue the actor instead. It needs format 6.
         #[schemars(transform = VERSION.on())]
         pub reserve_seconds: u32,
+        /// The edition of the code that makes the turn's calls.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release of that code.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 
     /// The result of a commit.
@@ -401,6 +407,10 @@ api_types! {
         pub chain: Chain,
         /// The trace context of the message that made the call.
         pub trace: String,
+        /// The edition of the code that made it.
+        pub edition: i32,
+        /// The release of that code.
+        pub release: String,
     }
 
     /// Ends a call to a service, and posts its reply.

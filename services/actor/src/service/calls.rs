@@ -93,7 +93,8 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         time: CALL_TIME,
         ..load::guest_call(&job, split(&entity).0)
     };
-    let (reply, ignored) = load::gateway(&job)?.call_and_report(call).await;
+    let sender = sdk::screen::Sender::parse(pending.edition, &pending.release)?;
+    let (reply, ignored) = load::gateway(&job)?.call_as(sender, call).await;
     let answer = match reply.map_err(wire::failed_at::FailedAt::strip) {
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later.

@@ -66,6 +66,7 @@ impl Deployed for ClassRecord {
     fn show(&mut self, tx: &Tx, version: &StoredVersion) -> Result<()> {
         let (shown, settings) = (&mut self.shown, open_settings(tx, &version.settings)?);
         let (limits, Shape { methods, open, state_version, .. }) = (settings.limits(), version.shape.clone());
+        (shown.edition, shown.release) = (settings.edition, settings.release);
         (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
         (shown.runtime, shown.scopes, shown.digest) =
             (settings.runtime, settings.scopes, Code::of(&version.code).digest);

@@ -92,7 +92,7 @@ pub fn apply_ahead(tx: &mut Tx, record: &mut Record, req: ApplyRequest, queued: 
     }
     if has_effects(queued, outcome) {
         store_state(tx, record, &req)?;
-        apply_effects(tx, record, &queued.chain, outcome, &req.scopes)?;
+        apply_effects(tx, record, &queued.chain, outcome, &req)?;
     }
     (record.code, record.revision, record.updated) = (req.code, tx.new_id(), tx.now());
     Ok(req.outcomes.into_iter().next().map(|outcome| for_caller(outcome.result, outcome.error)))
@@ -139,15 +139,13 @@ fn store_state(tx: &mut Tx, record: &mut Record, req: &ApplyRequest) -> Result<(
     Ok(())
 }
 
-fn succeed(tx: &mut Tx, record: &mut Record, req: ApplyRequest, messages: Vec<Queued>) -> Result<()> {
+fn succeed(tx: &mut Tx, record: &mut Record, mut req: ApplyRequest, messages: Vec<Queued>) -> Result<()> {
     if messages.iter().zip(&req.outcomes).any(|(queued, outcome)| has_effects(queued, outcome)) {
         store_state(tx, record, &req)?;
     }
-    for (queued, outcome) in messages.into_iter().zip(req.outcomes) {
+    for (queued, outcome) in messages.into_iter().zip(std::mem::take(&mut req.outcomes)) {
         if has_effects(&queued, &outcome) {
-            trace::with(trace::parse(&queued.trace), || {
-                apply_effects(tx, record, &queued.chain, &outcome, &req.scopes)
-            })?;
+            trace::with(trace::parse(&queued.trace), || apply_effects(tx, record, &queued.chain, &outcome, &req))?;
         }
         finish(tx, record, queued, outcome.result, outcome.error)?;
     }
@@ -171,7 +169,7 @@ fn finish(tx: &mut Tx, record: &mut Record, queued: Queued, result: Json, error:
     }
 }
 
-fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outcome, scopes: &[String]) -> Result<()> {
+fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outcome, req: &ApplyRequest) -> Result<()> {
     let (own, other) = next_links(tx.key(), chain, outcome).unwrap_or_default();
     for outgoing in &outcome.sends {
         let chain = if is_to(tx.key(), outgoing) { &own } else { &other };
@@ -184,7 +182,9 @@ fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outc
         let call = PendingCall {
             id: tx.new_id(),
             call: call.clone(),
-            scopes: scopes.into(),
+            scopes: req.scopes.clone(),
+            edition: req.edition,
+            release: req.release.clone(),
             chain: other.clone(),
             trace: trace::save(&*tx),
         };

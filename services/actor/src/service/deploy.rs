@@ -85,6 +85,7 @@ fn settings(cx: &Cx, req: &DeployRequest, runtime: &str, kind: Kind, old: Option
         None if is_worker => Settings::default().timeout(timeout),
         None => Settings::default().timeout(timeout).scopes(scopes_for(&[], &req.context)),
     };
+    settings.set_edition(cx, req.edition, &req.release)?;
     settings.update(req.env_vars.clone(), &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
         *setting = if new == 0 { *setting } else { new.unsigned_abs() };

@@ -34,6 +34,7 @@ use crate::api::*;
 use sdk::Service;
 use sdk::end_user::Audience;
 use service_support_guest::deployments::{BUILD_LOG, CONTENT, LOG};
+use wire::edition::BAD_EDITION;
 
 /// Returns the `actor` service.
 pub fn service() -> Service {
@@ -143,7 +144,7 @@ pub fn service() -> Service {
         .user_handler(Audience::SignedIn, presence::signal_as_user)
         .user_stream(Audience::SignedIn, watch::watch_as_user)
         // `Call` declares no error reasons, because each class chooses the reasons of its own refusals.
-        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_CODE, BUSY])
+        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_EDITION, BAD_CODE, BUSY])
         .refuses::<SendRequest>(&[CLASS_NOT_FOUND, INBOX_FULL])
         .refuses::<WatchRequest>(&[CLASS_NOT_FOUND])
         .refuses::<InspectRequest>(&[NOT_FOUND])

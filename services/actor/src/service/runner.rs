@@ -230,6 +230,7 @@ async fn run_turn(cx: &Cx, entity: &str, known: Option<(Arc<Loaded>, String)>, c
         Some(loaded) => {
             let (ran, _) = spans::run_script(cx, &loaded, &turn, &causes).await?;
             (request.code, request.scopes) = (loaded.revision.clone(), loaded.settings.scopes.clone());
+            (request.edition, request.release) = (loaded.settings.edition, loaded.settings.release.clone());
             ran
         }
     };

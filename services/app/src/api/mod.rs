@@ -15,7 +15,7 @@ use service_support_guest::code::{OFFSET, PIECE, Piece};
 use service_support_guest::directory::{Claimed, normal};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpResponse, Owned};
-use service_support_guest::settings::{ENV, SCOPES, WORD};
+use service_support_guest::settings::{EDITION, ENV, RELEASE, SCOPES, WORD};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Bytes, Format, Rfc3339, api_types, endpoints};
@@ -126,6 +126,10 @@ api_types! {
         pub scopes: Vec<String>,
         /// The script, if the app was deployed from `source`. Only `Get` returns it.
         pub source: String,
+        /// The edition, or 0 for the default, which is 2026.
+        pub edition: i32,
+        /// The release that its writes carry, if it has one.
+        pub release: String,
     }
 
     /// Creates an app from a git repository, an uploaded archive or a script.
@@ -166,6 +170,12 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// The edition, 2026 or 2027. The default is 2026.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 
     /// The deployment has started.
@@ -207,6 +217,12 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 
     /// The deployment has started.

@@ -42,6 +42,7 @@ async fn create(cx: &Cx, name: String, req: RunRequest) -> Result<App> {
         origin: Origin { repo: req.repo, branch: req.branch, path: req.path, ..Origin::default() },
         ..StoreRequest::default()
     };
+    change.settings.set_edition(cx, req.edition, &req.release)?;
     check(cx, &req.context, &mut change)?;
     change.id = ids::claim_for(cx, &change.name).await?;
     inner::call(cx, change).await
@@ -53,6 +54,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
         return Ok(UpdateResponse {});
     }
     let Loaded { app, mut settings, origin, revision, .. } = old;
+    settings.set_edition(&cx, req.edition, &req.release)?;
     settings.update(req.env_vars, &req.scopes, &req.context);
     let keeps_origin =
         count_sources(&req.repo, &req.upload, &req.source)? == 0 || req.repo == origin.repo && !req.repo.is_empty();

@@ -25,6 +25,7 @@ use service_support_guest::directory::REGIONS;
 use service_support_guest::site::DOMAIN;
 use service_support_guest::{replies, visit};
 use service_support_source::repo;
+use wire::edition::BAD_EDITION;
 
 /// Returns the `app` service.
 pub fn service() -> Service {
@@ -84,8 +85,17 @@ pub fn service() -> Service {
             .query(ids::locate)
             .handler(serve::serve)
             .job(build::build)
-            .refuses::<RunRequest>(&[MISSING_NAME, BAD_NAME, ALREADY_EXISTS, BAD_SOURCE, BAD_REGION, BAD_REPO, BAD_ENV])
-            .refuses::<UpdateRequest>(&[MISSING_NAME, NOT_FOUND, BAD_SOURCE, BAD_REPO, BAD_ENV, BUSY])
+            .refuses::<RunRequest>(&[
+                MISSING_NAME,
+                BAD_NAME,
+                ALREADY_EXISTS,
+                BAD_SOURCE,
+                BAD_REGION,
+                BAD_REPO,
+                BAD_ENV,
+                BAD_EDITION,
+            ])
+            .refuses::<UpdateRequest>(&[MISSING_NAME, NOT_FOUND, BAD_SOURCE, BAD_REPO, BAD_ENV, BAD_EDITION, BUSY])
             .refuses::<GetRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<StatusRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<DeleteRequest>(&[MISSING_NAME])

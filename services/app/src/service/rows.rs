@@ -67,7 +67,9 @@ impl Deployed for Record {
 
     fn show(&mut self, tx: &Tx, version: &StoredVersion) -> Result<()> {
         let (shown, Origin { repo, branch, path, .. }) = (&mut self.shown, version.origin.clone());
-        (shown.repo, shown.branch, shown.path, shown.scopes) = (repo, branch, path, version.open_settings(tx)?.scopes);
+        let settings = version.open_settings(tx)?;
+        (shown.edition, shown.release) = (settings.edition, settings.release);
+        (shown.repo, shown.branch, shown.path, shown.scopes) = (repo, branch, path, settings.scopes);
         Ok(())
     }
 

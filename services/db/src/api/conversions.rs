@@ -4,6 +4,8 @@ use super::*;
 
 /// A migration is changing the table. Build the write again once the new release is live.
 pub const MIGRATING: Reason = Reason::unavailable("migrating");
+/// A migration has converted the table since the page or the code that makes this write was pushed.
+pub const OUTDATED_RELEASE: Reason = Reason::conflict("outdated_release");
 
 const NAME: Bound = Bound::bytes(0, 512);
 pub(super) const CONVERTED: Bound = Bound::items(0, 1000);
@@ -26,6 +28,8 @@ pub enum ConversionStep {
     Cancel,
     /// Makes a finished conversion that fills fields follow writes again, because the old code is coming back.
     Reopen,
+    /// Makes `release` the oldest one of its project that may write to the table.
+    Admit,
 }
 
 api_types! {
@@ -47,6 +51,9 @@ api_types! {
         /// For `store`, the results for the records that `ReadConversion` returned, in the same order.
         #[schemars(transform = CONVERTED.on())]
         pub records: Vec<ConvertedRecord>,
+        /// For `admit`, a project and a number, such as `shop/3`. The number 0 admits all of its releases.
+        #[schemars(transform = NAME.on())]
+        pub release: String,
     }
 
     /// The changes to one record.
@@ -108,7 +115,7 @@ api_types! {
         /// The name of the table, such as `shop/orders`.
         #[schemars(transform = NAMED.on())]
         pub table: String,
-        /// The name of the conversion. Without it, only `held` and `switched_ms_ago` are set.
+        /// The name of the conversion. Without it, only `held`, `switched_ms_ago` and `releases` are set.
         #[schemars(transform = NAME.on())]
         pub name: String,
         /// Return only the records after this position.
@@ -134,5 +141,7 @@ api_types! {
         pub held: bool,
         /// The time since the last `switch` of the table, or 0 if there was none.
         pub switched_ms_ago: i64,
+        /// The oldest release that may write to the table, for each project that has set one.
+        pub releases: Vec<String>,
     }
 }

@@ -177,6 +177,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     since(Format::V7) {
         [Grantable, ChangesDefinitions]
         Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
+        internal Query ReadTerms(ReadTermsRequest) -> Terms, key(of_database, "database");
     }
 
     since(Format::V6) {

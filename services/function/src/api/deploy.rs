@@ -80,6 +80,12 @@ api_types! {
         /// The longest back-off in milliseconds. The default is one hour.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: i32,
+        /// The edition, 2026 or 2027. The default is 2026.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 
     /// The new function.
@@ -147,6 +153,12 @@ api_types! {
         /// The longest back-off in milliseconds. 0 means the default.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: Option<i32>,
+        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 
     /// The new version is stored.

@@ -16,7 +16,7 @@ use service_support_guest::directory::{Claimed, normal};
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{BODY_BYTES_MAX, HttpResponse, Owned};
 use service_support_guest::logs::{LogLines, NUMBER};
-use service_support_guest::settings::{ENV, LONG_TIMEOUT, MEMORY, SCOPES, WORD};
+use service_support_guest::settings::{EDITION, ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES, WORD};
 use std::collections::BTreeMap;
 use wire::Format;
 use wire::limits::Bound;
@@ -153,6 +153,10 @@ api_types! {
         pub max_backoff_ms: i32,
         /// The full name of its group in the `event` service, such as `function:pay`, if it has one.
         pub consumer_group: String,
+        /// The edition, or 0 for the default, which is 2026.
+        pub edition: i32,
+        /// The release that its writes carry, if it has one.
+        pub release: String,
     }
 
     /// Calls a function with a JSON object.

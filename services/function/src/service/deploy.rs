@@ -40,7 +40,7 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         return Err(BAD_SOURCE.because("Missing source or repo"));
     }
     let region = checked_region(req.region)?;
-    let settings = Settings::default()
+    let mut settings = Settings::default()
         .runtime(normal(&req.runtime))
         .entrypoint(or(req.entrypoint, name))
         .env(req.env_vars)
@@ -49,6 +49,7 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         .memory(req.memory.unsigned_abs())
         .end_users(req.end_users)
         .respond_early(req.respond_early);
+    settings.set_edition(cx, req.edition, &req.release)?;
     let change = StoreRequest {
         name: name.into(),
         upload: req.upload,
@@ -80,6 +81,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     settings.entrypoint = or(req.entrypoint, &settings.entrypoint);
     settings.end_users = req.end_users.unwrap_or(settings.end_users);
     settings.respond_early = req.respond_early.unwrap_or(settings.respond_early);
+    settings.set_edition(&cx, req.edition, &req.release)?;
     settings.update(req.env_vars, &req.scopes, &req.context);
     for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
         *setting = if new == 0 { *setting } else { new.unsigned_abs() };

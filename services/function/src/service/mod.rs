@@ -21,6 +21,7 @@ use service_support_guest::deployments::{BUILD_LOG, CONTENT, ID, LOG};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
 use service_support_guest::{replies, visit};
+use wire::edition::BAD_EDITION;
 
 const CHANGE_ERRORS: &[Reason] = &[
     MISSING_NAME,
@@ -31,6 +32,7 @@ const CHANGE_ERRORS: &[Reason] = &[
     BAD_REGION,
     BAD_RUNTIME,
     BAD_ENV,
+    BAD_EDITION,
     BAD_SCHEDULE,
     BAD_TRIGGER,
     BAD_REPO,
@@ -46,6 +48,7 @@ const CALL_ERRORS: &[Reason] = &[
     NOT_DEPLOYED,
     TOO_DEEP,
     BAD_ENV,
+    BAD_EDITION,
     BAD_CODE,
     FAILED,
     LIMIT_EXCEEDED,

@@ -67,6 +67,7 @@ impl Deployed for Record {
         (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
         (shown.end_users, shown.respond_early) = (settings.end_users, settings.respond_early);
         (shown.runtime, shown.entrypoint, shown.scopes) = (settings.runtime, settings.entrypoint, settings.scopes);
+        (shown.edition, shown.release) = (settings.edition, settings.release);
         (shown.repo, shown.branch, shown.subfolder, shown.region) = (repo, branch, subfolder, region);
         Ok(())
     }

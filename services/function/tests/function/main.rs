@@ -304,3 +304,22 @@ fn respond_early_needs_format_5_and_is_stored_per_version() {
     sandbox.call(RollbackRequest::default().name("hello".into()).version(1).context(holding(&["admin"]))).unwrap();
     assert!(!described(&sandbox).respond_early);
 }
+
+#[test]
+fn the_edition_needs_format_7_and_is_stored_per_version() {
+    let (sandbox, _) = sandbox();
+    let shown = || (described(&sandbox).edition, described(&sandbox).release);
+    sandbox.set_format(wire::Format::V6);
+    assert_eq!(sandbox.call(script("one").edition(2027)).unwrap_err().reason, "upgrade_pending");
+    sandbox.call(script("one").edition(2026).release("v1.2".into())).unwrap();
+    assert_eq!(shown(), (0, String::new()));
+    sandbox.set_format(wire::Format::V7);
+    assert_eq!(sandbox.call(change("two").edition(2028)).unwrap_err().reason, "bad_edition");
+    assert_eq!(sandbox.call(change("two").edition(2027).release("v1.2".into())).unwrap_err().reason, "bad_edition");
+    sandbox.call(change("two").edition(2027).release("shop/3".into())).unwrap();
+    sandbox.call(change("three")).unwrap();
+    sandbox.call(change("four").edition(2026)).unwrap();
+    assert_eq!(shown(), (0, String::new()));
+    sandbox.call(RollbackRequest::default().name("hello".into()).context(holding(&["admin"]))).unwrap();
+    assert_eq!(shown(), (2027, "shop/3".into()));
+}

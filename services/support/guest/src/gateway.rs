@@ -7,6 +7,7 @@ use crate::built_in::DB;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
+use sdk::screen::Sender;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -136,6 +137,16 @@ pub trait Gateway: Send + Sync {
     /// one is asked for.
     fn stream(&self, _call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         Box::pin(async { Err(BAD_BODY.refuse("deployed code cannot open streams on this node")) })
+    }
+    /// Works like [`Gateway::call_and_report`], for code with an edition and a release.
+    #[doc(hidden)]
+    fn call_as(&self, _sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
+        self.call_and_report(call)
+    }
+    /// Works like [`Gateway::stream`], for code with an edition and a release.
+    #[doc(hidden)]
+    fn stream_as(&self, _sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
+        self.stream(call)
     }
     /// Sends a request like [`Cx::open`](sdk::Cx::open), but with a streamed body, of `length` bytes if that is known.
     fn upload(

@@ -322,7 +322,7 @@ impl GuestHost<'_, '_> {
         let sending = async {
             outdated::check(self.cx, &call, self.began).await?;
             let endpoint = [call.service.as_str(), call.endpoint.as_str()].join(".");
-            let (reply, ignored) = gateway(self.cx)?.call_and_report(call).await;
+            let (reply, ignored) = gateway(self.cx)?.call_as(self.settings.sender()?, call).await;
             self.warn_of_ignored(&endpoint, &ignored);
             reply
         };
@@ -471,7 +471,7 @@ impl GuestHost<'_, '_> {
                 self.effects.lock().pass.add(Entry::Incomplete);
                 let (gateway, call) = (gateway(self.cx)?, self.call_of(&service, &endpoint, json));
                 self.warn_of_ignored(&format!("{service}.{endpoint}"), &gateway.ignored_fields(&call));
-                self.streams.open(stream, gateway.stream(call))?
+                self.streams.open(stream, gateway.stream_as(self.settings.sender()?, call))?
             }
             (call, None) => self.fetches.operate(self.effects, &self.streams, stream, call),
         })

@@ -21,6 +21,7 @@ mod built_in;
 pub mod code;
 pub mod deployments;
 pub mod directory;
+mod edition;
 pub mod effects;
 #[doc(hidden)]
 pub mod endpoint;

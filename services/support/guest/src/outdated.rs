@@ -16,11 +16,13 @@ use wire::{Outcome, Reason};
 const GRACE: Duration = Duration::from_secs(2);
 /// The reason with which `db` refuses a write to a table that it holds.
 pub const MIGRATING: Reason = Reason::unavailable("migrating");
+/// The reason with which `db` refuses a write of a release that is older than a conversion of its table.
+const OUTDATED_RELEASE: Reason = Reason::conflict("outdated_release");
 const WRITES: [&str; 5] = ["Create", "Update", "Batch", "Transact", "DeleteWhere"];
 
 /// Returns whether `db` has left a write undone because of a migration.
 pub fn is_held(error: &Error) -> bool {
-    error.is(&MIGRATING) && error.outcome == Outcome::NotRun
+    (error.is(&MIGRATING) || error.is(&OUTDATED_RELEASE)) && error.outcome == Outcome::NotRun
 }
 
 /// Refuses a write if its table has been migrated since `began`.

@@ -40,6 +40,12 @@ pub const TIMEOUT: Bound = Bound::range(0, USUAL_TIME.as_secs() as i64);
 pub const LONG_TIMEOUT: Bound = Bound::range(0, TIME_MAX.as_secs() as i64);
 /// The range of the memory in MiB.
 pub const MEMORY: Bound = Bound::range(0, 256);
+/// The range of an edition's year.
+#[doc(hidden)]
+pub const EDITION: Bound = Bound::range(0, 9999);
+/// The length limit of a release.
+#[doc(hidden)]
+pub const RELEASE: Bound = Bound::bytes(0, sdk::screen::RELEASE_BYTES_MAX);
 
 api_types! {
     /// How one version of a guest runs.
@@ -67,6 +73,12 @@ api_types! {
         /// Whether an HTTP client gets the response as soon as it is ready, while work passed to `waitUntil` continues.
         /// It needs format 5.
         pub respond_early: bool,
+        /// The edition, or 0 for the default, which is 2026.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release that its writes carry, if it has one.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 }
 

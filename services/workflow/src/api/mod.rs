@@ -11,7 +11,7 @@ pub use service_support_guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 
 use service_event::trigger::{ATTEMPTS, BACKOFF, GROUP_KEY};
 use service_support_guest::gateway::Context;
-use service_support_guest::settings::{ENV, LONG_TIMEOUT, MEMORY, SCOPES};
+use service_support_guest::settings::{EDITION, ENV, LONG_TIMEOUT, MEMORY, RELEASE, SCOPES};
 use std::collections::BTreeMap;
 use wire::limits::{Bound, CURSOR_BYTES_MAX};
 use wire::{Format, Json, Reason, Rfc3339, api_types, endpoints};
@@ -112,6 +112,10 @@ api_types! {
         pub backoff_ms: i32,
         /// The longest back-off in milliseconds, or 0 for the default.
         pub max_backoff_ms: i32,
+        /// The edition, or 0 for the default, which is 2026.
+        pub edition: i32,
+        /// The release that its writes carry, if it has one.
+        pub release: String,
     }
 
     /// Creates or updates the workflows that a script exports.
@@ -166,6 +170,12 @@ api_types! {
         /// The longest back-off in milliseconds. The default is one hour.
         #[schemars(transform = BACKOFF.on())]
         pub max_backoff_ms: Option<i32>,
+        /// The edition, 2026 or 2027. Without it, the code keeps its edition and its release.
+        #[schemars(transform = EDITION.on())]
+        pub edition: i32,
+        /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
+        #[schemars(transform = RELEASE.on())]
+        pub release: String,
     }
 
     /// The deployed workflows.

@@ -25,6 +25,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     }
     let deploy = actor::DeployRequest::default().source(source.clone()).runtime(runtime).class(name);
     let deploy = deploy.env_vars(env_vars).scopes(scopes).memory(memory).context(context.clone());
+    let deploy = deploy.edition(req.edition).release(req.release);
     let mut changes = inner::call(cx, runs::PrepareWorkflowsRequest::default().deploy(deploy)).await?.changes;
     // The request of `actor` cannot carry a time limit as long as a step's.
     for change in changes.iter_mut().filter(|_| timeout > 0) {
@@ -148,7 +149,8 @@ fn triggers_of(class: &str) -> ReadTriggersRequest {
 }
 
 fn shown(class: Class, Triggers { schedule, topic, settings, .. }: Triggers) -> Workflow {
-    let Class { name, runtime, version, scopes, timeout, memory, digest, created, updated, .. } = class;
+    let Class { name, runtime, version, scopes, timeout, memory, digest, created, updated, edition, release, .. } =
+        class;
     let name = triggers_of(&name).name;
     let TriggerSettings { group, max_attempts, backoff_ms, max_backoff_ms, .. } = settings;
     Workflow {
@@ -167,5 +169,7 @@ fn shown(class: Class, Triggers { schedule, topic, settings, .. }: Triggers) -> 
         max_attempts,
         backoff_ms,
         max_backoff_ms,
+        edition,
+        release,
     }
 }

@@ -8,6 +8,7 @@ mod triggers;
 
 use crate::api::*;
 use sdk::prelude::*;
+use wire::edition::BAD_EDITION;
 
 /// Returns the `workflow` service. It needs the `actor` service, and `event` for topics.
 pub fn service() -> Service {
@@ -42,7 +43,16 @@ pub fn service() -> Service {
         .command(triggers::advance)
         .job(triggers::fire)
         .job(triggers::consume)
-        .refuses::<DeployRequest>(&[BAD_RUNTIME, BAD_SOURCE, BAD_ENV, BAD_CODE, BAD_SCHEDULE, BAD_TRIGGER, BUSY])
+        .refuses::<DeployRequest>(&[
+            BAD_RUNTIME,
+            BAD_SOURCE,
+            BAD_ENV,
+            BAD_EDITION,
+            BAD_CODE,
+            BAD_SCHEDULE,
+            BAD_TRIGGER,
+            BUSY,
+        ])
         .refuses::<StartRequest>(&[WORKFLOW_NOT_FOUND, INBOX_FULL])
         .refuses::<SignalRequest>(&[RUN_NOT_FOUND, RUN_FINISHED, TOO_MANY_SIGNALS, INBOX_FULL])
         .refuses::<StatusRequest>(&[RUN_NOT_FOUND])

@@ -183,6 +183,7 @@ addressed! {
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;
+    database: ReadTermsRequest;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

@@ -12,6 +12,7 @@ mod pages;
 mod restore;
 mod sql;
 mod survey;
+mod terms;
 mod watchers;
 
 pub use databases::*;
@@ -21,6 +22,7 @@ pub use pages::*;
 pub use restore::*;
 pub use sql::*;
 pub use survey::*;
+pub use terms::*;
 pub use watchers::*;
 
 use super::*;

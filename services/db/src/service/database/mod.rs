@@ -59,6 +59,7 @@ pub mod schema;
 pub mod schema_change;
 mod schema_parser;
 mod schema_syntax;
+mod screen;
 mod shape;
 mod shortcut;
 pub mod submit;
@@ -159,6 +160,8 @@ pub fn register(service: Service) -> Service {
         .query(|view, req| routing::by_kind(view, req, interests::interests, watchers::interests))
         .query(|view, req| routing::by_kind(view, req, interests::fingerprints, watchers::fingerprints))
         .command(migrations::record)
+        .query(screen::read_terms)
+        .screened(&screen::SCREEN)
         .user_handler(Audience::Anybody, submit::user_transact)
         .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, wire::edition::BAD_EDITION, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)

@@ -15,8 +15,10 @@ pub struct Policy {
     pub typed_values: bool,
     /// A default also applies to the stored records.
     pub defaults_backfill: bool,
-    /// A request with an unknown field is refused.
+    /// A JSON request with an unknown field, or with an empty id or condition, is refused.
     pub refuses_unknown_fields: bool,
+    /// Code and pages cannot use standalone tables. The edition of the caller selects this rule.
+    pub needs_declared_tables: bool,
     /// Null and missing values sort last in both directions.
     pub nulls_last: bool,
     /// Only imports may supply the times that `db` stamps.
@@ -39,6 +41,7 @@ impl Policy {
             typed_values: since_2027,
             defaults_backfill: since_2027,
             refuses_unknown_fields: since_2027,
+            needs_declared_tables: since_2027,
             nulls_last: since_2027,
             protects_stamps: since_2027,
             null_totals: since_2027,

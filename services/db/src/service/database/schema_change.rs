@@ -97,7 +97,10 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
             }
         }
         let before = old.and_then(|old| old.tables.get(&table.name));
-        if !table.topic.is_empty() && before.is_none_or(|before| before.topic != table.topic) {
+        if !schema.policy.topics_need_scope
+            && !table.topic.is_empty()
+            && before.is_none_or(|before| before.topic != table.topic)
+        {
             warnings.push(format!(
                 "tables.{}.topic: whoever may write to the table now publishes to {:?}, even without the scope event",
                 table.name, table.topic

@@ -78,7 +78,8 @@ impl Schema {
         }
         let policy = Policy::of(source.edition);
         let types = field_types::compile(&source.tables);
-        let mut parser = Parser { source: &source, policy, types, declared, warnings: vec![], patterns: BTreeSet::new() };
+        let mut parser =
+            Parser { source: &source, policy, types, declared, warnings: vec![], patterns: BTreeSet::new() };
         let (mut lookups, mut tables) = (BTreeMap::new(), BTreeMap::new());
         for (name, text) in &source.lookups {
             lookups.insert(name.clone(), parser.lookup(name, text)?);

@@ -51,7 +51,9 @@ pub fn references_as_text(table: &TableSchema, data: &mut Data) {
 }
 
 fn is_numeric_id(table: &TableSchema, name: &str, value: &Value) -> bool {
-    table.policy.typed_values && value.is_number() && table.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId)
+    table.policy.typed_values
+        && value.is_number()
+        && table.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId)
 }
 
 /// Returns a write with the names and values that are stored. `readable` returns the stored record if the caller may

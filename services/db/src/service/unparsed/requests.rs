@@ -29,28 +29,31 @@ macro_rules! read_struct {
 
 pub fn read(text: &str) -> Option<Vec<u8>> {
     let request = read_struct!(text, ReadV3Request {
-        table: plain, id: plain, query: plain, offset: plain, limit: plain, order_by or "orderBy": plain, order: plain,
+        table: plain, id: not_empty, query: plain, offset: plain, limit: plain, order_by or "orderBy": plain, order: plain,
         cursor: plain, fields: plain, params: object, expand: plain,
     });
     encode(&request).ok()
 }
 
 pub fn create(text: &str) -> Option<Vec<u8>> {
-    let request = read_struct!(text, Create { table: plain, record: printed, id: plain });
+    let request = read_struct!(text, Create { table: plain, record: printed, id: not_empty });
     encode(&request).ok()
 }
 
 pub fn update(text: &str) -> Option<Vec<u8>> {
     let request = read_struct!(
         text,
-        Update { table: plain, id: plain, record: printed, unset: plain, upsert: plain, if_version: version }
+        Update { table: plain, id: not_empty, record: printed, unset: plain, upsert: plain, if_version: version }
     );
     encode(&request).ok()
 }
 
 pub fn batch(text: &str) -> Option<Vec<u8>> {
     fn write(text: &str) -> Option<Write> {
-        Some(read_struct!(text, Write { op: operation, id: plain, record: printed, unset: plain, if_version: version }))
+        Some(read_struct!(
+            text,
+            Write { op: operation, id: not_empty, record: printed, unset: plain, if_version: version }
+        ))
     }
     let writes_of = |text| list(text, write);
     let request = read_struct!(text, Batch { table: plain, writes: writes_of });
@@ -64,7 +67,7 @@ pub fn transact(text: &str) -> Option<Vec<u8>> {
             TableWrite {
                 op: operation,
                 table: plain,
-                id: plain,
+                id: not_empty,
                 record: printed,
                 unset: plain,
                 if_version: version,
@@ -85,6 +88,11 @@ fn list<T>(text: &str, read: fn(&str) -> Option<T>) -> Option<Vec<T>> {
 
 fn plain<T: DeserializeOwned>(text: &str) -> Option<T> {
     serde_json::from_str(text).ok()
+}
+
+/// The edition decides what an empty id means.
+fn not_empty(text: &str) -> Option<String> {
+    plain(text).filter(|id: &String| !id.is_empty())
 }
 
 /// Callers send a version back as they received it, which is as a string.

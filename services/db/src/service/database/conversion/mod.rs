@@ -10,12 +10,14 @@
 //! | [`state`] | Stores the conversions of a table and their queues. |
 //! | [`guard`] | Holds back or follows the calls of everybody else. |
 //! | [`hold`] | Explains a held table, and notices that its push was interrupted. |
+//! | [`releases`] | Stores which releases may write to a converted table. |
 //! | [`batch`] | Writes converted records. |
 //! | [`survey`] | Tests records against a schema for a dry run. |
 
 mod batch;
 pub mod guard;
 pub mod hold;
+mod releases;
 mod state;
 mod survey;
 
@@ -37,8 +39,19 @@ const PAGE_BYTES: usize = 512 << 10;
 /// The most conversions that run on one table. Every write to the table reads them.
 const RUNNING_MAX: usize = 200;
 
-const ERRORS: &[sdk::Reason] =
-    &[BAD_TABLE, BAD_ID, BAD_RECORD, NO_DATABASE, NO_TABLE, RESTORING, CONFLICT, NOT_UNIQUE, MISSING_REFERENCE, FULL];
+const ERRORS: &[sdk::Reason] = &[
+    BAD_TABLE,
+    BAD_ID,
+    BAD_RECORD,
+    NO_DATABASE,
+    NO_TABLE,
+    RESTORING,
+    CONFLICT,
+    NOT_UNIQUE,
+    MISSING_REFERENCE,
+    FULL,
+    wire::edition::BAD_EDITION,
+];
 
 /// Adds the rows and endpoints of conversions to the service.
 pub fn register(service: sdk::Service) -> sdk::Service {
@@ -50,6 +63,7 @@ pub fn register(service: sdk::Service) -> sdk::Service {
         .table(&state::EARLIER)
         .table(&state::REPLACED)
         .row(&SWITCHED)
+        .row(&releases::OLDEST)
         .row(&guard::CHANGING)
         .row(&hold::LAST_STEP)
         .surveyed(state::RUNNING.name(), hold::closed_tables)
@@ -87,6 +101,7 @@ fn convert(tx: &mut Tx, req: ConvertRequest) -> Result<ConvertResponse> {
                 tx.section(&table).delete_at(&ENDED, &req.name)?;
             }
         }
+        (ConversionStep::Admit, _) => releases::admit(&mut tx.section(&table), &req.release)?,
         (_, None) => {}
         (ConversionStep::Store, Some(at)) => {
             let defined = catalog::defined(tx, &schema, &table)?;
@@ -151,6 +166,7 @@ fn read(view: &View, req: ReadConversionRequest) -> Result<ReadConversionRespons
     let running = state::running(&section)?;
     let mut page = ReadConversionResponse {
         status: state::status(&section, &running, &req.name)?,
+        releases: releases::listed(&section)?,
         held: running.iter().any(Conversion::holds),
         switched_ms_ago: section.get(&SWITCHED)?.map_or(0, |time| time.until(view.now()).as_millis() as i64),
         ..Default::default()
