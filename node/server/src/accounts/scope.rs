@@ -67,7 +67,11 @@ fn is_allowed_by_others(held: &[String], endpoint: &Endpoint) -> bool {
         let (service, name) = parts(other);
         allow_named(held, service, name, false).is_ok()
     };
-    endpoint.properties().any(|it| matches!(it, Property::AlsoAllowedWith(others) if others.iter().all(may_write)))
+    endpoint.properties().any(|property| match property {
+        Property::AlsoAllowedWith(others) => others.iter().all(may_write),
+        Property::AlsoAllowedBy(wider) => grants(held, endpoint.service, wider),
+        _ => false,
+    })
 }
 
 /// Like [`allow`], for an endpoint of an ordinary service or of an installation.

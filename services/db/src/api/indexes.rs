@@ -12,7 +12,7 @@ pub const TOO_MANY_GROUPS: Reason = Reason::bad_request("too_many_groups");
 /// A lookup of the read rule has more than 2,000 values for this user, or reads more than 10,000 records.
 pub const LOOKUP_TOO_LARGE: Reason = Reason::bad_request("lookup_too_large");
 
-const KEYS: Bound = Bound::items(0, 4).each(&FIELD);
+pub(super) const KEYS: Bound = Bound::items(0, 4).each(&FIELD);
 
 api_types! {
     /// Index fields, so that filtering and sorting by them need not read the whole table.

@@ -2,6 +2,7 @@
 
 mod conversions;
 mod databases;
+mod get;
 mod indexes;
 pub(super) mod inner;
 mod live;
@@ -12,10 +13,12 @@ mod rules;
 mod search;
 mod sql;
 mod tables;
+mod totals;
 mod transactions;
 
 pub use conversions::*;
 pub use databases::*;
+pub use get::*;
 pub use indexes::*;
 pub use live::*;
 pub use pages::*;
@@ -28,6 +31,7 @@ pub use service_support_query::BAD_QUERY;
 pub use service_support_query::{BAD_CURSOR, BAD_ORDER};
 pub use sql::*;
 pub use tables::*;
+pub use totals::*;
 pub use transactions::*;
 
 use inner::*;
@@ -78,6 +82,13 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     since(Format::V6) {
         [Grantable] reads Stream WatchPage(WatchPageRequest) -> ReadV3Response;
         internal Query Expanded(ExpandedRequest) -> Expanded, key(of_table, "table");
+    }
+
+    extends(AggregateRequest) since(Format::V7) reads Handler AggregateV4(AggregateV4Request) -> AggregateV4Response;
+
+    since(Format::V7) {
+        [Grantable, AlsoAllowedBy("Read")] reads Handler Get(GetRequest) -> GetResponse;
+        internal Query GetById(GetByIdRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
     }
 
     [RestoreStep] internal Command Open(OpenRequest) -> Found, key(directory, "the caller's tables");

@@ -39,7 +39,7 @@ api_types! {
         /// In a database, the references to follow, as in `Read`. The records that they add are kept current too.
         #[schemars(transform = EXPAND.on())]
         pub expand: Vec<String>,
-        /// The id of the one record to follow. If it is given, `query` is ignored.
+        /// The id of the one record to follow. Before edition 2027, `query` is then ignored.
         #[schemars(transform = ID.on())]
         pub id: String,
     }

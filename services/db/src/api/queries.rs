@@ -5,11 +5,13 @@ use super::*;
 api_types! {
     /// Read one record by its id, or a page of those that match a query.
     ///
-    /// A query compares fields with `==`, `!=`, `<`, `<=`, `>`, `>=`, `in [1, 2]`, `contains`, `startswith` and
-    /// `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a field that is
-    /// missing, null or of another type does not match, and neither does its negation. `field == null` matches a null
-    /// or missing field. A path through an array matches if any item does. A name that is not a plain word goes in
-    /// backticks or double quotes, as in `"first name"`. `instant(field)` compares RFC 3339 strings as points in time.
+    /// A query compares fields with `==`, `!=`, `<`, `<=`, `>`, `>=`, `in [1, 2]`, `not in [1, 2]`, `contains`,
+    /// `startswith` and `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a
+    /// field that is missing, null or of another type does not match, and neither does its negation. `field == null`
+    /// matches a null or missing field, and `field is $value` takes a value that may be null. A path through an array
+    /// matches if any item does. A name that is not a plain word goes in backticks or double quotes, as in
+    /// `"first name"`. `instant(field)` compares RFC 3339 strings as points in time, `unaccent(field)` ignores case and
+    /// accents, and `length(field)` counts the items of a list.
     ///
     /// In a database, a path follows references, as in `author.name == 'Ann'`. `any(comments.post, likes > 3)` tests
     /// the records that refer to this one, and `count(comments.post)` counts them. A field can be compared with
@@ -18,7 +20,7 @@ api_types! {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
         pub table: String,
-        /// The id of the one record to read. If it is given, `query` is ignored.
+        /// The id of the one record to read, for which `Get` is safer. Before edition 2027, `query` is then ignored.
         #[schemars(transform = ID.on())]
         pub id: String,
         /// The condition, such as `age >= 18 and address.city == 'London'`. An empty query matches every record.
@@ -33,7 +35,8 @@ api_types! {
         /// Up to four fields to sort by, as in `status, due desc`. `instant(field)` sorts RFC 3339 times, and
         /// `lower(field)` ignores case. The default is the order of creation. Types sort as null, strings (by their
         /// first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id. A field can end in
-        /// `nulls first` or `nulls last`, and `unaccent(field)` ignores case and accents.
+        /// `nulls first` or `nulls last`, which is the default under edition 2027.
+        /// `unaccent(field)` ignores case and accents.
         #[serde(rename = "orderBy")]
         #[schemars(transform = ANY_FIELD.on())]
         pub order_by: String,

@@ -48,6 +48,16 @@ pub fn of_records(service: Service) -> Service {
                 cursor: String::new(),
             },
         )
+        .example(
+            "Get a record, provided that it is an adult's",
+            GetRequest::default().table(table()).id("3".into()).query("age >= 18".into()),
+            GetResponse::default().record(user("3", "Ann", 30)).version(4),
+        )
+        .example(
+            "Summarise the records that match",
+            AggregateV4Request::default().table(table()).field("age".into()).query("age >= 18".into()),
+            AggregateV4Response::default().count(2).sum(73.0).avg(Some(36.5)).min(Some(30.0)).max(Some(43.0)),
+        )
         .example("Count all records", CountRequest { table: table(), ..Default::default() }, CountResponse { count: 3 })
         .example(
             "Summarise a numeric field",

@@ -15,7 +15,7 @@ pub mod write;
 
 use crate::api::*;
 use database::routing::{self, by_kind};
-use handlers::{earlier, groups, indexes, live_page, reads, rules, search, user_writes, writes};
+use handlers::{earlier, get, groups, indexes, live_page, reads, rules, search, user_writes, writes};
 use index::{arrays, instants, postings};
 use live::{feed, watch};
 use sdk::end_user::NOT_ALLOWED;
@@ -40,6 +40,7 @@ const READ_ERRORS: &[Reason] = &[
     LOOKUP_TOO_LARGE,
     EXPANSION_TOO_LARGE,
 ];
+const GET_ERRORS: &[Reason] = &[BAD_ID, BAD_QUERY, BAD_PATH, BAD_TABLE, NOT_FOUND, NEEDS_INDEX, NOT_ALLOWED, RULES_CHANGED, NO_TABLE, NO_DATABASE, RESTORING, LOOKUP_TOO_LARGE, EXPANSION_TOO_LARGE];
 const COUNT_ERRORS: &[Reason] = &[
     BAD_QUERY,
     BAD_TABLE,
@@ -160,6 +161,8 @@ pub fn service() -> Service {
         .handler(reads::count_v3)
         .stream(live_page::watch)
         .query(database::expanded::expanded)
+        .handler(groups::aggregate_v4)
+        .handler(get::get)
         .command(directory::open)
         .command(directory::pin)
         .query(directory::find)
@@ -214,6 +217,7 @@ pub fn service() -> Service {
         .refuses::<ReadRequest>(READ_ERRORS)
         .refuses::<ReadV2Request>(READ_ERRORS)
         .refuses::<ReadV3Request>(READ_ERRORS)
+        .refuses::<GetRequest>(GET_ERRORS)
         .refuses::<WatchPageRequest>(READ_ERRORS)
         .refuses::<UpdateRequest>(&[
             BAD_RECORD,
@@ -281,6 +285,7 @@ pub fn service() -> Service {
         .refuses::<AggregateRequest>(AGGREGATE_ERRORS)
         .refuses::<AggregateV2Request>(AGGREGATE_ERRORS)
         .refuses::<AggregateV3Request>(GROUP_ERRORS)
+        .refuses::<AggregateV4Request>(GROUP_ERRORS)
         .refuses::<ExplainRequest>(EXPLAIN_ERRORS)
         .refuses::<ExplainV2Request>(EXPLAIN_ERRORS)
         .refuses::<CreateIndexRequest>(INDEX_ERRORS)
@@ -339,6 +344,8 @@ fn open_to_end_users(service: Service) -> Service {
         .user_handler(Audience::Anybody, reads::user_read)
         .user_handler(Audience::Anybody, reads::user_count)
         .user_handler(Audience::Anybody, groups::user_aggregate)
+        .user_handler(Audience::Anybody, groups::user_aggregate_v4)
+        .user_handler(Audience::Anybody, get::user_get)
         .handler(earlier::user_aggregate)
         .handler(earlier::user_read)
         .handler(earlier::user_count)

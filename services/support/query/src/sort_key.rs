@@ -18,6 +18,7 @@ use wire::exact;
 
 /// Only this many leading bytes of a string decide its order. A digest distinguishes longer strings.
 const TEXT_BYTES_MAX: usize = 512;
+const DIGEST_BYTES: usize = 16;
 
 const NULL: u8 = 1;
 const STRING: u8 = 2;
@@ -130,7 +131,7 @@ impl SortKey {
             key.0.push(0);
         } else {
             key.0.push(0xfe);
-            key.0.extend(&Sha256::digest(text)[..16]);
+            key.0.extend(&Sha256::digest(text)[..DIGEST_BYTES]);
         }
         key
     }
@@ -138,6 +139,35 @@ impl SortKey {
     /// Returns whether this is the key of null or of a missing value.
     pub fn is_nothing(&self) -> bool {
         matches!(self.0[..], [NULL | MISSING])
+    }
+
+    /// Returns the length of the first value in concatenated keys of either direction, or `None` if it is malformed.
+    #[doc(hidden)]
+    pub fn first_value_bytes(keys: &[u8]) -> Option<usize> {
+        let is_descending = *keys.first()? > MOMENT;
+        let byte = |at: usize| keys.get(at).map(|byte| if is_descending { !byte } else { *byte });
+        let bytes = match byte(0)? {
+            NULL | MISSING => 1,
+            BOOL => 2,
+            NUMBER if [BELOW_DOUBLE, ABOVE_DOUBLE].contains(&[byte(9)?, byte(10)?]) => {
+                // The number of digits is inverted for a negative integer.
+                let digits = u16::from_be_bytes([byte(11)?, byte(12)?]);
+                13 + usize::from(if byte(1)? < 0x80 { !digits } else { digits })
+            }
+            NUMBER => 11,
+            STRING | ARRAY | OBJECT => {
+                let end = (1..keys.len()).find(|at| matches!(byte(*at), Some(0 | 0xfe)))?;
+                if byte(end)? == 0 { end + 1 } else { end + 1 + DIGEST_BYTES }
+            }
+            _ => return None,
+        };
+        (bytes <= keys.len()).then_some(bytes)
+    }
+
+    /// Given the first byte of a value's key, returns the keys without a value that precede and follow it.
+    #[doc(hidden)]
+    pub fn nothing_around(tag: u8) -> (u8, u8) {
+        if tag > MOMENT { (!MISSING, !NULL) } else { (NULL, MISSING) }
     }
 
     pub fn then(&self, next: &SortKey) -> SortKey {

@@ -130,6 +130,7 @@ impl Route {
             _ if runs_main(endpoint) => Err(blocked("An installation is called by its name")),
             (None, Target::Host) => scope::allow(scopes, endpoint),
             (Some(code), Target::Host) if is_migration_check(code, scopes, endpoint) => Ok(()),
+            (Some(code), Target::Host) if has_wider_grant(code, scopes, endpoint) => Ok(()),
             (Some(code), Target::Host) => allow_granted(code, scopes, service, name, endpoint.reads),
             (None, _) if (service, name) == (OPERATORS, "Outcome") => Ok(()),
             (_, Target::Endpoint(_)) => Err(not_its_own(service)),
@@ -180,6 +181,11 @@ fn is_migration_check(code: &Installed, scopes: &[String], endpoint: &Endpoint) 
     endpoint.has(Property::ChecksMigration)
         && scopes.iter().any(|it| it == MIGRATION_CHECK)
         && code.grants.iter().any(|grant| scope::parts(grant).0 == endpoint.service)
+}
+
+fn has_wider_grant(code: &Installed, scopes: &[String], endpoint: &Endpoint) -> bool {
+    let is_granted = |name: &str| allow_granted(code, scopes, endpoint.service, name, endpoint.reads).is_ok();
+    endpoint.properties().any(|property| matches!(property, Property::AlsoAllowedBy(wider) if is_granted(wider)))
 }
 
 fn allow_granted(code: &Installed, scopes: &[String], service: &str, name: &str, reads: bool) -> Result<(), Error> {

@@ -64,6 +64,18 @@ api_types! {
         pub reader: Option<Reader>,
     }
 
+    /// Answers a `Get` of a database's table that has only an id.
+    pub struct GetByIdRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+        /// The id of the record.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The end user who reads. It is absent for an ordinary token.
+        pub reader: Option<Reader>,
+    }
+
     /// Takes the further steps of a read.
     pub struct FinishReadRequest {
         /// The request that began the read.
@@ -79,6 +91,10 @@ api_types! {
         pub stepped: Stepped,
         /// What in the request does not fit the schema.
         pub warnings: Vec<String>,
+        /// Whether the average, minimum and maximum of nothing are null.
+        pub null_totals: bool,
+        /// Whether the groups without a value come last.
+        pub nulls_last: bool,
     }
 
     /// Reads the current [`Access`] of a caller who watches a table of a database.
@@ -176,7 +192,7 @@ addressed! {
     table: ClearRequest AddIndexRequest EndIndexRequest LimitRequest ChangesRequest InspectRequest FeedRequest;
     table: RetainRequest EditTableRequest AccessRequest CheckRecordsRequest ValidateRecordsRequest DeleteWhereRequest;
     table: TryRuleRequest RuleUsesAddressRequest ConvertRequest ReadConversionRequest TryRecordsRequest;
-    table: InterestsRequest FingerprintsRequest;
+    table: InterestsRequest FingerprintsRequest GetByIdRequest;
     part: BuildRequest LookRequest StepRequest IndexWordsRequest;
     read.table: BeginReadRequest;
     step.part: BoundStepRequest CheckedStepRequest;

@@ -34,6 +34,10 @@ api_types! {
         /// In a database, the digest of the [`Access`] that a watcher expects. It is empty for other readers.
         #[schemars(transform = KEY.on())]
         pub access: String,
+        /// Whether the query applies beside an id in every edition, as it does in `Get`.
+        pub joins_id_and_query: bool,
+        /// Whether the request's `order` has reversed a direction that its `orderBy` stated.
+        pub has_two_directions: bool,
     }
 
     /// An end user who reads a table.

@@ -5,7 +5,7 @@
 //! [`guard`](super::guard) applies the rules to writes.
 
 use crate::api::{inner::*, *};
-use crate::service::query::{self, ALWAYS, Query, cache, terms};
+use crate::service::query::{self, ALWAYS, Query, cache, terms, written};
 use crate::service::record::stored;
 use crate::service::table::head::TableState;
 use crate::service::table::kind::Kind;
@@ -49,16 +49,33 @@ pub fn parse_asked(kind: Kind, id: &str, query: &str, params: &Params, user: Opt
     })
 }
 
+/// Like [`parse_asked`], but a query applies beside an id too.
+pub fn parse_joined(kind: Kind, id: &str, query: &str, params: &Params, user: Option<&str>) -> Result<Query> {
+    let first = parse_asked(kind, id, query, params, user)?;
+    Ok(if has_both(id, query) { Expr::All(vec![first, parse_asked(kind, "", query, params, user)?]) } else { first })
+}
+
+pub fn has_both(id: &str, query: &str) -> bool {
+    !id.is_empty() && !query.trim().is_empty()
+}
+
+/// The warning for a query that [`parse_asked`] has left out.
+pub const QUERY_IGNORED: &str = "query: is ignored, because the request has an id. Use db.Get to apply both";
+
 /// Refuses the condition of a request if it is invalid, or if some node of the cluster could not parse it.
 pub fn check_asked(cx: &Cx, table: &str, id: &str, query: &str, params: &Params, user: Option<&EndUser>) -> Result<()> {
     let asked = parse_asked(Kind::of(table), id, query, params, user.map(|user| &*user.id))?;
+    if id.is_empty() {
+        written::check_query(query, |format| cx.is_active(format))?;
+    }
     query::check_supported(&asked, cx.is_active(Format::V5))
 }
 
 /// Returns the condition for the records that a request asks for and that its caller may read.
 pub fn condition(id: &str, query: &str, bindings: &Bindings) -> Result<Query> {
     let user = bindings.reader.as_ref().map(|reader| &*reader.user);
-    let asked = parse_asked(Kind::Standalone, id, query, &bindings.params.0, user)?;
+    let parse_request = if bindings.joins_id_and_query { parse_joined } else { parse_asked };
+    let asked = parse_request(Kind::Standalone, id, query, &bindings.params.0, user)?;
     match &bindings.reader {
         Some(Reader { user, rule, .. }) => Ok(query::simplify(Expr::All(vec![parse(rule, user)?, asked]))),
         None => Ok(asked),

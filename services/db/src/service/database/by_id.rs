@@ -2,13 +2,13 @@
 
 use super::permissions::Visibility;
 use super::reads;
-use crate::api::inner::Reader;
+use crate::api::{NOT_FOUND, inner::Reader};
 use crate::service::query::relations::{Relations, STEP_BUDGET};
 use crate::service::query::unparsed::Equalities;
 use crate::service::record::outline;
 use crate::service::record::stored::OwnId;
 use crate::service::table::part;
-use crate::service::unparsed::bodies::Page;
+use crate::service::unparsed::bodies::{ObjectText, OneRecord, Page};
 use sdk::{Read, Result, View};
 
 pub fn read(view: &View, table: &str, id: &str, reader: Option<&Reader>) -> Result<Page> {
@@ -27,4 +27,13 @@ pub fn read(view: &View, table: &str, id: &str, reader: Option<&Reader>) -> Resu
     let mut json = record.take_shown(own_id, &[])?;
     schema.declared(&table).show(&record.id, &mut json, &[])?;
     Ok(Page::default().records(vec![wire::exact::print(json)]).versions(vec![record.version]))
+}
+
+/// Turns the page of a read by id into the reply of `Get`. A hidden record gets the same error as a missing one.
+pub fn only_record(mut page: Page) -> Result<OneRecord> {
+    let Some((record, version)) = page.records.pop().zip(page.versions.pop()) else {
+        let why = "no record has this id, or it does not match the query or the read rule".to_string();
+        return Err(NOT_FOUND.because([vec![why], page.warnings].concat().join("; ")));
+    };
+    Ok(OneRecord { record: ObjectText(record), version, warnings: page.warnings })
 }

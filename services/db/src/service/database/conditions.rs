@@ -1,6 +1,7 @@
 //! Turns the query, order and fields of a request into what a step evaluates, and its mistakes into warnings or, in a
 //! strict database, into a refusal.
 
+use super::parameters;
 use super::permissions::Visibility;
 use super::resolver::{Author, Findings, Followed, Resolver};
 use super::schema::{OnDelete, Reference, Schema};
@@ -10,13 +11,14 @@ use crate::service::access::rules;
 use crate::service::query::budget::Budget;
 use crate::service::query::find;
 use crate::service::query::related::{Derived, Operand};
-use crate::service::query::{self, Query, order, terms};
+use crate::service::query::{self, Query, order, terms, written};
 use crate::service::record::keys;
 use crate::service::table::kind::Kind;
 use crate::service::table::part::Part;
 use sdk::Format;
 use sdk::prelude::*;
 use serde_json::Map;
+use service_support_query::sort_key::Direction;
 use service_support_query::syntax::Expr;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -44,19 +46,54 @@ pub fn of_read(
     let mut rules = |table: &str| seen.rule(rows, table);
     let author = if bindings.reader.is_some() { Author::EndUser(&mut rules) } else { Author::Token };
     let mut resolver = Resolver::new(schema, rows.now(), author);
-    let (mut query, derived) = resolve(&mut resolver, table, req, bindings)?;
+    let (mut query, derived) = resolve(&mut resolver, schema, table, req, bindings)?;
     let findings = resolver.findings;
     seen.depend_on(&findings);
     if bindings.reader.is_some() {
         query = query::simplify(Expr::All(vec![(*rule).clone(), query]));
     }
-    Ok(Asked { query, derived, warnings: warnings(rows, schema, &findings)? })
+    let mut warnings = warnings(rows, schema, &findings)?;
+    if ignores_query(schema, req, bindings) {
+        warnings.push(rules::QUERY_IGNORED.into());
+    } else {
+        warnings.extend(check_text(rows, schema, &req.query, &bindings.params)?);
+    }
+    if bindings.text.is_empty() {
+        written::check_order(&req.order_by, |format| rows.is_active(format))?;
+    }
+    if bindings.has_two_directions {
+        let why = "order: desc reverses what orderBy states. Write each direction in orderBy, and leave out order";
+        if schema.policy.refuses_two_directions {
+            return Err(BAD_ORDER.because(why));
+        }
+        warnings.push(why.into());
+    }
+    Ok(Asked { query, derived, warnings })
+}
+
+fn ignores_query(schema: &Schema, req: &StepRequest, bindings: &Bindings) -> bool {
+    rules::has_both(&req.id, &req.query) && !schema.policy.exact_ids && !bindings.joins_id_and_query
+}
+
+/// Checks the syntax and the parameters of a query that has been parsed, and returns their warnings.
+fn check_text(rows: &impl Read, schema: &Schema, query: &str, params: &JsonObject) -> Result<Vec<String>> {
+    written::check_query(query, |format| rows.is_active(format))?;
+    // A node of format 5 could not decode a stored reply that has warnings.
+    if rows.is_active(Format::V6) { parameters::check(schema, query, &params.0) } else { Ok(vec![]) }
+}
+
+/// Gives the keys of a request's order the database's default place for nulls.
+pub fn place_nulls(schema: &Schema, mut req: StepRequest) -> Result<StepRequest> {
+    if schema.policy.nulls_last {
+        req.order_by = order::with_nulls_last(&req.order_by, Direction::named(&req.order)?);
+    }
+    Ok(req)
 }
 
 /// Refuses a read that a node of format 5 has answered wrongly, if it was such a node that answered it.
 pub fn check_format_5(schema: &Schema, table: &str, req: &StepRequest, bindings: &Bindings) -> Result<()> {
     let mut resolver = Resolver::new(schema, Time::default(), Author::Token);
-    if resolve(&mut resolver, table, req, bindings).is_err() || resolver.findings.needs_format_6 {
+    if resolve(&mut resolver, schema, table, req, bindings).is_err() || resolver.findings.needs_format_6 {
         return Err(pending());
     }
     Ok(())
@@ -66,9 +103,10 @@ fn pending() -> Error {
     query::pending("a path through a reference, or a comparison with a field or $now,", 6)
 }
 
-fn resolve(resolver: &mut Resolver, table: &str, req: &StepRequest, bindings: &Bindings) -> Result<(Query, Derived)> {
+fn resolve(resolver: &mut Resolver, schema: &Schema, table: &str, req: &StepRequest, bindings: &Bindings) -> Result<(Query, Derived)> {
     let user = bindings.reader.as_ref().map(|reader| &*reader.user);
-    let asked = rules::parse_asked(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;
+    let parse = if ignores_query(schema, req, bindings) { rules::parse_asked } else { rules::parse_joined };
+    let asked = parse(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;
     let query = resolver.query(table, if user.is_some() { query::simplify(asked) } else { asked })?;
     let mut derived = Derived::new();
     let mut add = |field: &str, operand: Operand| {
@@ -131,7 +169,7 @@ fn resolve_deletion(
 /// records that its query tests, the query is therefore replaced by the ids of the records that match now.
 pub fn check_deletion(tx: &Tx, schema: &Schema, table: &str, req: &mut DeleteWhereRequest) -> Result<Vec<String>> {
     let (query, findings) = resolve_deletion(schema, table, &req.query, &req.params, tx.now())?;
-    let warnings = warnings(tx, schema, &findings)?;
+    let warnings = [warnings(tx, schema, &findings)?, check_text(tx, schema, &req.query, &req.params)?].concat();
     if !findings.followed.iter().any(|followed| is_changed_by_deletion(schema, table, followed)) {
         return Ok(warnings);
     }

@@ -132,7 +132,7 @@ impl Declared {
         if self.renamed.is_empty() {
             return text.into();
         }
-        for function in ["low", "high", "unaccent", "lower", "instant"] {
+        for function in ["low", "high"].into_iter().chain(field::function(text).map(field::Function::name)) {
             if let Some(inner) = order::argument(text, function) {
                 return format!("{function}({})", self.field(inner));
             }

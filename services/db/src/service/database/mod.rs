@@ -28,7 +28,7 @@
 pub mod address_use;
 pub mod admin;
 mod alteration;
-mod by_id;
+pub mod by_id;
 mod cascade;
 pub mod catalog;
 pub mod checks;
@@ -48,6 +48,7 @@ mod migrations;
 pub mod misfits;
 mod names;
 mod old_names;
+pub mod parameters;
 pub mod permissions;
 pub mod policy;
 pub mod reads;
@@ -153,6 +154,8 @@ pub fn register(service: Service) -> Service {
         .query(shortcut::begin)
         .handler(shortcut::finish)
         .shortcut::<_, _, super::unparsed::FinishRead>(shortcut::rewrite)
+        .query(shortcut::get)
+        .shortcut::<_, _, super::unparsed::Get>(shortcut::rewrite_get)
         .query(address_use::of_rule)
         .query(cascade::outcome)
         .on_retain(cascade::retain)

@@ -21,6 +21,8 @@ pub struct Policy {
     pub needs_declared_tables: bool,
     /// Null and missing values sort last in both directions.
     pub nulls_last: bool,
+    /// `order: desc` is refused beside an `orderBy` that states a direction.
+    pub refuses_two_directions: bool,
     /// Only imports may supply the times that `db` stamps.
     pub protects_stamps: bool,
     /// The minimum, maximum and average of nothing are null.
@@ -43,6 +45,7 @@ impl Policy {
             refuses_unknown_fields: since_2027,
             needs_declared_tables: since_2027,
             nulls_last: since_2027,
+            refuses_two_directions: since_2027,
             protects_stamps: since_2027,
             null_totals: since_2027,
             refuses_hazards: since_2027,

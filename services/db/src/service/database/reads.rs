@@ -5,6 +5,7 @@ use super::catalog::{self, DATABASE, INCARNATION};
 use super::conditions::{self, Asked};
 use super::declared::mentions;
 use super::permissions::Visibility;
+use super::policy::Policy;
 use super::schema::Schema;
 use super::{alteration, expand};
 use crate::api::{inner::*, *};
@@ -161,9 +162,13 @@ pub fn checked_step(
     let mut seen = Visibility::new(&schema, reader);
     let Asked { query, derived, warnings } = resolve(view, &table, &req, &bindings, &mut seen)?;
     let expansions = expand::resolve(view, &table, &bindings, &mut seen)?;
+    let Policy { null_totals, nulls_last, .. } = schema.policy;
+    let reply = CheckedStep { stepped: Stepped::default(), warnings, null_totals, nulls_last };
     if query == NEVER {
-        return Ok(CheckedStep { stepped: Stepped::default(), warnings });
+        return Ok(reply);
     }
+    // In a search, `order_by` names the search index.
+    let req = if bindings.text.is_empty() { conditions::place_nulls(&schema, req)? } else { req };
     let section = view.read_section(&table);
     let state = TableState::load(&section)?;
     if !expansions.is_empty() && req.id.is_empty() {
@@ -178,5 +183,5 @@ pub fn checked_step(
     if !bindings.expand.is_empty() && !req.keys_only {
         expand::apply(&section, &expansions, &mut stepped.hits)?;
     }
-    Ok(CheckedStep { stepped, warnings })
+    Ok(reply.stepped(stepped))
 }

@@ -297,8 +297,8 @@ impl<'a> Resolver<'a> {
             ([Term::Now(_), _] | [_, Term::Now(_)], _) => {
                 return Err(self.error("compare $now with a field or a time, by <, <=, > or >="));
             }
-            // A function on one side applies to both, as it does to a constant.
-            ([Term::Field(left), Term::Field(right)], _) => {
+            // A function other than `length()` on one side applies to both, as it does to a constant.
+            ([Term::Field(left), Term::Field(right)], _) if !is_length(&left) && !is_length(&right) => {
                 let function = if field::path_of(&left) == left { &right } else { &left };
                 [&left, &right].map(|own| Term::Field(field::with_path(function, field::path_of(own))))
             }
@@ -358,10 +358,14 @@ impl<'a> Resolver<'a> {
             }
             self.report(&why);
         }
-        if field::instant_path(field).is_some() {
-            self.expect(field, named.types, TEXT);
-        }
-        named
+        let (argument, result) = match field::function(field) {
+            Some(field::Function::Instant) => (TEXT, named.types),
+            Some(field::Function::Length) => (LIST, NUMBER),
+            Some(field::Function::Integer) => (TEXT | NUMBER, NUMBER),
+            _ => return named,
+        };
+        self.expect(field, named.types, argument);
+        Named { types: result, ..named }
     }
 
     fn expect(&mut self, field: &str, held: Types, wanted: Types) {
@@ -397,6 +401,10 @@ fn joined(parts: Vec<Query>) -> Query {
         }
     }
     Expr::All(all)
+}
+
+fn is_length(field: &str) -> bool {
+    field::function(field) == Some(field::Function::Length)
 }
 
 /// Returns the operator that means the same if its sides are swapped.

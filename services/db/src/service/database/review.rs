@@ -36,6 +36,10 @@ pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<
     if !rows.is_active(Format::V6) {
         check_supported(old, schema, &reviewed)?;
     }
+    let is_active = |format| rows.is_active(format);
+    reviewed.iter().try_for_each(|one| query::written::check_query(&one.text, is_active))?;
+    let mut indexes = schema.tables.values().flat_map(|table| &table.indexes);
+    indexes.try_for_each(|(name, _)| query::written::check_index(name, is_active))?;
     let (mut problems, mut remarks) = (vec![], vec![]);
     for table in schema.tables.values() {
         check_table(schema, table, &mut problems);
@@ -97,7 +101,9 @@ fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
         let (place, mut resolver) = (format!("lookups.{name}"), new_resolver());
         resolver.at(&place, BAD_SCHEMA).lookup(name, &user)?;
         let remarks = Vec::from_iter(tombstones::warn_of_reuse(schema, name));
-        all.push(Reviewed { place, text: text.to_string(), findings: resolver.findings, remarks });
+        // With a comma in place of the dot after its table, a lookup can be scanned like a query.
+        let text = text.as_str().unwrap_or_default().replacen('.', ",", 1);
+        all.push(Reviewed { place, text, findings: resolver.findings, remarks });
     }
     for table in schema.tables.values() {
         let Rules { read, create, update, delete } = &table.rules;

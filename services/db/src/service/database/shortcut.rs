@@ -1,12 +1,12 @@
-//! The [shortcut](sdk::shortcut) of `Read`. Most reads take one step, so a single query can make their reply.
+//! The [shortcuts](sdk::shortcut) of `Read` and `Get`. Most reads take one step, so a single query can make their reply.
 
 use super::{by_id, reads};
-use crate::api::{ReadV3Request, inner::*};
+use crate::api::{GetRequest, ReadV3Request, inner::*};
 use crate::service::access::rules;
 use crate::service::query::{merge, order, page};
 use crate::service::record::field;
 use crate::service::table::kind::{Kind, is_name};
-use crate::service::unparsed::{FinishRead, PageV3, ReadV3, bodies::Page};
+use crate::service::unparsed::{FinishRead, Get, PageV3, ReadV3, bodies::Page};
 use sdk::shortcut::Attempt;
 use sdk::{Bytes, Cx, EndUser, Result, View};
 use service_support_query::sort_key::{Direction, SortKey};
@@ -15,13 +15,33 @@ use wire::endpoint::{decode, encode};
 
 pub fn rewrite(user: Option<&EndUser>, req: ReadV3) -> Option<BeginReadRequest> {
     let mut read = req.body;
-    let (database, table) = read.table.split_once('/')?;
-    if !is_name(database) || !is_name(table) || read.offset != 0 || !read.expand.is_empty() {
+    if read.offset != 0 || !read.expand.is_empty() {
         return None;
     }
-    sdk::trace::note_table(&read.table);
-    read.table = normalized(&read.table);
+    read.table = table_id(&read.table)?;
     Some(BeginReadRequest { read, reader: user.map(rules::database_reader) })
+}
+
+pub fn rewrite_get(user: Option<&EndUser>, req: Get) -> Option<GetByIdRequest> {
+    let mut get = req.body;
+    let (table, id) = (take(&mut get.table), take(&mut get.id));
+    if get != GetRequest::default() {
+        return None;
+    }
+    Some(GetByIdRequest { table: table_id(&table)?, id, reader: user.map(rules::database_reader) })
+}
+
+/// Returns the id of a database's table, or `None` for any other name.
+fn table_id(name: &str) -> Option<String> {
+    name.split_once('/').filter(|(database, table)| is_name(database) && is_name(table))?;
+    sdk::trace::note_table(name);
+    Some(normalized(name))
+}
+
+/// This query always finishes its call.
+pub fn get(view: &View, req: GetByIdRequest) -> Result<Attempt> {
+    let record = by_id::only_record(by_id::read(view, &req.table, &req.id, req.reader.as_ref())?)?;
+    Ok(Attempt::default().body(Bytes(encode(&record)?)).rows(1))
 }
 
 pub fn begin(view: &View, mut req: BeginReadRequest) -> Result<Attempt> {
@@ -69,10 +89,12 @@ pub async fn finish(cx: Cx, req: FinishRead) -> Result<PageV3> {
 fn first_step(BeginReadRequest { read, reader }: &BeginReadRequest, limit: i32) -> Result<CheckedStepRequest> {
     let (order_by, order) = order::requested(&read.order_by, &read.order)?;
     let fields = field::outermost_paths(&read.fields)?;
-    let after = Bytes(SortKey::from_cursor(&read.cursor, &read.order_by, Direction::named(&read.order)?)?.0);
+    let direction = Direction::named(&read.order)?;
+    let after = Bytes(SortKey::from_cursor(&read.cursor, &read.order_by, direction)?.0);
+    let bindings = Bindings::default().has_two_directions(order::is_reversed(&read.order_by, direction));
     let (part, id, query) = (read.table.clone(), read.id.clone(), read.query.clone());
     let step = StepRequest { part, id, query, order_by, order, fields, after, want: limit + 1, ..Default::default() };
-    Ok(CheckedStepRequest { step, bindings: Bindings::default().params(read.params.clone()).reader(reader.clone()) })
+    Ok(CheckedStepRequest { step, bindings: bindings.params(read.params.clone()).reader(reader.clone()) })
 }
 
 fn finished(page: &Page, rows: u32) -> Attempt {

@@ -5,7 +5,7 @@ use crate::api::{BAD_ORDER, DescribeDatabaseRequest};
 use crate::service::database::conditions;
 use crate::service::database::schema::{Schema, Source};
 use crate::service::query::merge::{self, Merged};
-use crate::service::query::{order, pending};
+use crate::service::query::{order, pending, written};
 use crate::service::record::{field, keys};
 use crate::service::table::kind::Kind;
 use sdk::{Cx, Format, Result};
@@ -34,9 +34,10 @@ pub fn check_order(cx: &Cx, kind: Kind, order_by: &str) -> Result<()> {
     if kind == Kind::Standalone && keys.iter().any(order::is_count) {
         return Err(BAD_ORDER.because(format!("invalid ordering: {order_by}: only a database has references to count")));
     }
-    if !cx.is_active(Format::V6) && keys.iter().any(order::is_computed) {
+    if !cx.is_active(Format::V6) && keys.iter().any(order::needs_format_6) {
         return Err(pending("an order with nulls, count() or unaccent()", 6));
     }
+    written::check_order(order_by, |format| cx.is_active(format))?;
     check_supported(cx, order_by)
 }
 

@@ -3,6 +3,7 @@
 use super::formats::check_supported;
 use crate::api::{inner::*, *};
 use crate::service::index::definition;
+use crate::service::query::written;
 use crate::service::table::kind::Target;
 use sdk::prelude::*;
 use service_support_common::inner::call;
@@ -18,6 +19,7 @@ pub async fn create_index_v2(cx: Cx, req: CreateIndexV2Request) -> Result<Create
         return Err(BAD_PATH.because("give either field or fields"));
     }
     let field = definition::name(&if fields.is_empty() { vec![field] } else { fields }, unique)?;
+    written::check_index(&field, |format| cx.is_active(format))?;
     check_supported(&cx, &field)?;
     if field == "id" {
         return Err(ALREADY_EXISTS.because("the field id is always indexed"));

@@ -119,7 +119,10 @@ impl Page {
     fn own_query(&self, table: &str) -> Result<InterestsRequest> {
         let ReadV3Request { id, query, params, order_by, order, .. } = &self.read;
         let mut filter = Filter::default().bindings(self.bindings());
-        if id.is_empty() {
+        let has_both = self.target.kind == Kind::Database && rules::has_both(id, query);
+        // Gate: an id beside the query of a live page, to which the database's edition may apply both.
+        let sends_both = has_both && self.cx.is_active(sdk::Format::V7);
+        if id.is_empty() || sends_both {
             (filter.query, filter.bindings.params) = (query.clone(), params.clone());
         } else {
             filter.query = "id == $id".into();
@@ -128,6 +131,7 @@ impl Page {
         Ok(InterestsRequest::default()
             .table(table.into())
             .filter(filter)
+            .id(if sends_both { id.clone() } else { String::new() })
             .order_by(order::requested(order_by, order)?.0))
     }
 

@@ -3,6 +3,7 @@
 
 pub mod earlier;
 mod formats;
+pub mod get;
 pub mod groups;
 pub mod indexes;
 pub mod live_page;

@@ -18,8 +18,7 @@ use service_support_common::inner::{as_own, call};
 use service_support_query::sort_key::{Direction, SortKey};
 
 /// Returns the id of a table, and the bindings with which `user` may query it.
-pub async fn bind(cx: &Cx, user: Option<&EndUser>, table: Target, params: JsonObject) -> Result<(String, Bindings)> {
-    let bindings = Bindings::default().params(params);
+pub async fn bind(cx: &Cx, user: Option<&EndUser>, table: Target, bindings: Bindings) -> Result<(String, Bindings)> {
     if table.kind == Kind::Database {
         return Ok((table.name, bindings.reader(user.map(rules::database_reader))));
     }
@@ -58,8 +57,11 @@ pub async fn user_read(cx: Cx, user: EndUser, req: unparsed::ReadV3) -> Result<u
 
 pub async fn read_text(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<bodies::Page> {
     let (order_by, direction, expands) = (req.order_by.clone(), Direction::named(&req.order)?, !req.expand.is_empty());
-    let found = Kind::of(&req.table).if_there(page(cx, user, req).await)?.unwrap_or_default();
+    let kind = Kind::of(&req.table);
+    let ignores_query = kind == Kind::Standalone && rules::has_both(&req.id, &req.query);
+    let found = kind.if_there(page(cx, user, req, Bindings::default()).await)?.unwrap_or_default();
     let mut reply = found.shown(&order_by, direction);
+    reply.warnings.extend(ignores_query.then(|| rules::QUERY_IGNORED.into()));
     if expands {
         reply.warnings.extend(expand::warnings(&reply.records)?);
     }
@@ -73,12 +75,12 @@ pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {
 
 pub async fn explain_v2(cx: Cx, req: ExplainV2Request) -> Result<ExplainResponse> {
     let ExplainV2Request { table, query, limit, order_by, order, params } = req;
-    let found =
-        page(&cx, None, ReadV3Request { table, query, limit, order_by, order, params, ..Default::default() }).await?;
+    let read = ReadV3Request { table, query, limit, order_by, order, params, ..Default::default() };
+    let found = page(&cx, None, read, Bindings::default()).await?;
     Ok(ExplainResponse { returned: found.hits.len() as i32, ..found.plan })
 }
 
-async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<Merged> {
+pub async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request, bindings: Bindings) -> Result<Merged> {
     let ReadV3Request { table, id, query, offset, limit, order_by: written, order, cursor, fields, params, expand } =
         req;
     // Without `expand`, an invalid name is reported only after the request's other errors.
@@ -87,7 +89,7 @@ async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<Mer
         return Err(BAD_PATH.because("expand: only the tables of a database have references"));
     }
     let limit = page_size(offset, limit)?;
-    rules::check_asked(cx, &name, &id, &query, &params.0, user)?;
+    rules::check_asked(cx, &name, if bindings.joins_id_and_query { "" } else { &id }, &query, &params.0, user)?;
     let direction = Direction::named(&order)?;
     let (order_by, order) = order::requested(&written, &order)?;
     let fields = field::outermost_paths(&fields)?;
@@ -96,11 +98,13 @@ async fn page(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> Result<Mer
     let after = Bytes(SortKey::from_cursor(&cursor, &written, direction)?.0);
     let mut first = StepRequest { id, query, order_by, order, fields, after, ..Default::default() };
     let table = table?;
+    let has_two_directions = table.kind == Kind::Database && order::is_reversed(&written, direction);
+    let bindings = bindings.params(params).has_two_directions(has_two_directions);
     let is_by_id = !first.id.is_empty() && offset == 0 && cx.is_active(Format::V5) && table.kind == Kind::Standalone;
     if let Some(user) = user.filter(|_| is_by_id) {
-        return by_id(cx, user, table, first, params, limit).await.map_err(hide_table);
+        return by_id(cx, user, table, first, bindings, limit).await.map_err(hide_table);
     }
-    let (part, bindings) = bind(cx, user, table, params).await?;
+    let (part, bindings) = bind(cx, user, table, bindings).await?;
     let bindings = bindings.expand(expand);
     first.part = part;
     if offset > 0 {
@@ -122,11 +126,11 @@ async fn by_id(
     user: &EndUser,
     table: Target,
     first: StepRequest,
-    params: JsonObject,
+    bindings: Bindings,
     limit: i32,
 ) -> Result<Merged> {
     let first = StepRequest { part: table.find(cx).await?, ..first };
-    let bindings = Bindings::default().params(params).reader(Some(Reader::default().user(user.id.clone())));
+    let bindings = bindings.reader(Some(Reader::default().user(user.id.clone())));
     match merge::run(cx, first.clone(), &bindings, limit).await {
         Err(error) if error.is(&RULES_CHANGED) => {
             let rules = call(cx, InspectRequest { table: first.part.clone() }).await?.rules;
@@ -188,10 +192,15 @@ pub async fn totals(
     rules::check_asked(cx, &table, "", &first.query, &params.0, user)?;
     let kind = Kind::of(&table);
     let run = async {
-        let (part, bindings) = bind(cx, user, Target::resolve(cx, table)?, params).await?;
+        let (part, bindings) = bind(cx, user, Target::resolve(cx, table)?, Bindings::default().params(params)).await?;
         let counts_all = first.total_of.is_empty() && first.fields.is_empty() && first.query.trim().is_empty();
         if counts_all && rules::reads_all(bindings.reader.as_ref())? {
             let mut found = Merged::default();
+            if kind == Kind::Database && !bindings.params.0.is_empty() {
+                // Only the database knows whether it refuses unused parameters.
+                let check = AccessRequest::default().table(part.clone()).params(bindings.params);
+                found.warnings = call(cx, check).await?.warnings;
+            }
             found.totals.count = call(cx, LookRequest { part }).await?.table.count;
             return Ok(found);
         }

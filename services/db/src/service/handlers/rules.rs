@@ -27,6 +27,7 @@ pub async fn set_rules(cx: Cx, req: SetRulesRequest) -> Result<SetRulesResponse>
         if !rule.is_empty() {
             let parsed = query::parse_unsimplified("", rule, &Params::new())
                 .map_err(|error| BAD_RULE.because(query::released_text::at_field(&error, name)))?;
+            query::written::check_query(rule, |format| cx.is_active(format))?;
             query::check_supported(&parsed, cx.is_active(Format::V5))?;
             warnings.extend(lint::warnings(name, &parsed, |is| field::path_of(&is.field)));
             if query::has_contains_user(&parsed) {

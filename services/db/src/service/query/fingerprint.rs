@@ -7,7 +7,7 @@
 use super::{Query, values};
 use crate::service::index::definition::any_string;
 use crate::service::record::document::Document;
-use crate::service::record::field;
+use crate::service::record::field::{self, Function};
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
 use service_support_query::syntax::{Expr, is_scalar};
@@ -63,7 +63,8 @@ pub fn of_query(query: &Query, array: Option<&str>) -> Clauses {
         Expr::All(parts) => all(parts.iter().map(|part| of_query(part, array))),
         Expr::Any(parts) => any(parts.iter().map(|part| of_query(part, array))),
         Expr::AnyItem(path, inner) => of_query(inner, array.or(Some(path))),
-        Expr::Is(is) if field::instant_path(&is.field).is_none() => {
+        // A fingerprint has the results of no other function.
+        Expr::Is(is) if matches!(field::function(&is.field), None | Some(Function::Lower)) => {
             let values = values::of_items(query, &is.field);
             values.map(|values| among(array.unwrap_or(&is.field), &values)).unwrap_or_default()
         }

@@ -93,6 +93,22 @@ impl Groups {
         self.by_key.into_iter().map(hit).collect()
     }
 
+    /// Sorts null after all other values of its field.
+    pub fn with_nulls_last(self) -> Groups {
+        let moved = |(mut key, totals): (SortKey, Totals)| {
+            let mut at = 0;
+            while let Some(bytes) = SortKey::first_value_bytes(&key.0[at..]) {
+                let (null, last) = SortKey::nothing_around(key.0[at]);
+                if key.0[at] == null {
+                    key.0[at] = last;
+                }
+                at += bytes;
+            }
+            (key, totals)
+        };
+        Groups { by_key: self.by_key.into_iter().map(moved).collect(), ..self }
+    }
+
     /// Returns the groups, sorted by their values.
     pub fn into_totals(self) -> impl Iterator<Item = Totals> {
         self.by_key.into_values()

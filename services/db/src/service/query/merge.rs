@@ -32,6 +32,9 @@ pub struct Merged {
     pub groups: Groups,
     pub plan: ExplainResponse,
     pub warnings: Vec<String>,
+    /// The rules of the database for totals, as in [`CheckedStep`].
+    pub null_totals: bool,
+    pub nulls_last: bool,
     pub steps: usize,
     /// The examined rows that count towards the table's `scan_rows`.
     charged: i64,
@@ -46,7 +49,7 @@ pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -
     let head = if Kind::of(&first.part) == Kind::Database && cx.is_active(Format::V6) {
         call(cx, CheckedStepRequest { step: first.clone(), bindings: bindings.clone() }).await?
     } else {
-        CheckedStep { stepped: steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0), warnings: vec![] }
+        CheckedStep::default().stepped(steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0))
     };
     run_after(cx, first, head, bindings, limit).await
 }
@@ -72,11 +75,11 @@ pub async fn run_after(
     bindings: &Bindings,
     limit: i32,
 ) -> Result<Merged> {
-    let CheckedStep { stepped: head, warnings } = result;
+    let CheckedStep { stepped: head, warnings, null_totals, nulls_last } = result;
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
-    let (mut merged, budget) = (Merged { plan, warnings, ..Default::default() }, head.scan_rows);
+    let (mut merged, budget) = (Merged { plan, warnings, null_totals, nulls_last, ..Default::default() }, head.scan_rows);
     sdk::trace::note_rows(head.plan.examined.unsigned_abs());
     waiting.extend(merged.take(first, head, limit)?);
     while merged.charged <= budget {

@@ -16,6 +16,7 @@ pub mod groups;
 pub mod lookup;
 pub mod merge;
 mod narrow;
+mod nulls;
 pub mod order;
 pub mod page;
 pub mod plan;
@@ -29,9 +30,10 @@ pub mod terms;
 pub mod unparsed;
 mod values;
 pub mod walk;
+pub mod written;
 
 use super::record::document::{Document, Object};
-use super::record::field;
+use super::record::field::{self, Function};
 use related::Related;
 use rule::Keys;
 use sdk::Result;
@@ -228,8 +230,14 @@ fn tested(name: &str, input: &mut &str, params: &Params) -> Parsed<Query> {
     if word(input, "in")? {
         return among(name, list(input, params)?);
     }
-    // Instants have no substrings, so only an operator may follow them.
-    if field::instant_path(name).is_none() {
+    if not_in(input)? {
+        return Ok(Expr::Not(Box::new(among(name, list(input, params)?)?)));
+    }
+    if word(input, "is")? {
+        return same_or_null(name, input, params);
+    }
+    // Instants and numbers have no substrings, so only an operator may follow them.
+    if matches!(field::function(name), None | Some(Function::Lower | Function::Unaccent)) {
         if word(input, "contains")? {
             return Ok(is(name, Test::Contains(operand(name, syntax::value(input, params, string)?)?)));
         }
@@ -238,8 +246,7 @@ fn tested(name: &str, input: &mut &str, params: &Params) -> Parsed<Query> {
                 Some(bound) => bound.as_str().map(String::from),
                 None => string(input)?,
             };
-            let is_lower = field::lower_path(name).is_some();
-            let start = start.map(|start| if is_lower { start.to_lowercase() } else { start });
+            let start = start.and_then(|start| Some(field::convert(name, &start.into())?.as_str()?.to_string()));
             return start.map_or_else(|| stop("expected a string"), |start| Ok(is(name, Test::StartsWith(start))));
         }
     }
@@ -249,6 +256,30 @@ fn tested(name: &str, input: &mut &str, params: &Params) -> Parsed<Query> {
         (Operator::Unequal, value, _) => Expr::Not(Box::new(among(name, vec![value])?)),
         (Operator::Beside(side), value, _) => is(name, Test::Beside(side, operand(name, value)?)),
     })
+}
+
+/// Consumes `not in` if it comes next.
+fn not_in(input: &mut &str) -> Parsed<bool> {
+    let mut rest = *input;
+    let is_next = word(&mut rest, "not")? && word(&mut rest, "in")?;
+    if is_next {
+        *input = rest;
+    }
+    Ok(is_next)
+}
+
+/// Parses what follows `field is`. Unlike `==`, it treats "no value" like any other value, on both sides.
+fn same_or_null(field: &str, input: &mut &str, params: &Params) -> Parsed<Query> {
+    let is_negated = word(input, "not")?;
+    let exists = is(field, Test::Exists);
+    let same = match syntax::value(input, params, string)? {
+        Value::Null if is_negated => return Ok(exists),
+        Value::Null => Expr::Not(Box::new(exists)),
+        // The whole comparison must be unknown for a caller who is not signed in.
+        value if rule::is_unknown(&value, params) => among(field, vec![value])?,
+        value => Expr::All(vec![among(field, vec![value])?, exists]),
+    };
+    Ok(if is_negated { Expr::Not(Box::new(same)) } else { same })
 }
 
 /// The condition that `field` equals one of `values`.
@@ -265,8 +296,15 @@ fn among(field: &str, values: Vec<Value>) -> Parsed<Query> {
 
 /// Converts a value of the query to the form that the values of `field` have.
 fn operand(field: &str, value: Value) -> Parsed<Value> {
-    let expected = "expected a time such as '2026-01-31T12:00:00Z' or a date such as '2026-01-31' before this position";
-    field::convert(field, &value).map_or_else(|| stop(expected), |value| Ok(value.into_owned()))
+    let time = "expected a time such as '2026-01-31T12:00:00Z' or a date such as '2026-01-31' before this position";
+    let (converted, expected) = match field::function(field) {
+        Some(Function::Length | Function::Integer) => {
+            (Function::Integer.apply(&value), "expected a number before this position")
+        }
+        Some(function) => (function.apply(&value), time),
+        None => return Ok(value),
+    };
+    converted.map_or_else(|| stop(expected), Ok)
 }
 
 fn list(input: &mut &str, params: &Params) -> Parsed<Vec<Value>> {

@@ -4,8 +4,8 @@
 //! with a direction for the whole order. An order with one key is therefore encoded as in earlier releases, which
 //! allowed only one key.
 //!
-//! A *computed* key is one that no index can have: `count(path)`, `unaccent(path)`, or a key with `nulls first` or
-//! `nulls last`. The canonical form of the latter is `low(key)` or `high(key)`, after where its nulls belong.
+//! Unlike the key of an index, that of an order can be `count(path)`, and can end in `nulls first` or `nulls last`.
+//! The canonical form of such an ending is `low(key)` or `high(key)`, after where its nulls belong.
 
 use crate::api::BAD_ORDER;
 use crate::service::record::field;
@@ -54,22 +54,46 @@ pub fn argument<'a>(field: &'a str, name: &str) -> Option<&'a str> {
     rest.strip_prefix('(')?.strip_suffix(')')
 }
 
-fn without_nulls(field: &str) -> &str {
-    argument(field, "low").or(argument(field, "high")).unwrap_or(field)
+/// Whether a request's `order` reverses a direction, or a place for nulls, that its `order_by` states.
+pub fn is_reversed(order_by: &str, direction: Direction) -> bool {
+    let has_ending = |written: &str| {
+        let ends_in = |end: &str| keys::without(written.trim(), end).is_some();
+        ends_in(" asc") || ends_in(" desc") || parse_key(written).is_some_and(|key| source(&key) != key.field)
+    };
+    direction == Direction::Descending && keys::items(order_by).any(has_ending)
+}
+
+/// Returns the function that puts the nulls of a key last, if the whole order has this direction.
+fn last(key: &Key, direction: Direction) -> &'static str {
+    if key.direction() == direction { "high" } else { "low" }
+}
+
+/// Adds `nulls last` to each key of a canonical order that does not place its nulls.
+pub fn with_nulls_last(order_by: &str, direction: Direction) -> String {
+    let mut list = keys::of(order_by);
+    for key in list.iter_mut().filter(|key| source(key) == key.field) {
+        key.field = format!("{}({})", last(key, direction), key.field);
+    }
+    keys::text(&list)
+}
+
+/// If there are keys and all have `nulls last`, returns them without it.
+pub fn without_nulls_last(order: &[Key], direction: Direction) -> Option<Vec<Key>> {
+    let plain = |key: &Key| Some(Key { field: argument(&key.field, last(key, direction))?.into(), ..*key });
+    if order.is_empty() { None } else { order.iter().map(plain).collect() }
 }
 
 /// Returns the field or `count(path)` from whose value a key is made.
 pub fn source(key: &Key) -> &str {
-    let field = without_nulls(&key.field);
-    argument(field, "unaccent").unwrap_or(field)
+    argument(&key.field, "low").or(argument(&key.field, "high")).unwrap_or(&key.field)
 }
 
 pub fn is_count(key: &Key) -> bool {
     argument(source(key), "count").is_some()
 }
 
-pub fn is_computed(key: &Key) -> bool {
-    source(key) != key.field || is_count(key)
+pub fn needs_format_6(key: &Key) -> bool {
+    source(key) != key.field || is_count(key) || field::function(&key.field) == Some(field::Function::Unaccent)
 }
 
 /// Returns the position of a record in an order that has at least one key. `value` reads a key's [`source`].
@@ -83,9 +107,6 @@ pub fn position<'a>(
         let own = match value(source(key))?.as_deref() {
             None if argument(&key.field, "low").is_some() => SortKey::of(Some(&Value::Null)),
             Some(Value::Null) if argument(&key.field, "high").is_some() => SortKey::of(None),
-            Some(Value::String(text)) if argument(without_nulls(&key.field), "unaccent").is_some() => {
-                SortKey::text(&service_support_text::fold(&text[..text.floor_char_boundary(1024)]))
-            }
             value => SortKey::of(value),
         };
         position.0.extend(own.directed(key.direction()).0);

@@ -8,7 +8,7 @@
 
 use super::ranges::{Ranges, Reach, Run};
 use super::related::Related;
-use super::{Comparison, Query, Test, values};
+use super::{Comparison, Query, Test, nulls, values};
 use crate::api::INDEX_DROPPED;
 use crate::service::index::arrays::{self, Extra};
 use crate::service::index::{ENTRIES, FieldIndex, State, entry_of_id_key, postings};
@@ -30,6 +30,7 @@ pub const PROBE_ROWS: usize = 256;
 /// The bit position of the [`Extra`] in a plan's id. It is set in the plan for the records that cannot be found by
 /// their value in an index. The lower bits hold the id of the index's main plan.
 const EXTRA_SHIFT: u32 = 48;
+const EXTRA_BITS: i64 = 3 << EXTRA_SHIFT;
 
 /// The bit position of the number that distinguishes the ids of one index's plans. That number is the rank of a search
 /// word, or one of the kinds below.
@@ -93,6 +94,8 @@ pub enum Sequence {
     /// The spans are merged into the requested order. Each row's key is its span's own prefix followed by the record's
     /// position.
     Merged(Vec<SortKey>),
+    /// Like `Merged`, but in each key null and "missing" count as one value, which follows all others.
+    NullsLast(Vec<SortKey>),
 }
 
 impl Plan {
@@ -111,6 +114,16 @@ impl Plan {
         !matches!(self.sequence, Sequence::Unordered)
     }
 
+    /// Makes a plan that is in the order of its index put the records without a value last.
+    pub fn with_nulls_last(self) -> Plan {
+        let prefixes = match self.sequence {
+            Sequence::Unordered => return self,
+            Sequence::Ordered(prefix) => vec![prefix; self.spans.len()],
+            Sequence::Merged(prefixes) | Sequence::NullsLast(prefixes) => prefixes,
+        };
+        Plan { sequence: Sequence::NullsLast(prefixes), ..self }
+    }
+
     pub fn is_narrow(&self) -> bool {
         self.reach < Reach::All
     }
@@ -123,6 +136,15 @@ impl Plan {
 
 /// Returns the plans that may be the cheapest, with the most likely one first. There is at least one.
 pub fn candidates(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
+    let finds_nulls = nulls::use_indexes(rows, 0);
+    let mut plans = promising(rows, part, &Goal { query: &nulls::planned(goal.query, finds_nulls), ..*goal })?;
+    if finds_nulls {
+        plans.iter_mut().for_each(|plan| plan.id |= nulls::PLAN_MARK);
+    }
+    Ok(plans)
+}
+
+fn promising(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan>> {
     // A query for one id has up to two keys, because an id may look like a number. No other plan can be much better, so
     // the others are not considered.
     let ids = values::of_field(goal.query, "id").map(|_| FieldIndex::of_ids());
@@ -147,8 +169,12 @@ pub fn candidates(rows: &impl Read, part: &Part, goal: &Goal) -> Result<Vec<Plan
 
 /// Returns the plan with which a query has already started.
 pub fn resumed(rows: &impl Read, part: &Part, goal: &Goal, id: i64) -> Result<Plan> {
-    let plan = match split_id(id) {
-        (_, Extra::Nothing) => all(rows, part, goal, id)?.into_iter().find(|plan| plan.id == id),
+    let query = nulls::planned(goal.query, nulls::use_indexes(rows, id));
+    let goal = &Goal { query: &query, ..*goal };
+    let plan = match split_id(id & !nulls::PLAN_MARK) {
+        (own, Extra::Nothing) => {
+            all(rows, part, goal, own)?.into_iter().find(|plan| plan.id == own).map(|plan| Plan { id, ..plan })
+        }
         (own, extra) => {
             let index = part.indexes.iter().find(|index| index.number + 2 == own % MERGE);
             index.map(|index| for_extra(index, id, extra, goal))
@@ -189,8 +215,8 @@ pub fn join_id(id: i64, extra: Extra) -> i64 {
 
 /// Reverses [`join_id`].
 pub fn split_id(id: i64) -> (i64, Extra) {
-    let extra = [Extra::Listed, Extra::Missing].into_iter().find(|extra| id >> EXTRA_SHIFT == *extra as i64);
-    (id % (1 << EXTRA_SHIFT), extra.unwrap_or(Extra::Nothing))
+    let extra = [Extra::Listed, Extra::Missing].into_iter().find(|extra| (id & EXTRA_BITS) >> EXTRA_SHIFT == *extra as i64);
+    (id & !EXTRA_BITS, extra.unwrap_or(Extra::Nothing))
 }
 
 /// Returns every plan if `resumed` is 0, as in a query's first step. Otherwise it may omit the plans whose id is not
@@ -216,9 +242,9 @@ fn all(rows: &impl Read, part: &Part, goal: &Goal, resumed: i64) -> Result<Vec<P
         let first = sequential(&ranges, goal);
         let runs = goal.order.filter(|_| !first.is_ordered()).and_then(|order| ranges.runs(order));
         let second = runs.map(|runs| Plan::merged(first.id + MERGE, first.index.clone(), runs, first.reach));
-        // A single-field index also stores the `Extra` records under the value "missing", so a plan that reads the
-        // whole index already finds them.
-        let lacks_extra = is_first_step && (first.is_narrow() || keys::is_compound(&ranges.layout));
+        // A single-field index also stores the `Extra` records under the value "missing", so a plan that reads this
+        // value already finds them.
+        let lacks_extra = is_first_step && (keys::is_compound(&ranges.layout) || !ranges.include_missing());
         let extra = if lacks_extra { arrays::extra(rows, index)? } else { Extra::Nothing };
         plans.extend([first].into_iter().chain(second).map(|plan| Plan { extra, limited: ranges.limited(), ..plan }));
     }

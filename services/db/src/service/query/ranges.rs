@@ -4,6 +4,7 @@ use super::Query;
 use super::values::{self, Values};
 use crate::service::index::{FieldIndex, definition};
 use crate::service::record::keys::Key;
+use serde_json::Value;
 use service_support_query::sort_key::{Direction, SortKey, Span};
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -17,6 +18,8 @@ const RANGES_MAX: usize = 4096;
 pub enum Reach {
     Points,
     Ranges,
+    /// The records without a value, which are often most of the table.
+    Nulls,
     All,
 }
 
@@ -78,8 +81,14 @@ impl<'a> Ranges<'a> {
         match (&self.next, self.fixed) {
             (Some(_), _) => Reach::Ranges,
             (None, 0) => Reach::All,
+            (None, _) if self.starts.iter().any(|start| self.is_all_null(start)) => Reach::Nulls,
             (None, _) => Reach::Points,
         }
+    }
+
+    fn is_all_null(&self, start: &[SortKey]) -> bool {
+        let null = |key: &Key| SortKey::of(Some(&Value::Null)).directed(key.direction());
+        start.iter().zip(self.layout.iter()).all(|(value, key)| !key.has_items && *value == null(key))
     }
 
     /// Returns the index's keys that the query restricts and that therefore narrow the ranges.
@@ -101,6 +110,15 @@ impl<'a> Ranges<'a> {
         match (&self.starts[..], self.layout.len()) {
             ([start], 1) => start.first(),
             _ => None,
+        }
+    }
+
+    /// Whether the ranges of a single-field index include the value "missing".
+    pub fn include_missing(&self) -> bool {
+        let missing = SortKey::of(None);
+        match &self.next {
+            Some(spans) => values::covers(spans, &missing),
+            None => self.starts.iter().any(|start| start.first().is_none_or(|value| *value == missing)),
         }
     }
 

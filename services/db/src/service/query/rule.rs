@@ -69,25 +69,33 @@ fn comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
     };
     let Some(subject) = subject else {
         if let Ok(field) = field::parse(input)
-            && let Some(name) = lookup(input, params)?
+            && let Some(tested) = lookup(input, params, |name| {
+                Expr::Is(Comparison { field, test: Test::Lookup(name, None), is_strict: true })
+            })?
         {
-            return Ok(Expr::Is(Comparison { field, test: Test::Lookup(name, None), is_strict: true }));
+            return Ok(tested);
         }
         *input = start;
         return query::user_comparison(input, params).map(|parsed| strict(parsed, &params[OWN_ADDRESS]));
     };
-    if let Some(name) = lookup(input, params)? {
-        return Ok(query::is("id", Test::Lookup(name, Some(subject.clone()))));
+    if let Some(tested) = lookup(input, params, |name| query::is("id", Test::Lookup(name, Some(subject.clone()))))? {
+        return Ok(tested);
     }
     let is_address = std::ptr::eq(subject, &params[OWN_ADDRESS]);
     let test = query::tested(if is_address { "lower(id)" } else { "id" }, input, params)?;
     Ok(query::about_user(&strict(test, &params[OWN_ADDRESS]), subject))
 }
 
-/// Parses `in $name` if it comes next, and returns the name.
-fn lookup(input: &mut &str, params: &Params) -> Parsed<Option<String>> {
+/// Whether a parsed value stands for an id or an email address that the caller does not have.
+pub(super) fn is_unknown(value: &Value, params: &Params) -> bool {
+    value == NOBODY || (value == ADDRESS && params.get(OWN_ADDRESS).is_some_and(|own| own == NOBODY))
+}
+
+/// Parses `in $name` or `not in $name` if it comes next. `among` makes the former's condition from the name.
+fn lookup(input: &mut &str, params: &Params, among: impl FnOnce(String) -> Query) -> Parsed<Option<Query>> {
     let start = *input;
-    if word(input, "in")?
+    let is_negated = query::not_in(input)?;
+    if (is_negated || word(input, "in")?)
         && let Some(rest) = input.trim_start().strip_prefix('$')
     {
         let (name, after) = rest.split_at(rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len()));
@@ -96,7 +104,8 @@ fn lookup(input: &mut &str, params: &Params) -> Parsed<Option<String>> {
             return stop(format!("expected a lookup that can be used here, but ${name} is not one"));
         }
         *input = after;
-        return Ok(Some(name.into()));
+        let among = among(name.into());
+        return Ok(Some(if is_negated { Expr::Not(Box::new(among)) } else { among }));
     }
     *input = start;
     Ok(None)

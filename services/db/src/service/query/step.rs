@@ -3,7 +3,7 @@
 
 use super::budget::Budget;
 use super::groups::{Groups, Texts, add};
-use super::narrow;
+use super::{narrow, nulls};
 use super::plan::{self, Goal, PROBE_ROWS, Plan};
 use super::related::Derived;
 use super::relations::{Relations, STEP_BUDGET};
@@ -50,6 +50,8 @@ struct Task<'a> {
     /// The words and the fields of a search.
     search: Option<(Wanted, Vec<String>)>,
     order: Vec<Key>,
+    /// If every key of the order has its nulls last, the keys of an index that can be read in that order.
+    nulls_last: Option<Vec<Key>>,
     direction: Direction,
 }
 
@@ -109,7 +111,9 @@ pub fn measured(
     let order = if search.is_some() { vec![] } else { keys::of(&req.order_by) };
     let (relations, direction) = (Relations::new(rows, budget), Direction::named(&req.order)?);
     let references = narrow::references(query);
-    let mut task = Task { req, query: Cow::Borrowed(query), references, derived, relations, search, order, direction };
+    let nulls_last = order::without_nulls_last(&order, direction).filter(|_| nulls::use_indexes(rows, req.way));
+    let query = Cow::Borrowed(query);
+    let mut task = Task { req, query, references, derived, relations, search, order, nulls_last, direction };
     let mut left = budget;
     let (mut stepped, bytes) = match task.narrow(rows, part, &mut left)? {
         Some(finished) => finished,
@@ -127,7 +131,16 @@ impl Task<'_> {
     fn goal(&self) -> Goal<'_> {
         let search = self.search.as_ref().map(|(wanted, _)| (&*self.req.order_by, wanted));
         let has_order = self.req.want > 0 && search.is_none() && self.derived.is_empty();
-        Goal { query: &self.query, order: has_order.then_some(&self.order[..]), search }
+        let order = self.nulls_last.as_deref().unwrap_or(&self.order);
+        Goal { query: &self.query, order: has_order.then_some(order), search }
+    }
+
+    fn candidates(&self, rows: &impl Read, part: &Part) -> Result<Vec<Plan>> {
+        Ok(plan::candidates(rows, part, &self.goal())?.into_iter().map(|plan| self.in_order(plan)).collect())
+    }
+
+    fn in_order(&self, plan: Plan) -> Plan {
+        if self.nulls_last.is_some() { plan.with_nulls_last() } else { plan }
     }
 
     /// [Narrows](narrow) the query. If many related records match, reading in the requested order soon fills the page.
@@ -141,7 +154,7 @@ impl Task<'_> {
             if pass > 0
                 && self.req.way == 0
                 && (1..limit).contains(&(self.req.want as usize))
-                && let Some(plan) = plan::candidates(rows, part, &self.goal())?.into_iter().find(Plan::is_ordered)
+                && let Some(plan) = self.candidates(rows, part)?.into_iter().find(Plan::is_ordered)
             {
                 let mut trial = Step::new(self, &plan);
                 if trial.finishes_within(rows, limit)? {
@@ -155,11 +168,11 @@ impl Task<'_> {
 
     fn run(&self, rows: &impl Read, part: &Part) -> Result<(Stepped, usize)> {
         let plan = match self.req.way {
-            0 => match self.choose(rows, plan::candidates(rows, part, &self.goal())?, part.count)? {
+            0 => match self.choose(rows, self.candidates(rows, part)?, part.count)? {
                 ControlFlow::Break(finished) => return Ok(finished),
                 ControlFlow::Continue(plan) => plan,
             },
-            way => plan::resumed(rows, part, &self.goal(), way)?,
+            way => self.in_order(plan::resumed(rows, part, &self.goal(), way)?),
         };
         if plan.index.is_none() {
             let is_one_page = plan.is_ordered() && *self.query == ALWAYS;

@@ -1,7 +1,7 @@
 //! Works out which values a field can have in a record that matches a query. The planner turns them into ranges of an
 //! index.
 
-use super::{Comparison, Query, Test};
+use super::{Comparison, Query, Test, nulls};
 use crate::service::index::definition::any_string;
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, Span};
@@ -36,6 +36,9 @@ pub fn of_field(query: &Query, field: &str) -> Option<Values> {
             }
             Test::Contains(_) | Test::Lookup(..) | Test::Terms(..) | Test::Related(_) => None,
         },
+        Expr::Not(_) if nulls::tested_field(query) == Some(field) => {
+            Some(Values::Points([Some(&Value::Null), None].map(SortKey::of).into()))
+        }
         Expr::Is(_) | Expr::Not(_) | Expr::AnyItem(..) => None,
     }
 }

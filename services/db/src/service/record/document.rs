@@ -84,6 +84,10 @@ impl<'a> Object<'a> {
     /// The value of `field`, unless its path passes through an array.
     pub fn value(self, field: &str) -> Option<Cow<'a, Value>> {
         let (value, _) = self.follow(field).filter(|(_, rest)| rest.is_none())?;
+        // An order by `unaccent()` has always sorted lists as they are stored.
+        if value.is_array() && field::function(field) == Some(field::Function::Unaccent) {
+            return Some(Cow::Borrowed(value));
+        }
         field::convert(field, value)
     }
 

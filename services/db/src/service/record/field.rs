@@ -59,7 +59,8 @@ impl Function {
         field.strip_suffix(')')?.strip_prefix(self.name())?.strip_prefix('(')
     }
 
-    fn apply(self, value: &Value) -> Option<Value> {
+    /// Returns the function's result. `None` counts as missing.
+    pub fn apply(self, value: &Value) -> Option<Value> {
         match self {
             Self::Instant => instant(value),
             Self::Lower => Some(lower(value)),

@@ -68,6 +68,12 @@ api_types! {
         pub warnings: Vec<String>,
     }
 
+    pub struct OneRecord {
+        pub record: ObjectText,
+        pub version: i64,
+        pub warnings: Vec<String>,
+    }
+
     pub struct SearchPage {
         pub records: Vec<String>,
         pub versions: Vec<i64>,

@@ -74,6 +74,7 @@ impl<Declared: JsonSchema, Body> JsonSchema for Unparsed<Declared, Body> {
 
 pub type Page = Unparsed<ReadResponse, (Vec<String>, Vec<i64>, String)>;
 pub type PageV3 = Unparsed<ReadV3Response, bodies::Page>;
+pub type OneRecord = Unparsed<GetResponse, bodies::OneRecord>;
 pub type SearchPage = Unparsed<SearchResponse, bodies::SearchPage>;
 
 /// Declares requests of the same endpoints as their declared types. `request` and `reply` are their [`TextCodec`].
@@ -115,6 +116,7 @@ macro_rules! same_endpoints {
 }
 
 same_endpoints! {
+    Get(GetRequest, GetRequest) -> OneRecord { reply: replies::one_record };
     ReadV1(ReadRequest, ReadRequest) -> Page { reply: replies::page };
     ReadV2(ReadV2Request, ReadV2Request) -> Page { reply: replies::page };
     ReadV3(ReadV3Request, ReadV3Request) -> PageV3 { request: requests::read, reply: replies::page_v3 };

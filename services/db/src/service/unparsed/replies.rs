@@ -1,6 +1,6 @@
 //! Writes binary replies as the JSON that callers receive, and copies their records instead of parsing them.
 
-use super::bodies::SearchPage;
+use super::bodies::{OneRecord, SearchPage};
 use crate::api::CreateResponse;
 use serde::{Deserialize, Serialize};
 use wire::codec::{decode, decode_borrowed};
@@ -30,6 +30,12 @@ pub fn page_v3(reply: &[u8]) -> Option<String> {
         PageUpTo::Warnings(records, versions, cursor, warnings) => (records, versions, cursor, warnings),
     };
     Printer::page(records, &versions)?.field("cursor", &cursor)?.field("warnings", &warnings)?.end()
+}
+
+pub fn one_record(reply: &[u8]) -> Option<String> {
+    let OneRecord { record, version, warnings } = decode(reply).ok()?;
+    let printer = Printer([r#"{"record":"#, &record.0].concat().into_bytes());
+    printer.field("version", &version.to_string())?.field("warnings", &warnings)?.end()
 }
 
 pub fn search_page(reply: &[u8]) -> Option<String> {

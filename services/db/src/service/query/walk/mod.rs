@@ -1,5 +1,7 @@
 //! Reads the rows of a plan in sequence, and the records that they lead to.
 
+mod nulls_last;
+
 use super::plan::{Plan, Sequence};
 use super::values::covers;
 use crate::service::index::{ENTRIES, postings};
@@ -30,7 +32,7 @@ impl Found {
         match &plan.sequence {
             Sequence::Unordered => None,
             Sequence::Ordered(prefix) => Some(SortKey(self.key.0[prefix.0.len()..].to_vec())),
-            Sequence::Merged(_) => Some(self.key.clone()),
+            Sequence::Merged(_) | Sequence::NullsLast(_) => Some(self.key.clone()),
         }
     }
 
@@ -64,7 +66,7 @@ pub fn key_at(plan: &Plan, position: SortKey) -> Option<SortKey> {
     match &plan.sequence {
         Sequence::Unordered => None,
         Sequence::Ordered(prefix) => Some(prefix.then(&position)),
-        Sequence::Merged(_) => Some(position),
+        Sequence::Merged(_) | Sequence::NullsLast(_) => Some(position),
     }
 }
 
@@ -79,6 +81,10 @@ pub fn walk(
     visit: &mut dyn FnMut(Found) -> Result<ControlFlow<()>>,
 ) -> Result<usize> {
     let mut spans = plan.spans.clone();
+    if let Sequence::NullsLast(prefixes) = &plan.sequence {
+        let expected = expected.div_ceil(spans.len().max(1));
+        return nulls_last::walk(rows, spans.into_iter().zip(prefixes), direction, last, expected, visit);
+    }
     if let Sequence::Merged(prefixes) = &plan.sequence {
         let portion = expected.div_ceil(spans.len().max(1));
         let cursor = |(mut span, prefix): (Span, &SortKey)| {
