@@ -26,12 +26,16 @@ EXPORTS = "Actor Commons CommonsError IgnoredFieldsWarning Installation Run Stre
 METHODS = dict(command="write", handler="write", query="read", gather="read", local="read", stream="stream")
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
 # Methods and fields can have names such as `list` and `bytes`, so the generated code qualifies those.
+# Without an id these endpoints list the table, so they must tell `id=None` from no argument.
+LISTING = ("/v1/db/Read", "/v1/db/WatchPage")
+
 IMPORTS = """from __future__ import annotations
 
 import builtins as _b
 import typing as _t
 
 from ._runtime import client as _client
+from ._runtime import codec as _codec
 from ._runtime import stream as _streams"""
 
 
@@ -142,8 +146,12 @@ def methods(path: str, operation: Json, schemas: Json) -> list[str]:
 
     def parameter(name: str) -> str:
         text = annotation(fields[name])
-        optional = f"{text.removesuffix(' | None')} | None = None"
+        default = "_codec.OMITTED" if name == "id" and path in LISTING else "None"
+        optional = f"{text.removesuffix(' | None')} | None = {default}"
         return f"{identifier(name)}: {text if name in request.get('required', []) else optional}"
+
+    def argument(name: str) -> str:
+        return "_codec.given_id(id)" if name == "id" and path in LISTING else identifier(name)
 
     reasons = ", ".join(refusal["reason"] for refusal in operation.get("x-commons-reasons", []))
     arguments = [f"{identifier(name)}: {' '.join(description(part).split())}" for name, part in fields.items()]
@@ -151,7 +159,7 @@ def methods(path: str, operation: Json, schemas: Json) -> list[str]:
 
     def method(name: str, runs: str, result: str, summary: str, extra: list[str], options: list[str]) -> str:
         parameters = ["self", "*", *map(parameter, fields), *options, "timeout_s: float | None = None"]
-        body = ", ".join(f"{field!r}: {identifier(field)}" for field in fields)
+        body = ", ".join(f"{field!r}: {argument(field)}" for field in fields)
         call = ", ".join([repr(path), f"{{{body}}}", repr(type_name(reply)), "timeout_s", *extra])
         listed = "".join(f"    {one},\n" for one in parameters)
         head = f"def {identifier(name)}(\n{listed}) -> {result}"

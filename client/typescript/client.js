@@ -2,6 +2,7 @@
 
 import { actorProxy } from "./actor.js";
 import { Auth } from "./auth.js";
+import { keepUndefinedId } from "./ids.js";
 import { Streams } from "./streams.js";
 import { runTransaction } from "./transaction.js";
 import { Transport } from "./transport.js";
@@ -82,6 +83,7 @@ export class Client {
     const call = async (request, given) => {
       // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
       const options = { ...given, ...this.#auth.caller, isPaid: service === "ai" };
+      request = keepUndefinedId(service, name, request);
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       const hasBlobs = Object.values(request ?? {}).some(isBinary);
       if (request && hasBlobs) request = await encodeBlobs(request);

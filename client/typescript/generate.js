@@ -6,7 +6,7 @@ import { methodName } from "./client.js";
 import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const SOURCES = ["actor.js", "auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
+const SOURCES = ["actor.js", "auth.js", "client.js", "ids.js", "positions.js", "socket.js", "streams.js", "transaction.js", "transport.js", "watcher.js", "worker.js", "workflow.js"];
 const REACT = ["live.js", "react.js", "react.d.ts", "vite.js", "vite.d.ts"];
 const COPIED = [...SOURCES, ...REACT, "installations.d.ts", "server.d.ts", "tables.d.ts", "test.d.ts", "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
@@ -16,7 +16,7 @@ const METHODS = { command: "write", handler: "write", query: "read", gather: "re
 const GENERIC = "<T extends object = { [key: string]: unknown }>";
 /** The endpoints of `db` whose requests are checked against a project's tables, and the type that does so. */
 const TYPED = { create: "ForNewRecord", transact: "ForDatabase" };
-for (const name of ["read", "update", "delete", "count", "batch", "aggregate", "watch", "watchPage", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
+for (const name of ["get", "read", "update", "delete", "count", "batch", "aggregate", "watch", "watchPage", "search", "deleteWhere", "truncate"]) TYPED[name] = "ForTable";
 
 /** The services that are also functions. */
 const FACTORIES = { actor: " & ActorFactory<Actors, ForCall>", workflow: " & WorkflowFactory<Workflows, WorkflowStatusResponse, ForCall>" };
@@ -115,7 +115,7 @@ function declarations(document) {
   return [
     'import type { CallOptions, Options } from "./transport.js";',
     'import type { Auth, Declared, StreamOptions, Transaction, WithBlobs } from "./types.js";',
-    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, Path, Row, Selected, TableName, TypedTransaction } from "./tables.js";',
+    'import type { DatabaseName, ForDatabase, ForNewRecord, ForTable, IfDeclared, NoTotal, Path, Row, Selected, TableName, TypedTransaction } from "./tables.js";',
     'export type { Row, Selected, TableName, TypedTransaction } from "./tables.js";',
     'export type { ServerClient, ServerError } from "./server.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',

@@ -36,7 +36,9 @@ type Inner = "db" | "cache" | "space" | "search" | "wallet" | "secret" | "event"
 /** The project's tables are not those of an installation or of a host. */
 type BuiltIn<ForCall, ForStream> = Omit<Services<ForCall, ForStream>, "db"> & { db: UntypedDb<ForCall, ForStream> };
 type Only<Service, Names> = Pick<Service, Names & keyof Service>;
-type Allowed<Name> = Name extends keyof HostNeeds ? HostNeeds[Name] & string : string;
+type Allowed<Name> = Name extends keyof HostNeeds ? (HostNeeds[Name] & string) | Implied<Name, HostNeeds[Name]> : string;
+/** A grant of `db:Read` also allows `db.Get`. */
+type Implied<Name, Needed> = Name extends "host.db" ? ("read" extends Needed ? "get" : never) : never;
 
 type ServiceOf<Name, ForCall, ForStream> = Name extends keyof Installations
   ? { readonly [Endpoint in keyof Installations[Name]]: Method<Installations[Name][Endpoint], ForCall> }

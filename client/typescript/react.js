@@ -1,6 +1,7 @@
 // React hooks for the session and for live queries. `react.d.ts` documents them.
 
 import { useCallback, useMemo, useState, useSyncExternalStore } from "react";
+import { keepUndefinedId } from "./ids.js";
 import { EMPTY, LOADING, currentPage, listen } from "./live.js";
 import { encode } from "./transport.js";
 
@@ -30,7 +31,7 @@ export function useSession({ auth }) {
  */
 export function useLiveQuery(client, request, { keepPrevious = false } = {}) {
   const owner = useCurrentSession(client) ?? client;
-  const json = request ? encode(request) : "";
+  const json = request ? encode(keepUndefinedId("db", "WatchPage", request)) : "";
   const subscribe = useCallback((/** @type {() => void} */ listener) => (json ? listen(client, json, listener) : () => {}), [client, owner, json]);
   const page = useSyncExternalStore(subscribe, () => (json ? currentPage(client, json) : EMPTY), () => (json ? LOADING : EMPTY));
 

@@ -44,6 +44,10 @@ export function refine([document, ...more]) {
   Object.assign(schemas["function.CallResponse"]?.properties ?? {}, { status: { type: "integer", format: "int32" } });
   // Likewise, a count has this field only if there are warnings.
   Object.assign(schemas["db.CountV3Response"]?.properties ?? {}, { warnings: { type: "array", items: { type: "string" } } });
+  // These totals can be null only under edition 2027, and earlier programs use them as numbers.
+  for (const name of ["db.AggregateV4Response", "db.GroupV2"]) {
+    for (const total of ["avg", "min", "max"]) Object.assign(schemas[name]?.properties?.[total] ?? {}, { typescript: "number | NoTotal" });
+  }
   for (const [name, schema] of Object.entries(schemas)) {
     for (const [pattern, field, typescript] of OWN_OBJECTS) {
       const property = pattern.test(name) ? schema.properties?.[field] : undefined;

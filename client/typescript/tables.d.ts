@@ -9,6 +9,9 @@ export type IfDeclared<Typed, Untyped> = [keyof Tables] extends [never] ? Untype
 export type TableName = keyof Tables & string;
 export type DatabaseName = { [Name in TableName]: Name extends `${infer Database}/${string}` ? Database : never }[TableName];
 
+/** The average, minimum and maximum of nothing are null if the project's tables state an edition. */
+export type NoTotal = [Extract<Tables[TableName], { edition: number }>] extends [never] ? never : null;
+
 type Part<Name, Key extends string> = Name extends TableName
   ? Tables[Name] extends { [_ in Key]: infer Type extends object } ? Type : never
   : never;
@@ -20,7 +23,7 @@ type Patch<Name> = Partial<Omit<Row<Name>, "_expand">>;
 type Field<Name> = Exclude<keyof Row<Name> & string, "_expand">;
 export type Path<Name> = Field<Name> | `${Field<Name>}.${string}`;
 /** Only the first field of an order is checked, and only if it is not in a function or in quotes. */
-type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"count(" | "instant(" | "lower(" | "unaccent(" | "`" | '"'}${string}`;
+type Order<Name> = Path<Name> | `${Field<Name>}${" " | ","}${string}` | `${"count(" | "instant(" | "integer(" | "length(" | "lower(" | "unaccent(" | "`" | '"'}${string}`;
 type Relation<Name> = Row<Name> extends { _expand?: infer All } ? (unknown extends All ? string : Exclude<keyof All & string, "_truncated">) : never;
 /** Only the first step of a nested expansion is checked. */
 type Expansion<Name> = Relation<Name> | `${Relation<Name>}.${string}`;

@@ -29,9 +29,10 @@ async function askModel(messages, key) {
 
 /** @param {string} id */
 async function readOrder(id) {
-  const { records } = await commons.db.read({ table: "support/orders", id });
-  if (!records.length) throw new Refusal("order_not_found", `there is no order ${id}`);
-  return records[0];
+  const { record } = await commons.db.get({ table: "support/orders", id }).catch((/** @type {{ reason: string }} */ error) => {
+    throw error.reason === "not_found" ? new Refusal("order_not_found", `there is no order ${id}`) : error;
+  });
+  return record;
 }
 
 /** The amount and the receiver come from the order, and never from the model. @param {Flow} flow */

@@ -115,6 +115,13 @@ async function read<T>(table: string, page: object) {
   return { records: records as T[], cursor };
 }
 
+async function get<T>(table: string, id: string) {
+  const reply = await db.get({ table: `main/${table}`, id }).catch((error: ServerError) => {
+    if (error.reason !== "not_found") throw error;
+  });
+  return reply?.record as T | undefined;
+}
+
 function found<T>(record: T | null | undefined, what: string): T {
   if (!record) throw new Refusal("not_found", `There is no such ${what}.`);
   return record;
@@ -274,7 +281,7 @@ export const Resources: Handlers["Resources"] = async ({ cursor }) => {
 };
 
 export const Availability: Handlers["Availability"] = async ({ resource: id, date, days = 1 }) => {
-  const resource = found((await read<Resource>("resources", { id })).records[0], "resource");
+  const resource = found(await get<Resource>("resources", id), "resource");
   const [from, to] = [0, days].map((count) => clockOf(resource.time_zone).instant(parseTime(date) + count * DAY));
   const counters = await readCounters({ resource: id, start: iso(from), end: iso(to + DAY + CLOCK_CHANGE) });
   let [next, current] = [0, [] as MainCounters[]];
@@ -359,7 +366,7 @@ export const Cancel: Handlers["Cancel"] = ({ id }, { user }) =>
     return view(await move(tx, booking, "cancelled"));
   });
 
-export const Get: Handlers["Get"] = async ({ id }, { user }) => view(owned((await read<Booking>("bookings", { id })).records[0], user));
+export const Get: Handlers["Get"] = async ({ id }, { user }) => view(owned(await get<Booking>("bookings", id), user));
 
 export const List: Handlers["List"] = async ({ user: named, resource, status, from, to, cursor }, { user }) => {
   const params = { person: userOf(named, user), resource, status, from: from && iso(parseTime(from)), to: to && iso(parseTime(to)) };

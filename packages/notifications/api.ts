@@ -55,7 +55,7 @@ export const MarkRead: Handlers["MarkRead"] = async ({ ids, ...request }, { user
 };
 
 export const Preferences: Handlers["Preferences"] = async (request, { user }) =>
-  preferencesOf((await commons.db.read({ table: "main/users", id: userId(request, user) })).records[0]);
+  preferencesOf((await commons.db.get({ table: "main/users", id: userId(request, user) }).catch(allowMissing))?.record);
 
 export const SetPreferences: Handlers["SetPreferences"] = async ({ user, ...changes }, context) => {
   const id = userId({ user }, context.user);
@@ -152,4 +152,10 @@ function nextDigest({ digest_hour, time_zone }: PreferencesResponse) {
     if (before - hours > 12) return new Date(time).toISOString();
     before = hours;
   }
+}
+
+/** Lets `db.get` give `undefined` for a record that does not exist. */
+function allowMissing(error: ServerError) {
+  if (error.reason !== "not_found") throw error;
+  return undefined;
 }

@@ -63,14 +63,12 @@ const closeDigest = (mail: Mail) =>
   });
 
 async function send(mail: Mail): Promise<Result> {
-  const [stored] = (await commons.db.read({ table: "main/mails", id: mail.id })).records;
-  const [user] = (await commons.db.read({ table: "main/users", id: mail.user })).records;
+  const stored = (await commons.db.get({ table: "main/mails", id: mail.id }).catch(allowMissing))?.record;
+  const user = (await commons.db.get({ table: "main/users", id: mail.user }).catch(allowMissing))?.record;
   const content = user && isCurrent(stored, mail) && (await compose(mail, user));
   if (!content) return { status: "done" };
 
-  const found = await commons.service("host.user").read({ id: user.id }).catch((error: ServerError) => {
-    if (error.reason !== "not_found") throw error;
-  });
+  const found = await commons.service("host.user").read({ id: user.id }).catch(allowMissing);
   if (!found?.account.email) return { status: "done" };
   if (!found.account.verified && process.env.MAIL_UNVERIFIED !== "true") return { status: "failed", detail: "The address is not verified." };
 
@@ -119,4 +117,10 @@ async function compose({ id, kind }: Mail, user: User) {
   }
   const subject = count > 1 ? `${count} new notifications` : records[0].title.replace(/[\s\p{Cc}]+/gu, " ");
   return { subject, text_body: paragraphs.join("\n\n") };
+}
+
+/** Lets a call give `undefined` for something that does not exist. */
+function allowMissing(error: ServerError) {
+  if (error.reason !== "not_found") throw error;
+  return undefined;
 }

@@ -3,7 +3,7 @@
 // Stripe is always read inside a transaction that has read the customer's record first, and then writes it. Of two
 // transactions that overlap, one therefore starts again, so an older answer never replaces a newer one.
 
-import type { Row, TypedTransaction } from "commons-client";
+import type { Row, ServerError, TypedTransaction } from "commons-client";
 import type { Handlers } from "./commons.js";
 
 type Customer = Row<"main/customers">;
@@ -52,11 +52,11 @@ export const ListPlans: Handlers["ListPlans"] = async () => ({
 export const Status: Handlers["Status"] = async (request, { user }) => {
   const customer = await readCustomer(userId(request, user));
   const plan = customer?.plan ?? FREE;
-  const { records } = await commons.db.read({ table: "main/plans", id: plan });
+  const stored = (await commons.db.get({ table: "main/plans", id: plan }).catch(allowMissing))?.record;
   return {
     plan,
     status: customer?.status ?? "none",
-    entitlements: records[0]?.entitlements ?? {},
+    entitlements: stored?.entitlements ?? {},
     trial_available: !customer?.had_trial,
     period_end: customer?.period_end ?? undefined,
     cancel_at: customer?.cancel_at ?? undefined,
@@ -74,7 +74,7 @@ export const Check: Handlers["Check"] = async ({ user, entitlement, amount = 1 }
  */
 export const Checkout: Handlers["Checkout"] = async (request, { user }) => {
   const id = userId(request, user);
-  const [plan] = (await commons.db.read({ table: "main/plans", id: request.plan })).records;
+  const plan = (await commons.db.get({ table: "main/plans", id: request.plan }).catch(allowMissing))?.record;
   const price = plan?.price;
   if (!price) throw new Refusal("unknown_plan", "No plan with this id is for sale.");
   await register(id);
@@ -175,7 +175,14 @@ function userId(request: { user?: string }, caller: { id: string } | null): stri
 }
 
 async function readCustomer(id: string): Promise<Customer | undefined> {
-  return (await commons.db.read({ table: "main/customers", id })).records.find(({ forgotten }) => !forgotten);
+  const customer = (await commons.db.get({ table: "main/customers", id }).catch(allowMissing))?.record;
+  return customer?.forgotten ? undefined : customer;
+}
+
+/** Lets `db.get` give `undefined` for a record that does not exist. */
+function allowMissing(error: ServerError) {
+  if (error.reason !== "not_found") throw error;
+  return undefined;
 }
 
 /** Gives the user a record, and then a customer at Stripe. */

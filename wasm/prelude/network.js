@@ -1,5 +1,6 @@
 // `fetch`, and `commons.call` and `commons.stream`, which reach the catalogue.
 
+import { keepUndefinedId } from "../../client/typescript/ids.js";
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { dataResponse } from "./data-url.js";
 import { decode, encode, wellFormed } from "./encoding.js";
@@ -195,7 +196,8 @@ function parseReply(service, endpoint, reply) {
 /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
 export async function call(service, endpoint, body = {}, options = {}) {
   const failure = failureOf(service, endpoint);
-  const reply = await request("call", [wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], jsonOf(body));
+  const json = jsonOf(keepUndefinedId(service, endpoint, body));
+  const reply = await request("call", [wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
   if (reply.error) throw failure(reply.error);
   return parseReply(service, endpoint, reply);
 }
@@ -206,7 +208,7 @@ export async function call(service, endpoint, body = {}, options = {}) {
  */
 export function stream(service, endpoint, body = {}, options = {}) {
   const opening = (async () => {
-    const [json, names] = [jsonOf(body), [service, endpoint].map(wellFormed)];
+    const [json, names] = [jsonOf(keepUndefinedId(service, endpoint, body)), [service, endpoint].map(wellFormed)];
     const opened = new HostStream(options.signal, failureOf(service, endpoint));
     await opened.open(() => send("open", [opened.id, ...names], json));
     /** @param {ReadableStreamDefaultController<unknown>} controller */

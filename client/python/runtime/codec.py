@@ -9,6 +9,15 @@ from typing import Any
 # by another shape. This maps the name of a type to the shapes of those of its fields that have one.
 Shapes = Mapping[str, Mapping[str, str]]
 
+OMITTED: Any = object()
+
+
+def given_id(id: str | None) -> str | None:
+    """Turns an explicit None into an empty id, which the node reports or, under edition 2027, refuses."""
+    if id is OMITTED:
+        return None
+    return "" if id is None else id
+
 
 def encode(request: Mapping[str, Any]) -> bytes:
     """Returns the JSON of a request, without the fields that are None."""

@@ -36,6 +36,7 @@ const SOURCES: &[(&str, &str)] = embedded![
     "client/typescript/auth.js",
     "client/typescript/client.js",
     "client/typescript/generate.js",
+    "client/typescript/ids.js",
     "client/typescript/installations.d.ts",
     "client/typescript/live.js",
     "client/typescript/package.json",

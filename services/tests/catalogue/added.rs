@@ -587,6 +587,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "db.configuresearch",
     "db.search",
     "db.watchpage",
+    "db.get",
     "db.setschema",
     "db.transact",
     "db.describedatabase",

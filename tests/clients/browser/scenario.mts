@@ -50,6 +50,13 @@ async function warnings(url: string, token: string) {
   await changes.next();
   await changes.return();
   equal(reported, ["db/Read true", "db/Watch true"]);
+
+  const ignored: string[] = [];
+  const { db } = new Commons({ url, token, onWarning: () => {}, onIgnoredFields: (fields) => ignored.push(...fields) });
+  const { id } = await db.create({ table: "typos/posts", record: { title: "first" } });
+  equal((await db.get<{ title: string }>({ table: "typos/posts", id })).record.title, "first");
+  equal((await db.read({ table: "typos/posts", id: undefined })).records.length, 1);
+  equal(ignored, ["id"]);
 }
 
 async function ignoredFields(url: string, token: string, id: string) {

@@ -103,6 +103,14 @@ fn the_same_endpoints_need_admin_or_no_scope() {
 }
 
 #[test]
+fn a_scope_for_reading_records_allows_getting_one() {
+    let (read, get) = (Endpoint::of::<services::db::ReadRequest>(), Endpoint::of::<services::db::GetRequest>());
+    for (held, expected) in [("db:Read", [true, true]), ("db:Get", [false, true]), ("user:Read", [false, false])] {
+        assert_eq!([&read, &get].map(|endpoint| scope::allow(&[held.into()], endpoint).is_ok()), expected, "{held}");
+    }
+}
+
+#[test]
 fn a_restore_has_the_same_steps() {
     let mut steps = restores::steps(&services::all());
     steps.retain(|step| step.since <= Format::V6);

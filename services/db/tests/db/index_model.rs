@@ -8,7 +8,9 @@ use service_db::internals::record::document::Document;
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-const INDEXES: [&str; 14] = [
+const INDEXES: [&str; 16] = [
+    "unaccent(a)",
+    "length(l)",
     "a",
     "b",
     "o.p",
@@ -24,15 +26,15 @@ const INDEXES: [&str; 14] = [
     "b,items(l)",
     "items(o.p)",
 ];
-const ORDERS: [&str; 12] =
-    ["", "", "", "a", "b", "b desc", "a, b", "b, a desc", "b desc, a", "a, b desc", "b, c", "lower(a), b"];
+const ORDERS: [&str; 14] =
+    ["", "", "", "a", "b", "b desc", "a, b", "b, a desc", "b desc, a", "a, b desc", "b, c", "lower(a), b", "unaccent(a)", "length(l)"];
 
 fn literal() -> impl Strategy<Value = Value> {
-    select(vec![json!(1), json!(1), json!(2), json!(3), json!("1"), json!("x"), json!("X"), json!("xy")])
+    select(vec![json!(1), json!(1), json!(2), json!(3), json!("1"), json!("x"), json!("X"), json!("xy"), json!("Ẍ")])
 }
 
 fn record() -> impl Strategy<Value = Value> {
-    let value = || prop_oneof![12 => literal(), 1 => select(vec![Value::Null, json!(true), json!([1]), json!({})])];
+    let value = || prop_oneof![12 => literal(), 2 => Just(Value::Null), 1 => select(vec![Value::Null, json!(true), json!([1]), json!({})])];
     let list = prop_oneof![20 => vec(value(), 0..4).prop_map(Value::from), 5 => value(), 1 => Just((0..700).collect::<Value>())];
     let object = || value().prop_map(|p| json!({"p": p}));
     let nested = prop_oneof![6 => object(), 1 => vec(object(), 0..3).prop_map(Value::from)];
@@ -45,12 +47,14 @@ fn record() -> impl Strategy<Value = Value> {
 }
 
 fn condition() -> impl Strategy<Value = String> {
-    let field = || r"a|a|a|b|b|c|o\.p|lower\(a\)";
+    let field = || r"a|a|a|b|b|c|o\.p|lower\(a\)|unaccent\(a\)";
     let one = move || {
         prop_oneof![
-            6 => (field(), "==|==|==|==|!=|<|<=|>|>=", literal()).prop_map(|(f, op, value)| format!("{f} {op} {value}")),
+            6 => (field(), "==|==|==|==|is|is not|!=|<|<=|>|>=", literal()).prop_map(|(f, op, value)| format!("{f} {op} {value}")),
             3 => (field(), vec(literal(), 0..4)).prop_map(|(f, values)| format!("{f} in {}", json!(values))),
             3 => (r"l contains|l contains|l ==|o\.p contains", literal()).prop_map(|(start, value)| format!("{start} {value}")),
+            3 => (field(), r"== null|is null|in \[1, null\]|not in \[1, 2\]").prop_map(|(f, test)| format!("{f} {test}")),
+            1 => r"length\(l\) (==|>) [012]",
             1 => literal().prop_map(|value| format!("any(o, p == {value})")),
             1 => r"exists\([ab]\)|[ab] startswith 'x'|b == null|id in \['a', 'b', 'c'\]",
         ]
@@ -93,6 +97,33 @@ fn check(sandbox: &Sandbox, model: &[Document], (text, by, is_reversed, limit): 
     let order = if *is_reversed { "desc" } else { "" };
     let request = json!({"query": text, "orderBy": by, "order": order, "limit": limit, "fields": ["id"]});
     assert_eq!(ids(sandbox, request.clone()), expected, "{request}");
+    if !by.is_empty() {
+        check_nulls_last(sandbox, matches, by, request);
+    }
+}
+
+/// Repeats a read with `nulls last` after each key of `order`.
+fn check_nulls_last(sandbox: &Sandbox, mut matches: Vec<&Document>, order: &str, mut request: Value) {
+    let tie = if order.ends_with(" desc") { "id desc" } else { "id" };
+    matches.sort_by(|a, b| {
+        let by = |key: &str| match [a, b].map(|record| record.key(key.trim_end_matches(" desc"))) {
+            [a, b] if a.is_nothing() || b.is_nothing() => a.is_nothing().cmp(&b.is_nothing()),
+            [a, b] if key.ends_with(" desc") => b.cmp(&a),
+            [a, b] => a.cmp(&b),
+        };
+        order.split(", ").chain([tie]).map(by).fold(Ordering::Equal, Ordering::then)
+    });
+    let expected: String = matches.iter().map(|record| record.id.as_str().unwrap()).collect();
+    request["orderBy"] = format!("{} nulls last", order.replace(',', " nulls last,")).into();
+    request["order"] = "".into();
+    assert_eq!(ids(sandbox, request.clone()), expected, "{request}");
+}
+
+/// Returns a value of any kind of sort key, or none.
+fn sparse_value() -> impl Strategy<Value = Option<Value>> {
+    let mut values = vec![json!("x"), json!("x".repeat(600)), json!(true), json!([1]), json!({}), json!(-1.5)];
+    values.extend(["", "-"].map(|sign| wire::exact::integer(&format!("{sign}{}", "9".repeat(30))).unwrap()));
+    prop::option::weighted(0.75, prop_oneof![Just(Value::Null), Just(json!(1)), select(values)])
 }
 
 proptest! {
@@ -102,6 +133,30 @@ proptest! {
         failure_persistence: None,
         ..ProptestConfig::default()
     })]
+
+    #[test]
+    fn an_index_puts_the_nulls_of_every_key_last(
+        rows in vec([sparse_value(), sparse_value(), sparse_value()], 40),
+        order in "a( desc)?, b( desc)?, c( desc)?",
+        limit in 1..10_usize,
+    ) {
+        let (sandbox, mut model) = (holding(0, json!([])), vec![]);
+        sandbox.ask::<CreateIndexRequest>(json!({"field": order})).unwrap();
+        for (at, values) in rows.into_iter().enumerate() {
+            let id = json!(format!("{at};"));
+            let fields = ["a", "b", "c"].into_iter().zip(values).chain([("id", Some(id.clone()))]);
+            let data: serde_json::Map<_, _> = fields.filter_map(|(name, value)| Some((name.into(), value?))).collect();
+            sandbox.call(CreateRequest { record: sdk::JsonObject(data.clone()), ..Default::default() }).unwrap();
+            model.push(Document { id, data });
+        }
+        for text in ["", "a == null", "a in [1, null] and exists(b)", "a == null and b == null and c == null"] {
+            let parsed = query::parse("", text, &Default::default()).unwrap();
+            let matches = model.iter().filter(|record| query::matches(&parsed, record)).collect();
+            check_nulls_last(&sandbox, matches, &order, json!({"query": text, "limit": limit}));
+        }
+        let by = format!("{} nulls last", order.replace(',', " nulls last,"));
+        prop_assert!(!sandbox.ask::<ExplainRequest>(json!({"orderBy": by})).unwrap().sorts);
+    }
 
     #[test]
     fn indexes_do_not_change_any_result(

@@ -32,6 +32,7 @@ fn condition() -> impl Strategy<Value = String> {
     prop_oneof![
         Just(String::new()),
         r"exists\(v\)|v startswith '[ax]?'|v in \[1, 'a', true\]|id in \['a', 'b', 'c'\]",
+        r"(v|v\.p|id) (== null|is not 1|in \[1, null\]|not in \[1, 2\])",
         compared(),
         (compared(), "and|or|and not", compared()).prop_map(|(a, op, b)| format!("{a} {op} {b}")),
         (compared(), compared(), compared()).prop_map(|(a, b, c)| format!("({a} or {b}) and {c}")),
@@ -112,7 +113,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_parses_as_a_query_or_gets_a_syntax_error(text in r#"(a|é|not|or|in|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
+    fn any_text_parses_as_a_query_or_gets_a_syntax_error(text in r#"(a|é|not|or|in|is|length|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
         let parsed = query::parse("", &text, &Default::default());
         prop_assert!(parsed.err().is_none_or(|error| error.detail.contains(": expected ")));
     }

@@ -15,7 +15,7 @@ use wire::{Endpoint, Kind};
 /// The endpoints that are open to end users. Opening another one means adding it here.
 const OPEN: &[(&str, &str)] = &[
     ("actor", "Call Watch Signal"),
-    ("db", "Create Update Delete Batch Read Count Aggregate Search Watch WatchPage Transact"),
+    ("db", "Create Update Delete Batch Get Read Count Aggregate Search Watch WatchPage Transact"),
     ("function", "Call"),
     ("image", "Upload Resize Convert Delete List Link"),
     ("search", "Search"),

@@ -11,6 +11,7 @@ export const Check = async () => ({ allowed: !(await has('cancelled')) });
 export async function Raise() {
   const [db, jam] = [commons.service('host.db'), { table: 'shop/items', id: 'jam' }];
   const [{ price }] = (await db.read(jam)).records;
+  if ((await db.get(jam)).record.price !== price) throw new Error('Get and Read differ');
   await commons.wallet.credit({ amount: 1, reference: 'raised' });
   if (!(await has('ready'))) throw new Error('not yet');
   await db.update({ ...jam, record: { price: price + 1 } });

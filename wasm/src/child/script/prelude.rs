@@ -73,6 +73,7 @@ pub fn source(path: &str) -> Option<&'static str> {
     match path {
         "./packages.js" => Some(crate::PACKAGES),
         "../../client/typescript/actor.js" => Some(include_str!("../../../../client/typescript/actor.js")),
+        "../../client/typescript/ids.js" => Some(include_str!("../../../../client/typescript/ids.js")),
         "../../client/typescript/transaction.js" => Some(include_str!("../../../../client/typescript/transaction.js")),
         _ => MODULES.iter().chain(&crate::NODE_BUNDLES).find(|(known, _)| *known == path).map(|(_, source)| *source),
     }

@@ -18,8 +18,9 @@ use wire::Kind;
 
 /// The source files, each listed after the files that it imports. Every import must be on one line, and no two files
 /// may declare the same name.
-const SOURCES: [&str; 11] = [
+const SOURCES: [&str; 12] = [
     include_str!("../../../../../client/typescript/transport.js"),
+    include_str!("../../../../../client/typescript/ids.js"),
     include_str!("../../../../../client/typescript/auth.js"),
     include_str!("../../../../../client/typescript/socket.js"),
     include_str!("../../../../../client/typescript/positions.js"),

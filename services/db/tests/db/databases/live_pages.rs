@@ -105,6 +105,16 @@ fn a_page_of_a_standalone_table_follows_its_name() {
     assert_eq!(shown(&pages(&s, None, &json!({"order": "desc"})).unwrap(), "/n"), "[[],[1],[2,1],[],[3],[]]");
 }
 
+#[test]
+fn a_page_with_an_id_follows_what_its_query_tests() {
+    let (s, mut schema) = (blog(), schema(VISIBLE, VISIBLE));
+    schema["edition"] = 2027.into();
+    set_schema(&s, schema).unwrap();
+    s.meanwhile(|s| write(s, [update("people", "1", json!({"n": 0}))]));
+    let request = json!({"table": "app/posts", "id": "1", "query": "author.n > 0"});
+    assert_eq!(shown(&pages(&s, Some("ann"), &request).unwrap(), "/n"), "[[1],[]]");
+}
+
 fn any_write() -> impl Strategy<Value = Value> {
     let table = prop::sample::select(vec!["people", "posts", "comments", "follows"]);
     (table, 0..5_u8, 0..4_u8, 0..4_u8, 0..8_u8).prop_map(|(table, id, n, to, kind)| match kind {
@@ -123,10 +133,14 @@ proptest! {
         rule in prop::sample::select(vec![VISIBLE, "author in $followed", "author.hidden == false"]),
         order in prop::sample::select(vec!["n desc", "author.n", "count(comments.post) desc"]),
         expand in prop::sample::select(vec!["author", "comments.post", "comments.post.author", "author.posts.author"]),
-        (id, query) in prop::sample::select(vec![("", ""), ("", "n in [1, 2]"), ("", "author.n > 0"), ("1", "")]),
+        id in prop::sample::select(vec!["", "", "1"]),
+        query in prop::sample::select(vec!["", "n in [1, 2]", "author.n > 0"]),
+        edition in 2026..=2027,
     ) {
         let s = blog();
-        set_schema(&s, schema(VISIBLE, rule)).unwrap();
+        let mut schema = schema(VISIBLE, rule);
+        schema["edition"] = json!(edition);
+        set_schema(&s, schema).unwrap();
         let request =
             json!({"table": "app/posts", "id": id, "query": query, "orderBy": order, "limit": 2, "expand": [expand]});
         let results = Arc::new(Mutex::new(vec![call::<ReadV3Request>(&s, user, request.clone()).unwrap()]));

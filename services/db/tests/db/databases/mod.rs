@@ -7,6 +7,7 @@ mod conversions;
 mod declared;
 mod declared_model;
 mod events;
+mod exact_reads;
 mod json_schema;
 mod live_pages;
 mod model;

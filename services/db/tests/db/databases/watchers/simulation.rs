@@ -114,7 +114,7 @@ const RULES: [&str; 10] = [
     "any(team.members.team, user == $user)",
     "owner == $user and until > $now",
 ];
-const QUERIES: [&str; 15] = [
+const QUERIES: [&str; 20] = [
     "",
     "",
     "v == 1",
@@ -124,6 +124,11 @@ const QUERIES: [&str; 15] = [
     "v >= 1",
     "lower(v) == 'AB'",
     "v contains 'a'",
+    "unaccent(v) == 'AB'",
+    "length(v) == 1",
+    "v is null",
+    "v is not 1",
+    "v not in [1, 2]",
     "v contains 1",
     "v.w == 1",
     "any(v, w == 1 or w contains 'a')",
@@ -133,7 +138,7 @@ const QUERIES: [&str; 15] = [
 ];
 
 fn random_change(s: &Sandbox, table: &str, rules: &[&str], random: &mut Random) {
-    let values = json!([1, 1.0, "1", true, null, "ab", "Ab", ["a", 1], {"w": 1}, [{"w": 1}], [{"w": "ab"}]]);
+    let values = json!([1, 1.0, "1", true, null, "ab", "Ab", "Äb", ["a", 1], {"w": 1}, [{"w": 1}], [{"w": "ab"}]]);
     let (id, team, user) = (random.below(5).to_string(), random.below(3).to_string(), random.pick(&USERS));
     let put = |table: &str, id: &str, record: Value| {
         s.ask::<UpdateRequest>(json!({"table": table, "id": id, "record": record, "upsert": true})).map(drop)
@@ -147,7 +152,7 @@ fn random_change(s: &Sandbox, table: &str, rules: &[&str], random: &mut Random) 
         11 | 12 => put("app/teams", &team, json!({"founder": user})),
         13 => return s.advance(Duration::from_secs(1)),
         _ => {
-            let (v, until) = (&values[random.below(11)], format!("1970-01-01T00:00:0{}Z", random.below(5)));
+            let (v, until) = (&values[random.below(12)], format!("1970-01-01T00:00:0{}Z", random.below(5)));
             let readers = [random.pick(&USERS)];
             put(table, &id, json!({"owner": user, "team": team, "readers": readers, "v": v, "until": until}))
         }
