@@ -26,8 +26,22 @@ const INDEXES: [&str; 16] = [
     "b,items(l)",
     "items(o.p)",
 ];
-const ORDERS: [&str; 14] =
-    ["", "", "", "a", "b", "b desc", "a, b", "b, a desc", "b desc, a", "a, b desc", "b, c", "lower(a), b", "unaccent(a)", "length(l)"];
+const ORDERS: [&str; 14] = [
+    "",
+    "",
+    "",
+    "a",
+    "b",
+    "b desc",
+    "a, b",
+    "b, a desc",
+    "b desc, a",
+    "a, b desc",
+    "b, c",
+    "lower(a), b",
+    "unaccent(a)",
+    "length(l)",
+];
 
 fn literal() -> impl Strategy<Value = Value> {
     select(vec![json!(1), json!(1), json!(2), json!(3), json!("1"), json!("x"), json!("X"), json!("xy"), json!("Ẍ")])

@@ -103,7 +103,13 @@ fn pending() -> Error {
     query::pending("a path through a reference, or a comparison with a field or $now,", 6)
 }
 
-fn resolve(resolver: &mut Resolver, schema: &Schema, table: &str, req: &StepRequest, bindings: &Bindings) -> Result<(Query, Derived)> {
+fn resolve(
+    resolver: &mut Resolver,
+    schema: &Schema,
+    table: &str,
+    req: &StepRequest,
+    bindings: &Bindings,
+) -> Result<(Query, Derived)> {
     let user = bindings.reader.as_ref().map(|reader| &*reader.user);
     let parse = if ignores_query(schema, req, bindings) { rules::parse_asked } else { rules::parse_joined };
     let asked = parse(Kind::Database, &req.id, &req.query, &bindings.params.0, user)?;

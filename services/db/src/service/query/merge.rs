@@ -79,7 +79,8 @@ pub async fn run_after(
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
-    let (mut merged, budget) = (Merged { plan, warnings, null_totals, nulls_last, ..Default::default() }, head.scan_rows);
+    let (mut merged, budget) =
+        (Merged { plan, warnings, null_totals, nulls_last, ..Default::default() }, head.scan_rows);
     sdk::trace::note_rows(head.plan.examined.unsigned_abs());
     waiting.extend(merged.take(first, head, limit)?);
     while merged.charged <= budget {

@@ -215,7 +215,8 @@ pub fn join_id(id: i64, extra: Extra) -> i64 {
 
 /// Reverses [`join_id`].
 pub fn split_id(id: i64) -> (i64, Extra) {
-    let extra = [Extra::Listed, Extra::Missing].into_iter().find(|extra| (id & EXTRA_BITS) >> EXTRA_SHIFT == *extra as i64);
+    let extra =
+        [Extra::Listed, Extra::Missing].into_iter().find(|extra| (id & EXTRA_BITS) >> EXTRA_SHIFT == *extra as i64);
     (id & !EXTRA_BITS, extra.unwrap_or(Extra::Nothing))
 }
 

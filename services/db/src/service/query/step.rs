@@ -3,13 +3,13 @@
 
 use super::budget::Budget;
 use super::groups::{Groups, Texts, add};
-use super::{narrow, nulls};
 use super::plan::{self, Goal, PROBE_ROWS, Plan};
 use super::related::Derived;
 use super::relations::{Relations, STEP_BUDGET};
 use super::unparsed::{self, Equalities};
 use super::values::{self, Values};
 use super::walk::{self, Found};
+use super::{narrow, nulls};
 use crate::api::{inner::*, *};
 use crate::service::index::postings;
 use crate::service::query::{self, ALWAYS, NEVER, Query, order};

@@ -100,7 +100,8 @@ pub fn canonical_path(text: &str) -> Result<String> {
         Some(Function::Instant | Function::Lower) => "instant() and lower() are".into(),
         Some(other) => format!("{}() is", other.name()),
     };
-    Err(BAD_PATH.because(format!("field {text} is invalid: {subject} allowed only in queries, sort orders and indexes")))
+    Err(BAD_PATH
+        .because(format!("field {text} is invalid: {subject} allowed only in queries, sort orders and indexes")))
 }
 
 /// Parses a field within a query and returns its canonical text.
