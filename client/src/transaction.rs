@@ -123,7 +123,7 @@ impl Transaction {
         self.write(json!({"op": "delete", "table": table, "id": id}));
     }
 
-    /// Adds any write of `db.Transact`, such as an upsert or an increment.
+    /// Adds any write of `db.Transact`, such as an upsert, an increment or one with a condition.
     pub fn write(&self, write: Value) {
         let mut steps = self.steps();
         assert!(!steps.is_over, "the transaction is over, so this write would be lost");

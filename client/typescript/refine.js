@@ -20,7 +20,7 @@
  */
 const OWN_OBJECTS = [
   [/^db\.Create.*Request$/, "record", 'T | Omit<T, "id">'],
-  [/^db\.(.*Request|Write)$/, "record", "Partial<T>"],
+  [/^db\.(.*Request|Write(V\d+)?)$/, "record", "Partial<T>"],
   [/^db\./, "record", "T"],
   [/^db\./, "records", "T"],
   [/^(event|mq)\./, "message", "T"],

@@ -1,7 +1,7 @@
 // The types that apply once `commons types` has declared a project's tables.
 
 import type { Tables } from "./index.js";
-import type { Changes, Declared } from "./types.js";
+import type { Changes, Condition, Declared } from "./types.js";
 
 /** `Typed` if the project has declared its tables, and otherwise `Untyped`. */
 export type IfDeclared<Typed, Untyped> = [keyof Tables] extends [never] ? Untyped : Typed;
@@ -93,13 +93,13 @@ export interface TypedTransaction<Database extends string> {
   count(table: TableOf<Database>, filter?: Filter): Promise<number>;
   create<Table extends TableOf<Database>>(table: Table, record: NewRow<`${Database}/${Declared<Table>}`>): void;
   update: TypedUpdate<Database>;
-  upsert: TypedUpdate<Database>;
-  delete(table: TableOf<Database>, id: string): void;
+  upsert: TypedUpdate<Database, string | { on: string[] }>;
+  delete(table: TableOf<Database>, id: string, condition?: Condition): void;
 }
 
-type TypedUpdate<Database extends string> = <Table extends TableOf<Database>>(
+type TypedUpdate<Database extends string, Target = string> = <Table extends TableOf<Database>>(
   table: Table,
-  id: string,
+  id: Target,
   record: Patch<`${Database}/${Declared<Table>}`>,
   changes?: Narrow<Changes, `${Database}/${Declared<Table>}`>,
 ) => void;

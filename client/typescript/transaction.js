@@ -61,14 +61,15 @@ class Transaction {
     this.#write({ ...changes, op: "update", table, id, record });
   }
 
-  /** @param {string} table @param {string} id @param {DbFields} record @param {DbFields} [changes] */
+  /** @param {string} table @param {string | { on: string[] }} id @param {DbFields} record @param {DbFields} [changes] */
   upsert(table, id, record, changes) {
-    this.#write({ ...changes, op: "upsert", table, id, record });
+    const target = typeof id === "object" && id?.on ? { on: id.on } : { id };
+    this.#write({ ...changes, op: "upsert", table, ...target, record });
   }
 
-  /** @param {string} table @param {string} id */
-  delete(table, id) {
-    this.#write({ op: "delete", table, id });
+  /** @param {string} table @param {string} id @param {DbFields} [condition] */
+  delete(table, id, condition) {
+    this.#write({ ...condition, op: "delete", table, id });
   }
 
   /** @param {"Read" | "Count"} endpoint @param {string} table @param {DbFields} request */

@@ -18,11 +18,17 @@ export type Declared<T> = [T][T extends unknown ? 0 : never];
 type Fields = { [key: string]: unknown };
 
 /** The changes of an update besides the fields that it sets. */
-export interface Changes {
+export interface Changes extends Condition {
   unset?: string[];
   increment?: { [field: string]: number };
   add?: { [field: string]: unknown[] };
   remove?: { [field: string]: unknown[] };
+}
+
+/** A query that the stored record must match, or else the transaction fails with `condition_failed`. It needs edition 2027. */
+export interface Condition {
+  where?: string;
+  params?: Fields;
 }
 
 /** One attempt of a transaction. All reads must come before the first write. The writes are sent when the callback returns. */
@@ -38,8 +44,9 @@ export interface Transaction {
   /** Give the record an `id` if other writes must refer to it. */
   create(table: string, record: object): void;
   update(table: string, id: string, record: object, changes?: Changes): void;
-  upsert(table: string, id: string, record: object, changes?: Changes): void;
-  delete(table: string, id: string): void;
+  /** Under edition 2027, `{ on }` finds the record by the fields of a unique index. */
+  upsert(table: string, id: string | { on: string[] }, record: object, changes?: Changes): void;
+  delete(table: string, id: string, condition?: Condition): void;
 }
 
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- only the application knows the shape, as with JSON.parse

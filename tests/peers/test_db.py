@@ -74,12 +74,13 @@ def schema(rng: random.Random) -> tuple[Json, list[str]]:
             "indexes": [{"fields": list(fields), "unique": unique} for fields, unique in indexes.items()],
         }
         parts = ["id text PRIMARY KEY", "author text", "points int CHECK (points >= 0)"]
-        # A deferred key is tested after all cascades. `Postgres.write` tests it at the end of each write.
         parts += [
             f"{column} text REFERENCES {TARGETS[column]} ON DELETE {ACTIONS[action]} DEFERRABLE INITIALLY DEFERRED"
             for column, action in references.items()
         ]
-        statements.append(f"CREATE TABLE {table} ({', '.join(parts + ['UNIQUE (team, author)'] * is_unique)})")
+        if table == "members":
+            parts.append(f"CONSTRAINT once UNIQUE ({'team, author' if is_unique else 'team, id'}) INITIALLY DEFERRED")
+        statements.append(f"CREATE TABLE {table} ({', '.join(parts)})")
         # A WHERE clause would also need the read policy, so the policy itself picks the row to change.
         chosen = "id = current_setting('app.id') AND "
         policies += [
@@ -111,6 +112,11 @@ def random_write(rng: random.Random, user: str, stored: dict[str, list[str]]) ->
     columns = rng.sample(COLUMNS[table], 1 if op == "update" else len(COLUMNS[table]) - (rng.random() < 0.3))
     record = {column: values[column] for column in columns if op != "delete"}
     return {"op": op, "table": table, "id": likely(free if op == "create" else stored[table]), "record": record}
+
+
+def keys_to(table: str) -> list[str]:
+    """Returns the names of the foreign keys that refer to a table."""
+    return [f"{child}_{name}_fkey" for child, names in COLUMNS.items() for name in names if TARGETS.get(name) == table]
 
 
 class Refused(Exception):
@@ -145,13 +151,32 @@ class Postgres:
             sql = f"DELETE FROM {table}{where}"
         if self.run(sql, list(record.values())).rowcount == 0 and (user or write["op"] == "update"):
             raise Refused("forbidden" if user else "not_found")
-        self.run("SET CONSTRAINTS ALL IMMEDIATE; SET CONSTRAINTS ALL DEFERRED")
+        # Lookups read teams and members, so a user's writes to them are checked at once.
+        if user and table == "members":
+            self.check(["once", "members_team_fkey"])
+        elif user and (table, write["op"]) == ("teams", "delete"):
+            self.check(keys_to(table))
+
+    def check(self, constraints: list[str]) -> None:
+        for name in constraints:
+            self.run(f"SET CONSTRAINTS {name} IMMEDIATE; SET CONSTRAINTS {name} DEFERRED")
+
+    def check_written(self, user: str, write: Json) -> None:
+        """Checks what a write must not leave broken when its record is written again."""
+        table = write["table"]
+        if write["op"] == "delete":
+            self.check(keys_to(table))
+        elif user:
+            self.check([f"{table}_{column}_fkey" for column in write["record"] if column in TARGETS])
 
     def transact(self, user: str, writes: list[Json]) -> str:
         try:
             with self.connection.transaction():
                 self.become(user)
-                for write in writes:
+                for at, write in enumerate(writes):
+                    for earlier in writes[:at]:
+                        if (earlier["table"], earlier["id"]) == (write["table"], write["id"]):
+                            self.check_written(user, earlier)
                     self.write(user, write)
         except Refused as refused:
             return str(refused)

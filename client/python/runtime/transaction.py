@@ -22,7 +22,14 @@ _ATTEMPTS = 20
 _LONGEST_PAUSE_S = 0.5
 
 
-class Changes(TypedDict, total=False):
+class Condition(TypedDict, total=False):
+    """A query that the stored record must match. It needs edition 2027."""
+
+    where: str
+    params: Mapping[str, Any]
+
+
+class Changes(Condition, total=False):
     """The changes of an update besides the fields that it sets."""
 
     unset: Sequence[str]
@@ -80,13 +87,26 @@ class Transaction:
         """Changes a record that exists."""
         self._write({**changes, "op": "update", "table": table, "id": id, "record": record})
 
-    def upsert(self, table: str, id: str, record: Mapping[str, Any] | None = None, **changes: Unpack[Changes]) -> None:
-        """Creates a record or changes it."""
-        self._write({**changes, "op": "upsert", "table": table, "id": id, "record": record})
+    def upsert(
+        self,
+        table: str,
+        id: str | None = None,
+        record: Mapping[str, Any] | None = None,
+        *,
+        on: Sequence[str] = (),
+        **changes: Unpack[Changes],
+    ) -> None:
+        """Creates a record or changes it. Under edition 2027, `on` finds it by the fields of a unique index."""
+        write: Json = {**changes, "op": "upsert", "table": table, "record": record}
+        if on:
+            write["on"] = on
+        if id is not None:
+            write["id"] = id
+        self._write(write)
 
-    def delete(self, table: str, id: str) -> None:
+    def delete(self, table: str, id: str, **condition: Unpack[Condition]) -> None:
         """Deletes a record."""
-        self._write({"op": "delete", "table": table, "id": id})
+        self._write({**condition, "op": "delete", "table": table, "id": id})
 
     def _read(self, endpoint: str, table: str, request: Json) -> Any:
         if self._writes:

@@ -52,7 +52,7 @@ export function importDialog(table, changed) {
   ask(`Import into ${table.name}`, "Import", content, async () => {
     const items = await reading;
     chooser.disabled = replaces.disabled = true;
-    run ??= importer(table.name, items, replaces.checked);
+    run ??= importer(table.name, items, replaces.checked, table.described?.edition > 2026);
     try {
       // Closing the dialog stops the import.
       while (content.isConnected && run.left() > 0) {
@@ -112,8 +112,9 @@ function problems(items, fate) {
  * @param {string} table
  * @param {Item[]} items
  * @param {boolean} replaces
+ * @param {boolean} keepsStamps Whether the table's edition takes stamped times only from a call that asks for it.
  */
-function importer(table, items, replaces) {
+function importer(table, items, replaces, keepsStamps) {
   const waiting = items.filter((item) => item.record);
   let id = randomHex(12);
   /** Before `singlyUntil`, each record is sent alone, to find those for which their batch was refused. */
@@ -124,7 +125,7 @@ function importer(table, items, replaces) {
     const batch = waiting.slice(next, next + (next < singlyUntil ? 1 : BATCH_WRITES_MAX))
       .filter(({ record }, at) => (chars += JSON.stringify(record).length) <= BATCH_CHARS_MAX || at === 0);
     const writes = batch.map(({ record }) => ({ op: replaces && record?.id ? "upsert" : "create", record }));
-    const options = /** @type {any} */ ({ body: { table, writes }, headers: { "Idempotency-Key": `${id}-${next}-${batch.length}` } });
+    const options = /** @type {any} */ ({ body: { table, writes, keep_stamps: keepsStamps || undefined }, headers: { "Idempotency-Key": `${id}-${next}-${batch.length}` } });
     try {
       await send("/v1/db/Batch", options);
       written += batch.length;

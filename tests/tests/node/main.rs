@@ -6,6 +6,7 @@ mod acme;
 mod applications;
 mod bad_input;
 mod clocks;
+mod complete_writes;
 mod conformance;
 mod connecting;
 mod contract;

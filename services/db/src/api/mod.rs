@@ -15,6 +15,7 @@ mod sql;
 mod tables;
 mod totals;
 mod transactions;
+mod writes;
 
 pub use conversions::*;
 pub use databases::*;
@@ -33,6 +34,7 @@ pub use sql::*;
 pub use tables::*;
 pub use totals::*;
 pub use transactions::*;
+pub use writes::*;
 
 use inner::*;
 use schemars::JsonSchema;
@@ -41,10 +43,10 @@ use wire::limits::Bound;
 use wire::{Format, JsonObject, Reason, api_types, endpoints};
 
 endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
-    [Grantable] Handler Create(CreateRequest) -> CreateResponse;
+    [Grantable, NeedsEdition, ExtensionsNeed("Read")] Handler Create(CreateRequest) -> CreateResponse;
     [Grantable] reads Handler Read(ReadRequest) -> ReadResponse;
-    [Grantable] Handler Update(UpdateRequest) -> UpdateResponse;
-    [Grantable] frees Handler Delete(DeleteRequest) -> DeleteResponse;
+    [Grantable, NeedsEdition, ExtensionsNeed("Read")] Handler Update(UpdateRequest) -> UpdateResponse;
+    [Grantable, NeedsEdition, ExtensionsNeed("Read")] frees Handler Delete(DeleteRequest) -> DeleteResponse;
     [Grantable] frees Handler Truncate(TruncateRequest) -> TruncateResponse;
     [Grantable] reads Handler Count(CountRequest) -> CountResponse;
     [Grantable, ChangesDefinitions, AuditedRestoreStep]
@@ -53,7 +55,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     Query ListTables(ListTablesRequest) -> ListTablesResponse, key(directory, "the caller's tables");
     [Grantable, ChangesDefinitions, AuditedRestoreStep]
     frees settles Command DropTable(DropTableRequest) -> DropTableResponse, key(of_dropped, "the caller's tables");
-    [Grantable, Destroys] Handler Batch(BatchRequest) -> BatchResponse;
+    [Grantable, Destroys, NeedsEdition, ExtensionsNeed("Read")] Handler Batch(BatchRequest) -> BatchResponse;
     [Grantable] reads Handler Aggregate(AggregateRequest) -> AggregateResponse;
     [Grantable] reads Handler Explain(ExplainRequest) -> ExplainResponse;
     [Grantable, ChangesDefinitions] Handler CreateIndex(CreateIndexRequest) -> CreateIndexResponse;
@@ -143,7 +145,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     since(Format::V5) {
         [ChangesDefinitions, Destroys]
         settles Command SetSchema(SetSchemaRequest) -> SetSchemaResponse, key(of_database, "database");
-        [Grantable, Destroys, Subject("database")]
+        [Grantable, Destroys, Subject("database"), NeedsEdition, ExtensionsNeed("Read")]
         Command Transact(TransactRequest) -> TransactResponse, key(of_database, "database");
         [Grantable, RestoreStep]
         Query DescribeDatabase(DescribeDatabaseRequest) -> DescribeDatabaseResponse, key(of_database, "database");
@@ -158,9 +160,9 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         [Grantable, ChangesDefinitions]
         frees Command DropDatabase(DropDatabaseRequest) -> DropDatabaseResponse, key(of_database, "database");
 
-        internal body(2 << 20) Command Apply(ApplyRequest) -> TransactResponse, key(of_database, "database");
+        internal body(2 << 20) Command Apply(ApplyRequest) -> TransactV2Response, key(of_database, "database");
         internal frees body(2 << 20) Command ApplyErasure(ApplyErasureRequest)
-            -> TransactResponse, key(of_database, "database");
+            -> TransactV2Response, key(of_database, "database");
         internal Command EditTable(EditTableRequest) -> SetSchemaResponse, key(of_table, "table");
         internal Query Access(AccessRequest) -> Access, key(of_table, "table");
         internal Query Lookup(LookupRequest) -> LookupResponse, key(of_database, "database");
@@ -202,6 +204,15 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     since(Format::V6) {
         [Grantable, Subject("database")] reads Handler Sql(SqlRequest) -> SqlResponse;
         internal Query CopyRecords(CopyRecordsRequest) -> CopiedRecords, key(of_table, "part");
+    }
+
+    since(Format::V7) {
+        extends(CreateRequest) Handler CreateV2(CreateV2Request) -> CreateV2Response;
+        extends(UpdateRequest) Handler UpdateV2(UpdateV2Request) -> UpdateV2Response;
+        extends(DeleteRequest) frees Handler DeleteV2(DeleteV2Request) -> DeleteV2Response;
+        extends(BatchRequest) Handler BatchV2(BatchV2Request) -> BatchV2Response;
+        extends(TransactRequest)
+        Command TransactV2(TransactV2Request) -> TransactV2Response, key(of_database, "database");
     }
 }
 

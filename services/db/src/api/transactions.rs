@@ -6,7 +6,7 @@ use super::*;
 pub const CONFLICT: Reason = Reason::conflict("conflict");
 /// The record does not fit its table's schema. The detail names one field, and `failed_at.fields` lists them all.
 pub const INVALID_RECORD: Reason = Reason::bad_request("invalid_record");
-/// The end user may not set or change the field that the detail names.
+/// The caller may not set or change the field that the detail names.
 pub const PROTECTED_FIELD: Reason = Reason::forbidden("protected_field");
 /// A field refers to a record that does not exist, or the write concerns a record that is being deleted.
 pub const MISSING_REFERENCE: Reason = Reason::conflict("missing_reference");
@@ -15,7 +15,7 @@ pub const STILL_REFERENCED: Reason = Reason::conflict("still_referenced");
 /// The transaction would change over 500 records, write over 1 MiB, or read over 2,000 rows or 4 MiB.
 pub const TRANSACTION_TOO_LARGE: Reason = Reason::too_large("transaction_too_large");
 
-const STEPS: Bound = Bound::items(0, WRITES_MAX);
+pub(super) const STEPS: Bound = Bound::items(0, WRITES_MAX);
 const VERSIONS: Bound = Bound::items(0, 1000).each(&VERSION);
 
 api_types! {

@@ -15,7 +15,7 @@ pub mod write;
 
 use crate::api::*;
 use database::routing::{self, by_kind};
-use handlers::{earlier, get, groups, indexes, live_page, reads, rules, search, user_writes, writes};
+use handlers::{earlier, extended_writes, get, groups, indexes, live_page, reads, rules, search, user_writes, writes};
 use index::{arrays, instants, postings};
 use live::{feed, watch};
 use sdk::end_user::NOT_ALLOWED;
@@ -332,7 +332,7 @@ pub fn service() -> Service {
         .refuses::<ConfigureSearchRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, FULL, NO_DATABASE, RESTORING, BAD_SCHEMA])
         .refuses::<SearchRequest>(SEARCH_ERRORS);
     let service = open_to_end_users(audited(table::losses::reconcile(service)));
-    sql::register(database::register(examples::of_tables(examples::of_records(service))))
+    extended_writes::register(sql::register(database::register(examples::of_tables(examples::of_records(service)))))
 }
 
 /// Marks the calls that affect a whole table, so that they are written to the audit log.

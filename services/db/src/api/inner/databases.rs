@@ -13,6 +13,26 @@ api_types! {
         pub transaction: TransactRequest,
         /// The end user who sent it. It is absent for an ordinary token.
         pub user: Option<Reader>,
+        /// The selection of each write, or none. This and the following fields need format 7.
+        #[schemars(transform = STEPS.on())]
+        pub selections: Vec<Selection>,
+        /// Whether the reply has the records. Otherwise it has the bytes of a [`TransactResponse`].
+        pub returning: bool,
+        /// Whether the records may bring their own times of creation and update.
+        pub keep_stamps: bool,
+    }
+
+    /// What a [`TableWriteV2`] adds to a [`TableWrite`].
+    pub struct Selection {
+        /// The write's `where`.
+        #[schemars(transform = QUERY.on())]
+        pub condition: String,
+        /// The values of the condition's parameters.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+        /// The fields of the unique index by which an upsert finds its record.
+        #[schemars(transform = KEYS.on())]
+        pub on: Vec<String>,
     }
 
     /// Works like `Apply` for deletions only, and also runs when the disk is full.
@@ -199,7 +219,7 @@ addressed! {
     database: SetSchemaRequest DescribeDatabaseRequest DropDatabaseRequest ExportDatabaseRequest TransactRequest;
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;
-    database: ReadTermsRequest;
+    database: ReadTermsRequest TransactV2Request;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

@@ -5,7 +5,8 @@
 
 use super::schema_syntax::{bad, top_level};
 use crate::api::inner::StepRequest;
-use crate::service::index::postings;
+use crate::service::index::condition::Condition;
+use crate::service::index::{definition, postings};
 use crate::service::query::order;
 use crate::service::record::field;
 use crate::service::record::keys::{self, Key};
@@ -151,6 +152,11 @@ impl Declared {
         }
         if field::is_search(text) {
             return format!("search{}", Value::from_iter(postings::fields(text).iter().map(|it| self.field(it))));
+        }
+        if let (keys, Some(condition)) = definition::split(text)
+            && let Ok(condition) = Condition::parse(condition)
+        {
+            return definition::partial(&self.keys(keys), &condition.with_fields(|field, _| self.field(field)));
         }
         keys::text(&Vec::from_iter(keys::of(text).into_iter().map(|key| Key { field: self.field(&key.field), ..key })))
     }

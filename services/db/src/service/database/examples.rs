@@ -60,5 +60,35 @@ pub fn of_databases(mut service: Service) -> Service {
     let request = json!({"table": "shop/orders", "query": "item == $item", "params": {"item": "jam"}});
     let response = json!({"deleted": 1, "done": true});
     service = example::<DeleteWhereRequest>(service, "Delete the orders of an item", request, response);
-    example::<DropDatabaseRequest>(service, "Drop the database", shop, json!({}))
+    of_complete_writes(example::<DropDatabaseRequest>(service, "Drop the database", shop, json!({})))
+}
+
+fn of_complete_writes(mut service: Service) -> Service {
+    let schema = json!({"properties": {"name": {"type": "string"}, "uses": {"type": "integer", "default": 0}}});
+    let tables = json!({"tags": {"schema": schema, "indexes": [{"fields": ["name"], "unique": true}]}});
+    let request = json!({"database": "blog", "edition": 2027, "tables": tables});
+    let response = json!({"changed": true, "ready": true});
+    service = example::<SetSchemaRequest>(service, "Create a database of edition 2027", request, response);
+
+    let tag = |uses: i32| json!({"id": "1", "name": "jam", "uses": uses});
+    let request = json!({"table": "blog/tags", "id": "1", "record": {"name": "jam"}, "returning": true});
+    let response = json!({"id": "1", "version": 1, "record": tag(0)});
+    service = example::<CreateV2Request>(service, "Create a record and get its defaults", request, response);
+
+    let request = json!({"table": "blog/tags", "id": "1", "increment": {"uses": 1}, "where": "uses < 10"});
+    service = example::<UpdateV2Request>(service, "Count up to a limit", request, json!({"version": 2}));
+
+    let record = json!({"name": "jam", "uses": 2});
+    let write = json!({"op": "upsert", "on": ["name"], "id": "2", "record": record, "where": "uses < 2"});
+    let request = json!({"table": "blog/tags", "writes": [write]});
+    let response = json!({"ids": ["1"], "versions": [3]});
+    service = example::<BatchV2Request>(service, "Upsert by a unique field", request, response);
+
+    let write = json!({"op": "update", "table": "tags", "id": "1", "increment": {"uses": -2}, "where": "uses >= 2"});
+    let request = json!({"database": "blog", "writes": [write], "returning": true});
+    let response = json!({"ids": ["1"], "versions": [4], "records": [tag(0)]});
+    service = example::<TransactV2Request>(service, "Get the records that a transaction wrote", request, response);
+
+    let request = json!({"table": "blog/tags", "id": "1", "where": "uses == 0"});
+    example::<DeleteV2Request>(service, "Delete a record only if it is unused", request, json!({}))
 }

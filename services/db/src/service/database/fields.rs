@@ -4,7 +4,7 @@ use super::schema::{Setter, TableSchema};
 use super::validator::{Defaults, fill_defaults};
 use crate::api::*;
 use crate::service::query::rule::User;
-use crate::service::record::decimal;
+use crate::service::record::{decimal, field};
 use sdk::prelude::*;
 use serde_json::{Map, Number, Value};
 use service_support_query::sort_key::compare_numbers;
@@ -127,8 +127,23 @@ fn is_same(a: &Value, b: &Value) -> bool {
     a == b || (exact::as_f64(a).is_some() && compare_numbers(a, b).is_some_and(|order| order.is_eq()))
 }
 
-/// Sets the fields that the server maintains. A write with an ordinary token may supply its own value, which is kept.
-/// An end user cannot, because these fields are protected.
+/// Returns the first stamped time to which a write gives a value of its own. The `updated_at` of a stored record does
+/// not count, because every older copy of the record has another.
+pub fn supplied_stamp<'a>(table: &'a TableSchema, old: Option<&Data>, write: &TableWrite) -> Option<&'a String> {
+    let time = |data: &Data, name: &str| {
+        data.get(name)
+            .filter(|value| !value.is_null())
+            .map(|value| field::instant(value).unwrap_or_else(|| value.clone()))
+    };
+    let is_supplied = |(name, setter): &(&String, &Setter)| match (setter, old) {
+        (Setter::CreatedAt | Setter::UpdatedAt, None) => time(&write.record.0, name).is_some(),
+        (Setter::CreatedAt, Some(old)) => is_named(write, name) && time(&write.record.0, name) != time(old, name),
+        _ => false,
+    };
+    table.fields.iter().find(is_supplied).map(|(name, _)| name)
+}
+
+/// Sets the fields that the server maintains. A value in `given` is kept, unless the caller is an end user.
 pub fn stamp(table: &TableSchema, old: Option<&Data>, given: &Data, new: &mut Data, user: Option<&User>, now: Time) {
     for (name, setter) in &table.fields {
         let value = match (setter, old, user) {

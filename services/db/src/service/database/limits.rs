@@ -10,6 +10,8 @@ use sdk::prelude::*;
 pub const RECORDS_MAX: usize = 500;
 /// The most bytes of records that a transaction writes.
 pub const BYTES_MAX: usize = 1 << 20;
+/// The most bytes of records in a reply, which is stored for retries.
+pub const RETURNED_BYTES_MAX: usize = 512 << 10;
 /// A single deletion goes on in steps if the index entries of its cascade are larger than this.
 pub const ENTRIES_BYTES_MAX: usize = 2 << 20;
 /// A larger record is parsed again when its turn comes, so that a transaction holds only one such record in parsed form.
@@ -17,13 +19,14 @@ pub const KEPT_BYTES_MAX: usize = 2048;
 /// What a transaction may read for its checks, rules and references.
 pub const READ_BUDGET: Budget = Budget { rows: 2000, bytes: 4 << 20 };
 
-/// Returns the error for the limit `records`, `bytes` or `reads`.
+/// Returns the error for the limit `records`, `bytes`, `reply` or `reads`.
 pub fn too_large(limit: &str) -> Error {
     TRANSACTION_TOO_LARGE.because(match limit {
         "records" => {
             format!("a transaction changes at most {RECORDS_MAX} records, counting cascades: Delete has no such limit")
         }
         "bytes" => format!("a transaction writes at most {BYTES_MAX} bytes of records"),
+        "reply" => format!("returning: a reply has at most {RETURNED_BYTES_MAX} bytes of records"),
         _ => format!(
             "a transaction reads at most {} rows or {} bytes: add an index, or wait until it is built",
             READ_BUDGET.rows, READ_BUDGET.bytes

@@ -15,7 +15,8 @@
 //! | [`limits`] | Bounds what one transaction reads and writes. |
 //! | [`declared`], [`old_names`], [`alteration`] | Rename, backfill and drop fields. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
-//! | [`submit`], [`transaction`] | Make writes, with [`fields`], [`references`], [`checks`] and [`events`]. |
+//! | [`submit`], [`transact`], [`transaction`] | Make writes, with [`fields`], [`checks`], [`selection`] and [`events`]. |
+//! | [`constraints`], [`references`], [`partial_index`] | Keep references and unique indexes intact. |
 //! | [`permissions`], [`trial`], [`address_use`] | Evaluate rules and lookups for one end user. |
 //! | [`watchers`] | Tells which changes concern a watcher. |
 //! | [`reads`], [`shortcut`], [`by_id`], [`expand`] | Run queries under the read rule, and add related records. |
@@ -33,6 +34,7 @@ mod cascade;
 pub mod catalog;
 pub mod checks;
 pub mod conditions;
+mod constraints;
 pub mod conversion;
 pub mod declared;
 pub mod deletion;
@@ -49,6 +51,7 @@ pub mod misfits;
 mod names;
 mod old_names;
 pub mod parameters;
+mod partial_index;
 pub mod permissions;
 pub mod policy;
 pub mod reads;
@@ -61,10 +64,12 @@ pub mod schema_change;
 mod schema_parser;
 mod schema_syntax;
 mod screen;
+mod selection;
 mod shape;
 mod shortcut;
 pub mod submit;
 mod tombstones;
+pub mod transact;
 pub mod transaction;
 mod trial;
 mod typed_values;
@@ -129,7 +134,7 @@ pub fn register(service: Service) -> Service {
         .row(&migrations::RESTORES)
         .row(&migrations::UNWRITTEN)
         .command(schema_change::set_schema)
-        .command(transaction::transact)
+        .command(transact::transact)
         .query(admin::describe)
         .gather(admin::list())
         .query(admin::export)
@@ -137,8 +142,8 @@ pub fn register(service: Service) -> Service {
         .query(trial::try_rule)
         .command(deletion::delete_where)
         .command(admin::drop_database)
-        .command(transaction::apply)
-        .command(transaction::apply_erasure)
+        .command(transact::apply)
+        .command(transact::apply_erasure)
         .ignore_in_retries(|apply: &mut super::unparsed::Apply| clear_address(&mut apply.body.user))
         .ignore_in_retries(|erasure: &mut inner::ApplyErasureRequest| clear_address(&mut erasure.apply.user))
         .command(schema_change::edit_table)

@@ -19,17 +19,56 @@ use std::ops::ControlFlow;
 /// The most rows and bytes of one [`Position::read`].
 const PAGE: Budget = Budget { rows: 200, bytes: 512 << 10 };
 
-/// Describes the first reference in `new` whose target does not exist. References that are the same in `old` are
-/// skipped.
+/// Describes the first of a record's [`missing`] references.
 pub fn dangling(rows: &impl Read, table: &TableSchema, old: Option<&Data>, new: &Data) -> Result<Option<String>> {
+    Ok(missing(rows, table, old, new)?.first().map(|(field, _)| describe_missing(field, &table.references[*field])))
+}
+
+/// Returns the field and the id of each reference in `new` whose target does not exist. References that are the same in
+/// `old` are skipped.
+pub fn missing<'a>(
+    rows: &impl Read,
+    table: &'a TableSchema,
+    old: Option<&Data>,
+    new: &Data,
+) -> Result<Vec<(&'a str, String)>> {
+    let mut found = vec![];
     for (field, reference) in &table.references {
         let changed = new.get(field).filter(|value| Some(*value) != old.and_then(|old| old.get(field)));
         let Some(id) = changed.and_then(|value| value.as_str()) else { continue };
-        if id.len() > ID_BYTES_MAX || !part::has(&rows.read_section(&reference.table), id)? {
-            return Ok(Some(format!("{field}: table {} has no record with this id", reference.table)));
+        if !exists(rows, reference, id)? {
+            found.push((field.as_str(), id.into()));
         }
     }
-    Ok(None)
+    Ok(found)
+}
+
+pub fn exists(rows: &impl Read, reference: &Reference, id: &str) -> Result<bool> {
+    Ok(id.len() <= ID_BYTES_MAX && part::has(&rows.read_section(&reference.table), id)?)
+}
+
+pub fn describe_missing(field: &str, reference: &Reference) -> String {
+    format!("{field}: table {} has no record with this id", reference.table)
+}
+
+/// A `restrict` reference from a field of `child` to a record that is deleted.
+pub struct Restriction<'a> {
+    pub table: &'a str,
+    pub id: String,
+    pub child: &'a TableSchema,
+    field: &'a str,
+}
+
+impl Restriction<'_> {
+    /// Fails if a record still has the reference.
+    pub fn check(&self, rows: &impl Read, budget: &mut Budget) -> Result<()> {
+        let found = referring(rows, (self.child, &self.child.references[self.field]), &self.id, 1, budget)?;
+        if found.is_empty() { Ok(()) } else { Err(self.error()) }
+    }
+
+    pub fn error(&self) -> Error {
+        still_referenced(self.table, self.child, self.field)
+    }
 }
 
 /// Returns up to `limit` records of `child` that refer to `id`.
@@ -177,9 +216,21 @@ impl Plan<'_> {
 pub fn plan<'a>(
     rows: &impl Read,
     schema: &'a Schema,
+    root: (&'a TableSchema, Record),
+    room: usize,
+    budget: &mut Budget,
+) -> Result<Plan<'a>> {
+    plan_with(rows, schema, root, room, budget, &mut |restriction| Err(restriction.error()))
+}
+
+/// Like [`plan`], but lets `on_restriction` decide about the `restrict` references that would remain.
+pub fn plan_with<'a>(
+    rows: &impl Read,
+    schema: &'a Schema,
     (table, record): (&'a TableSchema, Record),
     room: usize,
     budget: &mut Budget,
+    on_restriction: &mut dyn FnMut(Restriction<'a>) -> Result<()>,
 ) -> Result<Plan<'a>> {
     let mut gone = BTreeSet::from([(&*table.name, record.id.clone())]);
     let mut deleted = vec![(table, record)];
@@ -211,7 +262,10 @@ pub fn plan<'a>(
                 let key = (&*child.name, found.id.clone());
                 match reference.on_delete {
                     _ if gone.contains(&key) => {}
-                    OnDelete::Restrict => return Err(still_referenced(&table.name, child, field)),
+                    OnDelete::Restrict => {
+                        on_restriction(Restriction { table: &table.name, id: record.id.clone(), child, field })?;
+                        break;
+                    }
                     _ => unset.entry(key).or_insert((child, found, vec![])).2.push(field),
                 }
             }

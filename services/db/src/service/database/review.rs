@@ -2,13 +2,14 @@
 //! opening whatever later releases find fault with.
 
 use super::names;
+use super::partial_index;
 use super::permissions;
 use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, Setter, TableSchema};
 use super::shape::{self, TEXT};
 use super::tombstones;
 use crate::api::*;
-use crate::service::index::postings;
+use crate::service::index::{definition, postings};
 use crate::service::query::related::Related;
 use crate::service::query::rule::User;
 use crate::service::query::{self, Query};
@@ -17,6 +18,7 @@ use sdk::Format;
 use sdk::prelude::*;
 use service_support_query::lint;
 use service_support_query::syntax::Expr;
+use std::collections::BTreeSet;
 
 /// The most mistakes that one refusal lists.
 const LISTED_MAX: usize = 10;
@@ -32,6 +34,7 @@ struct Reviewed {
 
 /// Returns the warnings for `schema`, which replaces `old`. If the schema is strict, its mistakes are refused.
 pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec<String>> {
+    partial_index::check_supported(rows, old, schema)?;
     let reviewed = conditions(schema)?;
     if !rows.is_active(Format::V6) {
         check_supported(old, schema, &reviewed)?;
@@ -86,6 +89,31 @@ pub fn check_unread(schema: &Schema, table: &str) -> Result<()> {
         Some(one) => Err(TABLE_IN_USE.because(format!("{} reads table {table}", one.place))),
         None => Ok(()),
     }
+}
+
+/// Each table whose records a rule or lookup reads besides the tested record, with the place of that rule or lookup.
+pub struct RuleReads(BTreeSet<(String, String)>);
+
+impl RuleReads {
+    pub fn is_read(&self, table: &str) -> bool {
+        self.0.iter().any(|(read, _)| read == table)
+    }
+
+    /// Whether a rule of the table `reader` follows a reference to `table`.
+    pub fn is_read_by(&self, table: &str, reader: &str) -> bool {
+        let own = format!("tables.{reader}.");
+        self.0.iter().any(|(read, place)| read == table && place.starts_with(&own))
+    }
+}
+
+pub fn rule_reads(schema: &Schema) -> Result<RuleReads> {
+    let lookups = schema.lookups.iter();
+    let mut all =
+        BTreeSet::from_iter(lookups.map(|(name, it)| (inner::normalized(&it.table), format!("lookups.{name}"))));
+    for Reviewed { place, findings, .. } in conditions(schema)? {
+        all.extend(findings.followed.into_iter().map(|followed| (followed.table, place.clone())));
+    }
+    Ok(RuleReads(all))
 }
 
 /// Returns the top-level fields of `table` that rules and lookups test.
@@ -161,8 +189,14 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
     let mut resolver = Resolver::new(schema, Time::default(), Author::NewSchema);
     let listed = schema.source.tables[&table.name]["indexes"].as_array().map_or(0, Vec::len);
     resolver.at(&format!("{place}.indexes"), BAD_SCHEMA);
-    for key in table.indexes.iter().take(listed).flat_map(|(name, _)| keys::of(name)) {
+    for key in table.indexes.iter().take(listed).flat_map(|(name, _)| keys::of(definition::split(name).0)) {
         resolver.own_field(&table.name, &key.field, "Index it in its own table");
+    }
+    let written = schema.source.tables[&table.name]["indexes"].as_array().into_iter().flatten();
+    for text in written.filter_map(|index| index["where"].as_str()) {
+        let resolved =
+            permissions::parse(schema, text, &User::default()).and_then(|it| resolver.query(&table.name, it));
+        problems.extend(resolved.err().map(|error| error.detail));
     }
     resolver.at(&format!("{place}.search"), BAD_SCHEMA);
     if !table.search.is_empty() {

@@ -6,6 +6,7 @@ use super::schema_syntax::bad;
 use super::typed_values;
 use super::validator::Validator;
 use crate::api::{inner::*, *};
+use crate::service::index::definition;
 use crate::service::query::lookup::Lookup;
 use crate::service::record::{field, keys};
 use sdk::prelude::*;
@@ -171,7 +172,7 @@ impl TableSchema {
     /// Returns the name of the index that serves these canonical keys. It has current names, and times as instants.
     pub fn index_name(&self, written: &str) -> String {
         let name = self.declared.keys(written);
-        if !self.policy.typed_values || name == "id" {
+        if !self.policy.typed_values || name == "id" || definition::is_partial(&name) {
             return name;
         }
         let mut all = keys::of(&name);

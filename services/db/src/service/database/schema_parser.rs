@@ -1,6 +1,7 @@
 //! Parses a schema as it was written into the form that calls use.
 
 use super::declared::Declared;
+use super::partial_index;
 use super::policy::Policy;
 use super::schema::{OnDelete, Reference, Schema, Setter, Source, TableSchema, is_required};
 use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
@@ -60,6 +61,8 @@ struct WrittenRules {
 struct WrittenIndex {
     fields: Vec<String>,
     unique: bool,
+    #[serde(rename = "where")]
+    condition: Option<String>,
 }
 
 impl Schema {
@@ -254,13 +257,20 @@ fn add_indexes(
     search: &[String],
     lookups: &BTreeMap<String, Lookup>,
 ) -> Result<()> {
+    let mut for_queries = vec![];
     for index in listed {
-        let name = table.index_name(&definition::name(&index.fields, index.unique)?);
+        let mut name = table.index_name(&definition::name(&index.fields, index.unique)?);
+        if let Some(condition) = &index.condition {
+            for_queries.push(name.clone());
+            name = partial_index::name(table, &name, index.unique, condition)?;
+        }
         if table.indexes.iter().any(|(known, _)| *known == name) {
             return Err(BAD_SCHEMA.because(format!("the index {name} is listed twice")));
         }
         table.indexes.push((name, index.unique));
     }
+    // Queries never read a partial index, so they get an ordinary one.
+    for_queries.into_iter().for_each(|name| table.need_index(name));
     for lookup in lookups.values() {
         if let Some(name) = lookup.index().filter(|_| normalized(&lookup.table) == table.name) {
             table.need_index(table.index_name(&name));

@@ -10,7 +10,13 @@ use sdk::prelude::*;
 use service_support_common::inner::{as_own, call};
 
 pub async fn user_transact(cx: Cx, user: EndUser, req: unparsed::Transact) -> Result<TransactResponse> {
-    send(&cx, Some(&user), req.body).await
+    let TransactV2Response { ids, versions, .. } =
+        send(&cx, Some(&user), Apply::default().transaction(req.body)).await?;
+    Ok(TransactResponse { ids, versions })
+}
+
+pub async fn user_transact_v2(cx: Cx, user: EndUser, req: TransactV2Request) -> Result<TransactV2Response> {
+    send(&cx, Some(&user), req.into()).await
 }
 
 /// Runs the writes of `Create`, `Update`, `Delete` or `Batch` on the table with this id.
@@ -26,13 +32,13 @@ pub async fn batch(cx: &Cx, user: Option<&EndUser>, table: &str, writes: Vec<Wri
         ..Default::default()
     };
     let request = Transact::default().database(database.into()).writes(writes.into_iter().map(write).collect());
-    let TransactResponse { ids, versions } = send(cx, user, request).await?;
+    let TransactV2Response { ids, versions, .. } = send(cx, user, Apply::default().transaction(request)).await?;
     Ok(BatchResponse { ids, versions })
 }
 
-async fn send(cx: &Cx, user: Option<&EndUser>, transaction: Transact) -> Result<TransactResponse> {
-    let only_deletes = transaction.writes.iter().all(|write| write.op == Op::Delete);
-    let apply = Apply { transaction, user: user.map(rules::database_reader) };
+pub async fn send(cx: &Cx, user: Option<&EndUser>, apply: Apply) -> Result<TransactV2Response> {
+    let only_deletes = apply.transaction.writes.iter().all(|write| write.op == Op::Delete);
+    let apply = apply.user(user.map(rules::database_reader));
     if !only_deletes {
         return call(cx, unparsed::Apply::from(apply)).await;
     }

@@ -75,7 +75,10 @@ fn table_of_values<'a>(schema: &'a Schema, lookup: &Lookup) -> Option<&'a str> {
 pub fn warn_of_reuse(schema: &Schema, name: &str) -> Option<String> {
     let (table, path) = source_of_values(schema, schema.lookups.get(name)?).filter(|(_, path)| *path != "id")?;
     let path = table.declared.field(path);
-    let is_unique = table.indexes.iter().any(|(index, is_unique)| *is_unique && definition::paths(index) == [&*path]);
+    let is_unique = table
+        .indexes
+        .iter()
+        .any(|(index, is_unique)| *is_unique && definition::paths(definition::split(index).0) == [&*path]);
     let is_chosen = [&table.rules.create, &table.rules.update].iter().any(|rule| !rule.is_empty())
         && matches!(table.fields.get(&*path), None | Some(Setter::Fixed | Setter::Rule(_)));
     (is_unique && is_chosen && schema.source.lookups[name].as_str()?.contains("$user")).then(|| {
@@ -96,7 +99,7 @@ fn is_in_left_out_table(tx: &Tx, schema: &Schema, id: &str) -> Result<bool> {
     for name in &schema.source.left_out {
         let section = tx.read_section(name);
         for index in Part::load(&section)?.indexes {
-            if !index.is_usable() || index.has_first_value(&section, id)? {
+            if !index.is_built() || index.has_first_value(&section, id)? {
                 return Ok(true);
             }
         }
@@ -105,7 +108,7 @@ fn is_in_left_out_table(tx: &Tx, schema: &Schema, id: &str) -> Result<bool> {
 }
 
 /// Returns whether records refer to an id that no record has, as after their table was left out for a time.
-fn has_orphans(tx: &Tx, schema: &Schema, table: &str, id: &str) -> Result<bool> {
+pub fn has_orphans(tx: &Tx, schema: &Schema, table: &str, id: &str) -> Result<bool> {
     for (child, _, to) in schema.referrers(table) {
         let section = tx.read_section(&child.name);
         for index in Part::load(&section)?.indexes {
@@ -222,8 +225,16 @@ pub fn after_restore(tx: &mut Tx) -> Result<()> {
     tx.delete(&REPLACED)
 }
 
-/// Decides whether the caller may create a record with this id. A user may always use their own id.
-pub fn claim(tx: &mut Tx, schema: &Schema, table: &str, id: &String, user: Option<&User>) -> Result<()> {
+/// Decides whether the caller may create a record with this id. A user may always use their own id. `is_awaited` says
+/// that only earlier writes of the same transaction refer to the id.
+pub fn claim(
+    tx: &mut Tx,
+    schema: &Schema,
+    table: &str,
+    id: &String,
+    user: Option<&User>,
+    is_awaited: bool,
+) -> Result<()> {
     let owners = tx.read_section(table).get_at(&TOMBSTONES, id)?;
     let is_owner = |user: &User| owners.iter().flatten().any(|it| *it == user.id || it.to_lowercase() == user.email);
     if user.is_none_or(|user| user.id == *id || is_owner(user)) {
@@ -233,7 +244,7 @@ pub fn claim(tx: &mut Tx, schema: &Schema, table: &str, id: &String, user: Optio
         && (tx.read_section(table).get(&OPENS_FILES)?.is_some()
             || is_in_left_out_table(tx, schema, id)?
             || opens_unrelated_records(tx, schema, table)?);
-    if has_remains || has_orphans(tx, schema, table, id)? {
+    if has_remains || (!is_awaited && has_orphans(tx, schema, table, id)?) {
         return Err(ALREADY_EXISTS.because("id: files or records of a deleted record may remain under it: use another"));
     }
     Ok(())

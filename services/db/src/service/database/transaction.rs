@@ -1,119 +1,36 @@
 //! Transactions. Every write to a database is a transaction. Each transaction is one command, so they run one after
 //! another.
 //!
-//! A write is tested in this order: the end user's rule, the record's existence and version, protected fields, the JSON
-//! Schema, unique indexes, references. Rules are evaluated before the write changes anything, so a write sees the
-//! earlier writes of its transaction but never its own effect.
+//! A write is tested in this order: the end user's rule, the record's existence, its condition and version, protected
+//! fields, the JSON Schema. Its [constraints](super::constraints) can wait for the commit. Rules are evaluated before the
+//! write changes anything, so a write sees the earlier writes of its transaction but never its own effect.
 
+use super::constraints::{Constraints, Fault};
 use super::conversion::guard::{self, Written};
 use super::events::Events;
 use super::fields::{self, Data};
-use super::limits::{
-    BYTES_MAX, ENTRIES_BYTES_MAX, KEPT_BYTES_MAX, READ_BUDGET, RECORDS_MAX, charge, explained, is_too_large, too_large,
-};
-use super::references::{self, Plan};
+use super::limits::{BYTES_MAX, ENTRIES_BYTES_MAX, READ_BUDGET, RECORDS_MAX, charge, is_too_large, too_large};
+use super::references::{self, Plan, Restriction};
 use super::schema::{Schema, Setter, TableSchema};
-use super::{catalog, checks, marks, permissions, tombstones};
-use crate::api::{inner::*, *};
+use super::selection::Selector;
+use super::{marks, permissions, tombstones, typed_write};
+use crate::api::*;
 use crate::service::access::rules::not_allowed;
 use crate::service::query::budget::Budget;
+use crate::service::query::relations::Relations;
 use crate::service::query::rule::User;
+use crate::service::query::{self, Query};
 use crate::service::record::document::Object;
 use crate::service::record::stored::{self, Record};
 use crate::service::table::head::TableState;
 use crate::service::table::history::{self, Recorder};
 use crate::service::table::part;
-use crate::service::unparsed::{self, bodies};
 use crate::service::write::commit::not_found;
-use crate::service::write::positions::{Positions, of_check};
-use crate::service::write::validation;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_common::versions;
 use std::collections::BTreeMap;
 use wire::failed_at::{BadField, FailedAt};
-
-pub fn transact(tx: &mut Tx, req: unparsed::Transact) -> Result<TransactResponse> {
-    run(tx, bodies::Apply { transaction: req.body, user: None }, false)
-}
-
-/// A deletion that is alone in its transaction may go on in steps, because its handler waits for them.
-pub fn apply_erasure(tx: &mut Tx, req: ApplyErasureRequest) -> Result<TransactResponse> {
-    let TransactRequest { writes, checks, .. } = &req.apply.transaction;
-    let may_take_steps = writes.len() == 1 && checks.is_empty() && tx.is_active(sdk::Format::V6);
-    run(tx, unparsed::recode(&req.apply)?, may_take_steps)
-}
-
-pub fn apply(tx: &mut Tx, req: unparsed::Apply) -> Result<TransactResponse> {
-    run(tx, req.body, false)
-}
-
-fn run(
-    tx: &mut Tx,
-    bodies::Apply { transaction, user }: bodies::Apply,
-    may_take_steps: bool,
-) -> Result<TransactResponse> {
-    let bodies::Transact { writes, checks, migration, .. } = transaction;
-    let (positions, is_end_user) = (Positions::in_command(tx, writes.len()), user.is_some());
-    let of_write = |error, at: usize| positions.write(explained(error, is_end_user), at);
-    let mut checked = Vec::with_capacity(writes.len());
-    for (at, write) in writes.into_iter().enumerate() {
-        let large = (write.record.0.len() > KEPT_BYTES_MAX).then(|| write.record.clone());
-        let mut write = write.parsed()?;
-        check(&mut write).map_err(|error| of_write(error, at))?;
-        if large.is_some() {
-            write.record = JsonObject::default();
-        }
-        checked.push((write, large));
-    }
-    // To an end user, a database that does not exist must look like one whose rules refuse the first check or write.
-    let schema = catalog::load(tx).map_err(|error| match (is_end_user, checks.is_empty()) {
-        (true, true) => of_write(error, 0),
-        (true, false) => of_check(tx, explained(error, true), 0),
-        (false, _) => error,
-    })?;
-    let mut transaction = Transaction::new(&schema, user.as_ref().map(permissions::user_of));
-    transaction.may_take_steps = may_take_steps;
-    transaction.is_of_migration = migration && !is_end_user;
-    checks::run(tx, &schema, user.as_ref(), &checks, &mut transaction.budget)?;
-    let mut reply = TransactResponse::default();
-    for (at, (mut write, large)) in checked.into_iter().enumerate() {
-        if let Some(record) = large {
-            write.record = record.parsed()?;
-        }
-        transaction.has_random_id = write.id.is_empty();
-        if write.id.is_empty() {
-            write.id = tx.new_id();
-            write.record.0.insert("id".into(), write.id.as_str().into());
-        }
-        reply.versions.push(transaction.write(tx, &write).map_err(|error| of_write(error, at))?);
-        reply.ids.push(write.id);
-    }
-    if let Some(id) = transaction.cascade.take() {
-        reply.ids.push(id);
-        reply.versions.clear();
-    }
-    transaction.finish(tx).map(|()| reply)
-}
-
-/// Makes the checks that need no stored rows, and takes the id from the record if the write has none.
-fn check(write: &mut TableWrite) -> Result<()> {
-    fields::check_operators(write)?;
-    let record = &write.record.0;
-    if write.op == Op::Update && record.is_empty() && write.unset.is_empty() && !fields::has_operators(write) {
-        return Err(BAD_RECORD.because("missing record"));
-    }
-    validation::check_depth(record)?;
-    validation::check_depth(&write.add.0)?;
-    validation::complete_id(write.op, record, &mut write.id)?;
-    // These fields are reserved, because readers take a record's id from `id` or `_id`, and the records that it refers
-    // to from `_expand`.
-    let is_other_id = record.get("id").is_some_and(|id| write.id.is_empty() || id.as_str() != Some(&write.id));
-    if is_other_id || record.contains_key("_id") || record.contains_key("_expand") {
-        return Err(BAD_ID.because("record: cannot have `_id`, `_expand`, or an `id` other than the record's id"));
-    }
-    Ok(())
-}
 
 /// The state of a command that changes records.
 pub struct Transaction<'a> {
@@ -128,11 +45,14 @@ pub struct Transaction<'a> {
     recorded_bytes: u64,
     events: Events,
     /// Whether a deletion that is too large begins a [cascade](super::cascade), and the id of that cascade.
-    may_take_steps: bool,
-    cascade: Option<String>,
-    is_of_migration: bool,
+    pub may_take_steps: bool,
+    pub cascade: Option<String>,
+    pub is_of_migration: bool,
+    /// Whether the transaction is an import, whose records bring their own times.
+    pub keeps_stamps: bool,
+    pub constraints: Constraints<'a>,
     /// Whether the id of the current write has just been generated, so that no record has it or has had it.
-    has_random_id: bool,
+    pub has_random_id: bool,
 }
 
 impl<'a> Transaction<'a> {
@@ -141,6 +61,7 @@ impl<'a> Transaction<'a> {
         let (budget, recorders) = (READ_BUDGET, BTreeMap::new());
         Transaction {
             schema,
+            constraints: Constraints::new(schema, user.is_some()),
             user,
             budget,
             changed: 0,
@@ -151,6 +72,7 @@ impl<'a> Transaction<'a> {
             may_take_steps: false,
             cascade: None,
             is_of_migration: false,
+            keeps_stamps: false,
             has_random_id: false,
         }
     }
@@ -174,13 +96,25 @@ impl<'a> Transaction<'a> {
     }
 
     /// Returns the write's version.
-    fn write(&mut self, tx: &mut Tx, write: &TableWrite) -> Result<i64> {
-        let table = catalog::defined(tx, self.schema, &write.table)?;
+    pub fn write(
+        &mut self,
+        tx: &mut Tx,
+        selector: &Selector<'a>,
+        write: &TableWrite,
+        condition: Option<&Query>,
+    ) -> Result<i64> {
+        let table = selector.table;
         let is_converting = guard::check_write(tx, &table.name, self.is_of_migration)?;
         let held = if self.has_random_id { None } else { part::record(&tx.read_section(&table.name), &write.id)? };
+        if let Some((condition, held)) = condition.zip(held.as_ref()).filter(|_| write.op != Op::Create) {
+            self.check_condition(tx, selector, write.op, held, condition)?;
+        }
         match (write.op, held) {
             (Op::Update | Op::Delete, None) if self.user.is_some() => Err(not_allowed()),
             (Op::Update, None) => Err(not_found()),
+            (Op::Delete, None) if condition.is_some() => {
+                Err(CONDITION_FAILED.because("where: the record does not exist"))
+            }
             (Op::Delete, None) => versions::check(None, false, write.if_version).map(|()| 0),
             (Op::Delete, Some(held)) => {
                 self.need(tx, table, &table.rules.delete, &write.id, &stored::object(&held.json)?)?;
@@ -192,9 +126,29 @@ impl<'a> Transaction<'a> {
         }
     }
 
+    fn check_condition(
+        &mut self,
+        tx: &Tx,
+        selector: &Selector,
+        op: Op,
+        held: &Record,
+        condition: &Query,
+    ) -> Result<()> {
+        let (table, document) = (selector.table, held.document()?);
+        let rule = if op == Op::Delete { &table.rules.delete } else { &table.rules.update };
+        self.need(tx, table, rule, &held.id, &document.data)?;
+        selector.need_readable(tx, held, &mut self.budget)?;
+        self.budget.spend(0, query::cost(condition, &document, held.json.len()))?;
+        if Relations::within(tx, &mut self.budget, |relations| relations.matches(condition, &document))? {
+            return Ok(());
+        }
+        Err(CONDITION_FAILED.because("where: the record does not match"))
+    }
+
     fn delete(&mut self, tx: &mut Tx, table: &'a TableSchema, record: Record) -> Result<i64> {
         let (id, room) = (record.id.clone(), RECORDS_MAX.saturating_sub(self.changed));
-        let plan = references::plan(tx, self.schema, (table, record), room, &mut self.budget);
+        let mut note = |it: Restriction<'a>| self.constraints.add(tx, it.table, &it.id.clone(), Fault::Referenced(it));
+        let plan = references::plan_with(&*tx, self.schema, (table, record), room, &mut self.budget, &mut note);
         let takes_steps = self.may_take_steps
             && match &plan {
                 Ok(plan) if plan.records() == 1 => false,
@@ -246,14 +200,14 @@ impl<'a> Transaction<'a> {
         }
         let is_closed = self.user.is_some() && rule.is_empty();
         let mut readable = |old| Ok(self.allows(tx, table, &table.rules.read, id, old)?.then_some(old));
-        let write = table.declared.write(write, || old.as_ref().map_or(Ok(None), &mut readable));
+        let write = typed_write::prepare(table, write, || old.as_ref().map_or(Ok(None), &mut readable));
         let write = &*write.map_err(|error| if is_closed { not_allowed() } else { error })?;
         let mut new = match fields::requested(table, old.as_ref(), write) {
             Err(_) if old.is_none() && self.user.is_some() => return Err(not_allowed()),
             requested => requested?,
         };
         let requested = (self.user.is_some() && !table.fields.is_empty()).then(|| new.clone());
-        fields::stamp(table, old.as_ref(), &write.record.0, &mut new, self.user.as_ref(), tx.now());
+        self.stamp(tx, table, old.as_ref(), write, &mut new)?;
         self.need(tx, table, rule, id, &new)?;
         self.check_version(held.as_ref(), write)?;
         if let Some(requested) = requested {
@@ -272,8 +226,10 @@ impl<'a> Transaction<'a> {
         }
         marks::check_write(tx, table, id, old.as_ref(), &new)?;
         if old.is_none() && !self.has_random_id {
-            tombstones::claim(tx, self.schema, &table.name, id, self.user.as_ref())?;
+            let is_awaited = self.constraints.is_awaited(&table.name, id);
+            tombstones::claim(tx, self.schema, &table.name, id, self.user.as_ref(), is_awaited)?;
         }
+        let dangling = self.constraints.dangling(tx, table, old.as_ref(), &new)?;
         let (created, is_of_migration) = (held.as_ref().map(|held| held.created), self.is_of_migration);
         let version = self.store(tx, table, id, held, &new)?;
         let (position, given) = (created.unwrap_or(version), &write.record.0);
@@ -281,10 +237,27 @@ impl<'a> Transaction<'a> {
             let written = Written { position, version, old: old.as_ref(), new: &new, given, is_of_migration };
             guard::follow(tx, table, &written)?;
         }
-        match references::dangling(tx, table, old.as_ref(), &new)? {
-            Some(problem) => Err(MISSING_REFERENCE.because(problem)),
-            None => Ok(version),
+        dangling.into_iter().try_for_each(|fault| self.constraints.add(tx, &table.name, id, fault))?;
+        Ok(version)
+    }
+
+    /// Sets the fields that the server maintains. [`Transaction::check_fields`] refuses an end user's own values.
+    fn stamp(
+        &self,
+        tx: &Tx,
+        table: &TableSchema,
+        old: Option<&Data>,
+        write: &TableWrite,
+        new: &mut Data,
+    ) -> Result<()> {
+        let is_protected = table.policy.protects_stamps && !self.keeps_stamps && self.user.is_none();
+        if is_protected && let Some(name) = fields::supplied_stamp(table, old, write) {
+            let why = "the database sets this field. To import its values, use Batch or Transact with keep_stamps";
+            return Err(protected(tx, name, why));
         }
+        let given = if is_protected { &Data::new() } else { &write.record.0 };
+        fields::stamp(table, old, given, new, self.user.as_ref(), tx.now());
+        Ok(())
     }
 
     /// Refuses an end user's change to a protected field. In a new record, a change is a value other than the default.
@@ -320,9 +293,7 @@ impl<'a> Transaction<'a> {
                 _ => false,
             };
             if !is_allowed {
-                let error = PROTECTED_FIELD.because(format!("{name}: the caller may not set or change this field"));
-                let rule = Some(format!("fields.{name}"));
-                return Err(FailedAt::attach(error, tx.is_active(sdk::Format::V6), |failed_at| failed_at.rule = rule));
+                return Err(protected(tx, name, "the caller may not set or change this field"));
             }
         }
         Ok(())
@@ -395,9 +366,12 @@ impl<'a> Transaction<'a> {
         let op = if old.is_some() { "update" } else { "create" };
         let version = self.log(&mut section, table, &mut state, op, id, old.as_ref())?;
         let new = Record { id: id.into(), created: old.as_ref().map_or(version, |old| old.created), version, json };
-        state.own.replace(&mut section, old.as_ref(), &new)?;
+        let duplicates = state.own.replace(&mut section, old.as_ref(), &new)?;
         state.save(&mut section)?;
-        self.events.add(&section, table, op, version, old.as_ref(), Some(&new)).map(|()| version)
+        self.events.add(&section, table, op, version, old.as_ref(), Some(&new))?;
+        drop(section);
+        duplicates.into_iter().try_for_each(|it| self.constraints.add(tx, &table.name, id, Fault::Duplicate(it)))?;
+        Ok(version)
     }
 
     /// Adds a change to the table's log, and the record that it replaces to the history. Returns the change's version.
@@ -428,4 +402,9 @@ impl<'a> Transaction<'a> {
         }
         Ok(version)
     }
+}
+
+fn protected(tx: &Tx, name: &str, why: &str) -> Error {
+    let (error, rule) = (PROTECTED_FIELD.because(format!("{name}: {why}")), Some(format!("fields.{name}")));
+    FailedAt::attach(error, tx.is_active(sdk::Format::V6), |failed_at| failed_at.rule = rule)
 }

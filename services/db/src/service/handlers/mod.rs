@@ -2,6 +2,7 @@
 //! the entities of a table.
 
 pub mod earlier;
+pub mod extended_writes;
 mod formats;
 pub mod get;
 pub mod groups;

@@ -33,7 +33,7 @@ pub async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<DeleteR
 
 pub async fn batch(cx: Cx, user: EndUser, req: unparsed::Batch) -> Result<BatchResponse> {
     let bodies::Batch { table, mut writes } = req.body;
-    writes::check_all(&cx, &mut writes)?;
+    writes::check_all(&cx, &table, &mut writes)?;
     let table = Target::resolve(&cx, table)?;
     if table.kind == Kind::Database {
         return submit::batch(&cx, Some(&user), &table.name, writes).await;

@@ -54,13 +54,13 @@ pub async fn delete(cx: Cx, DeleteRequest { table, id, if_version }: DeleteReque
 }
 
 /// Validates the writes of a batch, and completes their ids.
-pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
+pub fn check_all(cx: &Cx, table: &str, writes: &mut [Write]) -> Result<()> {
     let (mut ids, positions) = (BTreeSet::new(), Positions::in_handler(cx, writes.len()));
     for (at, write) in writes.iter_mut().enumerate() {
         let record = write.record.parsed()?.0;
         // The payload hash of the command must not depend on how the caller has laid out its JSON.
         write.record.0 = stored::printed(&record);
-        check(write, &record).map_err(|error| positions.write(error, at))?;
+        check(Kind::of(table), write, &record).map_err(|error| positions.write(error, at))?;
         // An older node would index a big integer as an object.
         if record.values().any(has_big_integer) {
             need_format_4(cx, "an integer beyond 64 bits")?;
@@ -74,7 +74,7 @@ pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
 
 pub async fn batch(cx: Cx, req: unparsed::Batch) -> Result<BatchResponse> {
     let bodies::Batch { table, mut writes } = req.body;
-    check_all(&cx, &mut writes)?;
+    check_all(&cx, &table, &mut writes)?;
     let table = Target::resolve(&cx, table)?;
     if table.kind == Kind::Database {
         return submit::batch(&cx, None, &table.name, writes).await;
@@ -109,12 +109,16 @@ fn without_table(cx: &Cx, writes: &[Write]) -> Option<Result<BatchResponse>> {
 }
 
 /// Makes the checks that need no stored rows, and takes the id from the record if the write has none.
-fn check(write: &mut Write, record: &Map<String, Value>) -> Result<()> {
+fn check(kind: Kind, write: &mut Write, record: &Map<String, Value>) -> Result<()> {
     let needs_none = write.op == Op::Delete || (write.op == Op::Update && !write.unset.is_empty());
     if record.is_empty() && !needs_none {
         return Err(BAD_RECORD.because("missing record"));
     }
     check_depth(record)?;
+    // Only the database knows whether its table has integer ids.
+    if kind == Kind::Database && write.id.is_empty() && record.get("id").is_some_and(Value::is_number) {
+        return Ok(());
+    }
     complete_id(write.op, record, &mut write.id)
 }
 

@@ -59,7 +59,9 @@ pub fn extra(view: &impl Read, index: &FieldIndex) -> Result<Extra> {
 
 /// Whether the index is of one field whose path can pass through an array.
 fn needs_scan(index: &FieldIndex) -> bool {
-    field::is_nested(&index.field) && !keys::is_compound(&definition::layout(&index.field))
+    field::is_nested(&index.field)
+        && !keys::is_compound(&definition::layout(&index.field))
+        && !definition::is_partial(&index.field)
 }
 
 /// Whether writes must maintain the index's list of records whose path passes through an array. Starts the background

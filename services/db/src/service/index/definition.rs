@@ -3,7 +3,10 @@
 //! A *compound* index has several keys, or a key of `items()`. It indexes a record by the concatenated values of its
 //! keys, once for each item. That is not possible if the path of an ordinary key passes through an array, or if the
 //! items would need too many entries. Such a record goes into a [separate list](super::arrays) instead.
+//!
+//! The name of a [partial](super::condition) index goes on with ` where ` and its condition.
 
+use super::condition::Condition;
 use crate::api::BAD_PATH;
 use crate::service::record::document::Document;
 use crate::service::record::field;
@@ -25,6 +28,7 @@ const ENTRY_BYTES: usize = 100;
 /// The maximum total size of one record's entries in an index of one field.
 const FIELD_ENTRIES_BYTES: usize = 1400;
 const LAYOUTS_CACHED: usize = 256;
+const WHERE: &str = " where ";
 
 /// Validates the fields of an index, and returns its name.
 pub fn name(fields: &[String], unique: bool) -> Result<String> {
@@ -57,15 +61,41 @@ pub fn fields(name: &str) -> Vec<String> {
     keys::of(name).iter().map(Key::text).collect()
 }
 
-/// Returns the paths of an index's fields, without their functions.
+/// Returns the name of the index of these keys that has only the records which match a condition.
+pub fn partial(keys: &str, condition: &str) -> String {
+    format!("{keys}{WHERE}{condition}")
+}
+
+/// Splits the name of an index into its keys and its condition.
+pub fn split(name: &str) -> (&str, Option<&str>) {
+    let is_outside_names = |at: &usize| name[..*at].matches('`').count().is_multiple_of(2) && !field::is_search(name);
+    match name.match_indices(WHERE).map(|(at, _)| at).find(is_outside_names) {
+        Some(at) => (&name[..at], Some(&name[at + WHERE.len()..])),
+        None => (name, None),
+    }
+}
+
+pub fn is_partial(name: &str) -> bool {
+    split(name).1.is_some()
+}
+
+/// Whether a record belongs in an index.
+pub fn covers(name: &str, document: &Document) -> Result<bool> {
+    split(name).1.map_or(Ok(true), |text| Ok(Condition::parse(text)?.matches(document)))
+}
+
+/// Returns the paths of the fields in an index's keys and condition, without their functions.
 pub fn paths(name: &str) -> Vec<String> {
-    layout(name).iter().map(|key| field::path_of(&key.field).into()).collect()
+    let tested = split(name).1.and_then(|text| Condition::parse(text).ok()).map(|condition| condition.paths());
+    layout(name).iter().map(|key| field::path_of(&key.field).into()).chain(tested.unwrap_or_default()).collect()
 }
 
 /// Whether the index finds the records in which `field` has a given value.
 pub fn leads_with(name: &str, field: &str) -> bool {
     let layout = layout(name);
-    layout.first().is_some_and(|first| first.field == field) && layout.iter().all(|key| !key.has_items)
+    layout.first().is_some_and(|first| first.field == field)
+        && layout.iter().all(|key| !key.has_items)
+        && !is_partial(name)
 }
 
 /// Returns the keys of an index, in the directions in which they are stored. A search index has none.
@@ -80,7 +110,7 @@ pub fn layout(name: &str) -> Rc<[Key]> {
         if parsed.len() == LAYOUTS_CACHED {
             parsed.clear();
         }
-        let mut list = if field::is_search(name) { vec![] } else { keys::of(name) };
+        let mut list = if field::is_search(name) { vec![] } else { keys::of(split(name).0) };
         keys::end_ascending(&mut list);
         parsed.entry(name.into()).or_insert(list.into()).clone()
     })

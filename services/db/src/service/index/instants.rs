@@ -22,7 +22,8 @@ const COMPLETE: i64 = i64::MAX;
 
 /// Returns the path, if the index is of a kind that earlier releases could make with `instant()`.
 fn path(index: &FieldIndex) -> Option<&str> {
-    field::instant_path(&index.field).filter(|_| !keys::is_compound(&definition::layout(&index.field)))
+    field::instant_path(&index.field)
+        .filter(|_| !keys::is_compound(&definition::layout(&index.field)) && !definition::is_partial(&index.field))
 }
 
 /// Whether earlier releases indexed the record as "missing" although it has a time.

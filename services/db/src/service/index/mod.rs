@@ -12,11 +12,13 @@
 //! A table's [search index](postings) is managed like the others, but has other keys.
 
 pub mod arrays;
+pub mod condition;
 pub mod definition;
 pub mod instants;
 mod outdated;
 pub mod postings;
 pub mod replacement;
+pub mod unique;
 
 use super::record::document::Document;
 use super::record::field;
@@ -28,6 +30,7 @@ use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::SortKey;
 use std::collections::BTreeSet;
 use std::time::Duration;
+use unique::Duplicate;
 
 /// The entries of all indexes. Each value is a record's `created` version, from which [`place`] computes the record's
 /// key.
@@ -120,7 +123,19 @@ impl FieldIndex {
     }
 
     /// Updates a record's index entries from its old to its new content. Returns the size of the entries that it wrote.
-    fn refile(&self, tx: &mut Tx, id: &str, created: i64, documents: [Option<&Document>; 2]) -> Result<usize> {
+    fn refile(
+        &self,
+        tx: &mut Tx,
+        id: &str,
+        created: i64,
+        mut documents: [Option<&Document>; 2],
+        duplicates: &mut Vec<Duplicate>,
+    ) -> Result<usize> {
+        for document in &mut documents {
+            if !document.map_or(Ok(true), |it| definition::covers(&self.field, it))? {
+                *document = None;
+            }
+        }
         let ([old, new], layout) = (documents, definition::layout(&self.field));
         let [was, is] = documents.map(|of| of.map_or(Some(BTreeSet::new()), |of| definition::values(&layout, of, id)));
         match (&was, &is) {
@@ -150,9 +165,9 @@ impl FieldIndex {
         let added = if was.is_empty() { is } else { &is - &was };
         for value in &added {
             if self.unique && new.is_some_and(|new| must_be_unique(&layout, new, value)) {
-                let holder = tx.scan(&ENTRIES).only(&self.by_value().then(value)).first()?;
-                if holder.is_some_and(|(_, holder)| holder != created) {
-                    return Err(NOT_UNIQUE.because(format!("record {id} has the same {} as another", self.field)));
+                let holders = self.holders(tx, value, 1)?;
+                if holders.iter().any(|holder| *holder != created) {
+                    duplicates.push(Duplicate { index: self.clone(), value: value.clone(), id: id.into(), created });
                 }
             }
             self.entries(value, id, created).try_for_each(|key| tx.put_at(&ENTRIES, &key, &created))?;
@@ -191,7 +206,9 @@ impl FieldIndex {
                 continue;
             }
             let document = record.document()?;
-            written += self.refile(tx, &record.id, record.created, [None, Some(&document)])?;
+            let mut duplicates = vec![];
+            written += self.refile(tx, &record.id, record.created, [None, Some(&document)], &mut duplicates)?;
+            unique::refuse(&duplicates)?;
             if tracks_arrays {
                 arrays::add(tx, self, &document, record.created)?;
             }
@@ -211,7 +228,7 @@ impl FieldIndex {
 }
 
 /// A record is exempt from a unique index if one of its values is null or missing.
-pub fn must_be_unique(layout: &[Key], document: &Document, value: &SortKey) -> bool {
+fn must_be_unique(layout: &[Key], document: &Document, value: &SortKey) -> bool {
     match keys::is_compound(layout) {
         true => layout.iter().all(|key| !document.key(&key.field).is_nothing()),
         false => !value.is_nothing(),
@@ -234,15 +251,16 @@ pub fn changes_at_once(indexes: &[FieldIndex]) -> usize {
 }
 
 /// Updates a record's entries in all indexes. Values are always read from the stored JSON text, so that the entries
-/// that are removed are exactly those that were inserted.
+/// that are removed are exactly those that were inserted. The caller must check the duplicates before it commits.
 pub fn update(
     tx: &mut Tx,
     indexes: &[FieldIndex],
     created: i64,
     old: Option<&Record>,
     new: Option<&Record>,
-) -> Result<()> {
-    let Some(Record { id, .. }) = old.or(new).filter(|_| !indexes.is_empty()) else { return Ok(()) };
+) -> Result<Vec<Duplicate>> {
+    let mut duplicates = vec![];
+    let Some(Record { id, .. }) = old.or(new).filter(|_| !indexes.is_empty()) else { return Ok(duplicates) };
     let parse = |record: &Record| {
         if record.json.len() <= stored::SMALL_BYTES || indexes.iter().any(|index| field::is_search(&index.field)) {
             return record.document();
@@ -260,9 +278,9 @@ pub fn update(
             documents[0].iter().try_for_each(|old| arrays::remove(tx, index, old, created))?;
             documents[1].iter().try_for_each(|new| arrays::add(tx, index, new, created))?;
         }
-        index.refile(tx, id, created, documents.each_ref().map(Option::as_ref))?;
+        index.refile(tx, id, created, documents.each_ref().map(Option::as_ref), &mut duplicates)?;
     }
-    Ok(())
+    Ok(duplicates)
 }
 
 fn build_later(tx: &mut Tx) -> Result<()> {

@@ -54,6 +54,10 @@ impl FieldIndex {
 
     /// Whether the index has every record, so that queries can use it.
     pub fn is_usable(&self) -> bool {
+        self.is_built() && !definition::is_partial(&self.field)
+    }
+
+    pub fn is_built(&self) -> bool {
         self.state == State::Ready || self.is_outdated()
     }
 

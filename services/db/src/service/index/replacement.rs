@@ -36,7 +36,7 @@ pub fn reconcile(
     };
     let stays = |index: &FieldIndex| match is_listed(index, wanted) {
         true => !index.has_failed(),
-        false => index.is_usable() && (replaces || is_succeeded(index) || !is_listed(index, before)),
+        false => index.is_built() && (replaces || is_succeeded(index) || !is_listed(index, before)),
     };
     indexes.extract_if(.., |index| !stays(index)).try_for_each(|index| index.erase(tx))?;
     let is_empty = tx.scan(&RECORDS).first()?.is_none();

@@ -32,6 +32,7 @@ mod values;
 pub mod walk;
 pub mod written;
 
+use super::record::comparison::{any, is_on, string};
 use super::record::document::{Document, Object};
 use super::record::field::{self, Function};
 use related::Related;
@@ -42,10 +43,6 @@ use service_support_query::sort_key::{SortKey, compare_numbers};
 use service_support_query::syntax::{self, Expr, Mixing, Operator, Params, Parsed, Side, is_scalar, sign, stop, word};
 use std::sync::Arc;
 use terms::Term;
-use winnow::ascii::multispace0;
-use winnow::combinator::{opt, preceded};
-use winnow::prelude::*;
-use winnow::token::one_of;
 use wire::error::reasons::UPGRADE_PENDING;
 use wire::exact;
 
@@ -326,15 +323,6 @@ fn list(input: &mut &str, params: &Params) -> Parsed<Vec<Value>> {
     Ok(values)
 }
 
-fn string(input: &mut &str) -> Parsed<Option<String>> {
-    match preceded(multispace0, opt(one_of(['\'', '"', '`']))).parse_next(input)? {
-        // Accept `""` as an escaped `"` inside single quotes too, because M3O's own tests rely on it.
-        Some('\'') => syntax::quoted(input, '\'', &['\'', '"']).map(Some),
-        Some(quote) => syntax::quoted(input, quote, &[quote]).map(Some),
-        None => Ok(None),
-    }
-}
-
 /// Estimates the work of evaluating `query` against a record of `record_bytes`, as a number of bytes read.
 pub fn cost(query: &Query, document: &Document, record_bytes: usize) -> usize {
     cost_in(query, document.object(), record_bytes).max(record_bytes)
@@ -399,18 +387,6 @@ fn holds_in(query: &Query, object: Object, related: TestRelated) -> Option<bool>
     }
 }
 
-fn any(answers: impl Iterator<Item = Option<bool>>) -> Option<bool> {
-    let mut otherwise = Some(false);
-    for answer in answers {
-        match answer {
-            Some(true) => return answer,
-            Some(false) => {}
-            None => otherwise = None,
-        }
-    }
-    otherwise
-}
-
 /// Tests whether a value is among a lookup's values. The answer is unknown if the value is not found and the lookup's
 /// values include null.
 fn is_among(keys: &Keys, value: &Value) -> Option<bool> {
@@ -457,15 +433,6 @@ fn equals(held: &Value, value: &Value) -> Option<bool> {
         (Value::Bool(held), Value::String(text)) => Some(text.parse() == Ok(*held)),
         (_, Value::String(text)) => exact::digits(held).map(|digits| digits == text),
         _ => compare_numbers(held, value).map(std::cmp::Ordering::is_eq),
-    }
-}
-
-fn is_on(side: Side, order: std::cmp::Ordering) -> bool {
-    match side {
-        Side::Below => order.is_lt(),
-        Side::AtMost => order.is_le(),
-        Side::AtLeast => order.is_ge(),
-        Side::Above => order.is_gt(),
     }
 }
 

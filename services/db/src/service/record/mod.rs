@@ -1,5 +1,6 @@
 //! One record: its stored form, its parsed document, the fields that name its values, and its words.
 
+pub mod comparison;
 pub mod decimal;
 pub mod document;
 pub mod field;

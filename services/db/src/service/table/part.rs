@@ -2,6 +2,7 @@
 
 use super::history;
 use crate::api::{inner::*, *};
+use crate::service::index::unique::Duplicate;
 use crate::service::index::{self, ENTRIES, FieldIndex, postings};
 use crate::service::record::field;
 use crate::service::record::stored::{RECORDS, Record, place, row_at};
@@ -60,16 +61,16 @@ impl Part {
         Some(RejoinRequest { table: table.into(), part: part.parse().ok()?, count: self.count, has_gap: false })
     }
 
-    /// Applies `patch` to a record and its index entries, and returns the record's new size.
-    pub fn store(&mut self, tx: &mut Tx, old: Option<Record>, patch: Patch) -> Result<usize> {
+    /// Applies `patch` to a record and its index entries, and returns the record's new size and its duplicates.
+    pub fn store(&mut self, tx: &mut Tx, old: Option<Record>, patch: Patch) -> Result<(usize, Vec<Duplicate>)> {
         let new = Record::patched(old.as_ref(), patch)?;
-        self.replace(tx, old.as_ref(), &new).map(|()| new.json.len())
+        self.replace(tx, old.as_ref(), &new).map(|duplicates| (new.json.len(), duplicates))
     }
 
-    /// Stores a record and its index entries in place of `old`.
-    pub fn replace(&mut self, tx: &mut Tx, old: Option<&Record>, new: &Record) -> Result<()> {
+    /// Stores a record and its index entries in place of `old`. The caller must check the duplicates before it commits.
+    pub fn replace(&mut self, tx: &mut Tx, old: Option<&Record>, new: &Record) -> Result<Vec<Duplicate>> {
         let created = new.created;
-        index::update(tx, &self.indexes, created, old, Some(new))?;
+        let duplicates = index::update(tx, &self.indexes, created, old, Some(new))?;
         tx.put_at(&RECORDS, &place(created), new)?;
         match old {
             Some(old) => self.bytes = self.bytes.saturating_sub(old.json.len() as u64),
@@ -79,7 +80,7 @@ impl Part {
             }
         }
         self.bytes += new.json.len() as u64;
-        Ok(())
+        Ok(duplicates)
     }
 
     pub fn remove(&mut self, tx: &mut Tx, old: &Record) -> Result<()> {

@@ -1,6 +1,7 @@
 //! Counterparts of the API's types. Each has the same fields in the same order, and is checked against the same limits.
 
-use crate::api::{self, Check, Op, Rules, inner::Reader, inner::Verdict};
+use crate::api::{self, Check, Op, Rules, inner::Reader, inner::Selection, inner::Verdict};
+use crate::service::record::stored;
 use sdk::prelude::*;
 
 /// The text of a [`JsonObject`]. It is not known to be valid until it has been parsed.
@@ -93,6 +94,9 @@ api_types! {
     pub struct Apply {
         pub transaction: Transact,
         pub user: Option<Reader>,
+        pub selections: Vec<Selection>,
+        pub returning: bool,
+        pub keep_stamps: bool,
     }
 
     pub struct Transact {
@@ -119,5 +123,20 @@ impl TableWrite {
     pub fn parsed(self) -> Result<api::TableWrite> {
         let TableWrite { op, table, id, record, unset, if_version, increment, add, remove } = self;
         Ok(api::TableWrite { op, table, id, record: record.parsed()?, unset, if_version, increment, add, remove })
+    }
+}
+
+impl From<api::TransactV2Request> for Apply {
+    fn from(request: api::TransactV2Request) -> Apply {
+        let api::TransactV2Request { database, writes, checks, migration, returning, keep_stamps } = request;
+        let split = |write: api::TableWriteV2| {
+            let api::TableWriteV2 { op, table, id, unset, if_version, increment, add, remove, .. } = write;
+            let record = ObjectText(stored::printed(&write.record.0));
+            let selection = Selection { condition: write.r#where, params: write.params, on: write.on };
+            (TableWrite { op, table, id, record, unset, if_version, increment, add, remove }, selection)
+        };
+        let (writes, selections) = writes.into_iter().map(split).unzip();
+        let transaction = Transact { database, writes, checks, migration };
+        Apply { transaction, user: None, selections, returning, keep_stamps }
     }
 }

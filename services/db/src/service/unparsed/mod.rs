@@ -128,7 +128,7 @@ same_endpoints! {
     Transact(TransactRequest, bodies::Transact) -> TransactResponse { request: requests::transact }
         key |req| database_key(&req.database);
     FinishRead(FinishReadRequest, FinishReadRequest) -> PageV3 {};
-    Apply(ApplyRequest, bodies::Apply) -> TransactResponse {} key |req| database_key(&req.transaction.database);
+    Apply(ApplyRequest, bodies::Apply) -> TransactV2Response {} key |req| database_key(&req.transaction.database);
     Commit(CommitRequest, bodies::Batch) -> BatchResponse {} key |req| req.table.clone();
     UserCommit(UserCommitRequest, bodies::UserCommit) -> UserCommitted {} key |req| req.table.clone();
 }

@@ -6,6 +6,7 @@
 use super::positions::Positions;
 use crate::api::{inner::*, *};
 use crate::service::access::guard::Guard;
+use crate::service::index::unique::Duplicate;
 use crate::service::record::stored::Record;
 use crate::service::table::head::{STUBS, Stub, TableState};
 use crate::service::table::history::Recorder;
@@ -41,6 +42,8 @@ struct Commit<'a> {
     /// The changes to records in the table's other parts, by part. Each part must add the old records to its history.
     replaced: BTreeMap<u8, Vec<Logged>>,
     bytes: usize,
+    /// The duplicates that the current write has made in unique indexes.
+    duplicates: Vec<Duplicate>,
     patches: BTreeMap<u8, Vec<Patch>>,
     removals: BTreeMap<u8, Vec<String>>,
     /// The part that receives the new records that do not fit in the head. They all go to one part, so that they need
@@ -63,7 +66,9 @@ pub fn apply(
     let spill_to = (1 + tx.random() % PARTS) as u8;
     let recorder = if writes.iter().all(|write| write.op == Op::Create) { None } else { Recorder::if_wanted(tx)? };
     let (replaced, patches, removals) = Default::default();
-    let mut commit = Commit { state, guard, recorder, replaced, bytes: 0, patches, removals, spill_to };
+    let mut commit =
+        Commit { state, guard, recorder, replaced, bytes: 0, duplicates: vec![], patches, removals, spill_to };
+    let mut duplicates = vec![];
     let (mut reply, positions) = (BatchResponse::default(), Positions::in_command(tx, writes.len()));
     for (at, write) in writes.into_iter().enumerate() {
         let mut write = write.parsed()?;
@@ -76,6 +81,11 @@ pub fn apply(
         reply.ids.push(write.id.clone());
         let version = held.and_then(|held| commit.write(tx, write, held));
         reply.versions.push(version.map_err(|error| positions.write(error, at))?);
+        duplicates.extend(commit.duplicates.drain(..).map(|duplicate| (at, duplicate)));
+    }
+    for (index, (at, duplicate)) in duplicates.iter().enumerate() {
+        let later = duplicates[index + 1..].iter().map(|(_, later)| later);
+        duplicate.check(tx, later).map_err(|error| positions.write(error, *at))?;
     }
     commit.recorder.map_or(Ok(()), |recorder| recorder.finish(tx))?;
     // Messages to a part arrive in order, so the part copies the old records to its history before it applies the
@@ -176,9 +186,9 @@ impl Commit<'_> {
         let version = self.log(tx, if held.is_some() { "update" } else { "create" }, &write.id, held.as_ref())?;
         let patch = Patch { id: write.id, version, set: write.record, unset: write.unset };
         let bytes = match held {
-            Some(Location::Local(old)) => self.state.own.store(tx, Some(old), patch)?,
+            Some(Location::Local(old)) => self.store_local(tx, Some(old), patch)?,
             Some(Location::Remote(stub)) => self.store_remote(tx, Stub { version, ..stub }, patch)?,
-            None if self.has_room() => self.state.own.store(tx, None, patch)?,
+            None if self.has_room() => self.store_local(tx, None, patch)?,
             None => self.store_remote(tx, Stub { part: self.spill_to, version, sizes: BTreeMap::new() }, patch)?,
         };
         if bytes > RECORD_BYTES_MAX && self.guard.is_some() {
@@ -204,6 +214,12 @@ impl Commit<'_> {
         let TableState { head, own, .. } = &self.state;
         (own.count < head.split_rows && own.bytes < SPLIT_BYTES)
             || own.indexes.iter().any(|index| index.unique && !index.has_failed())
+    }
+
+    fn store_local(&mut self, tx: &mut Tx, old: Option<Record>, patch: Patch) -> Result<usize> {
+        let (bytes, duplicates) = self.state.own.store(tx, old, patch)?;
+        self.duplicates.extend(duplicates);
+        Ok(bytes)
     }
 
     /// Queues a write to a record in another part of the table, and returns the size that the record will have.

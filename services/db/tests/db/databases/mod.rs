@@ -2,6 +2,8 @@
 
 mod background;
 mod cascades;
+mod commits;
+mod complete_writes;
 mod constraints;
 mod conversions;
 mod declared;

@@ -28,7 +28,33 @@ impl Dice {
 #[derive(Clone)]
 struct Model {
     tables: Value,
-    records: BTreeMap<(String, String), Value>,
+    records: BTreeMap<Key, Value>,
+    /// What the writes of the current transaction have broken, and in which record.
+    broken: Vec<(Key, Broken)>,
+    /// How many such violations have been repaired before their commits.
+    repaired: usize,
+}
+
+/// A table and an id.
+type Key = (String, String);
+
+#[derive(Clone, PartialEq)]
+enum Broken {
+    /// The record has taken this value of the unique index.
+    Unique(Value),
+    /// The record's field refers to this missing record.
+    Reference(String, Key),
+    /// The record is deleted, and this table restricts it.
+    Restriction(String),
+}
+
+fn need(is_true: bool, reason: Reason) -> Result<(), Reason> {
+    if is_true { Ok(()) } else { Err(reason) }
+}
+
+/// Returns a record's value in the partial unique index that every table has.
+fn unique_value(record: &Value) -> Option<&Value> {
+    record.get("user").filter(|_| record["n"] != 0)
 }
 
 fn random_tables(dice: &mut Dice) -> Value {
@@ -37,6 +63,7 @@ fn random_tables(dice: &mut Dice) -> Value {
         let rules = Value::from_iter(["read", "create", "update", "delete"].map(|op| (op, dice.pick(&RULES))));
         let fields = json!({"user": dice.pick(&["fixed", "true", "true", "team in $joined"])});
         tables[table] = json!({"rules": rules, "fields": fields, "schema": {"properties": {"n": {"maximum": 2}}}});
+        tables[table]["indexes"] = json!([{"fields": ["user"], "unique": true, "where": "n > 0"}]);
         let actions = ["restrict", "cascade", "unset"];
         tables[table]["references"] = match table {
             "teams" => json!({}),
@@ -58,7 +85,14 @@ fn random_write(dice: &mut Dice) -> Value {
         }
     }
     let op = dice.pick(&["create", "update", "upsert", "upsert", "delete"]);
-    json!({"op": op, "table": dice.pick(&TABLES), "id": dice.pick(&IDS), "record": record})
+    let mut write = json!({"op": op, "table": dice.pick(&TABLES), "id": dice.pick(&IDS), "record": record});
+    if op != "create" && dice.below(6) == 0 {
+        write["where"] = "n != 1".into();
+    }
+    if op == "upsert" && unique_value(&record).is_some() && dice.below(3) == 0 {
+        write["on"] = json!(["user"]);
+    }
+    write
 }
 
 impl Model {
@@ -84,37 +118,120 @@ impl Model {
         split.map(|(field, (to, action))| (field.clone(), to.into(), action.into())).collect()
     }
 
-    /// Returns the key and field of each record that has a reference with this action to a missing record.
-    fn dangling(&self, wanted: &str) -> Vec<((String, String), String)> {
+    /// Returns the key, field and target of each reference with this action to a missing record.
+    fn dangling(&self, wanted: &str) -> Vec<(Key, String, Key)> {
         let mut found = vec![];
         for (key, record) in &self.records {
             for (field, to, action) in self.references(&key.0) {
-                let is_missing = record[&field].as_str().is_some_and(|id| !self.records.contains_key(&(to, id.into())));
-                found.extend((is_missing && action.contains(wanted)).then(|| (key.clone(), field)));
+                let target = record[&field].as_str().map(|id| (to, id.to_string()));
+                let missing = target.filter(|target| action.contains(wanted) && !self.records.contains_key(target));
+                found.extend(missing.map(|target| (key.clone(), field, target)));
             }
         }
         found
     }
 
-    fn write(&mut self, user: Option<&str>, write: &Value) -> Result<(), Reason> {
+    fn holders(&self, table: &str, value: &Value) -> Vec<Key> {
+        let all = self.records.iter().filter(|(key, record)| key.0 == table && unique_value(record) == Some(value));
+        all.map(|(key, _)| key.clone()).collect()
+    }
+
+    /// Fails with the first violation that is due and has not been repaired.
+    fn check(&self, is_due: impl Fn(&Key, &Broken) -> bool) -> Result<(), Reason> {
+        for (at, (key, broken)) in self.broken.iter().enumerate().filter(|(_, it)| is_due(&it.0, &it.1)) {
+            match broken {
+                Broken::Unique(value) => {
+                    let mut holders = self.holders(&key.0, value);
+                    holders.retain(|holder| !self.broken[at + 1..].contains(&(holder.clone(), broken.clone())));
+                    need(holders.len() < 2 || !holders.contains(key), NOT_UNIQUE)?;
+                }
+                Broken::Reference(field, target) => {
+                    need(
+                        !self.dangling("").contains(&(key.clone(), field.clone(), target.clone())),
+                        MISSING_REFERENCE,
+                    )?;
+                }
+                Broken::Restriction(table) => {
+                    let remains = self.dangling("restrict").iter().any(|(from, _, to)| from.0 == *table && to == key);
+                    need(!remains, STILL_REFERENCED)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the records that the reply has if `returning` is set.
+    fn transact(&mut self, user: Option<&str>, writes: &[Value], returning: bool) -> Result<Value, Reason> {
+        let mut written = vec![];
+        for write in writes {
+            let (op, key) = self.select(user, write)?;
+            self.check(|of, broken| *of == key && (user.is_some() || matches!(broken, Broken::Restriction(_))))?;
+            let deleted = (returning && op == "delete").then(|| self.shown(user, &key)).transpose()?;
+            self.write(user, op, key.clone(), write)?;
+            // The lookup reads `members`.
+            let by_members = Broken::Restriction("members".into());
+            self.check(|of, broken| user.is_some() && (of.0 == "members" || *broken == by_members))?;
+            written.push((key, deleted));
+        }
+        self.check(|_, _| true)?;
+        self.repaired += std::mem::take(&mut self.broken).len();
+        assert!(self.dangling("").is_empty(), "a commit leaves no missing reference");
+        for (key, record) in &self.records {
+            assert!(unique_value(record).is_none_or(|value| self.holders(&key.0, value).len() == 1), "nor a duplicate");
+        }
+        let records = written.into_iter().map(|(key, deleted)| deleted.map_or_else(|| self.shown(user, &key), Ok));
+        if returning { records.collect() } else { Ok(Value::Null) }
+    }
+
+    fn shown(&self, user: Option<&str>, key: &Key) -> Result<Value, Reason> {
+        let Some(record) = self.records.get(key) else { return Ok(Value::Null) };
+        need(self.allows(user, &self.tables[&key.0]["rules"]["read"], record), NOT_ALLOWED).map(|()| record.clone())
+    }
+
+    /// Returns what a write does, and to which record.
+    fn select<'a>(&self, user: Option<&str>, write: &'a Value) -> Result<(&'a str, Key), Reason> {
         let [op, table, id] = ["op", "table", "id"].map(|name| write[name].as_str().unwrap());
-        let (key, definition) = ((table.to_string(), id.to_string()), self.tables[table].clone());
+        let reads = write["on"].is_array() || write["where"].is_string();
+        need(!reads || user.is_none() || self.tables[table]["rules"]["read"] != "", NOT_ALLOWED)?;
+        match &self.holders(table, &write["record"]["user"])[..] {
+            _ if write["on"].is_null() => Ok((op, (table.into(), id.into()))),
+            [key] if self.shown(user, key).is_ok() => Ok(("update", key.clone())),
+            [] | [_] => Ok(("create", (table.into(), id.into()))),
+            _ => Err(NOT_UNIQUE),
+        }
+    }
+
+    fn delete(&mut self, key: Key) {
+        self.records.remove(&key);
+        let mut gone = vec![key];
+        while let Some((key, ..)) = self.dangling("cascade").into_iter().find(|(.., to)| gone.contains(to)) {
+            self.records.remove(&key);
+            gone.push(key);
+        }
+        for (key, field, _) in self.dangling("unset").into_iter().filter(|(.., to)| gone.contains(to)) {
+            self.records.get_mut(&key).unwrap().as_object_mut().unwrap().remove(&field);
+        }
+        for (from, _, to) in self.dangling("restrict").into_iter().filter(|(.., to)| gone.contains(to)) {
+            self.broken.push((to, Broken::Restriction(from.0)));
+        }
+    }
+
+    fn write(&mut self, user: Option<&str>, op: &str, key: Key, write: &Value) -> Result<(), Reason> {
+        let (id, definition) = (&key.1, self.tables[&key.0].clone());
         let held = self.records.get(&key).cloned();
-        let need = |is_true: bool, reason: Reason| if is_true { Ok(()) } else { Err(reason) };
         if held.is_none() && ["update", "delete"].contains(&op) {
             need(user.is_none(), NOT_ALLOWED)?;
-            return need(op == "delete", NOT_FOUND);
+            need(op == "delete", NOT_FOUND)?;
+            return need(write["where"].is_null(), CONDITION_FAILED);
+        }
+        if let Some(held) = held.as_ref().filter(|_| op != "create") {
+            let rule = &definition["rules"][if op == "delete" { op } else { "update" }];
+            need(self.allows(user, rule, held), NOT_ALLOWED)?;
+            need(write["where"].is_null() || self.shown(user, &key)?["n"] != 1, CONDITION_FAILED)?;
         }
         if op == "delete" {
-            need(self.allows(user, &definition["rules"]["delete"], &held.unwrap()), NOT_ALLOWED)?;
-            self.records.remove(&key);
-            while let Some((key, _)) = self.dangling("cascade").pop() {
-                self.records.remove(&key);
-            }
-            for (key, field) in self.dangling("unset") {
-                self.records.get_mut(&key).unwrap().as_object_mut().unwrap().remove(&field);
-            }
-            return need(self.dangling("restrict").is_empty(), STILL_REFERENCED);
+            self.delete(key);
+            return Ok(());
         }
         let old = held.clone().filter(|_| op != "create");
         let mut new = old.clone().unwrap_or(json!({"id": id}));
@@ -129,8 +246,18 @@ impl Model {
             need(if setter == "fixed" { old.is_none() } else { passes(setter) }, PROTECTED_FIELD)?;
         }
         need(new["n"] != 3, INVALID_RECORD)?;
-        self.records.insert(key, new);
-        need(self.dangling("").is_empty(), MISSING_REFERENCE)
+        let old = old.unwrap_or_default();
+        let taken = unique_value(&new).filter(|value| Some(*value) != unique_value(&old));
+        if let Some(value) = taken.filter(|value| !self.holders(&key.0, value).is_empty()) {
+            self.broken.push((key.clone(), Broken::Unique(value.clone())));
+        }
+        self.records.insert(key.clone(), new.clone());
+        for (from, field, to) in self.dangling("") {
+            if from == key && old[&field] != new[&field] {
+                self.broken.push((from, Broken::Reference(field, to)));
+            }
+        }
+        Ok(())
     }
 
     fn read(&self, user: Option<&str>, table: &str) -> Option<Vec<Value>> {
@@ -142,17 +269,24 @@ impl Model {
 
 #[test]
 fn random_schemas_memberships_and_calls_agree_with_a_model() {
-    let mut outcomes = BTreeSet::new();
+    let (mut outcomes, mut repaired) = (BTreeSet::new(), 0);
     for seed in 1..=10_u64 {
         let mut dice = Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let mut model = Model { tables: random_tables(&mut dice), records: BTreeMap::new() };
+        let mut model =
+            Model { tables: random_tables(&mut dice), records: BTreeMap::new(), broken: vec![], repaired: 0 };
         let s = with_schema(json!({"lookups": {"joined": "members.team where user == $user"}, "tables": model.tables}));
         for step in 0..150 {
             let user = (step > 30 && dice.below(3) > 0).then(|| dice.pick(&USERS));
-            let writes = Vec::from_iter((0..dice.pick(&[1, 1, 1, 2, 3])).map(|_| random_write(&mut dice)));
-            let mut next = model.clone();
-            match (writes.iter().try_for_each(|write| next.write(user, write)), transact(&s, user, &writes)) {
-                (Ok(()), Ok(_)) => model = next,
+            let mut writes = Vec::from_iter((0..dice.pick(&[1, 1, 1, 2, 3])).map(|_| random_write(&mut dice)));
+            // Random writes seldom repair each other, so add one that may.
+            if dice.below(3) == 0 {
+                let (table, id) = (dice.pick(&TABLES), writes[0]["record"]["team"].as_str().unwrap_or("a"));
+                writes.push(json!({"op": "upsert", "table": table, "id": id, "record": {"n": 0}}));
+            }
+            let (mut next, returning) = (model.clone(), dice.below(4) == 0);
+            let request = json!({"database": "app", "writes": writes, "returning": returning});
+            match (next.transact(user, &writes, returning), call::<TransactV2Request>(&s, user, request)) {
+                (Ok(records), Ok(reply)) if records == json!(reply.records) => model = next,
                 (Err(reason), Err(error)) if error.is(&reason) => drop(outcomes.insert(error.reason.to_string())),
                 (expected, got) => panic!("seed {seed}: {user:?} {writes:?}: {expected:?} but {got:?}"),
             }
@@ -164,6 +298,8 @@ fn random_schemas_memberships_and_calls_agree_with_a_model() {
             assert_eq!(count, read.as_ref().map(Vec::len), "seed {seed}: {user:?} counts {table}");
             assert_eq!(read, model.read(user, table), "seed {seed}: {user:?} reads {table} under {}", model.tables);
         }
+        repaired += model.repaired;
     }
-    assert_eq!(outcomes.len(), 7, "every refusal of the model occurs: {outcomes:?}");
+    assert!(repaired >= 10, "only {repaired} violations were repaired before a commit");
+    assert_eq!(outcomes.len(), 9, "every refusal of the model occurs: {outcomes:?}");
 }

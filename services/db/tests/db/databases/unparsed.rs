@@ -43,8 +43,8 @@ fn a_request_that_is_encoded_from_its_text_has_the_bytes_of_the_general_conversi
     ];
     for (name, form) in forms {
         let versions = Versions::of(table.iter().find(|endpoint| endpoint.name == name).unwrap(), &table);
-        let (own, schema) =
-            (&service.run(versions.newest().name).unwrap().0, Coercer::of(&(versions.newest().request)()));
+        let chosen = if versions.released().reads { versions.newest() } else { versions.released() };
+        let (own, schema) = (&service.run(chosen.name).unwrap().0, Coercer::of(&(chosen.request)()));
         let slip =
             (0..300_usize, 0..2_usize, select(&["", ",", "\"", "\\", "}", "]", "[", ":", " ", "0", "+", "\u{a0}"][..]));
         proptest!(|(record in odd_object(), (at, removed, inserted) in slip)| {

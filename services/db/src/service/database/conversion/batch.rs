@@ -6,7 +6,7 @@ use crate::api::*;
 use crate::service::database::fields::{self, Data};
 use crate::service::database::schema::{Schema, TableSchema};
 use crate::service::database::{catalog, deletion_rows, marks, migrations, references, tombstones};
-use crate::service::index::definition;
+use crate::service::index::{definition, unique};
 use crate::service::record::stored::{self, Record};
 use crate::service::table::head::{CHANGES_KEPT, TableState};
 use crate::service::table::history::{self, Recorder};
@@ -149,7 +149,7 @@ impl<'a> Batch<'a, '_> {
         let mut new = fields::requested(table, old.as_ref(), &write)?;
         if held.is_none() {
             fields::stamp(table, None, &write.record.0, &mut new, None, tx.now());
-            tombstones::claim(tx, self.schema, &table.name, &id, None)?;
+            tombstones::claim(tx, self.schema, &table.name, &id, None, false)?;
         }
         self.writer.write(tx, table, &id, held.as_ref().zip(old.as_ref()), &new).map(drop)
     }
@@ -303,6 +303,6 @@ impl<'a> Writer<'a> {
             recorder.add(&mut section, version, held)?;
         }
         let record = Record { id: id.into(), created: held.map_or(version, |held| held.created), version, json };
-        state.own.replace(&mut section, held, &record).map(|()| version)
+        unique::refuse(&state.own.replace(&mut section, held, &record)?).map(|()| version)
     }
 }

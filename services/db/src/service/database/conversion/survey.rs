@@ -5,7 +5,7 @@ use super::state::{Conversion, has_value};
 use crate::api::{inner::*, *};
 use crate::service::database::fields::{self, Data};
 use crate::service::database::{catalog, schema::TableSchema};
-use crate::service::index::{definition, must_be_unique};
+use crate::service::index::unique;
 use crate::service::record::document::Document;
 use sdk::prelude::*;
 
@@ -32,21 +32,19 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
         let id = document.id.as_str().unwrap_or_default();
         tried.problems.push(table.problem(id, &document.data)?.unwrap_or_default());
         tried.undeclared.push(table.undeclared(&document.data).unwrap_or_default());
-        tried.keys.push(JsonObject(unique_keys(table, &document, id)));
+        tried.keys.push(JsonObject(unique_keys(table, &document)?));
         tried.inputs.push(super::input(table, &filled, document.data.clone()));
         tried.records.push(JsonObject(document.data));
     }
     Ok(tried)
 }
 
-fn unique_keys(table: &TableSchema, document: &Document, id: &str) -> Data {
+fn unique_keys(table: &TableSchema, document: &Document) -> Result<Data> {
     let mut keys = Data::new();
     for (name, _) in table.indexes.iter().filter(|(_, is_unique)| *is_unique) {
-        let layout = definition::layout(name);
-        let values = definition::values(&layout, document, id).into_iter().flatten();
-        for value in values.filter(|value| must_be_unique(&layout, document, value)) {
+        if let Some(value) = unique::value(name, document)? {
             keys.insert(name.clone(), sdk::hex(&value.0).into());
         }
     }
-    keys
+    Ok(keys)
 }

@@ -5,6 +5,8 @@
 //! read in the cluster. One client is an end user, whose writes must be allowed by the access rules at that point in
 //! the order.
 
+mod seats;
+
 use super::{must_succeed, violation};
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
@@ -44,7 +46,7 @@ struct Committed {
 }
 
 pub async fn run(run: Run) -> Result<(), String> {
-    run_with_checks(run, true).await
+    futures::future::try_join(run_with_checks(run.clone(), true), seats::run(&run)).await.map(drop)
 }
 
 /// If `sends_checks` is false, the transactions do not check that their reads are unchanged. They are then not

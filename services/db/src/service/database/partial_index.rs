@@ -1,0 +1,68 @@
+//! The `where` of a unique index in a table's definition.
+
+use super::schema::{OnDelete, Schema, Setter, TableSchema};
+use crate::api::BAD_SCHEMA;
+use crate::service::index::condition::Condition;
+use crate::service::index::definition;
+use crate::service::query;
+use crate::service::record::field::{self, Function};
+use sdk::Format;
+use sdk::prelude::*;
+use service_support_query::field_types::{FieldType, Kind};
+
+/// The condition is stored in the table's state, which every call reads.
+const CONDITION_BYTES_MAX: usize = 512;
+
+/// Returns the name of a partial index. It spells out the fields' types, so the index is built again if they change.
+pub fn name(table: &TableSchema, keys: &str, is_unique: bool, written: &str) -> Result<String> {
+    let bad = |why: &str| BAD_SCHEMA.because(format!("the `where` of the index {keys} {why}"));
+    let invalid = |error: Error| bad(&format!("must compare fields with constants: {}", error.detail));
+    if !is_unique {
+        return Err(bad("needs unique = true"));
+    }
+    if written.len() > CONDITION_BYTES_MAX {
+        return Err(bad(&format!("has over {CONDITION_BYTES_MAX} bytes")));
+    }
+    let mut quoted = None;
+    let text = Condition::parse(written.trim()).map_err(invalid)?.with_fields(|field, values| {
+        let field = table.declared.field(field);
+        let is_typed = table.policy.typed_values && values.iter().any(|value| !value.is_null());
+        match table.type_at(&field).map(FieldType::kind).filter(|_| is_typed && field::function(&field).is_none()) {
+            Some(Kind::Time | Kind::Date) => Function::Instant.of(&field),
+            Some(Kind::IntegerId) => Function::Integer.of(&field),
+            Some(Kind::Integer | Kind::Number | Kind::Boolean) if values.iter().any(|value| value.is_string()) => {
+                quoted = Some(field.clone());
+                field
+            }
+            _ => field,
+        }
+    });
+    if let Some(field) = quoted {
+        return Err(bad(&format!("compares {field} with text: remove the quotes")));
+    }
+    for path in Condition::parse(&text).map_err(invalid)?.paths() {
+        let (name, rest) = field::split_first(&path);
+        let reference = table.references.get(&*name);
+        if reference.is_some() && rest.is_some() {
+            return Err(bad(&format!("cannot test {path}, which is a field of another record")));
+        }
+        // A cascade could not be completed if it moved a record into the index.
+        let is_unset = reference.is_some_and(|to| to.on_delete == OnDelete::Unset);
+        if is_unset || matches!(table.fields.get(&*name), Some(Setter::UpdatedAt)) {
+            return Err(bad(&format!("cannot test {name}, because deleting another record can change it")));
+        }
+    }
+    Ok(definition::partial(keys, &text))
+}
+
+/// Refuses the first partial index of a database while some node could not parse it.
+pub fn check_supported(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<()> {
+    let has_one = |schema: &Schema| {
+        schema.tables.values().flat_map(|table| &table.indexes).any(|(name, _)| definition::is_partial(name))
+    };
+    // Gate: partial indexes.
+    if !rows.is_active(Format::V7) && has_one(schema) && !old.is_some_and(has_one) {
+        return Err(query::pending("an index with `where`", 7));
+    }
+    Ok(())
+}
