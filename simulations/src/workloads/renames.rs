@@ -17,7 +17,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     // With small batches, faults interrupt the pass that rewrites the records.
     service_support_common::test_limits::lower();
     let client = run.client(run.account());
-    set_table(&client, json!({"indexes": [{"fields": ["likes"]}]})).await?;
+    set_table(&client, 2026, json!({"indexes": [{"fields": ["likes"]}]})).await?;
     for name in NAMES {
         let create = |n: u64| json!({"table": "posts", "id": format!("{name}{n}"), "record": {"of": name, "likes": 0}});
         write(&client, (0..RECORDS).map(create).collect()).await?;
@@ -35,9 +35,10 @@ pub async fn run(run: Run) -> Result<(), String> {
     futures::future::try_join3(releases, count(&run, NAMES[0]), count(&run, NAMES[1])).await.map(drop)
 }
 
-async fn set_table(client: &Client, mut table: Value) -> Result<(), String> {
+async fn set_table(client: &Client, edition: i32, mut table: Value) -> Result<(), String> {
     table["topic"] = "posts".into();
-    let request = typed::<SetSchemaRequest>(json!({"database": "blog", "tables": {"posts": table}}));
+    let request =
+        typed::<SetSchemaRequest>(json!({"database": "blog", "edition": edition, "tables": {"posts": table}}));
     must_succeed("the schema", client.call(request).await).map(drop)
 }
 
@@ -46,14 +47,21 @@ async fn write(client: &Client, writes: Vec<Value>) -> Result<(), String> {
     must_succeed("a write", client.call(request).await).map(drop)
 }
 
-/// Reverses the rename, backfills a field, and drops the one that the previous release backfilled.
+/// Reverses the rename, backfills a field, and drops the one that the previous release backfilled. Every second
+/// release also changes the edition.
 async fn release(client: &Client, number: usize) -> Result<(), String> {
     let (old, new) = (NAMES[(number + 1) % 2], NAMES[number % 2]);
     let (dropped, filled) = (format!("with_{old}"), format!("with_{new}"));
     let query = format!("{filled} == {number} and {dropped} == null");
     let indexes = json!([{"fields": [new]}]);
-    let table = json!({"renamed": {old: new}, "backfill": {&filled: number}, "dropped": [dropped], "indexes": indexes});
-    set_table(client, table).await?;
+    let mut table = json!({"renamed": {old: new}, "dropped": [dropped], "indexes": indexes});
+    let edition = if number % 4 < 2 { 2026 } else { 2027 };
+    if edition == 2026 {
+        table["backfill"] = json!({&filled: number});
+    } else {
+        table["schema"] = json!({"properties": {"of": {}, new: {"type": "integer"}, &filled: {"default": number}}});
+    }
+    set_table(client, edition, table).await?;
     let record = oldest_record(client).await?;
     if record[new] != 0 || record[&filled] != number {
         return violation(format!("after release {number}, the oldest event has the record {record}"));

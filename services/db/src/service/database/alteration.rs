@@ -4,7 +4,7 @@
 use super::declared::{self, Declared};
 use super::schema::{Schema, TableSchema};
 use super::schema_syntax::bad;
-use super::{deletion_rows, events, marks, migrations, names, review};
+use super::{defaults, deletion_rows, events, marks, migrations, names, review};
 use crate::api::*;
 use crate::service::index::{State, definition, postings};
 use crate::service::query;
@@ -92,7 +92,7 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     let has_keys = |schema: &Schema| {
         schema.source.tables.get(&table.name).is_some_and(|it| declared::KEYS.iter().any(|key| it.get(key).is_some()))
     };
-    if !has_keys(schema) {
+    if !has_keys(schema) && !table.policy.defaults_backfill {
         return Ok(false);
     }
     if !tx.is_active(Format::V6) && !old.is_some_and(has_keys) {
@@ -103,7 +103,9 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
     filled.retain(|name, _| before.backfill.keys().all(|known| declared.current(known) != name));
     let mut unfit = table.bad_fields("", &filled)?.into_iter();
     if let Some(unfit) = unfit.find(|it| it.field.split('.').next().is_some_and(|name| filled.contains_key(name))) {
-        return Err(bad(&format!("{place}.backfill.{}", unfit.field), unfit.problem));
+        let is_written = schema.source.tables[&table.name]["backfill"].get(field::first_name(&unfit.field)).is_some();
+        let key = if is_written || !table.policy.defaults_backfill { ".backfill." } else { ".schema: the default of " };
+        return Err(bad(&format!("{place}{key}{}", unfit.field), unfit.problem));
     }
     let is_new = |name: &&String| before.dropped.iter().all(|known| declared.current(known) != *name);
     let written = schema.source.tables[&table.name]["dropped"].as_array().map_or(&[][..], Vec::as_slice);
@@ -121,7 +123,9 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
         changes.extend(rename(old, table, &state, to)?);
     }
     changes.extend(declared.dropped.iter().filter(is_new).cloned().map(FieldChange::Drop));
+    let nested = defaults::changes(&tx.read_section(&table.name), old.tables.get(&table.name), table, &mut filled)?;
     changes.extend((!filled.is_empty()).then_some(FieldChange::Fill(JsonObject(filled))));
+    changes.extend(nested);
     // A rename that is declared again changes no record, but brings its old name back.
     if !changes.is_empty() || declared.renamed.keys().any(|name| !before.renamed.contains_key(name)) {
         let restored = tx.get_or_default(&migrations::RESTORES)?.last().map(|restore| restore.time);
@@ -139,7 +143,7 @@ pub fn apply(tx: &mut Tx, old: Option<&Schema>, schema: &Schema, table: &TableSc
         for name in with_other_values(&change) {
             check_unused(tx, table, name)?;
         }
-        replace_indexes(&mut tx.section(&table.name), table, &mut state, &change)?;
+        replace_indexes(&mut tx.section(&table.name), old.tables.get(&table.name), table, &mut state, &change)?;
         if let FieldChange::Rename { to, sources, .. } = &change {
             let renamed = sources.iter().map(|source| (source.clone(), to.clone())).collect();
             let only_this = Declared { renamed, ..Default::default() };
@@ -206,15 +210,34 @@ fn check_unused(tx: &Tx, table: &TableSchema, name: &str) -> Result<()> {
 
 /// Erases or outdates the indexes of the fields whose values change. Those that the definition still lists are then
 /// built again.
-fn replace_indexes(tx: &mut Tx, table: &TableSchema, state: &mut TableState, change: &FieldChange) -> Result<()> {
+fn replace_indexes(
+    tx: &mut Tx,
+    old: Option<&TableSchema>,
+    table: &TableSchema,
+    state: &mut TableState,
+    change: &FieldChange,
+) -> Result<()> {
     let changed = with_other_values(change);
     for mut index in std::mem::take(&mut state.own.indexes) {
-        let Some(name) = indexed_names(&index.field).into_iter().find(|name| changed.contains(&name)) else {
+        let is_affected = match change {
+            FieldChange::FillWithin(outer, fields) => {
+                defaults::is_indexed(&index.field, &Vec::from_iter(outer.iter().chain(fields.0.keys()).cloned()))
+            }
+            _ => true,
+        };
+        let Some(name) = indexed_names(&index.field).into_iter().find(|name| is_affected && changed.contains(&name))
+        else {
             state.own.indexes.push(index);
             continue;
         };
         let is_enforced = index.unique && index.state == State::Ready && state.head.count > 0;
-        if is_enforced && table.indexes.contains(&(table.declared.keys(&index.field), true)) {
+        // Another edition may give the same index another name.
+        let own = table.declared.keys(&index.field);
+        let is_same = |name: &String| {
+            *name == table.index_name(&own)
+                || old.is_some_and(|it| it.index_name(name) == own && it.policy != table.policy)
+        };
+        if is_enforced && table.indexes.iter().any(|(name, is_unique)| *is_unique && is_same(name)) {
             let why = format!("new values of {name} could break the unique index {}. Use a migration", index.field);
             return Err(bad(&format!("tables.{}", table.name), why));
         }
@@ -229,10 +252,13 @@ fn replace_indexes(tx: &mut Tx, table: &TableSchema, state: &mut TableState, cha
     Ok(())
 }
 
-/// Returns how many rows a query may read. While the index of a backfilled or renamed field is being built, a query
-/// that would use it may have to read the whole table instead.
-pub fn scan_rows(declared: &Declared, state: &TableState) -> i64 {
-    let is_changed = |name: String| declared.backfill.contains_key(&name) || declared.targets().contains(&name);
+/// Returns how many rows a query may read. While the index of a backfilled, renamed or typed field is being built,
+/// a query that would use it may have to read the whole table instead.
+pub fn scan_rows(schema: &Schema, table: &str, state: &TableState) -> i64 {
+    let declared = schema.declared(table);
+    let is_changed = |name: String| {
+        schema.policy.typed_values || declared.backfill.contains_key(&name) || declared.targets().contains(&name)
+    };
     let building = state.own.indexes.iter().filter(|index| matches!(index.state, State::Building(_)));
     let is_rebuilding = building.flat_map(|index| indexed_names(&index.field)).any(is_changed);
     state.head.scan_rows + if is_rebuilding { state.head.count } else { 0 }

@@ -22,7 +22,7 @@ pub fn run(tx: &Tx, schema: &Schema, reader: Option<&Reader>, checks: &[Check], 
             let table = catalog::existing(tx, schema, &check.table)?;
             let bindings = Bindings::default().params(check.params.clone()).reader(reader.cloned());
             visibility.need_rule(tx, &table)?;
-            let request = schema.declared(&table).request(request(check)?);
+            let request = schema.request(&table, request(check)?);
             let has_order = !request.order_by.is_empty();
             let is_reversed = has_order && order::is_reversed(&check.order_by, Direction::named(&check.order)?);
             let bindings = bindings.has_two_directions(is_reversed);

@@ -143,7 +143,9 @@ fn resolve(
 pub fn warnings(rows: &impl Read, schema: &Schema, findings: &Findings) -> Result<Vec<String>> {
     match findings.problems.first() {
         Some(problem) if schema.is_strict() => Err(problem.clone()),
-        _ if rows.is_active(Format::V6) => Ok(findings.problems.iter().map(|error| error.detail.clone()).collect()),
+        _ if rows.is_active(Format::V6) => {
+            Ok(findings.problems.iter().map(|error| &error.detail).chain(&findings.remarks).cloned().collect())
+        }
         _ if findings.needs_format_6 => Err(pending()),
         _ => Ok(vec![]),
     }

@@ -22,7 +22,7 @@ pub const KEYS: [&str; 3] = ["renamed", "backfill", "dropped"];
 const NAMES_MAX: usize = 100;
 /// A reply repeats a field's value for each of its old names.
 const OLD_NAMES_MAX: usize = 4;
-const BACKFILL_BYTES_MAX: usize = 4096;
+pub const BACKFILL_BYTES_MAX: usize = 4096;
 
 #[derive(Clone, Default, Deserialize)]
 #[serde(default)]
@@ -35,6 +35,9 @@ pub struct Declared {
     /// would go unseen and a condition would take the field for missing.
     #[serde(skip)]
     pub retired: BTreeMap<String, String>,
+    /// The names in `fields` and `references`, if the policy lets them count as properties of the JSON Schema.
+    #[serde(skip)]
+    pub admitted: BTreeSet<String>,
 }
 
 impl Declared {
@@ -171,9 +174,9 @@ impl Declared {
     }
 
     /// Translates a part of the measured JSON Schema `root` that describes a whole record, and makes it admit the
-    /// backfilled fields.
+    /// backfilled and the [admitted](Self::admitted) fields.
     pub fn json_schema(&self, place: &str, root: &Value, schema: &mut Value) -> Result<()> {
-        let is_affected = !self.renamed.is_empty() || !self.backfill.is_empty();
+        let is_affected = !self.renamed.is_empty() || !self.backfill.is_empty() || !self.admitted.is_empty();
         let Some(schema) = schema.as_object_mut().filter(|_| is_affected) else { return Ok(()) };
         // The target is copied, because it may also describe a nested object, whose names stay as they are.
         if let Some(target) = schema.get("$ref").and_then(|to| root.pointer(to.as_str()?.strip_prefix('#')?))
@@ -204,7 +207,7 @@ impl Declared {
         if ["additionalProperties", "unevaluatedProperties"].iter().any(|keyword| schema.contains_key(*keyword))
             && let Value::Object(properties) = schema.entry("properties").or_insert(json!({}))
         {
-            self.backfill.keys().for_each(|name| _ = properties.entry(name).or_insert(json!({})));
+            self.backfill.keys().chain(&self.admitted).for_each(|name| _ = properties.entry(name).or_insert(json!({})));
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Computes the fields of a written record: the caller's changes, the defaults, and the fields that the server sets.
 
 use super::schema::{Setter, TableSchema};
-use super::validator::{Defaults, fill_defaults};
+use super::validator::Defaults;
 use crate::api::*;
 use crate::service::query::rule::User;
 use crate::service::record::{decimal, field};
@@ -51,7 +51,7 @@ pub fn check_operators(write: &TableWrite) -> Result<()> {
 /// Returns the record that has only the table's defaults.
 pub fn defaults(table: &TableSchema) -> Data {
     let mut data = Data::new();
-    table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::All));
+    table.fill_defaults(&mut data, Defaults::All);
     table.declared.fill(&mut data);
     data
 }
@@ -59,7 +59,7 @@ pub fn defaults(table: &TableSchema) -> Data {
 /// Returns a stored record with the defaults of the fields that have become required since it was written.
 pub fn completed(table: &TableSchema, old: &Data) -> Data {
     let mut data = old.clone();
-    table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::Required));
+    table.fill_defaults(&mut data, Defaults::Required);
     data
 }
 
@@ -78,7 +78,7 @@ pub fn requested(table: &TableSchema, old: Option<&Data>, write: &TableWrite) ->
         data.extend(write.record.0.clone());
     }
     if old.is_none() {
-        table.json_schema.iter().for_each(|schema| fill_defaults(schema, &mut data, Defaults::All));
+        table.fill_defaults(&mut data, Defaults::All);
         table.declared.fill(&mut data);
     }
     for (name, by) in &write.increment.0 {

@@ -8,12 +8,12 @@
 //! |---|---|
 //! | [`schema`], [`schema_parser`], [`validator`] | Parse a schema, and validate a record with JSON Schema. |
 //! | [`policy`] | Turns the edition into named rules. |
-//! | [`typed_values`], [`typed_write`] | Apply the types of fields to values and writes. |
+//! | [`typed_values`], [`typed_write`], [`typed_query`], [`typed_request`] | Apply the types of fields. |
 //! | [`resolver`], [`names`], [`shape`] | Resolve and check paths, for a [new schema](review) or a [request](conditions). |
 //! | [`catalog`], [`deletion_rows`] | Store the schema and the progress of deletions. |
-//! | [`schema_change`] | Sets the schema, and brings the tables in line with it. |
+//! | [`schema_change`], [`hazards`] | Set the schema, and bring the tables in line with it. |
 //! | [`limits`] | Bounds what one transaction reads and writes. |
-//! | [`declared`], [`old_names`], [`alteration`] | Rename, backfill and drop fields. |
+//! | [`declared`], [`old_names`], [`alteration`], [`defaults`] | Rename, backfill and drop fields. |
 //! | [`routing`] | Runs the requests of standalone tables in a section. |
 //! | [`submit`], [`transact`], [`transaction`] | Make writes, with [`fields`], [`checks`], [`selection`] and [`events`]. |
 //! | [`constraints`], [`references`], [`partial_index`] | Keep references and unique indexes intact. |
@@ -37,13 +37,16 @@ pub mod conditions;
 mod constraints;
 pub mod conversion;
 pub mod declared;
+mod defaults;
 pub mod deletion;
 pub mod deletion_rows;
 pub mod events;
 mod examples;
 pub mod expand;
 pub mod expanded;
+mod failed_indexes;
 pub mod fields;
+mod hazards;
 pub mod limits;
 mod marks;
 mod migrations;
@@ -72,8 +75,10 @@ mod tombstones;
 pub mod transact;
 pub mod transaction;
 mod trial;
+mod typed_query;
+mod typed_request;
 mod typed_values;
-pub mod typed_write;
+mod typed_write;
 pub mod validator;
 pub mod watchers;
 

@@ -1,10 +1,11 @@
 //! Looks up a path in the definition of one table, and says what is wrong with it.
 
 use super::schema::{Schema, Setter, TableSchema};
-use super::shape::{self, ANY, NULL, Shape, TEXT, Types};
+use super::shape::{self, ANY, NULL, NUMBER, Shape, TEXT, Types};
 use crate::api::inner::normalized;
 use crate::service::record::field;
 use serde_json::Value;
+use service_support_query::field_types::{FieldType, Kind, Openness};
 
 /// What a table's definition says about a path.
 pub struct Named {
@@ -27,6 +28,13 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
         names.push(name.into_owned());
         rest = more;
     }
+    let kind =
+        table.types.get(&names[0]).filter(|_| names.len() == 1 && table.policy.typed_values).map(FieldType::kind);
+    match kind {
+        Some(Kind::IntegerId) => return Named { types: TEXT | NUMBER, is_declared: true, problem: None },
+        Some(Kind::Id | Kind::Time | Kind::Date) => return Named { types: TEXT, is_declared: true, problem: None },
+        _ => {}
+    }
     if path == "id" {
         return Named { types: TEXT, is_declared: true, problem: None };
     }
@@ -35,6 +43,12 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
     let mut named = in_json_schema(table, &names, &others);
     if names.len() == 1 && named.types == ANY && table.references.contains_key(&names[0]) {
         named.types = TEXT | NULL;
+    }
+    if table.types.openness != Openness::Open && table.refuses_name(&names[0]) {
+        let meant = shape::nearest(&names[0], table.types.fields().map(|(name, _)| name), 1 + names[0].len() / 3);
+        let advice = meant.map(|meant| format!(". Did you mean {meant}?")).unwrap_or_default();
+        let problem = Some((format!("{} has no field {}", table.name, names[0]), advice));
+        named = Named { types: 0, is_declared: false, problem };
     }
     if !named.is_declared && names.len() > 1 {
         let is_meant = |child: &str, field: &str| {
@@ -48,6 +62,23 @@ pub fn look_up(schema: &Schema, table: &TableSchema, path: &str) -> Named {
         }
     }
     named
+}
+
+/// Whether a table asks to take any name, so that one which resembles a declared name gets only a warning.
+pub fn is_opened(table: &TableSchema) -> bool {
+    table.policy.closes_tables && shape_of(table).0["additionalProperties"] == true
+}
+
+/// Returns the property for which a name in `fields` or `references` seems to be a typing mistake. `written` is the
+/// JSON Schema as it was given.
+pub fn meant_property<'a>(table: &'a TableSchema, written: &'a Value, name: &str) -> Option<&'a str> {
+    let mut listed: Vec<&str> = Shape(written).names(&[]).into_iter().map(|it| table.declared.current(it)).collect();
+    if listed.contains(&name) || is_opened(table) {
+        return None;
+    }
+    listed.retain(|other| !table.declared.admitted.contains(*other));
+    let mistyped = listed.iter().copied().find(|declared| is_mistyped(name, declared));
+    shape::nearest(name, listed, usize::from(name.len() >= 5)).or(mistyped)
 }
 
 /// Whether `db` sets the field to a user's id or a time.

@@ -3,7 +3,7 @@
 use super::conversion::guard;
 use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, TableSchema};
-use super::{catalog, marks, tombstones};
+use super::{catalog, marks, shape, tombstones};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::not_allowed;
 use crate::service::query::budget::Budget;
@@ -135,7 +135,10 @@ fn has_denying_lookup(schema: &Schema, table: &TableSchema, user: &User) -> Resu
 pub fn lookup(view: &View, req: LookupRequest) -> Result<LookupResponse> {
     let (schema, user) = (catalog::load(view)?, User { id: req.user, email: req.email });
     guard::check_rule(view, &schema, "", &format!("${}", req.lookup))?;
-    let lookup = Resolver::new(&schema, view.now(), Author::Rule(&user)).lookup(&req.lookup, &user)?;
+    let mut resolver = Resolver::new(&schema, view.now(), Author::Rule(&user));
+    let mut lookup = resolver.lookup(&req.lookup, &user)?;
+    // The path of a file has a date as it is written, and not as an instant.
+    lookup.field = resolver.value(&lookup.table, &schema.lookups[&req.lookup].field, shape::ANY)?;
     let values = if req.value.is_empty() {
         lookup.values(view)?
     } else {

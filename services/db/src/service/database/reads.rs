@@ -7,7 +7,8 @@ use super::declared::mentions;
 use super::permissions::Visibility;
 use super::policy::Policy;
 use super::schema::Schema;
-use super::{alteration, expand};
+use super::typed_query::Typed;
+use super::{alteration, expand, typed_request};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::hide_table;
 use crate::service::live::feed;
@@ -16,6 +17,7 @@ use crate::service::record::upgrades;
 use crate::service::table::head::TableState;
 use sdk::Format;
 use sdk::prelude::*;
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use std::rc::Rc;
 
@@ -62,16 +64,18 @@ fn access_digest(
     let is_tested = |name: &&String| declared.names(name).any(|name| mentions(query, name) || mentions(rule, name));
     let filled: Vec<_> = declared.backfill.keys().filter(is_tested).collect();
     let dropped: Vec<_> = declared.dropped.iter().filter(is_tested).collect();
-    if filled.is_empty() && dropped.is_empty() {
+    let types = typed_request::meaning(seen.schema, table, [query, rule]);
+    if filled.is_empty() && dropped.is_empty() && types.is_empty() {
         return Ok(access);
     }
-    Ok(format!("{access}.{}", sdk::hex(&Sha256::digest(serde_json::json!([filled, dropped]).to_string())[..8])))
+    let tested = Value::from_iter([json!(filled), json!(dropped)].into_iter().chain(types));
+    Ok(format!("{access}.{}", sdk::hex(&Sha256::digest(tested.to_string())[..8])))
 }
 
 /// Returns the end of [`Access::digest`] for a watcher whose client keeps the records.
 fn form_digest(view: &View, schema: &Schema, table: &str) -> Result<String> {
     let upgrades = upgrades::of(&view.read_section(table))?;
-    let form = serde_json::json!([upgrades.len(), upgrades.last().map(|last| last.at), schema.declared(table).renamed]);
+    let form = json!([upgrades.len(), upgrades.last().map(|last| last.at), schema.declared(table).renamed]);
     Ok(format!("{FORM_MARK}{}", sdk::hex(&Sha256::digest(form.to_string())[..6])))
 }
 
@@ -158,7 +162,7 @@ pub fn checked_step(
     let reader = bindings.reader.as_ref();
     let (schema, table) = open(view, &req.part, reader)?;
     let (declared, fields) = (schema.declared(&table), req.fields.clone());
-    let req = declared.request(req);
+    let req = schema.request(&table, req);
     let mut seen = Visibility::new(&schema, reader);
     let Asked { query, derived, warnings } = resolve(view, &table, &req, &bindings, &mut seen)?;
     let expansions = expand::resolve(view, &table, &bindings, &mut seen)?;
@@ -176,7 +180,10 @@ pub fn checked_step(
         section.expect_rows(state.own.count.min(req.want.into()) as usize * (5 + 3 * expansions.len()))?;
     }
     let mut stepped = step::execute(&section, &state.own, &req, (&query, &derived), &bindings.text)?;
-    stepped.scan_rows = alteration::scan_rows(declared, &state);
+    stepped.scan_rows = alteration::scan_rows(&schema, &table, &state);
+    if req.want == 0 {
+        typed_request::show_groups(Typed::of(&schema, &table), &fields, &req.total_of, &mut stepped.hits)?;
+    }
     if req.want > 0 && !declared.renamed.is_empty() {
         declared.show_hits(&mut stepped.hits, &fields)?;
     }

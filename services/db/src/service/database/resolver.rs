@@ -7,6 +7,7 @@
 use super::names::{self, Named};
 use super::schema::{Reference, Schema};
 use super::shape::{self, ANY, LIST, NULL, NUMBER, TEXT, Types};
+use super::typed_query::Typed;
 use crate::api::{BAD_QUERY, NOT_FOUND, inner::normalized};
 use crate::service::query::related::{Link, Operand, Related, Resolved};
 use crate::service::query::rule::User;
@@ -15,6 +16,7 @@ use crate::service::query::{self, ALWAYS, Comparison, NEVER, Query, Test, order}
 use crate::service::record::field;
 use sdk::{Error, Reason, Result, Time};
 use serde_json::Value;
+use service_support_query::field_types::Openness;
 use service_support_query::syntax::{Expr, Operator, Side, spelled};
 use std::sync::Arc;
 
@@ -41,6 +43,8 @@ pub enum Author<'a> {
 pub struct Findings {
     /// The mistakes, as the errors that a strict database gives.
     pub problems: Vec<Error>,
+    /// The warnings that even a strict database does not refuse.
+    pub remarks: Vec<String>,
     /// A mistake that makes records match because they lack a field that they cannot have.
     pub matches_by_absence: Option<Error>,
     pub followed: Vec<Followed>,
@@ -73,6 +77,12 @@ struct Scope {
     counts_absence: bool,
 }
 
+impl Scope {
+    fn typed<'a>(&'a self, schema: &'a Schema) -> Typed<'a> {
+        Typed { schema, table: &self.table, array: &self.array }
+    }
+}
+
 pub struct Resolver<'a> {
     schema: &'a Schema,
     now: Time,
@@ -101,6 +111,13 @@ impl<'a> Resolver<'a> {
         let error = self.error(why);
         if !self.findings.problems.contains(&error) {
             self.findings.problems.push(error);
+        }
+    }
+
+    fn remark(&mut self, why: &str) {
+        let remark = self.error(why).detail;
+        if !self.findings.remarks.contains(&remark) {
+            self.findings.remarks.push(remark);
         }
     }
 
@@ -138,7 +155,8 @@ impl<'a> Resolver<'a> {
         if !matches!(self.author, Author::NewSchema) {
             condition = query::simplify(condition);
         }
-        let (condition, field) = (self.query(&table, condition)?, self.value(&table, &lookup.field, ANY)?);
+        let field = Typed::of(self.schema, &table).equated(&lookup.field);
+        let (condition, field) = (self.query(&table, condition)?, self.value(&table, &field, ANY)?);
         Ok(Resolved { name: format!("{}.{}", lookup.table, lookup.field), table, field, condition, is_known })
     }
 
@@ -149,7 +167,8 @@ impl<'a> Resolver<'a> {
             Expr::Any(parts) => Result::map(each(parts), Expr::Any),
             Expr::Not(inner) => {
                 let scope = Scope { is_negated: !scope.is_negated, ..scope.clone() };
-                Ok(Expr::Not(Box::new(self.condition(&scope, *inner)?)))
+                let inner = self.condition(&scope, *inner)?;
+                Ok(scope.typed(self.schema).negate(inner))
             }
             Expr::AnyItem(path, inner) => self.any(scope, &path, *inner),
             Expr::Is(Comparison { test: Test::Terms(terms, operator), .. }) => self.terms(scope, *terms, operator),
@@ -207,7 +226,7 @@ impl<'a> Resolver<'a> {
     }
 
     fn comparison(&mut self, scope: &Scope, comparison: Comparison) -> Result<Query> {
-        let Comparison { field, mut test, is_strict } = comparison;
+        let Comparison { field, test, is_strict } = comparison;
         let field = self.current(scope, &field)?;
         if let Some((reference, rest)) = self.forward(scope, field::path_of(&field)) {
             let ((link, scope), field) = (self.follow(scope, reference, None)?, field::with_path(&field, rest));
@@ -215,6 +234,7 @@ impl<'a> Resolver<'a> {
             return Ok(Related::Parent(link, inner).into_query());
         }
         let types = self.check(scope, &field, test == Test::Exists && scope.is_negated).types;
+        let Comparison { field, mut test, is_strict } = self.typed(scope, Comparison { field, test, is_strict });
         match &test {
             Test::In(values) => {
                 for value in values {
@@ -234,6 +254,30 @@ impl<'a> Resolver<'a> {
             _ => {}
         }
         Ok(Expr::Is(Comparison { field, test, is_strict }))
+    }
+
+    /// Converts a comparison to the declared type of its field, and checks its constants.
+    fn typed(&mut self, scope: &Scope, mut comparison: Comparison) -> Comparison {
+        let typed = scope.typed(self.schema);
+        // A stored value that is no time thus counts neither as present nor as absent.
+        if comparison.test == Test::Exists && !scope.is_negated {
+            comparison.field = typed.equated(&comparison.field);
+        }
+        let mut problem = typed.convert(&mut comparison).err();
+        if scope.is_closed || matches!(self.author, Author::Rule(_)) {
+            return comparison;
+        }
+        if let Test::Lookup(name, None) = &comparison.test {
+            problem = typed.lookup_mismatch(&comparison.field, name);
+        }
+        let is_end_user = matches!(self.author, Author::EndUser(_));
+        let unlisted = typed.unlisted(&comparison).map(|(why, advice)| if is_end_user { why } else { why + &advice });
+        match problem.or(unlisted).or_else(|| typed.compared_as_text(&comparison)) {
+            Some(why) if self.schema.policy.typed_values => self.report(&why),
+            Some(why) => self.remark(&why),
+            None => {}
+        }
+        comparison
     }
 
     fn any(&mut self, scope: &Scope, path: &str, inner: Query) -> Result<Query> {
@@ -281,7 +325,7 @@ impl<'a> Resolver<'a> {
 
     fn terms(&mut self, scope: &Scope, terms: [Term; 2], operator: Operator) -> Result<Query> {
         self.findings.needs_format_6 = true;
-        let [left, right] = match (terms, operator) {
+        let [left, right] = match (scope.typed(self.schema).terms(terms, operator), operator) {
             ([now @ Term::Now(_), field @ Term::Field(_)], _) => {
                 return self.terms(scope, [field, now], mirrored(operator));
             }
@@ -356,7 +400,9 @@ impl<'a> Resolver<'a> {
             if named.types == 0 && (matches_if_absent || scope.counts_absence) {
                 self.findings.matches_by_absence = Some(self.error(&why));
             }
-            self.report(&why);
+            if named.types != 0 && names::is_opened(table) { self.remark(&why) } else { self.report(&why) }
+        } else if matches_if_absent && !named.is_declared && table.types.openness == Openness::Unstated {
+            self.remark(&format!("{} declares no field {path}, so every record may lack it", table.name));
         }
         let (argument, result) = match field::function(field) {
             Some(field::Function::Instant) => (TEXT, named.types),

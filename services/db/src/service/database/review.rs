@@ -1,13 +1,13 @@
 //! Checks the paths and keywords of a schema that is being set. A stored schema is never checked again, so it keeps
 //! opening whatever later releases find fault with.
 
+use super::hazards;
 use super::names;
 use super::partial_index;
 use super::permissions;
 use super::resolver::{Author, Findings, Resolver};
 use super::schema::{Schema, Setter, TableSchema};
-use super::shape::{self, TEXT};
-use super::tombstones;
+use super::shape::{self, NUMBER, TEXT};
 use crate::api::*;
 use crate::service::index::{definition, postings};
 use crate::service::query::related::Related;
@@ -16,6 +16,7 @@ use crate::service::query::{self, Query};
 use crate::service::record::{field, keys};
 use sdk::Format;
 use sdk::prelude::*;
+use service_support_query::field_types::Kind;
 use service_support_query::lint;
 use service_support_query::syntax::Expr;
 use std::collections::BTreeSet;
@@ -46,6 +47,12 @@ pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<
     let (mut problems, mut remarks) = (vec![], vec![]);
     for table in schema.tables.values() {
         check_table(schema, table, &mut problems);
+    }
+    let hazards = hazards::of(rows, old, schema)?;
+    if schema.policy.refuses_hazards {
+        problems.extend(hazards);
+    } else {
+        remarks.extend(hazards);
     }
     for one in reviewed {
         problems.extend(one.findings.problems.into_iter().map(|error| error.detail));
@@ -128,7 +135,7 @@ fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
     for (name, text) in &schema.source.lookups {
         let (place, mut resolver) = (format!("lookups.{name}"), new_resolver());
         resolver.at(&place, BAD_SCHEMA).lookup(name, &user)?;
-        let remarks = Vec::from_iter(tombstones::warn_of_reuse(schema, name));
+        let remarks = resolver.findings.remarks.clone();
         // With a comma in place of the dot after its table, a lookup can be scanned like a query.
         let text = text.as_str().unwrap_or_default().replacen('.', ",", 1);
         all.push(Reviewed { place, text, findings: resolver.findings, remarks });
@@ -143,7 +150,7 @@ fn conditions(schema: &Schema) -> Result<Vec<Reviewed>> {
         for (name, text) in rules.into_iter().map(|(name, text)| (format!("rules.{name}"), text)).chain(of_fields) {
             let (place, mut resolver) = (format!("tables.{}.{name}", table.name), new_resolver());
             let rule = resolver.at(&place, BAD_SCHEMA).query(&table.name, permissions::parse(schema, text, &user)?)?;
-            let remarks = lint_all(&place, &rule);
+            let remarks = [lint_all(&place, &rule), resolver.findings.remarks.clone()].concat();
             all.push(Reviewed { place, text: text.clone(), findings: resolver.findings, remarks });
         }
     }
@@ -172,13 +179,21 @@ fn check_table(schema: &Schema, table: &TableSchema, problems: &mut Vec<String>)
     named.extend(table.fields.keys().map(|name| ("fields", name.as_str())));
     named.extend(table.references.keys().map(|name| ("references", name.as_str())));
     for (part, name) in named {
-        let found = names::in_json_schema(table, &[name.into()], &[]);
+        let mut found = names::in_json_schema(table, &[name.into()], &[]);
+        if table.declared.admitted.contains(name) && found.types != 0 {
+            let meant = names::meant_property(table, &schema.source.tables[&table.name]["schema"], name);
+            let problem = format!("{} declares no field {name}", table.name);
+            found.problem = meant.map(|meant| (problem, format!(". Did you mean {meant}?")));
+        }
+        let is_integer =
+            table.policy.typed_values && table.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId);
+        let stored = if is_integer { TEXT | NUMBER } else { TEXT };
         let is_stamped = part == "fields" && names::is_stamped(table, name);
         if let Some((problem, advice)) = found.problem {
             let fails = found.types == 0 && (is_stamped || part == "schema.required");
             let effect = if fails { ", so writes will fail" } else { "" };
             problems.push(format!("{place}.{part}.{name}: {problem}{effect}{advice}"));
-        } else if found.types & TEXT == 0 && (is_stamped || ["references", "schema.properties"].contains(&part)) {
+        } else if found.types & stored == 0 && (is_stamped || ["references", "schema.properties"].contains(&part)) {
             let declared = shape::describe(found.types);
             problems.push(format!(
                 "{place}.{part}.{name}: is always text, but is declared as {declared}, so writes will fail. Give it \

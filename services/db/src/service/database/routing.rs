@@ -94,11 +94,12 @@ pub fn add_index(tx: &mut Tx, mut req: AddIndexRequest) -> Result<CreateIndexRes
     let schema = catalog::load(tx)?;
     let table = catalog::defined(tx, &schema, &req.table)?;
     let mut listed = catalog::listed_indexes(&schema, table);
-    req.field = table.declared.keys(&req.field);
+    let fields = definition::fields(&table.declared.keys(&req.field));
+    req.field = table.index_name(&req.field);
     match table.indexes[..listed.len()].iter().find(|(name, _)| *name == req.field) {
         Some((_, unique)) if *unique == req.unique => {}
         Some(_) => return Err(ALREADY_EXISTS.because(format!("field {} has another index already", req.field))),
-        None => listed.push(json!({"fields": definition::fields(&req.field), "unique": req.unique})),
+        None => listed.push(json!({"fields": fields, "unique": req.unique})),
     }
     set_indexes(tx, req.table, listed)?;
     let indexes = Part::load(&tx.read_section(&table.name))?.indexes;
@@ -110,7 +111,7 @@ pub fn end_index(tx: &mut Tx, req: EndIndexRequest) -> Result<Done> {
     let schema = catalog::load(tx)?;
     let table = catalog::defined(tx, &schema, &req.table)?;
     let mut listed = catalog::listed_indexes(&schema, table);
-    match table.indexes.iter().position(|(name, _)| *name == table.declared.keys(&req.field)) {
+    match table.indexes.iter().position(|(name, _)| *name == table.index_name(&req.field)) {
         Some(at) if at < listed.len() => listed.remove(at),
         Some(_) => return Err(TABLE_IN_USE.because(format!("a reference or a lookup needs the index {}", req.field))),
         None => return Err(NOT_FOUND.because(format!("field {} has no index", req.field))),

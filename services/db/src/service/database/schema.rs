@@ -4,7 +4,7 @@ use super::declared::Declared;
 use super::policy::Policy;
 use super::schema_syntax::bad;
 use super::typed_values;
-use super::validator::Validator;
+use super::validator::{self, Defaults, Validator};
 use crate::api::{inner::*, *};
 use crate::service::index::definition;
 use crate::service::query::lookup::Lookup;
@@ -156,6 +156,28 @@ impl TableSchema {
 
     pub fn has_integer_ids(&self) -> bool {
         self.policy.typed_values && self.types.has_integer_ids()
+    }
+
+    /// Whether the value of a top-level field is a number that stands for an integer id.
+    pub fn is_numeric_id(&self, name: &str, value: &Value) -> bool {
+        self.policy.typed_values
+            && value.is_number()
+            && self.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId)
+    }
+
+    /// Turns those numbers into text, which is how ids are stored.
+    pub fn ids_as_text(&self, data: &mut Map<String, Value>) {
+        for (name, value) in data {
+            if self.is_numeric_id(name, value) {
+                typed_values::id_as_text(value);
+            }
+        }
+    }
+
+    /// Gives missing fields the defaults of the JSON Schema.
+    pub fn fill_defaults(&self, data: &mut Map<String, Value>, which: Defaults) {
+        self.json_schema.iter().for_each(|schema| validator::fill_defaults(schema, data, which));
+        self.ids_as_text(data);
     }
 
     /// Returns the declared type of the value at a canonical path.

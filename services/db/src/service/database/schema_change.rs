@@ -3,7 +3,7 @@
 use super::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
 use super::schema::{Schema, Source, TableSchema};
 use super::schema_syntax::bad;
-use super::{alteration, deletion, marks, misfits, review};
+use super::{alteration, defaults, deletion, marks, misfits, review};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
@@ -106,6 +106,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
                 table.name, table.topic
             ));
         }
+        warnings.extend(defaults::warnings(&section, before, table)?);
         align(&mut section, before, table, is_upgraded)?;
         ready &= is_ready(&section)?;
         // This does not affect `ready`, because a caller may repeat the call until that is true.
@@ -141,7 +142,11 @@ fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, is_upgrade
         }
         state.own.indexes.push(search);
     }
-    if is_upgraded || old.is_none_or(|old| old.json_schema != table.json_schema || old.references != table.references) {
+    let has_other_checks = |old: &TableSchema| {
+        let has_other_types = old.policy != table.policy || (table.policy.typed_values && old.types != table.types);
+        has_other_types || old.json_schema != table.json_schema || old.references != table.references
+    };
+    if is_upgraded || old.is_none_or(has_other_checks) {
         misfits::start(tx, table, &state)?;
     }
     state.save(tx).map(|_| ())

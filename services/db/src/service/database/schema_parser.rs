@@ -5,8 +5,8 @@ use super::partial_index;
 use super::policy::Policy;
 use super::schema::{OnDelete, Reference, Schema, Setter, Source, TableSchema, is_required};
 use super::schema_syntax::{NAME_BYTES_MAX, bad, top_level};
-use super::shape::Shape;
-use super::validator::Measure;
+use super::shape::{self, Shape};
+use super::validator::{Defaults, Measure};
 use crate::api::{inner::*, *};
 use crate::service::index::{definition, postings};
 use crate::service::query::lookup::Lookup;
@@ -16,7 +16,7 @@ use crate::service::record::field;
 use crate::service::table::kind::is_name;
 use sdk::prelude::*;
 use serde::de::IgnoredAny;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use service_support_query::field_types::{self, TableTypes};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -176,9 +176,22 @@ impl Parser<'_> {
         };
         self.measure(&format!("{place}.schema"), table.json_schema.as_ref())?;
         table.declared = self.declared[name].clone();
+        if table.ids_are_users && table.has_integer_ids() {
+            return Err(bad(
+                &format!("{place}.ids"),
+                "the ids of users are text, but the JSON Schema declares integers",
+            ));
+        }
+        if self.policy.closes_tables {
+            let names = fields.keys().chain(references.keys());
+            table.declared.admitted = names.map(|name| table.declared.current(name).into()).collect();
+        }
         if let Some(schema) = &mut table.json_schema {
             self.warn_of_unlisted(&place, &table.declared, schema);
             table.declared.json_schema(&format!("{place}.schema"), &written["schema"], schema)?;
+        }
+        if self.policy.defaults_backfill {
+            imply_backfills(&mut table);
         }
         let earlier_warnings = self.warnings.len();
         table.rules = Rules::default()
@@ -211,8 +224,9 @@ impl Parser<'_> {
     fn measure(&mut self, place: &str, schema: Option<&Value>) -> Result<()> {
         let Some(schema) = schema else { return Ok(()) };
         let measure = Measure::of(schema).map_err(|why| bad(place, why))?;
-        if measure.has_format {
-            self.warnings.push(format!("{place}: format is only an annotation. Use pattern to enforce one"));
+        if measure.has_format && (!self.policy.typed_values || shape::has_unenforced_format(schema)) {
+            let exception = if self.policy.typed_values { ", except for the date or date-time of a field" } else { "" };
+            self.warnings.push(format!("{place}: format is only an annotation{exception}. Use pattern to enforce one"));
         }
         self.patterns.extend(measure.patterns);
         if self.patterns.len() > PATTERNS_MAX {
@@ -250,6 +264,16 @@ impl Parser<'_> {
     }
 }
 
+/// Makes each top-level default a backfill, unless the definition has another.
+fn imply_backfills(table: &mut TableSchema) {
+    let mut filled = Map::new();
+    table.fill_defaults(&mut filled, Defaults::All);
+    filled.shift_remove("id");
+    filled.append(&mut table.declared.backfill);
+    table.ids_as_text(&mut filled);
+    table.declared.backfill = filled;
+}
+
 /// Adds the indexes that the definition lists, and then those that lookups and references need.
 fn add_indexes(
     table: &mut TableSchema,
@@ -257,14 +281,16 @@ fn add_indexes(
     search: &[String],
     lookups: &BTreeMap<String, Lookup>,
 ) -> Result<()> {
-    let mut for_queries = vec![];
+    let (mut for_queries, mut seen) = (vec![], BTreeSet::new());
     for index in listed {
-        let mut name = table.index_name(&definition::name(&index.fields, index.unique)?);
+        let written = table.declared.keys(&definition::name(&index.fields, index.unique)?);
+        let mut name = table.index_name(&written);
         if let Some(condition) = &index.condition {
             for_queries.push(name.clone());
             name = partial_index::name(table, &name, index.unique, condition)?;
         }
-        if table.indexes.iter().any(|(known, _)| *known == name) {
+        // A definition may list both `at` and `instant(at)`, which are one index only under some policies.
+        if !seen.insert((written, name.clone())) {
             return Err(BAD_SCHEMA.because(format!("the index {name} is listed twice")));
         }
         table.indexes.push((name, index.unique));

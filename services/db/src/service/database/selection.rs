@@ -5,7 +5,7 @@ use super::fields::{self, Data};
 use super::permissions::{self, Visibility};
 use super::resolver::{Author, Resolver};
 use super::schema::{Schema, TableSchema};
-use super::{conditions, marks, parameters, typed_write};
+use super::{conditions, marks, parameters};
 use crate::api::{inner::*, *};
 use crate::service::access::rules::{self, not_allowed};
 use crate::service::index::{FieldIndex, State, definition, unique};
@@ -130,7 +130,7 @@ impl Selector<'_> {
     /// Returns the record that a write would create, with its defaults and its creator.
     fn created(&self, write: &TableWrite, now: Time) -> Result<Document> {
         let mut write = self.table.declared.write(write, || Ok(None))?.into_owned();
-        typed_write::references_as_text(self.table, &mut write.record.0);
+        self.table.ids_as_text(&mut write.record.0);
         let mut data = fields::requested(self.table, None, &write)?;
         let user = self.reader.map(permissions::user_of);
         fields::stamp(self.table, None, &write.record.0, &mut data, user.as_ref(), now);

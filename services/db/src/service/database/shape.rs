@@ -172,27 +172,47 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>, edits: 
     known.into_iter().filter(|other| *other != name).filter_map(distance).min().map(|(_, other)| other)
 }
 
-/// Adds a message for each keyword in `schema` that the validator ignores.
-pub fn unknown_keywords(place: &str, schema: &Value, found: &mut Vec<String>) {
+/// Calls `visit` with the place, the name and the value of each keyword in `schema` and its subschemas.
+pub fn visit_keywords(place: &str, schema: &Value, visit: &mut dyn FnMut(&str, &str, &Value)) {
     for (at, inner) in list(schema).enumerate() {
-        unknown_keywords(&format!("{place}.{at}"), inner, found);
+        visit_keywords(&format!("{place}.{at}"), inner, visit);
     }
     for (keyword, value) in schema.as_object().into_iter().flatten() {
+        visit(place, keyword, value);
         let is_in = |keywords: &str| keywords.split(' ').any(|known| known == keyword);
         if is_in(WITH_SCHEMAS) {
-            unknown_keywords(&format!("{place}.{keyword}"), value, found);
+            visit_keywords(&format!("{place}.{keyword}"), value, visit);
         } else if is_in(WITH_NAMES) {
             for (name, inner) in value.as_object().into_iter().flatten() {
-                unknown_keywords(&format!("{place}.{keyword}.{name}"), inner, found);
+                visit_keywords(&format!("{place}.{keyword}.{name}"), inner, visit);
             }
-        } else if !is_in(OTHERS) && !keyword.starts_with("x-") {
-            let known = [WITH_SCHEMAS, WITH_NAMES, OTHERS].into_iter().flat_map(|keywords| keywords.split(' '));
-            let advice = match nearest(keyword, known, 2) {
-                _ if keyword == "unique" => "Use a unique index".into(),
-                Some(meant) => format!("Did you mean {meant}?"),
-                None => "Start a keyword of your own with x-".into(),
-            };
-            found.push(format!("{place}: {keyword} is not a keyword of JSON Schema, and has no effect. {advice}"));
         }
     }
+}
+
+/// Whether `schema` has a `format` that does not become the type of a field.
+pub fn has_unenforced_format(schema: &Value) -> bool {
+    let untyped = ["patternProperties", "prefixItems", "propertyNames", "contains", "unevaluatedItems", "not", "if"];
+    let mut found = false;
+    visit_keywords("", schema, &mut |place, keyword, value| {
+        let is_time = matches!(value.as_str(), Some("date" | "date-time"));
+        found |= keyword == "format" && (!is_time || place.split('.').any(|part| untyped.contains(&part)));
+    });
+    found
+}
+
+/// Adds a message for each keyword in `schema` that the validator ignores.
+pub fn unknown_keywords(place: &str, schema: &Value, found: &mut Vec<String>) {
+    let known = || [WITH_SCHEMAS, WITH_NAMES, OTHERS].into_iter().flat_map(|keywords| keywords.split(' '));
+    visit_keywords(place, schema, &mut |place, keyword, _| {
+        if keyword.starts_with("x-") || known().any(|known| known == keyword) {
+            return;
+        }
+        let advice = match nearest(keyword, known(), 2) {
+            _ if keyword == "unique" => "Use a unique index".into(),
+            Some(meant) => format!("Did you mean {meant}?"),
+            None => "Start a keyword of your own with x-".into(),
+        };
+        found.push(format!("{place}: {keyword} is not a keyword of JSON Schema, and has no effect. {advice}"));
+    });
 }

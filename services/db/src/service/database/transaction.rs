@@ -8,6 +8,7 @@
 use super::constraints::{Constraints, Fault};
 use super::conversion::guard::{self, Written};
 use super::events::Events;
+use super::failed_indexes::NewValues;
 use super::fields::{self, Data};
 use super::limits::{BYTES_MAX, ENTRIES_BYTES_MAX, READ_BUDGET, RECORDS_MAX, charge, is_too_large, too_large};
 use super::references::{self, Plan, Restriction};
@@ -51,6 +52,7 @@ pub struct Transaction<'a> {
     /// Whether the transaction is an import, whose records bring their own times.
     pub keeps_stamps: bool,
     pub constraints: Constraints<'a>,
+    unindexed: NewValues,
     /// Whether the id of the current write has just been generated, so that no record has it or has had it.
     pub has_random_id: bool,
 }
@@ -62,6 +64,7 @@ impl<'a> Transaction<'a> {
         Transaction {
             schema,
             constraints: Constraints::new(schema, user.is_some()),
+            unindexed: NewValues::default(),
             user,
             budget,
             changed: 0,
@@ -78,6 +81,7 @@ impl<'a> Transaction<'a> {
     }
 
     pub fn finish(self, tx: &mut Tx) -> Result<()> {
+        self.unindexed.check(tx)?;
         for (table, recorder) in self.recorders {
             recorder.map_or(Ok(()), |recorder| recorder.finish(&mut tx.section(table)))?;
         }
@@ -229,6 +233,7 @@ impl<'a> Transaction<'a> {
             let is_awaited = self.constraints.is_awaited(&table.name, id);
             tombstones::claim(tx, self.schema, &table.name, id, self.user.as_ref(), is_awaited)?;
         }
+        self.unindexed.note(tx, table, id, old.as_ref(), &new)?;
         let dangling = self.constraints.dangling(tx, table, old.as_ref(), &new)?;
         let (created, is_of_migration) = (held.as_ref().map(|held| held.created), self.is_of_migration);
         let version = self.store(tx, table, id, held, &new)?;

@@ -33,7 +33,8 @@ fn with_schema(view: &View, req: &TryRuleRequest) -> Result<TryRuleResponse> {
     resolver.at("rule", BAD_RULE).query(&table.name, permissions::parse(&schema, &req.rule, &user)?)?;
     let warnings = conditions::warnings(view, &schema, &resolver.findings)?;
     let judge = |record: &JsonObject| {
-        let given = TableWrite::default().record(record.clone());
+        let mut given = TableWrite::default().record(record.clone());
+        table.ids_as_text(&mut given.record.0);
         let write = table.declared.write(&given, || Ok(None))?;
         let mut data = write.record.0.clone();
         if req.is_new {

@@ -6,8 +6,6 @@ use super::{catalog, shape, typed_values};
 use crate::api::*;
 use crate::service::table::part;
 use sdk::prelude::*;
-use serde_json::Value;
-use service_support_query::field_types::Kind;
 use std::borrow::Cow;
 use wire::failed_at::{BadField, FailedAt};
 
@@ -41,21 +39,6 @@ pub fn integer_id(rows: &impl Read, schema: &Schema, table: &str, at: usize) -> 
     Ok(Some(id.to_string()))
 }
 
-/// Turns the numbers that stand for integer ids into text.
-pub fn references_as_text(table: &TableSchema, data: &mut Data) {
-    for (name, value) in data {
-        if is_numeric_id(table, name, value) {
-            typed_values::id_as_text(value);
-        }
-    }
-}
-
-fn is_numeric_id(table: &TableSchema, name: &str, value: &Value) -> bool {
-    table.policy.typed_values
-        && value.is_number()
-        && table.types.get(name).is_some_and(|it| it.kind() == Kind::IntegerId)
-}
-
 /// Returns a write with the names and values that are stored. `readable` returns the stored record if the caller may
 /// read it.
 pub fn prepare<'a, 'b>(
@@ -64,8 +47,8 @@ pub fn prepare<'a, 'b>(
     mut readable: impl FnMut() -> Result<Option<&'b Data>>,
 ) -> Result<Cow<'a, TableWrite>> {
     let mut write = table.declared.write(given, &mut readable)?;
-    if write.record.0.iter().any(|(name, value)| is_numeric_id(table, name, value)) {
-        references_as_text(table, &mut write.to_mut().record.0);
+    if write.record.0.iter().any(|(name, value)| table.is_numeric_id(name, value)) {
+        table.ids_as_text(&mut write.to_mut().record.0);
     }
     let operands = [&write.record, &write.increment, &write.add, &write.remove];
     let named = operands.into_iter().flat_map(|fields| fields.0.keys()).chain(&write.unset);

@@ -29,7 +29,7 @@ fn context(section: &View, shared: &str, uses_time: bool) -> Result<String> {
 pub fn interests(view: &View, InterestsRequest { table, filter, order_by, id }: InterestsRequest) -> Result<Interests> {
     let reader = filter.bindings.reader.as_ref();
     let (schema, table) = reads::open(view, &table, reader)?;
-    let step = schema.declared(&table).request(StepRequest { id, order_by, ..Default::default() });
+    let step = schema.request(&table, StepRequest { id, order_by, ..Default::default() });
     let (step, mut seen) = (StepRequest { query: filter.query.clone(), ..step }, Visibility::new(&schema, reader));
     let asked = reads::resolve(view, &table, &step, &filter.bindings, &mut seen)?;
     let rule = fingerprint::of_query(&*seen.need_rule(view, &table)?, None);

@@ -56,18 +56,20 @@ async fn aggregate_as(cx: &Cx, user: Option<&EndUser>, req: AggregateV4Request) 
     };
     let (mut groups, mut all) = (vec![], Texts::default());
     let by_key = if found.nulls_last { found.groups.with_nulls_last() } else { found.groups };
-    for Totals { values, records, numbers, texts } in by_key.into_totals() {
+    let mut are_instants = false;
+    for Totals { values, records, numbers, texts, has_instants } in by_key.into_totals() {
         check_sum(&numbers)?;
         all.merge(&texts);
+        are_instants |= has_instants;
         let AggregateResponse { count, sum, .. } = numbers;
         let [avg, min, max] = shown(&numbers);
         let key = JsonObject(group_by.iter().cloned().zip(values).collect());
-        let (min_text, max_text) = texts.0.filter(|_| has_texts).unzip();
+        let (min_text, max_text) = texts.shown(has_instants).filter(|_| has_texts).unzip();
         groups.extend(is_grouped.then_some(GroupV2 { key, records, count, sum, avg, min, max, min_text, max_text }));
     }
     let AggregateResponse { count, sum, .. } = found.totals;
     let [avg, min, max] = shown(&found.totals);
-    let (min_text, max_text) = all.0.filter(|_| has_texts).unzip();
+    let (min_text, max_text) = all.shown(are_instants).filter(|_| has_texts).unzip();
     Ok(AggregateV4Response { count, sum, avg, min, max, groups, min_text, max_text, warnings: found.warnings })
 }
 

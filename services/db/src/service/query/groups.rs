@@ -4,7 +4,7 @@
 //! key is the sort key of the group's values. Without such fields, one group carries the first and the last text.
 
 use crate::api::{inner::*, *};
-use crate::service::record::decimal;
+use crate::service::record::{decimal, field};
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_query::sort_key::SortKey;
@@ -29,6 +29,9 @@ pub struct Totals {
     pub numbers: AggregateResponse,
     #[serde(default)]
     pub texts: Texts,
+    /// Whether the texts are results of `instant()`. Only format 7 has this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_instants: bool,
 }
 
 /// The first and the last of some texts.
@@ -46,6 +49,12 @@ impl Texts {
         }
     }
 
+    /// Returns the first and the last text as callers see them.
+    pub fn shown(self, are_instants: bool) -> Option<(String, String)> {
+        let (min, max) = self.0?;
+        if are_instants { field::time_of_instant(&min).zip(field::time_of_instant(&max)) } else { Some((min, max)) }
+    }
+
     pub fn merge(&mut self, more: &Texts) {
         more.0.iter().flat_map(|(min, max)| [min, max]).for_each(|text| self.add(text));
     }
@@ -55,7 +64,7 @@ impl Groups {
     /// Adds a record that has these values in the fields to group by.
     pub fn add_record(&mut self, values: Vec<Value>, numbers: AggregateResponse, texts: Texts) -> Result<()> {
         let key = SortKey(values.iter().flat_map(|value| SortKey::of(Some(value)).0).collect());
-        self.add(key, Totals { values, records: 1, numbers, texts })
+        self.add(key, Totals { values, records: 1, numbers, texts, has_instants: false })
     }
 
     /// Adds a group that a step has returned.

@@ -50,7 +50,7 @@ use wire::exact;
 pub const LIST_MAX: usize = 2000;
 
 /// The value of `$user` for a caller who is not signed in. [`simplify`] removes every comparison with it.
-const NOBODY: &str = "\0nobody";
+pub const NOBODY: &str = "\0nobody";
 
 pub type Query = Expr<Comparison>;
 

@@ -252,6 +252,15 @@ pub fn instant_at(ns: i128) -> Value {
     format!("t{:021}", ns + INSTANT_BIAS_NS).into()
 }
 
+/// Reverses [`instant`]. The time is in UTC, and has more than three decimals only if it needs them.
+pub fn time_of_instant(instant: &str) -> Option<String> {
+    let ns = instant.strip_prefix('t')?.parse::<i128>().ok()? - INSTANT_BIAS_NS;
+    let at = OffsetDateTime::from_unix_timestamp_nanos(ns).ok()?;
+    let (hour, minute, second, nanosecond) = at.to_hms_nano();
+    let decimals = format!("{nanosecond:09}");
+    Some(format!("{}T{hour:02}:{minute:02}:{second:02}.{:0<3}Z", at.date(), decimals.trim_end_matches('0')))
+}
+
 /// Whether a time ends in an offset of whole hours, as PostgreSQL prints it: `2025-04-02 09:15:00+00`.
 pub fn has_short_offset(text: &str) -> bool {
     text.len() > 10 && matches!(text.as_bytes(), [.., b'+' | b'-', b'0'..=b'9', b'0'..=b'9'])

@@ -1,5 +1,6 @@
 //! Writers of three releases use their own names for one field, while the field is renamed back and forth and another
-//! is backfilled and dropped. No call may fail, and every read must equal a simple model.
+//! is backfilled and dropped. No call may fail, and every read must equal a simple model. Some worlds also
+//! raise and lower the edition, under which a default takes the place of the backfill.
 
 use super::model::Dice;
 use super::*;
@@ -16,6 +17,7 @@ struct World {
     known: usize,
     backfill: Option<u64>,
     is_dropped: bool,
+    changes_edition: bool,
     /// The records that open pages have read, each with the name that its page edits.
     pages: Vec<(&'static str, Value)>,
 }
@@ -37,13 +39,19 @@ impl World {
         if self.is_dropped {
             (table["dropped"], table["indexes"]) = (json!(["tag"]), json!([{"fields": [name]}]));
         }
-        if let Some(tag) = self.backfill {
+        let edition = if self.changes_edition { self.dice.pick(&[2026, 2027, 2027]) } else { 2026 };
+        if edition == 2027 {
+            table["schema"]["properties"] = json!({name: {"type": "integer"}});
+            if !self.is_dropped {
+                table["schema"]["properties"]["tag"] = self.backfill.map_or(json!({}), |tag| json!({"default": tag}));
+            }
+        } else if let Some(tag) = self.backfill {
             table["backfill"] = json!({"tag": tag});
         }
         for (_, tag) in self.model.values_mut() {
             *tag = tag.or(self.backfill.filter(|_| !was_filled)).filter(|_| !self.is_dropped);
         }
-        set_schema(&self.sandbox, json!({"tables": {"t": table}})).unwrap();
+        set_schema(&self.sandbox, json!({"edition": edition, "tables": {"t": table}})).unwrap();
     }
 
     fn put(&mut self, id: &str, mut change: Value, number: impl Fn(u64) -> u64) {
@@ -104,10 +112,19 @@ impl World {
 
 #[test]
 fn old_and_new_writers_agree_with_a_model_across_releases_and_restarts() {
-    for seed in 1..=3_u64 {
+    for seed in 1..=5_u64 {
         let (sandbox, dice) = (with_tables(json!({"t": {}})), Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
         let (model, pages) = Default::default();
-        let mut world = World { sandbox, dice, model, known: 1, backfill: None, is_dropped: false, pages };
+        let mut world = World {
+            sandbox,
+            dice,
+            model,
+            known: 1,
+            backfill: None,
+            is_dropped: false,
+            changes_edition: seed > 3,
+            pages,
+        };
         (0..20).for_each(|id| world.put(&id.to_string(), json!({"record": {"a": id % 3}}), |_| id % 3));
         for run in 0..4 {
             // Parsed schemas are cached for each thread, so a new thread has only the stored rows, as after a restart.

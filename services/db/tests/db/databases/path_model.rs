@@ -1,4 +1,6 @@
 //! Compares queries through references with a model, on random schemas, rules and records. `DB_SEEDS` sets how many.
+//!
+//! A *typed* database has edition 2027. Its ids are integers, and it holds the numbers of the model as times.
 
 use super::*;
 use std::collections::BTreeMap;
@@ -34,6 +36,8 @@ pub enum Term {
     Field(Path, &'static str),
     Count(Children),
     Number(usize),
+    /// A time or an integer id.
+    Typed(Value),
     User,
 }
 
@@ -45,6 +49,23 @@ pub enum Condition {
     Any(Children),
     Not(Box<Condition>),
     Join(&'static str, Box<[Condition; 2]>),
+}
+
+/// Returns the spellings of the time that stands for a number. The first is the one that `Aggregate` returns.
+fn times(n: usize) -> [String; 4] {
+    [
+        format!("2030-01-02T0{n}:00:00.000Z"),
+        format!("2030-01-02 0{n}:00:00+00"),
+        format!("2030-01-02T1{n}:30:00+10:30"),
+        format!("2030-01-01T1{n}:00:00-14:00"),
+    ]
+}
+
+/// Turns a time or an integer id back into its number.
+fn plain(value: &Value) -> Value {
+    let Some(text) = value.as_str() else { return value.clone() };
+    let hour = text.get(12..13).unwrap_or(text);
+    hour.parse::<i64>().map_or_else(|_| value.clone(), Value::from)
 }
 
 fn prefix(path: &Path) -> String {
@@ -64,6 +85,7 @@ impl Term {
             Term::Field(path, name) => prefix(path) + name,
             Term::Count(children) => format!("count({})", children.text()),
             Term::Number(n) => n.to_string(),
+            Term::Typed(value) => value.to_string(),
             Term::User => "$user".into(),
         }
     }
@@ -83,6 +105,7 @@ impl Condition {
 }
 
 pub struct Model {
+    is_typed: bool,
     /// The table to which each reference of each table leads.
     targets: [[usize; 2]; TABLES],
     rules: Vec<Option<Condition>>,
@@ -97,6 +120,16 @@ struct Viewer {
 }
 
 impl Model {
+    /// Integer ids are negative, so that their order as numbers is the opposite of that as text.
+    fn id(&self, at: usize) -> String {
+        if self.is_typed { format!("-1{at:02}") } else { format!("r{at:02}") }
+    }
+
+    fn number(&self, random: &mut Random, end: usize) -> Value {
+        let n = random.below(end);
+        if self.is_typed { times(n)[random.below(4)].clone().into() } else { n.into() }
+    }
+
     fn field(&self, random: &mut Random, most: usize, names: &[&'static str]) -> Term {
         Term::Field((0..random.below(most.min(3) + 1)).map(|_| random.below(2)).collect(), random.pick(names))
     }
@@ -122,6 +155,11 @@ impl Model {
             1 => Condition::Compare(field, operator, self.field(random, depth, &["n", "m"])),
             2 => Condition::Compare(self.field(random, depth, &["owner"]), "==", Term::User),
             3 if is_rule => Condition::InLookup(field),
+            4 if self.is_typed => {
+                let id = Term::Typed(plain(&self.id(random.below(8)).into()));
+                Condition::Compare(self.field(random, depth, &["id", "a"]), operator, id)
+            }
+            3 | 5 if self.is_typed => Condition::Compare(field, operator, Term::Typed(self.number(random, 4))),
             3..=5 => Condition::Compare(field, operator, number),
             6 | 7 => Condition::Any(self.random_children(random, table, depth, is_rule)),
             8 => Condition::Compare(Term::Count(self.random_children(random, table, depth, is_rule)), operator, number),
@@ -131,9 +169,9 @@ impl Model {
     }
 
     fn record(&self, random: &mut Random, table: usize, id: usize) -> Value {
-        let mut record = json!({"id": format!("r{id:02}"), "owner": random.pick(&["ann", "bob"])});
-        let parents = self.targets[table].map(|to| json!(format!("r{:02}", random.below(self.records[to].len()))));
-        let numbers = [("n", json!(random.below(4))), ("m", json!(random.below(8)))];
+        let mut record = json!({"id": self.id(id), "owner": random.pick(&["ann", "bob"])});
+        let parents = self.targets[table].map(|to| json!(self.id(random.below(self.records[to].len()))));
+        let numbers = [("n", self.number(random, 4)), ("m", self.number(random, 8))];
         for (name, value) in REFERENCES.into_iter().zip(parents).chain(numbers) {
             match random.below(12) {
                 0 => {}
@@ -171,7 +209,8 @@ impl Model {
 
     fn value(&self, viewer: Viewer, table: usize, record: &Value, term: &Term) -> Value {
         match term {
-            Term::Field(path, name) => self.follow(viewer, table, record, path)[*name].clone(),
+            Term::Field(path, name) => plain(&self.follow(viewer, table, record, path)[*name]),
+            Term::Typed(value) => plain(value),
             Term::Count(children) => self.count(viewer, table, record, children).into(),
             Term::Number(n) => (*n).into(),
             Term::User => viewer.user.into(),
@@ -188,9 +227,8 @@ impl Model {
                 _ => a.as_i64() >= b.as_i64(),
             }),
             Condition::IsNull(term) => Some(value(term).is_none()),
-            Condition::InLookup(term) => {
-                value(term).map(|n| self.records[0].iter().any(|own| own["owner"] == viewer.user && own["n"] == n))
-            }
+            Condition::InLookup(term) => value(term)
+                .map(|n| self.records[0].iter().any(|own| own["owner"] == viewer.user && plain(&own["n"]) == n)),
             Condition::Any(children) => Some(self.count(viewer, table, record, children) > 0),
             Condition::Not(inner) => self.holds(viewer, table, record, inner).map(|yes| !yes),
             Condition::Join(word, parts) => {
@@ -215,9 +253,13 @@ impl Model {
 }
 
 pub fn random_database(random: &mut Random) -> (Model, Sandbox) {
+    database_of(random, false)
+}
+
+fn database_of(random: &mut Random, is_typed: bool) -> (Model, Sandbox) {
     let targets = [(); TABLES].map(|()| [random.below(TABLES), random.below(TABLES)]);
     let records = [(); TABLES].map(|()| vec![Value::Null; 2 + random.below(20)]);
-    let (mut model, mut tables) = (Model { targets, rules: vec![], records }, json!({}));
+    let (mut model, mut tables) = (Model { is_typed, targets, rules: vec![], records }, json!({}));
     for (table, [a, b]) in targets.into_iter().enumerate() {
         let rule = Condition::Join("or", Box::new([(); 2].map(|()| model.condition(random, table, 2, true))));
         let rule = (table == 0 || random.below(6) > 0).then_some(rule);
@@ -229,11 +271,18 @@ pub fn random_database(random: &mut Random) -> (Model, Sandbox) {
             "rules": {"read": rule.as_ref().map_or(String::new(), Condition::text)},
             "indexes": indexes,
         });
+        if is_typed {
+            let time = field_types::time();
+            let properties = json!({"id": {"type": "integer"}, "n": time, "m": time, "owner": {}});
+            tables[format!("t{table}")]["schema"] = json!({"properties": properties});
+        }
         model.rules.push(rule);
     }
-    let s = with_schema(json!({"strict": true, "lookups": {"mine": "t0.n where owner == $user"}, "tables": tables}));
+    let edition = if is_typed { 2027 } else { 2026 };
+    let lookups = json!({"mine": "t0.n where owner == $user"});
+    let s = with_schema(json!({"edition": edition, "strict": true, "lookups": lookups, "tables": tables}));
     let all: Vec<_> = (0..TABLES).flat_map(|t| (0..model.records[t].len()).map(move |at| (t, at))).collect();
-    write(&s, all.iter().map(|(table, at)| create(&format!("t{table}"), format!("r{at:02}"), json!({"n": 0}))));
+    write(&s, all.iter().map(|(table, at)| create(&format!("t{table}"), model.id(*at), json!({"n": null}))));
     write(&s, all.iter().map(|(table, at)| model.change(random, *table, *at)));
     (model, s)
 }
@@ -245,6 +294,9 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
     let (user, query) = (is_ruled.then_some(viewer.user), model.condition(random, table, 4, false));
     let mut expected = model.matches(viewer, table, &query);
     let mut request = json!({"table": format!("app/t{table}"), "query": query.text(), "params": {"user": viewer.user}});
+    if model.is_typed && !query.text().contains("$user") {
+        request["params"] = json!({});
+    }
     let context = format!("seed {seed}, {user:?}, {request}");
     let count = call::<CountV3Request>(s, user, request.clone()).expect(&context).count;
     assert_eq!(count as usize, expected.len(), "{context}");
@@ -252,11 +304,15 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
     let number = |record: &Value, term: &Term| model.value(viewer, table, record, term).as_i64();
     let (key, summed, mut groups) = (model.field(random, 3, &["n"]), model.field(random, 3, &["m"]), BTreeMap::new());
     for record in &expected {
-        *groups.entry(number(record, &key)).or_insert(0) += number(record, &summed).unwrap_or(0);
+        let total = groups.entry(number(record, &key)).or_insert(0);
+        let own = number(record, &summed).unwrap_or(0);
+        *total = if model.is_typed { own.max(*total) } else { own + *total };
     }
     (request["group_by"], request["field"]) = (json!([key.text()]), summed.text().into());
     let found = call::<AggregateV3Request>(s, user, request.clone()).expect(&context).groups;
-    let found = found.iter().map(|group| (group.key.0[&key.text()].as_i64(), group.sum as i64));
+    let total = |group: &Group| plain(&json!(group.max_text)).as_i64().unwrap_or(group.sum as i64);
+    assert_eq!(found.len(), groups.len(), "{context}: {request}");
+    let found = found.iter().map(|group| (plain(&group.key.0[&key.text()]).as_i64(), total(group)));
     assert_eq!(BTreeMap::from_iter(found), groups, "{context}: {request}");
 
     let counted = Term::Count(Children { condition: None, ..model.random_children(random, table, 2, false) });
@@ -288,18 +344,18 @@ pub fn seeds(default: u64) -> std::ops::Range<u64> {
 
 #[test]
 fn filters_orders_groups_and_checks_agree_with_the_model() {
-    for seed in seeds(6) {
+    for (seed, is_typed) in seeds(6).flat_map(|seed| [(seed, false), (seed, true)]) {
         let mut random = Random(seed);
-        let (model, s) = random_database(&mut random);
+        let (model, s) = database_of(&mut random, is_typed);
         (0..12).for_each(|_| check_reads(&model, &s, &mut random, seed));
     }
 }
 
 #[test]
 fn write_rules_and_watches_agree_with_the_model() {
-    for seed in seeds(6) {
+    for (seed, is_typed) in seeds(6).flat_map(|seed| [(seed, false), (seed, true)]) {
         let mut random = Random(!seed);
-        let (mut model, s) = random_database(&mut random);
+        let (mut model, s) = database_of(&mut random, is_typed);
         let (viewer, rule) = (Viewer { user: "ann", is_ruled: false }, model.condition(&mut random, 0, 4, true));
         let expected = model.records[0].iter().map(|record| model.holds(viewer, 0, record, &rule) == Some(true));
         let request = json!({"table": "app/t0", "rule": rule.text(), "user": "ann", "records": model.records[0]});

@@ -138,6 +138,7 @@ impl<'a> Batch<'a, '_> {
             return Err(BAD_TABLE.because("put: must name another table than the one that is converted"));
         }
         let mut id = String::new();
+        table.ids_as_text(&mut record.0);
         validation::complete_id(Op::Upsert, &record.0, &mut id)?;
         record.0.shift_remove("id");
         check_fields(&record.0)?;
@@ -235,6 +236,7 @@ pub fn resolve(table: &TableSchema, result: &mut ConvertedRecord) -> Result<()> 
         .map(|(name, it)| (table.declared.current(&name).to_string(), it))
         .collect();
     result.set.0.retain(|name, _| !table.declared.dropped.contains(name));
+    table.ids_as_text(&mut result.set.0);
     result.keep = result.keep.iter().map(|name| table.declared.current(name).to_string()).collect();
     result.unset = result.unset.iter().map(|name| table.declared.current(name).to_string()).collect();
     Ok(())

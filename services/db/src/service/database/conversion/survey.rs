@@ -18,6 +18,11 @@ pub fn try_records(view: &View, req: TryRecordsRequest) -> Result<TriedRecords> 
     for JsonObject(mut data) in req.records {
         table.declared.preview(&mut data);
         if req.are_new {
+            // Like a write, this gives a record without an id one of the table's type.
+            if table.has_integer_ids() {
+                data.entry("id").or_insert_with(|| (view.now().0 / 1000).max(1).into());
+            }
+            table.ids_as_text(&mut data);
             let write = TableWrite::default().record(JsonObject(data));
             data = fields::requested(table, None, &write)?;
             fields::stamp(table, None, &write.record.0, &mut data, None, view.now());

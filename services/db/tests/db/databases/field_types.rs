@@ -1,0 +1,168 @@
+//! What the declared types of fields mean under edition 2027.
+
+use super::*;
+
+pub fn under_2027(tables: Value) -> Sandbox {
+    with_schema(json!({"edition": 2027, "tables": tables}))
+}
+
+pub fn time() -> Value {
+    json!({"type": ["string", "null"], "format": "date-time"})
+}
+
+/// Returns the concatenated ids of the records of `t` that match.
+pub fn matching(sandbox: &Sandbox, query: &str) -> String {
+    ids(sandbox, json!({"table": "app/t", "query": query}))
+}
+
+pub fn ask(sandbox: &Sandbox, query: &str) -> Result<ReadV3Response> {
+    sandbox.ask::<ReadV3Request>(json!({"table": "app/t", "query": query}))
+}
+
+fn index_of(sandbox: &Sandbox, query: &str, order: &str) -> String {
+    sandbox.ask::<ExplainRequest>(json!({"table": "app/t", "query": query, "orderBy": order})).unwrap().index
+}
+
+#[test]
+fn times_are_validated_compared_and_indexed_as_instants() {
+    let slots = json!({"type": "array", "items": {"properties": {"start": {"$ref": "#/$defs/time"}}}});
+    let properties = json!({"at": time(), "day": {"type": "string", "format": "date"}, "slots": slots});
+    let schema = json!({"$defs": {"time": time()}, "properties": properties});
+    let indexes = json!([{"fields": ["at"], "unique": true}]);
+    let s = under_2027(json!({"t": {"schema": schema, "fields": {"made": "created_at"}, "indexes": indexes}}));
+    write(&s, [create("t", "a", json!({"at": "2030-03-01T12:00:00+02:00", "day": "2030-03-01"}))]);
+    write(&s, [create("t", "b", json!({"at": "2030-03-01T11:00:00.000001Z"}))]);
+    write(&s, [create("t", "c", json!({"at": null, "slots": [{"start": "2030-03-01 09:00:00+00"}]}))]);
+    for (query, expected) in [
+        ("at == '2030-03-01T10:00:00Z'", "a"),
+        ("at > '2030-03-01 11:00:00+00'", "b"),
+        ("at == null", "c"),
+        ("day >= '2030-03-01T00:00:00.000Z'", "a"),
+        ("day startswith '2030-03' and day < at", "a"),
+        ("any(slots, start == '2030-03-01T10:00:00+01:00')", "c"),
+    ] {
+        assert_eq!(matching(&s, query), expected, "{query}");
+    }
+    for query in ["at > $now - 7d", "at == null", "at != null", "at < '2031-01-01'"] {
+        assert_eq!(index_of(&s, query, "made"), "instant(at)", "{query}");
+    }
+    for query in ["at > 5", "made > '2030-03-01T12:00'", "at startswith '2030'"] {
+        refused(ask(&s, query), BAD_QUERY, "a time");
+    }
+    let totals = s.ask::<AggregateV3Request>(json!({"table": "app/t", "field": "at"})).unwrap();
+    assert_eq!(totals.min_text.unwrap(), "2030-03-01T10:00:00.000Z");
+    assert_eq!(totals.max_text.unwrap(), "2030-03-01T11:00:00.000001Z");
+
+    let add = |record| transact(&s, None, &[create("t", "x", record)]);
+    refused(add(json!({"at": "2030-03-01T10:00:00.000Z"})), NOT_UNIQUE, "instant(at)");
+    refused(add(json!({"at": "2030-03-01T12:00"})), INVALID_RECORD, "at: must be a time");
+    refused(add(json!({"at": "2030-03-01"})), INVALID_RECORD, "at: must be a time");
+    refused(add(json!({"day": "2030-02-30"})), INVALID_RECORD, "day: must be a date");
+    refused(add(json!({"slots": [{"start": "soon"}]})), INVALID_RECORD, "slots.0.start: must be a time");
+    s.ask::<DropIndexRequest>(json!({"table": "app/t", "field": "at"})).unwrap();
+    assert!(describe(&s).states[0].indexes.is_empty());
+}
+
+#[test]
+fn integer_ids_and_references_compare_as_numbers() {
+    let properties = json!({"id": {"type": "integer", "minimum": 1}, "up": {"type": "integer", "default": 9}});
+    let s = under_2027(json!({"t": {"schema": {"properties": properties}, "references": {"up": "t cascade"}}}));
+    write(&s, [create("t", 9, json!({})), create("t", "", json!({"id": 10, "up": "9"}))]);
+    write(&s, [create("t", 100, json!({"up": 10}))]);
+    assert_eq!(records(&s, None, "t")[2], json!({"id": "100", "up": "10"}));
+    for (query, expected) in [("id > 9", "10100"), ("up == 10", "100"), ("up >= '10'", "100"), ("up < id", "10100")] {
+        assert_eq!(matching(&s, query), expected, "{query}");
+    }
+    assert_eq!(ids(&s, json!({"table": "app/t", "orderBy": "id desc", "limit": 1})), "100109");
+    assert_eq!(index_of(&s, "", "id"), "integer(id)");
+    let totals = s.ask::<AggregateV3Request>(json!({"table": "app/t", "field": "id", "group_by": ["up"]})).unwrap();
+    let groups = totals.groups.iter().map(|group| json!([group.key.0["up"], group.max]));
+    assert_eq!(Value::from_iter(groups), json!([["9", 10.0], ["10", 100.0]]));
+    for id in ["x", "007", "0"] {
+        refused(transact(&s, None, &[create("t", id, json!({}))]), INVALID_RECORD, "id: ");
+    }
+    write(&s, [delete("t", "10")]);
+    assert_eq!(visible(&s, None, "t"), "9");
+
+    let new = || transact(&s, None, &[create("t", "", json!({}))]).unwrap().ids[0].parse::<i64>().unwrap();
+    let (first, second) = (new(), new());
+    assert!(100 < first && first < second && second < 1 << 53);
+}
+
+#[test]
+fn a_table_with_properties_is_closed_unless_it_says_otherwise() {
+    let properties = json!({"title": {}, "address": {"type": "object"}});
+    let s = under_2027(json!({
+        "t": {"schema": {"properties": properties}, "fields": {"owner": "creator"}},
+        "open": {"schema": {"properties": properties, "additionalProperties": true}},
+        "shut": {
+            "schema": {"properties": properties, "additionalProperties": false},
+            "fields": {"made": "created_at"},
+            "references": {"task": "t"},
+        },
+    }));
+    write(&s, [create("t", "a", json!({"title": 1, "owner": "ann"})), create("shut", "b", json!({"task": "a"}))]);
+    for (part, value) in
+        [("record", json!({"titel": 1})), ("increment", json!({"titel": 1})), ("unset", json!(["titel"]))]
+    {
+        let change = json!({"op": "update", "table": "t", "id": "a", part: value});
+        refused(transact(&s, None, &[change]), INVALID_RECORD, "Did you mean title?");
+    }
+    refused(
+        s.ask::<DeleteWhereRequest>(json!({"table": "app/t", "query": "user == null"})),
+        BAD_QUERY,
+        "no field user",
+    );
+    write(&s, [create("open", "c", json!({"titel": 1}))]);
+    assert_eq!(ids(&s, json!({"table": "app/open", "query": "titel == 1"})), "c");
+    refused(transact(&s, None, &[update("open", "c", json!({"address.city": "B"}))]), INVALID_RECORD, "whole object");
+}
+
+#[test]
+fn queries_and_rules_convert_constants_to_the_declared_type() {
+    let properties = json!({
+        "age": {"type": "integer"},
+        "city": {"type": "string", "x-order": "unaccent"},
+        "status": {"anyOf": [{"enum": ["public", "private"]}, {"type": "null"}]},
+        "tags": {"type": "array", "items": {"enum": ["red"]}},
+    });
+    let s = under_2027(json!({"t": {"schema": {"properties": properties}, "rules": {"read": "age == '18'"}}}));
+    write(
+        &s,
+        [create("t", "a", json!({"age": 18, "city": "Bern"})), create("t", "b", json!({"age": 9, "city": "Århus"}))],
+    );
+    assert_eq!(visible(&s, Some("ann"), "t"), "a");
+    assert_eq!(matching(&s, "age > '10'"), "a");
+    assert_eq!(ids(&s, json!({"table": "app/t", "orderBy": "city"})), "ba");
+    refused(ask(&s, "age == 'old'"), BAD_QUERY, "not a number");
+    refused(ask(&s, "city == 18"), BAD_QUERY, "city is text");
+    refused(ask(&s, "status != 'Private'"), BAD_QUERY, "Did you mean \"private\"?");
+    refused(ask(&s, "tags contains 'blue'"), BAD_QUERY, "its enum lacks");
+    assert_eq!(matching(&s, "status == null or lower(status) == 'Private'"), "ab");
+}
+
+#[test]
+fn schemas_that_mislead_are_refused_and_only_warned_of_under_2026() {
+    let with = |property: Value| json!({"tables": {"t": {"schema": {"properties": {"x": property}}}}});
+    let mut wrong_value = with(json!({"enum": ["private"]}));
+    wrong_value["tables"]["t"]["rules"] = json!({"read": "x != 'Private'"});
+    let slugs = json!({"indexes": [{"fields": ["slug"], "unique": true}], "rules": {"create": "true"}});
+    for (mut schema, words) in [
+        (with(json!({"readOnly": true})), "readOnly has no effect"),
+        (with(json!({"writeOnly": true})), "a table with its own rules"),
+        (wrong_value, "its enum lacks"),
+        (json!({"lookups": {"own": "t.slug where owner == $user"}, "tables": {"t": slugs}}), "Look up the id"),
+    ] {
+        let s = Sandbox::new(service());
+        schema["strict"] = true.into();
+        assert!(set_schema(&s, schema.clone()).unwrap().warnings.concat().contains(words), "{words}");
+        schema["edition"] = 2027.into();
+        refused(set_schema(&s, schema), BAD_SCHEMA, words);
+    }
+    let s = under_2027(json!({}));
+    let schema = json!({"properties": {"at": time(), "title": {"type": "string"}}, "additionalProperties": false});
+    let table = json!({"schema": schema, "rules": {"read": "not title in $times"}});
+    refused(set_schema(&s, json!({"lookups": {"times": "t.at"}, "tables": {"t": table}})), BAD_SCHEMA, "is a time");
+    let table = json!({"schema": schema, "fields": {"titel": "server"}});
+    refused(set_schema(&s, json!({"tables": {"t": table}})), BAD_SCHEMA, "Did you mean title?");
+}
