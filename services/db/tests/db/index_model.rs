@@ -169,7 +169,8 @@ proptest! {
             check_nulls_last(&sandbox, matches, &order, json!({"query": text, "limit": limit}));
         }
         let by = format!("{} nulls last", order.replace(',', " nulls last,"));
-        prop_assert!(!sandbox.ask::<ExplainRequest>(json!({"orderBy": by})).unwrap().sorts);
+        let plan = sandbox.ask::<ExplainRequest>(json!({"orderBy": by})).unwrap();
+        prop_assert!(!plan.sorts);
     }
 
     #[test]
