@@ -11,6 +11,10 @@ export interface Options {
   WebSocket?: new (url: string) => unknown;
   /** Where the user's session is kept. Default: `localStorage` in a page. With `null` it is kept only in memory. */
   storage?: { getItem(key: string): string | null; setItem(key: string, value: string): void; removeItem(key: string): void } | null;
+  /** With 2027, nodes refuse unknown fields and standalone tables. `commons push` sets it for a project's pages. */
+  edition?: 2026 | 2027;
+  /** The release of a page, which `commons push` sets. A table that has been converted since refuses its writes. */
+  release?: string;
   /** Called when a node ignored unknown fields of a request to an endpoint such as `db/Read`. Default: `console.warn`, once for each. */
   onIgnoredFields?: (fields: string[], endpoint: string) => void;
   /** Called for each warning in a reply of `db`, such as one about a misspelt field. Default: `console.warn`, once for each. */
@@ -62,6 +66,7 @@ export type TransportOptions = CallOptions & { session?: Credentials | undefined
 export interface Attempt {
   url: string;
   token: string | undefined;
+  headers: Headers;
   signal: AbortSignal;
   withinMs: number;
 }

@@ -59,6 +59,7 @@ export class Transport {
   #fetch;
   #onIgnoredFields;
   #onWarning;
+  #sender = {};
   #current = 0;
 
   constructor(options = {}) {
@@ -70,6 +71,8 @@ export class Transport {
     // This throws if the token cannot be sent in a header.
     new Headers({ Authorization: `Bearer ${token}` });
     this.#token = lacksToken(options) ? MISSING_TOKEN : token;
+    if (options.edition) this.#sender["Commons-Edition"] = options.edition;
+    if (options.release) this.#sender["Commons-Release"] = encodeURIComponent(options.release);
     this.#timeoutMs = timeoutMs;
     this.#fetch = fetch.bind(globalThis);
     this.#onIgnoredFields = onIgnoredFields ?? warnOnce((fields) => `ignored unknown fields: ${fields.join(", ")}`);
@@ -104,7 +107,7 @@ export class Transport {
   }
 
   async retry({ idempotencyKey, signal, session, isForUser, isPaid, timeoutMs = this.#timeoutMs }, run) {
-    const headers = new Headers({ "Content-Type": "application/json" });
+    const headers = new Headers({ "Content-Type": "application/json", ...this.#sender });
     if (idempotencyKey !== undefined) headers.set("Idempotency-Key", idempotencyKey);
     const deadline = performance.now() + timeoutMs;
     // A node that hangs must leave time for another.

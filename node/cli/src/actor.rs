@@ -110,6 +110,8 @@ pub struct Deploy {
     /// The memory limit of a turn (one batch of messages), up to 256 [default: 128]
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
+    #[command(flatten)]
+    edition: crate::edition::EditionOption,
 }
 
 #[derive(Args)]
@@ -225,7 +227,7 @@ impl Deploy {
     fn request(self) -> Result<Value, Failure> {
         let advice = ". An actor in Rust deploys itself when its worker starts";
         let (source, runtime) = script(&self.file, "an actor", advice)?;
-        Ok(json!({
+        Ok(self.edition.add_to(json!({
             "source": source,
             "runtime": runtime,
             "class": self.class,
@@ -233,7 +235,7 @@ impl Deploy {
             "scopes": self.scope,
             "timeout": self.timeout,
             "memory": self.memory,
-        }))
+        })))
     }
 }
 

@@ -1,9 +1,10 @@
 //! `commons call SERVICE ENDPOINT …` builds a JSON request from its arguments, sends it and prints the response.
 
 use super::args::Call;
+use super::call_fields::{self, Known};
 use super::connect::ConnectArgs;
 use super::failure::Failure;
-use super::fields::{Author, Given};
+use super::fields::Author;
 use super::file_values::REQUEST_BYTES_MAX;
 use super::output::{self, Format};
 use super::spinner::Spinner;
@@ -15,8 +16,7 @@ use serde_json::Value;
 use std::io::Read;
 use std::process::ExitCode;
 use std::time::Duration;
-use wire::Kind;
-use wire::unknown::Strictness;
+use wire::{Edition, Kind};
 
 /// A call whose arguments have been parsed.
 struct PreparedCall {
@@ -46,12 +46,18 @@ async fn prepare(
     format: &mut Option<Format>,
 ) -> Result<Option<PreparedCall>, Failure> {
     let (service, endpoint, author) = find(call, target).await?;
+    let stdin = std::sync::OnceLock::new();
     let read = || {
-        let mut text = String::new();
-        std::io::stdin().take(REQUEST_BYTES_MAX).read_to_string(&mut text).map(|_| text)
+        let text = stdin.get_or_init(|| std::io::read_to_string(std::io::stdin().take(REQUEST_BYTES_MAX)));
+        text.as_ref().cloned().map_err(|why| std::io::Error::other(why.to_string()))
     };
     let usage = |what: String| Failure::Usage(format!("{service} {}: {what}", endpoint.name));
-    let mut given = fields::parse(&endpoint.request, author, &call.rest, read).map_err(usage)?;
+    let known = Known::find(&service, &endpoint.name);
+    let parse = |schema: &Value| fields::parse(schema, author, &call.rest, read);
+    // Without an edition, its fields may have any value in a JSON request, but are not valid as flags.
+    let without_edition = known.as_ref().and_then(Known::schema_without_edition).map(|schema| parse(&schema));
+    let needs_edition = matches!(without_edition, Some(Err(_)));
+    let mut given = without_edition.and_then(Result::ok).map_or_else(|| parse(&endpoint.request), Ok).map_err(usage)?;
     if given.wants_help {
         output::line(&describe::text::endpoint(&service, &endpoint));
         return Ok(None);
@@ -74,11 +80,28 @@ async fn prepare(
     if let Some(id) = &call.request_id {
         node_server::ingress::check_request_id(id).map_err(|error| usage(format!("--request-id: {}", error.detail)))?;
     }
-    let ignored = ignored_fields(describe::unqualified(&service), &endpoint.name, &given, call.strict)?;
+    let mut doubt = "";
+    if let Some(known) = known.as_ref().filter(|known| known.depends_on_edition(&given)) {
+        let empty = known.keep_empty_fields(&mut given);
+        match call_fields::edition(target, &service, &given.request).await {
+            Ok(Edition::E2026) if needs_edition => {
+                return Err(usage(format!("these flags need a database of edition {}", Edition::E2027)));
+            }
+            Ok(Edition::E2026) => {}
+            // The node ignores nothing.
+            Ok(_) => return Ok(Some(PreparedCall { service, endpoint, request: given.request })),
+            Err(failure) if needs_edition => return Err(failure),
+            Err(_) => doubt = ", unless the database has edition 2027",
+        }
+        if !empty.is_empty() {
+            output::remark(&format!("ignored empty fields: {}{doubt}", empty.join(", ")));
+        }
+    }
+    let ignored = call_fields::ignored(known.as_ref(), &given, call.strict)?;
     if !ignored.is_empty() {
         // A package receives the whole request.
         let verb = if author == Author::Package { "sending" } else { "ignored" };
-        let note = format!("{verb} unknown fields: {} (--strict refuses them)", ignored.join(", "));
+        let note = format!("{verb} unknown fields: {} (--strict refuses them){doubt}", ignored.join(", "));
         output::remark(&output::one_line(&note));
     }
     Ok(Some(PreparedCall { service, endpoint, request: given.request }))
@@ -126,24 +149,6 @@ async fn find(call: &Call, target: &ConnectArgs) -> Result<(String, DescribedEnd
         Ok(given) if !given.wants_help => Ok((call.service.clone(), endpoint, Author::Package)),
         _ => Err(unknown),
     }
-}
-
-/// Applies the [policy for unknown fields](wire::unknown), and returns the fields that the node will ignore. The check
-/// runs here because the RPC protocol does not report ignored fields, and an older node refuses none of them.
-fn ignored_fields(service: &str, endpoint: &str, given: &Given, is_strict: bool) -> Result<Vec<String>, Failure> {
-    let services = crate::linked::services();
-    let checked = match services.iter().find(|own| own.name() == service).and_then(|own| own.versions(endpoint)) {
-        Some(own) => own.unknown_fields(&given.raw, if is_strict { Strictness::Strict } else { Strictness::Lenient }),
-        // This binary does not know the endpoint, so only the node can decide which unknown fields are dangerous.
-        None => match given.unknown.first().filter(|_| is_strict) {
-            Some(path) => {
-                let detail = format!("unknown field `{path}`: strict mode refuses every unknown field");
-                Err(wire::error::reasons::UNKNOWN_FIELD.refuse(detail).at("commons"))
-            }
-            None => Ok(given.unknown.clone()),
-        },
-    };
-    checked.map_err(|error| Failure::Call(client::Error::Answered(error)))
 }
 
 async fn send(mut client: Client, call: &Call, prepared: PreparedCall, format: Format) -> Result<(), Failure> {

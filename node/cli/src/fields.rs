@@ -258,7 +258,7 @@ fn path_in_outline(mut outline: &Value, flag: &str) -> Vec<String> {
 }
 
 /// Compares names without regard to case, hyphens and underscores.
-fn is_same_name(one: &str, other: &str) -> bool {
+pub fn is_same_name(one: &str, other: &str) -> bool {
     let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
     plain(one) == plain(other)
 }

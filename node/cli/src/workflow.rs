@@ -129,6 +129,8 @@ pub struct Deploy {
     /// The memory limit, up to 256 [default: 128]
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
+    #[command(flatten)]
+    edition: crate::edition::EditionOption,
 }
 
 #[derive(Args)]
@@ -243,7 +245,7 @@ impl Deploy {
             "memory": self.memory,
         });
         self.trigger.fields().for_each(|(field, value)| request[field] = value);
-        Ok(request)
+        Ok(self.edition.add_to(request))
     }
 }
 

@@ -36,6 +36,8 @@ pub struct Deploy {
     /// What the app's code may call, such as db or wallet:Debit; may be repeated [default: none]
     #[arg(long, value_name = "SCOPE", value_delimiter = ',')]
     scope: Vec<String>,
+    #[command(flatten)]
+    edition: crate::edition::EditionOption,
 }
 
 /// A deployment whose files have been read.
@@ -56,7 +58,7 @@ impl Deploy {
             "env_vars": self.env.into_iter().collect::<Value>(),
             "scopes": self.scope,
         });
-        Ok(Prepared { request, archive })
+        Ok(Prepared { request: self.edition.add_to(request), archive })
     }
 }
 

@@ -173,6 +173,7 @@ impl Client {
             // Refuse unknown fields, because a misspelt field would make a test check something that its author did not
             // mean.
             strictness: Strictness::Strict,
+            sender: Default::default(),
             json: request.json(),
             service: request.service,
             endpoint: request.endpoint,

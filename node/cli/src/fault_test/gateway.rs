@@ -14,6 +14,7 @@ use node_server::deadline::time_for;
 use node_server::ingress::{check_for_code, simulated};
 use rand::Rng;
 use sdk::fetch::{FetchOptions, Streamed};
+use sdk::screen::Sender;
 use sdk::{Fetch, Result};
 use service_support_guest::engine::SharedEngine;
 use service_support_guest::gateway::{Gateway, GuestCall, Pieces, SharedGateway};
@@ -43,7 +44,12 @@ impl World {
     }
 
     /// Makes a call, unless its service has an outage. A write during which one begins may still take effect.
-    async fn call_unless_down(&self, request: simulated::Request, writes: bool) -> Result<String> {
+    async fn call_unless_down(
+        &self,
+        request: simulated::Request,
+        writes: bool,
+        ignored: &mut Vec<String>,
+    ) -> Result<String> {
         let (service, now) = (super::client::built_in(&request.service).to_lowercase(), self.executor.now());
         let error = NO_LEADER.refuse(format!("{service} has no quorum (an injected fault)")).retry_after_ms(1000);
         let (down, until) = lock(&self.outage).clone();
@@ -51,7 +57,7 @@ impl World {
             return Err(error);
         }
         if !self.strikes(Fault::Outage) {
-            return simulated::call(&self.program.catalogue, self, request).await;
+            return simulated::call_and_report(&self.program.catalogue, self, request, ignored).await;
         }
         let time = self.chance().outage();
         self.note_fault(&format!("calls of {service} fail for {:.1} s", time.as_secs_f64()));
@@ -59,12 +65,12 @@ impl World {
         if !writes || self.chance().random.random_bool(0.5) {
             return Err(error);
         }
-        let reply = simulated::call(&self.program.catalogue, self, request).await;
+        let reply = simulated::call_and_report(&self.program.catalogue, self, request, ignored).await;
         self.note(&format!("  the call has run, but its reply is lost: {}", timeline::result(&reply)));
         Err(error.with_outcome(Outcome::Unknown))
     }
 
-    fn request_of(&self, call: GuestCall) -> simulated::Request {
+    fn request_of(&self, sender: Sender, call: GuestCall) -> simulated::Request {
         let GuestCall { account, scopes, depth, service, endpoint, json, request_id, time, .. } = call;
         let (request_id, now, time) = (simulated::guest_request_id(&request_id), self.instant(), time_for(Some(time)));
         let (user, strictness) = (None, Strictness::Lenient);
@@ -74,6 +80,7 @@ impl World {
             user,
             depth,
             strictness,
+            sender,
             service,
             endpoint,
             json,
@@ -86,32 +93,38 @@ impl World {
 
 impl Gateway for World {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
+        let calling = self.call_as(Sender::default(), call);
+        Box::pin(async { calling.await.0 })
+    }
+
+    fn call_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String>, Vec<String>)> {
         let (world, name) = (self.clone(), format!("{}.{}", call.service, call.endpoint));
-        let ignored = self.unknown_fields(&call).map(|fields| format!(" (ignored: {})", fields.join(", ")));
         let prefix = self.prefix(&call.account);
-        let line =
-            format!("  {prefix}{} calls {name} {}{}", call.guest, quote(&call.json), ignored.unwrap_or_default());
+        let line = format!("  {prefix}{} calls {name} {}", call.guest, quote(&call.json));
         let writes = self.writes(&call.service, &call.endpoint);
         if let Some((service @ ("function" | "app"), guest)) = call.guest.split_once(':').filter(|_| writes) {
             // The name of a package's `main` is followed by that of the endpoint.
             self.may_redeploy(&format!("{prefix}{service}"), guest.split('/').next().unwrap_or(guest));
         }
-        let request = self.request_of(call);
+        let request = self.request_of(sender, call);
         Box::pin(async move {
+            let mut ignored = vec![];
             // The node itself makes this call for each environment variable that names a secret, so it gets no faults
             // and no line in the timeline.
             if name == "secret.Get" {
-                return simulated::call(&world.program.catalogue, &world, request).await;
+                let reply = simulated::call_and_report(&world.program.catalogue, &world, request, &mut ignored).await;
+                return (reply, ignored);
             }
             world.travel(|| format!("a call of {name}")).await;
-            let reply = world.call_unless_down(request, writes).await;
-            world.note(&format!("{line} -> {}", timeline::result(&reply)));
+            let reply = world.call_unless_down(request, writes, &mut ignored).await;
+            let remark = if ignored.is_empty() { String::new() } else { format!(" (ignored: {})", ignored.join(", ")) };
+            world.note(&format!("{line}{remark} -> {}", timeline::result(&reply)));
             // Inject a crash only after a write, because a crash after a read is no different from one before it.
             if writes {
                 world.survive(Fault::CrashAfterCall, || format!("after {name} has run")).await;
             }
             world.hop().await;
-            reply
+            (reply, ignored)
         })
     }
 
@@ -120,7 +133,11 @@ impl Gateway for World {
     }
 
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
-        let (world, request) = (self.clone(), self.request_of(call));
+        self.stream_as(Sender::default(), call)
+    }
+
+    fn stream_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces>> {
+        let (world, request) = (self.clone(), self.request_of(sender, call));
         Box::pin(async move { simulated::stream(&world.program.catalogue, &world, request).await })
     }
 

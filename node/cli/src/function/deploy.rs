@@ -71,6 +71,8 @@ pub struct Deploy {
     /// The memory limit of a call, up to 256 [default: 128]
     #[arg(long, value_name = "MIB")]
     memory: Option<u32>,
+    #[command(flatten)]
+    edition: crate::edition::EditionOption,
 }
 
 /// A deployment whose file has been read.
@@ -142,6 +144,7 @@ impl Deploy {
             ("respond_early", json!((self.respond_early || self.no_respond_early).then_some(self.respond_early))),
             ("timeout", json!(self.timeout)),
             ("memory", json!(self.memory)),
+            ("edition", json!(self.edition.year())),
         ];
         let given = fields.into_iter().filter(|(_, value)| !value.is_null()).chain(self.trigger.fields());
         Ok(Prepared { request: given.map(|(field, value)| (field.into(), value)).collect(), upload })

@@ -11,6 +11,7 @@ use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
 use super::{pause, scope};
 use actors::call::Call;
 use sdk::EndUser;
+use sdk::screen::Sender;
 use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::{Arc, LazyLock};
@@ -23,7 +24,7 @@ pub(super) const ROOT: &str = "root";
 
 /// An authenticated caller. It is cheap to clone.
 #[derive(Clone)]
-pub struct Caller(pub(super) Proof, Option<IpAddr>, Route);
+pub struct Caller(pub(super) Proof, Option<IpAddr>, Route, Option<Arc<Sender>>);
 
 #[derive(Clone)]
 pub(super) enum Proof {
@@ -66,16 +67,26 @@ pub(super) struct Guest {
 
 impl Caller {
     pub(super) fn new(proof: Proof) -> Caller {
-        Caller(proof, None, Route::default())
+        Caller(proof, None, Route::default(), None)
     }
 
     pub(crate) fn with_address(self, address: Option<IpAddr>) -> Caller {
-        Caller(self.0, address, self.2)
+        Caller(self.0, address, self.2, self.3)
     }
 
     /// Returns the same caller, with the same quotas, for a call that takes `route`.
     pub fn with_route(self, route: Route) -> Caller {
-        Caller(self.0, self.1, route)
+        Caller(self.0, self.1, route, self.3)
+    }
+
+    /// Returns the same caller, for a call that a page or code of this edition and release makes.
+    pub(crate) fn with_sender(self, sender: Sender) -> Caller {
+        Caller(self.0, self.1, self.2, (sender != Sender::default()).then(|| Arc::new(sender)))
+    }
+
+    pub(crate) fn sender(&self) -> &Sender {
+        static UNKNOWN: Sender = Sender { edition: wire::Edition::E2026, release: None };
+        self.3.as_deref().unwrap_or(&UNKNOWN)
     }
 
     pub fn route(&self) -> &Route {
@@ -137,10 +148,11 @@ impl Caller {
         if let Proof::Guest { guest, .. } = &self.0 { guest.depth } else { 0 }
     }
 
-    /// Returns whether the caller's token was created in strict mode.
+    /// Returns whether the caller's token or edition asks for strict mode.
     pub(crate) fn strictness(&self) -> Strictness {
         match &self.0 {
             Proof::Token { tenant, token, .. } if tenant.latest().is_strict(&token.id) => Strictness::Strict,
+            _ if self.sender().is_strict() => Strictness::Strict,
             _ => Strictness::Lenient,
         }
     }

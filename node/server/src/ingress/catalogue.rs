@@ -3,13 +3,16 @@
 pub use crate::suggest::did_you_mean;
 
 use super::Operation;
+use super::recent::RecentReplies;
 pub use super::resolved::ResolvedEndpoint;
 use actors::lookup::LookupMap;
 use sdk::Service;
 use sdk::describe::{Described, describe};
 use sdk::end_user::UserEntry;
+use sdk::screen::{Screen, Sender};
 use sdk::shortcut::Shortcut;
 use std::sync::{Arc, OnceLock};
+use wire::endpoint::property::Property;
 use wire::error::reasons;
 use wire::{Endpoint, Error, Format};
 
@@ -24,6 +27,7 @@ pub struct Catalogue {
     shortcuts: LookupMap<(&'static str, &'static str), Arc<Shortcut>>,
     /// The endpoints that `_.RestoreStep` may call.
     pub(super) restore_steps: Arc<[Endpoint]>,
+    pub(super) recent: Arc<RecentReplies>,
     definitions: Vec<Service>,
     /// The descriptions of the services. They are built on first use, because building them would take a third of a
     /// node's startup time.
@@ -35,12 +39,13 @@ pub struct Catalogue {
 struct Entry {
     released: Endpoint,
     extensions: Vec<Endpoint>,
+    screen: Option<&'static Screen>,
     compiled: OnceLock<Arc<Operation>>,
 }
 
 impl Entry {
     fn operation(&self) -> &Arc<Operation> {
-        self.compiled.get_or_init(|| Arc::new(Operation::new(&self.released, &self.extensions)))
+        self.compiled.get_or_init(|| Arc::new(Operation::new(&self.released, &self.extensions, self.screen)))
     }
 }
 
@@ -48,11 +53,13 @@ impl Catalogue {
     /// Indexes the endpoints of `services`, and registers the hints of their errors.
     pub fn new(services: &[Service]) -> Catalogue {
         crate::hint::register(services);
-        let mut by_name: LookupMap<_, _> =
-            services.iter().map(|service| (service.name(), entries(service.endpoints().cloned()))).collect();
-        by_name.insert(actors::system::SERVICE, entries(crate::system::endpoints()));
+        let mut by_name: LookupMap<_, _> = services
+            .iter()
+            .map(|service| (service.name(), entries(service.endpoints().cloned(), service.screen())))
+            .collect();
+        by_name.insert(actors::system::SERVICE, entries(crate::system::endpoints(), None));
         let registry = [crate::accounts::api::endpoints(), service_support_data::store::endpoints()].concat();
-        by_name.insert(crate::accounts::SERVICE, entries(registry));
+        by_name.insert(crate::accounts::SERVICE, entries(registry, None));
         let user_entries = services
             .iter()
             .flat_map(|service| service.endpoints().filter_map(|called| Some((called, service.user_entry_of(called)?))))
@@ -73,6 +80,7 @@ impl Catalogue {
             audited,
             shortcuts,
             restore_steps,
+            recent: Arc::default(),
             definitions,
             described: OnceLock::new(),
         }
@@ -81,6 +89,14 @@ impl Catalogue {
     /// Returns the collection that a call would destroy, such as a table or a topic, if there is one.
     pub(crate) fn audit_target(&self, endpoint: &Endpoint, body: &[u8]) -> Option<String> {
         self.definitions[*self.audited.get(&(endpoint.service, endpoint.name))?].audit_target(endpoint.name, body)
+    }
+
+    /// Returns the screen that must admit a call of this sender, if there is one.
+    pub(super) fn screen(&self, endpoint: &Endpoint, sender: &Sender) -> Option<&'static Screen> {
+        if !sender.is_strict() && !endpoint.has(Property::ChangesDefinitions) {
+            return None;
+        }
+        self.services.get(endpoint.service)?.get(endpoint.public_name())?.screen
     }
 
     pub(super) fn shortcut(&self, endpoint: &Endpoint, active: Format) -> Option<Arc<Shortcut>> {
@@ -164,12 +180,15 @@ fn callable_entry(entry: &UserEntry) -> Arc<UserEntry> {
 }
 
 /// Groups the public endpoints of one service into operations. An operation is an endpoint with its later versions.
-fn entries(table: impl IntoIterator<Item = Endpoint>) -> LookupMap<&'static str, Entry> {
+fn entries(
+    table: impl IntoIterator<Item = Endpoint>,
+    screen: Option<&'static Screen>,
+) -> LookupMap<&'static str, Entry> {
     let table: Vec<Endpoint> = table.into_iter().filter(|endpoint| !endpoint.internal).collect();
     let released = table.iter().filter(|endpoint| endpoint.extends.is_none());
     let entry = |released: &Endpoint| {
         let extensions = table.iter().filter(|other| other.extends == Some(released.name)).cloned().collect();
-        (released.name, Entry { released: released.clone(), extensions, compiled: OnceLock::new() })
+        (released.name, Entry { released: released.clone(), extensions, screen, compiled: OnceLock::new() })
     };
     released.map(entry).collect()
 }

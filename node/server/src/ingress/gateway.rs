@@ -1,6 +1,7 @@
 //! Lets deployed code call the cluster's endpoints. Its calls take the same path as calls made with a token, and are
 //! checked against the code's scopes.
 
+use super::screening::EmptyFields;
 use super::{IngressResponse, IngressState, Items, Operation, ResolvedEndpoint, json, scopes};
 use crate::accounts::Caller;
 use crate::deadline::time_for;
@@ -11,6 +12,7 @@ use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 use sdk::fetch::{Fetch, FetchOptions, OUTBOUND_OFF, Streamed};
+use sdk::screen::Sender;
 use service_support_guest::gateway::{FOR_VISITOR, Gateway, GuestCall, Invoker, Pieces, SharedGateway};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
@@ -51,11 +53,15 @@ impl Gateway for IngressGateway {
     }
 
     fn call_and_report(&self, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
+        self.call_as(Sender::default(), call)
+    }
+
+    fn call_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, (Result<String, Error>, Vec<String>)> {
         let ingress = self.ingress();
         Box::pin(async move {
             let mut ignored = vec![];
             let entered = match ingress {
-                Ok(ingress) => enter(&ingress, call, false, &mut ignored).await,
+                Ok(ingress) => enter(&ingress, sender, call, false, &mut ignored).await,
                 Err(error) => Err(error),
             };
             let reply = entered.and_then(|entered| match entered {
@@ -69,10 +75,15 @@ impl Gateway for IngressGateway {
     }
 
     fn stream(&self, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
+        self.stream_as(Sender::default(), call)
+    }
+
+    fn stream_as(&self, sender: Sender, call: GuestCall) -> BoxFuture<'static, Result<Pieces, Error>> {
         let ingress = self.ingress();
         Box::pin(async move {
             let (ingress, of_package) = (ingress?, wire::installation::split(&call.account).map(|_| call.clone()));
-            let (resolved, IngressResponse::Items(items)) = enter(&ingress, call, true, &mut vec![]).await? else {
+            let (resolved, IngressResponse::Items(items)) = enter(&ingress, sender, call, true, &mut vec![]).await?
+            else {
                 return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
             };
             Ok(match of_package {
@@ -201,12 +212,14 @@ fn while_authorized(ingress: Arc<IngressState>, call: GuestCall, items: Pieces) 
 
 async fn enter(
     ingress: &IngressState,
+    sender: Sender,
     call: GuestCall,
     is_stream: bool,
     ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let deadline = Instant::now() + time_for(Some(call.time));
     let (caller, operation) = authorize(ingress, &call).await?;
+    let caller = caller.with_sender(sender);
     let found = operation.released();
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = match is_stream {
@@ -216,18 +229,25 @@ async fn enter(
         return Err(reasons::BAD_BODY.refuse(why).at(&found.id));
     }
     let active = ingress.status.active_format();
+    let mut empty = EmptyFields::default();
     let (resolved, body) = match operation.select_text(&call.json, active) {
         Some(selected) => selected,
         None => {
             let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
+            let mut operation = operation.clone();
+            empty = ingress.screening(&caller, deadline, false).choose(&mut operation, &request).await?;
             operation.restrict_integers(&mut request, active);
-            *ignored = operation.unknown_fields(&request, Strictness::Lenient)?;
+            *ignored = operation.unknown_fields(&request, caller.strictness())?;
+            ignored.extend(empty.labelled());
             operation.select(request, active, false)?
         }
     };
     let request_id = request_id(&call.request_id, active);
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    let (response, failed_at) = ingress.enter_detailed(&resolved, request).await;
+    let (mut response, failed_at) = ingress.enter_detailed(&resolved, request).await;
+    if let Ok(IngressResponse::Reply(reply)) = &mut response {
+        empty.warn(&resolved, reply);
+    }
     Ok((resolved, response.map_err(|error| super::failed_at::for_guest(error, failed_at, active))?))
 }
 

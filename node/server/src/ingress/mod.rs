@@ -11,10 +11,12 @@ pub(crate) mod gateway;
 pub mod http;
 pub mod json;
 mod operation;
+mod recent;
 mod resolved;
 mod resolver;
 pub mod rpc;
 mod scopes;
+mod screening;
 mod shortcut;
 #[doc(hidden)]
 pub mod simulated;
@@ -37,6 +39,7 @@ use crate::system;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::FutureExt;
+use screening::Screening;
 use sdk::end_user::{self, Audience, UserEntry};
 use sdk::runtime::{RawItems, Taker};
 use std::future::poll_fn;
@@ -190,6 +193,7 @@ impl IngressState {
         let target = admitted.as_ref().ok().and_then(|_| self.catalogue.audit_target(&endpoint, &body));
         let restore_steps = self.catalogue.restore_steps.clone();
         let shortcut = self.catalogue.shortcut(&endpoint, active);
+        let screen = self.catalogue.screen(&endpoint, caller.sender()).map(|it| (it, self.catalogue.recent.clone()));
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, dispatcher, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
         async move {
@@ -202,6 +206,11 @@ impl IngressState {
             let runs_as = user_entry.as_ref().map_or(call.endpoint.kind, |entry| entry.internal.kind);
             let runs_as = if query.is_some() { Kind::Query } else { runs_as };
             let mut share = caller.admit(&call, runs_as).await?;
+            if let Some((screen, recent)) = screen {
+                let screening =
+                    Screening { recent: Some(&recent), ..Screening::of(&*dispatcher, &caller, active, deadline) };
+                (screen.admit)(&screening, caller.sender(), &call.endpoint, &call.body).await.map_err(at_endpoint)?;
+            }
             if let Some(detail) = system::audit_detail(&call, &restore_steps).map_err(at_endpoint)? {
                 interceptor::record(&dispatcher, &caller, active, &call, &detail);
             }

@@ -4,8 +4,10 @@
 use super::ResolvedEndpoint;
 use super::declared::Declared;
 use bytes::Bytes;
+use sdk::screen::Screen;
 use serde_json::Value;
 use std::sync::Arc;
+use wire::endpoint::property::Property;
 use wire::extension::Versions;
 use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Format, Kind};
@@ -16,6 +18,9 @@ pub(crate) struct Operation {
     released: Arc<ResolvedEndpoint>,
     /// The extensions, from the oldest to the newest.
     extensions: Vec<Arc<ResolvedEndpoint>>,
+    screen: Option<&'static Screen>,
+    /// If the extensions need an edition, they are not in `extensions` but in this operation.
+    with_edition: Option<Arc<Operation>>,
 }
 
 /// What reads the requests of an operation.
@@ -26,7 +31,15 @@ enum Requests {
 
 impl Operation {
     /// Compiles `released` and those endpoints of its service's `table` that extend it.
-    pub fn new(released: &Endpoint, table: &[Endpoint]) -> Operation {
+    pub fn new(released: &Endpoint, table: &[Endpoint], screen: Option<&'static Screen>) -> Operation {
+        let all = Operation::compile(released, table);
+        if !released.has(Property::NeedsEdition) {
+            return Operation { screen, ..all };
+        }
+        Operation { screen, with_edition: Some(Arc::new(all)), ..Operation::compile(released, &[]) }
+    }
+
+    fn compile(released: &Endpoint, table: &[Endpoint]) -> Operation {
         let resolve = |endpoint: &Endpoint| Arc::new(ResolvedEndpoint::of(endpoint.clone()));
         let mut extensions: Vec<_> =
             table.iter().filter(|other| other.extends == Some(released.name)).map(resolve).collect();
@@ -35,16 +48,38 @@ impl Operation {
             requests: Requests::BuiltIn(Versions::of(released, table)),
             released: resolve(released),
             extensions,
+            screen: None,
+            with_edition: None,
         }
     }
 
     /// Returns the operation for an endpoint of a package, which has one version.
     pub fn of_package(declared: Declared) -> Operation {
-        Operation { released: declared.resolved(), requests: Requests::Package(declared), extensions: vec![] }
+        Operation {
+            released: declared.resolved(),
+            requests: Requests::Package(declared),
+            extensions: vec![],
+            screen: None,
+            with_edition: None,
+        }
     }
 
     pub fn declared(&self) -> Option<&Declared> {
         if let Requests::Package(declared) = &self.requests { Some(declared) } else { None }
+    }
+
+    pub fn versions(&self) -> Option<&Versions> {
+        if let Requests::BuiltIn(versions) = &self.requests { Some(versions) } else { None }
+    }
+
+    /// Returns the service's screen, if the meaning of this request depends on an edition.
+    pub fn screen_for(&self, request: &Value) -> Option<&'static Screen> {
+        self.screen.filter(|screen| self.versions().is_some_and(|versions| !screen.is_plain(versions, request)))
+    }
+
+    /// Returns the operation that also has the extensions which need an edition.
+    pub fn with_all_extensions(self: &Arc<Self>) -> &Arc<Operation> {
+        self.with_edition.as_ref().unwrap_or(self)
     }
 
     pub fn released(&self) -> &Arc<ResolvedEndpoint> {
@@ -57,7 +92,8 @@ impl Operation {
     }
 
     pub fn extension(&self, name: &str) -> Option<&Arc<ResolvedEndpoint>> {
-        self.extensions.iter().find(|extension| extension.endpoint.name == name)
+        let all = self.with_edition.as_deref().unwrap_or(self);
+        all.extensions.iter().find(|extension| extension.endpoint.name == name)
     }
 
     /// Rounds the integers beyond 64 bits that cannot be kept exactly: those in typed fields and, before format 4, all

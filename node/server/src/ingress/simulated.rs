@@ -2,6 +2,7 @@
 //! quotas or clock.
 
 use super::resolver::Rights;
+use super::screening::Screening;
 use super::{Catalogue, Operation, ResolvedEndpoint, check_size, gateway, json};
 use crate::accounts::installations::{Installations, Route};
 use crate::accounts::{end_users, guest, scope};
@@ -9,6 +10,7 @@ use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::CallId;
 use sdk::end_user::{self, Audience, EndUser};
 use sdk::runtime::RawItems;
+use sdk::screen::Sender;
 use service_support_guest::gateway::Pieces;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,6 +32,7 @@ pub struct Request {
     /// The nesting depth: how many guests (users' functions or apps) are waiting for this call to return.
     pub depth: u32,
     pub strictness: Strictness,
+    pub sender: Sender,
     pub service: String,
     pub endpoint: String,
     pub json: String,
@@ -46,7 +49,17 @@ pub fn guest_request_id(request_id: &str) -> RequestId {
 
 /// Makes a call, and returns the JSON of its reply.
 pub async fn call(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Request) -> Result<String, Error> {
-    match enter(catalogue, dispatcher, request, false).await? {
+    call_and_report(catalogue, dispatcher, request, &mut vec![]).await
+}
+
+/// Works like [`call`], and also lists the fields that the call ignores.
+pub async fn call_and_report(
+    catalogue: &Catalogue,
+    dispatcher: &dyn Dispatch,
+    request: Request,
+    ignored: &mut Vec<String>,
+) -> Result<String, Error> {
+    match enter(catalogue, dispatcher, request, false, ignored).await? {
         (resolved, Answer::Reply(reply) | Answer::Stale(reply)) => resolved.printed(&reply),
         (_, Answer::Items(_)) => Err(reasons::PANICKED.refuse("expected a single reply, but got a stream")),
     }
@@ -54,7 +67,7 @@ pub async fn call(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Req
 
 /// Opens a stream, and returns its items as JSON.
 pub async fn stream(catalogue: &Catalogue, dispatcher: &dyn Dispatch, request: Request) -> Result<Pieces, Error> {
-    let (resolved, Answer::Items(items)) = enter(catalogue, dispatcher, request, true).await? else {
+    let (resolved, Answer::Items(items)) = enter(catalogue, dispatcher, request, true, &mut vec![]).await? else {
         return Err(reasons::PANICKED.refuse("expected a stream, but got a single reply"));
     };
     let next = |(resolved, mut items, taken): (Arc<ResolvedEndpoint>, RawItems, u64)| async move {
@@ -94,9 +107,10 @@ async fn enter(
     dispatcher: &dyn Dispatch,
     request: Request,
     is_stream: bool,
+    ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, Answer), Error> {
     let (route, operation) = resolve(catalogue, dispatcher, &request).await?;
-    let Request { account, scopes, user, depth, strictness, json, request_id, now, time, .. } = request;
+    let Request { account, scopes, user, depth, strictness, sender, json, request_id, now, time, .. } = request;
     let found = operation.released();
     let mut entry = catalogue.user_entry(&found.endpoint);
     match user.as_ref().filter(|_| operation.declared().is_none()) {
@@ -123,27 +137,49 @@ async fn enter(
         return Err(at_endpoint(reasons::BAD_BODY.refuse(why)));
     }
     let mut value = json::body(json.as_bytes()).map_err(at_endpoint)?;
+    let account = route.target().map_or_else(|| installation::host(&account).into(), |target| target.account.clone());
+    let screening = Screening {
+        dispatcher,
+        recent: None,
+        account: &account,
+        route: &route,
+        scopes: scopes.as_slice().into(),
+        active: ACTIVE,
+        deadline: now + time,
+        stale_ok: false,
+    };
+    let mut operation = operation.clone();
+    let empty = screening.choose(&mut operation, &value).await?;
     operation.restrict_integers(&mut value, ACTIVE);
-    operation.unknown_fields(&value, strictness)?;
+    *ignored = operation.unknown_fields(&value, if sender.is_strict() { Strictness::Strict } else { strictness })?;
+    ignored.extend(empty.labelled());
     let (resolved, body) = operation.select(value, ACTIVE, false)?;
     let endpoint = resolved.endpoint.clone();
+    route.allow(&scopes, &endpoint)?;
     check_size(&endpoint, body.len()).and_then(|()| endpoint.check(&body)).map_err(at_endpoint)?;
+    if let Some(screen) = catalogue.screen(&endpoint, &sender) {
+        (screen.admit)(&screening, &sender, &endpoint, &body).await.map_err(at_endpoint)?;
+    }
+    // Each version of an endpoint can have its own function for end users.
+    let entry = entry.and(catalogue.user_entry(&endpoint));
     let separate = user.as_ref().and_then(|user| CallId::end_user(user, &body, &request_id));
     let request_id = separate.map_or(request_id, RequestId::from);
-    let account = route.target().map_or_else(|| installation::host(&account).into(), |target| target.account.clone());
     let mut call =
         Call { account, endpoint, request_id, deadline: now + time, trace: Default::default(), body, stale_ok: false };
     call = route.confine(call)?;
     if guest::takes_context(&call.endpoint) {
         call = guest::add_context(call, route.scopes(scopes), depth, time, ACTIVE)?;
     }
-    let answer = match entry {
+    let mut answer = match entry {
         Some(entry) => {
             let user = user.unwrap_or_else(|| EndUser::default().token("root".into()));
             end_users::run(dispatcher, entry, user, call).await
         }
         None => dispatcher.call(call).await,
     };
+    if let Ok(Answer::Reply(reply)) = &mut answer {
+        empty.warn(&resolved, reply);
+    }
     let for_guest = |(error, failed_at)| super::failed_at::for_guest(error, failed_at, ACTIVE);
     Ok((resolved, answer.map_err(FailedAt::detach).map_err(for_guest).map_err(|error| found.identify(error))?))
 }

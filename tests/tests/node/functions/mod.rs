@@ -3,6 +3,7 @@
 mod actor_scripts;
 mod client;
 mod composition;
+mod editions;
 mod end_users;
 mod imports;
 mod instances;

@@ -6,6 +6,7 @@ use super::{headers, origin, query};
 use crate::accounts::Caller;
 use crate::deadline::{DEADLINE_GRACE, time_for};
 use crate::ingress::resolver::Address;
+use crate::ingress::screening::EmptyFields;
 use crate::ingress::{IngressResponse, IngressState, Operation, ResolvedEndpoint, too_late};
 use crate::request::IngressRequest;
 use axum::http::request::Parts;
@@ -121,6 +122,7 @@ impl Admitted {
         let refused = |error: &Error| ingress.calls.refused(&caller, &resolved.endpoint, error);
         ingress.authorize(&caller, &resolved.endpoint).inspect_err(refused)?;
         let admit = || {
+            let caller = caller.with_sender(headers::sender(&parts.headers)?);
             Ok(Admitted {
                 operation: Arc::clone(&operation),
                 request_id: headers::request_id(&parts.headers)?,
@@ -141,6 +143,16 @@ impl Admitted {
         Some(ParsedBody::Encoded(resolved, body))
     }
 
+    /// Lets the edition of the addressed data decide how the request is read. Call it before [`Admitted::check_fields`].
+    pub async fn apply_edition(&mut self, ingress: &IngressState, parsed: &ParsedBody) -> Result<EmptyFields, Error> {
+        let Some(request) = as_sent(&self.query, parsed).filter(|request| self.operation.screen_for(request).is_some())
+        else {
+            return Ok(EmptyFields::default());
+        };
+        let screening = ingress.screening(&self.caller, Instant::now() + self.time, self.stale_ok);
+        screening.choose(&mut self.operation, &request).await
+    }
+
     /// Checks the query and the body together for unknown fields, and returns those that are ignored instead of
     /// refused. It first rounds integers beyond 64 bits where the request does not support them, so call it before
     /// [`Admitted::prepare`].
@@ -148,14 +160,8 @@ impl Admitted {
         if let ParsedBody::Json(body) = parsed {
             self.operation.restrict_integers(body, self.active);
         }
-        let check = |request: &Value| self.operation.unknown_fields(request, self.strictness);
-        match (&self.query, &*parsed) {
-            (None, ParsedBody::Nothing) | (_, ParsedBody::Encoded(..)) => Ok(vec![]),
-            (Some(only), ParsedBody::Nothing) | (None, ParsedBody::Json(only) | ParsedBody::Form(only)) => check(only),
-            (Some(query), ParsedBody::Json(body) | ParsedBody::Form(body)) => {
-                check(&merge(query.clone(), body.clone()))
-            }
-        }
+        as_sent(&self.query, parsed)
+            .map_or(Ok(vec![]), |request| self.operation.unknown_fields(&request, self.strictness))
     }
 
     /// Chooses the endpoint's version and encodes the request for it. The call's time runs from `arrived`.
@@ -170,6 +176,19 @@ impl Admitted {
             }
         };
         Ok((resolved, IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok }))
+    }
+}
+
+/// Returns the fields of the query and the body before their coercion, unless there are none to check.
+fn as_sent<'a>(query: &'a Option<Value>, parsed: &'a ParsedBody) -> Option<Cow<'a, Value>> {
+    match (query, parsed) {
+        (None, ParsedBody::Nothing) | (_, ParsedBody::Encoded(..)) => None,
+        (Some(only), ParsedBody::Nothing) | (None, ParsedBody::Json(only) | ParsedBody::Form(only)) => {
+            Some(Cow::Borrowed(only))
+        }
+        (Some(query), ParsedBody::Json(body) | ParsedBody::Form(body)) => {
+            Some(Cow::Owned(merge(query.clone(), body.clone())))
+        }
     }
 }
 

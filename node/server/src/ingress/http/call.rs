@@ -87,7 +87,7 @@ pub(super) async fn plain(
     guard: Option<&ConnectionGuard>,
 ) -> Result<Response, Error> {
     let arrived = Instant::now();
-    let admitted = Admitted::check_from(ingress, parts, peer, called).await?;
+    let mut admitted = Admitted::check_from(ingress, parts, peer, called).await?;
     let mut arriving = ingress.gate.arriving();
     let newest = admitted.operation.newest();
     let mut parsed = match parts.method {
@@ -98,7 +98,8 @@ pub(super) async fn plain(
     };
     let (caller, operation) = (admitted.caller.clone(), admitted.operation.clone());
     let refused = |error: &Error| ingress.refused(&caller, &operation, error);
-    let ignored = admitted.check_fields(&mut parsed).inspect_err(refused)?;
+    let empty = admitted.apply_edition(ingress, &parsed).await.inspect_err(refused)?;
+    let mut ignored = admitted.check_fields(&mut parsed).inspect_err(refused)?;
     let is_stream = operation.newest().endpoint.kind == Kind::Stream;
     let opening = is_stream.then(|| OpeningTime::now(ingress));
     let prepared = admitted.prepare(parsed, arrived).inspect_err(refused);
@@ -106,12 +107,16 @@ pub(super) async fn plain(
     let (response, failed_at) = match prepared {
         Ok((resolved, request)) => {
             let has_id = request.request_id != RequestId::None;
-            let (answer, failed_at) = run_detailed(ingress, &resolved, request).await;
+            let (mut answer, failed_at) = run_detailed(ingress, &resolved, request).await;
+            if let Ok(IngressResponse::Reply(reply)) = &mut answer {
+                empty.warn(&resolved, reply);
+            }
             (answer.and_then(|answer| respond(&resolved, answer, has_id, guard)), failed_at)
         }
         Err(error) => (Err(error), FailedAt::default()),
     };
     let mut response = response.unwrap_or_else(|error| reply::detailed_error(&error, &failed_at));
+    ignored.extend(empty.0);
     // Error responses list the ignored fields too, because such a field is often the cause.
     headers::set_ignored_fields(response.headers_mut(), &ignored);
     let date = opening.and_then(|opening| http_date(opening.get(ingress)?));

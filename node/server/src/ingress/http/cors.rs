@@ -15,7 +15,7 @@ const HEADERS: HeaderValue = HeaderValue::from_static(
     "Accept, Content-Type, Content-Length, Accept-Encoding, X-CSRF-Token, Authorization, Micro-Namespace, \
      Content-Encoding, Idempotency-Key, Commons-Timeout-Ms, Commons-Stale-Ok, Commons-Strict, traceparent, tracestate, \
      baggage, Range, If-Range, If-Match, If-None-Match, Upload-Offset, Upload-Complete, \
-     MCP-Protocol-Version, Mcp-Method, Mcp-Name, Mcp-Session-Id, Last-Event-ID",
+     MCP-Protocol-Version, Mcp-Method, Mcp-Name, Mcp-Session-Id, Last-Event-ID, Commons-Edition, Commons-Release",
 );
 /// The response headers that pages may read.
 const EXPOSED: HeaderValue = HeaderValue::from_static(

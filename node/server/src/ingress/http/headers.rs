@@ -3,6 +3,7 @@
 use crate::ingress::check_request_id;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use sdk::screen::Sender;
 use std::borrow::Cow;
 use std::time::Duration;
 use wire::endpoint::property::Property;
@@ -20,6 +21,10 @@ const STALE_OK: HeaderName = HeaderName::from_static("commons-stale-ok");
 const STALE: HeaderName = HeaderName::from_static("commons-stale");
 /// Asks the node to refuse every unknown field.
 const STRICT: HeaderName = HeaderName::from_static("commons-strict");
+/// The edition of the page or the program that calls.
+pub const EDITION: HeaderName = HeaderName::from_static("commons-edition");
+/// The release of the page that calls, percent-encoded.
+const RELEASE: HeaderName = HeaderName::from_static("commons-release");
 /// Lists the fields of the request that the endpoint does not have.
 pub const IGNORED_FIELDS: HeaderName = HeaderName::from_static("commons-ignored-fields");
 /// The size limit of the `IGNORED_FIELDS` header's value. By default nginx answers 502 if the headers of a response
@@ -72,6 +77,16 @@ pub fn stale_ok(headers: &HeaderMap) -> Result<bool, Error> {
 /// Returns whether the caller asks for strict mode.
 pub fn strict(headers: &HeaderMap) -> Result<bool, Error> {
     flag(headers.get(STRICT), "Commons-Strict")
+}
+
+/// Returns the edition and the release that the caller states.
+pub fn sender(headers: &HeaderMap) -> Result<Sender, Error> {
+    let text =
+        |name| headers.get(name).map(|value| percent_encoding::percent_decode(value.as_bytes()).decode_utf8_lossy());
+    let refuse = |why: &str| wire::edition::BAD_EDITION.refuse(why);
+    let edition = text(EDITION).map(|text| text.trim().parse::<wire::Edition>()).transpose().map_err(refuse)?;
+    Sender::parse(edition.unwrap_or_default().year(), &text(RELEASE).unwrap_or_default())
+        .map_err(|error| refuse(&error.detail))
 }
 
 fn flag(value: Option<&HeaderValue>, name: &str) -> Result<bool, Error> {

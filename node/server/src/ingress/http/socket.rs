@@ -108,12 +108,13 @@ async fn run_call<S: AsyncRead + AsyncWrite + Unpin>(
         }
     };
     let arrived = std::time::Instant::now();
-    let admitted = admitted?;
+    let mut admitted = admitted?;
     let id = admitted.operation.released().id.clone();
     let at_endpoint = |error: Error| error.at(&id);
     permit.grow(text.len()).map_err(at_endpoint)?;
     let mut parsed: ParsedBody = body::parse(&text).map_err(at_endpoint)?;
     drop(text);
+    admitted.apply_edition(ingress, &parsed).await?;
     // The response headers have been sent and every text frame is an item, so ignored fields cannot be reported.
     admitted.check_fields(&mut parsed)?;
     let (resolved, ingress_request) = admitted.prepare(parsed, arrived)?;

@@ -214,46 +214,58 @@ impl Connection {
         }
         let time_limit = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
         let is_built_in = self.ingress.catalogue.address(&call.service, &call.endpoint).is_none();
-        let arrived = Arrived { call, trace: frame.trace, deadline: self.last_received + time_for(time_limit) };
+        let deadline = self.last_received + time_for(time_limit);
+        let arrived = Arrived { call, trace: frame.trace, deadline, is_screened: false };
         let started = match is_built_in {
             true => self.dispatch(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
-            false => self.resolve(frame.stream, arrived),
+            false => self.resolve(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
         };
         started.unwrap_or_else(|error| self.fail(frame.stream, error));
         Ok(())
     }
 
-    /// Looks up an installation in a step of its own, so that the connection's other calls do not wait.
-    fn resolve(&mut self, stream: u64, arrived: Arrived) -> Result<(), Error> {
+    /// Looks up an installation or an edition in a step of its own, so that the connection's other calls do not wait.
+    fn resolve(
+        &mut self,
+        stream: u64,
+        mut arrived: Arrived,
+        caller: Caller,
+        unscreened: Option<Arc<Operation>>,
+        flow: Flow,
+    ) -> Result<(), Error> {
         let (codec, bytes) = request::codec_and_size(&arrived.call);
         self.check_room(bytes).map_err(|error| error.at("v1"))?;
         let (times_out_at, trace) = (Some(arrived.deadline + DEADLINE_GRACE), arrived.trace);
-        let (ingress, caller) = (self.ingress.clone(), self.caller.clone());
+        let ingress = self.ingress.clone();
         let resolving = async move {
-            let address = ingress.catalogue.address(&arrived.call.service, &arrived.call.endpoint);
-            let found = ingress.resolve(&caller, address.expect("the name is not a built-in one")).await;
-            match found {
+            match request::resolve(&ingress, &mut arrived, caller, unscreened).await {
                 Ok((caller, operation)) => (stream, Done::Resolved(Box::new((arrived, caller, operation)))),
                 Err(error) => (stream, Done::Answered(Err(error))),
             }
         };
         let (abort, resolved) = (self.start(resolving.boxed()), declared::resolved("v1".into(), false));
-        self.table.insert(stream, Live { resolved, codec, times_out_at, flow: Flow::default(), abort, bytes, trace });
+        self.table.insert(stream, Live { resolved, codec, times_out_at, flow, abort, bytes, trace });
         Ok(())
     }
 
-    /// Validates and starts a call. `operation` is the resolver's result, if the call addresses an installation.
+    /// Validates and starts a call. `operation` is the result of a lookup, if the call has needed one.
     fn dispatch(
         &mut self,
         stream: u64,
         arrived: Arrived,
         caller: Caller,
-        operation: Option<&Operation>,
+        operation: Option<&Arc<Operation>>,
         flow: Flow,
     ) -> Result<(), Error> {
         let (codec, sent) = request::codec_and_size(&arrived.call);
         let (resolved, request) =
-            request::prepare(&self.ingress, arrived, caller, operation, || self.check_room(sent))?;
+            match request::prepare(&self.ingress, arrived, caller, operation, || self.check_room(sent))? {
+                request::Prepared::Ready(resolved, request) => (resolved, request),
+                request::Prepared::Unscreened(call) => {
+                    let (arrived, caller, operation) = *call;
+                    return self.resolve(stream, arrived, caller, Some(operation), flow);
+                }
+            };
         let (bytes, times_out_at) = (request.body.len(), Some(request.deadline + DEADLINE_GRACE));
         let trace = self.ingress.calls.context_for(request.trace);
         let enter = || {

@@ -22,11 +22,13 @@ pub struct Arrived {
     pub call: Call,
     pub trace: Trace,
     pub deadline: Instant,
+    /// Whether the edition of the addressed data has been applied.
+    pub is_screened: bool,
 }
 
 /// The result of a step.
 pub enum Done {
-    /// The installation that a call addresses has been found.
+    /// The operation that reads a call has been found.
     Resolved(Box<(Arrived, Caller, Arc<Operation>)>),
     Answered(Result<IngressResponse, Error>),
     /// The next item or the end of a stream, together with the stream to continue from.

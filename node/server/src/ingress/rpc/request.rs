@@ -17,14 +17,39 @@ pub fn codec_and_size(call: &Call) -> (Codec, usize) {
     }
 }
 
-/// `found` is the operation of a call that addresses an installation. `check_room` is asked before the body is parsed.
+#[expect(clippy::large_enum_variant, reason = "nearly every call is ready, and must not pay for an allocation")]
+pub enum Prepared {
+    Ready(Arc<ResolvedEndpoint>, IngressRequest),
+    /// The meaning of the request depends on an edition, which must be looked up.
+    Unscreened(Box<(Arrived, Caller, Arc<Operation>)>),
+}
+
+/// Finds the operation that reads a call, if that takes a lookup: of its installation, or else of an edition.
+pub async fn resolve(
+    ingress: &IngressState,
+    arrived: &mut Arrived,
+    caller: Caller,
+    unscreened: Option<Arc<Operation>>,
+) -> Result<(Caller, Arc<Operation>), Error> {
+    let call = &arrived.call;
+    let (Some(mut operation), Body::Json(text)) = (unscreened, &call.body) else {
+        let address = ingress.catalogue.address(&call.service, &call.endpoint);
+        return ingress.resolve(&caller, address.expect("the name is not a built-in one")).await;
+    };
+    let request = json::body(&text.0)?;
+    ingress.screening(&caller, arrived.deadline, call.stale_ok).choose(&mut operation, &request).await?;
+    arrived.is_screened = true;
+    Ok((caller, operation))
+}
+
+/// `found` is the result of [`resolve`], if the call has needed that. `check_room` is asked before the body is parsed.
 pub fn prepare(
     ingress: &IngressState,
-    Arrived { call, trace, deadline }: Arrived,
+    Arrived { call, trace, deadline, is_screened }: Arrived,
     caller: Caller,
-    found: Option<&Operation>,
+    found: Option<&Arc<Operation>>,
     check_room: impl FnOnce() -> Result<(), Error>,
-) -> Result<(Arc<ResolvedEndpoint>, IngressRequest), Error> {
+) -> Result<Prepared, Error> {
     let resolved = match found {
         Some(operation) => operation.extension(&call.endpoint).unwrap_or(operation.released()),
         None => ingress.catalogue.find_any_version(&call.service, &call.endpoint)?,
@@ -33,7 +58,7 @@ pub fn prepare(
     if let RequestId::Caller(id) = &call.request_id {
         check_request_id(id).map_err(at_endpoint)?;
     }
-    let operation = || found.unwrap_or_else(|| ingress.catalogue.operation(resolved).as_ref());
+    let operation = || found.unwrap_or_else(|| ingress.catalogue.operation(resolved));
     let (sent, max) = match codec_and_size(&call) {
         (Codec::Binary, sent) => (sent, resolved.endpoint.body_bytes_max),
         (Codec::Json, sent) => (sent, text_bytes_max(&operation().newest().endpoint)),
@@ -53,11 +78,18 @@ pub fn prepare(
                 reasons::OTHER_SCHEMA.refuse("this node has another version of the types: send JSON"),
             ));
         }
-        Body::Json(text) => {
+        Body::Json(ref text) => {
             // As over HTTP, a missing scope is reported before any error in the request's fields.
             ingress.authorize(&caller, &resolved.endpoint)?;
             let (mut request, active) = (json::body(&text.0).map_err(at_endpoint)?, ingress.status.active_format());
-            let operation = operation();
+            let mut operation = operation();
+            if resolved.endpoint.extends.is_some() {
+                // Only a typed client names an extension, and its JSON spells out the fields that it has not set.
+                operation = operation.with_all_extensions();
+            } else if !is_screened && operation.screen_for(&request).is_some() {
+                let arrived = Arrived { call, trace, deadline, is_screened };
+                return Ok(Prepared::Unscreened(Box::new((arrived, caller, operation.clone()))));
+            }
             operation.restrict_integers(&mut request, active);
             // A reply frame has no place for the names of ignored fields.
             operation.unknown_fields(&request, caller.strictness())?;
@@ -67,7 +99,7 @@ pub fn prepare(
             }
         }
     };
-    Ok((
+    Ok(Prepared::Ready(
         resolved,
         IngressRequest { caller, request_id: call.request_id, deadline, trace, body, stale_ok: call.stale_ok },
     ))

@@ -189,15 +189,16 @@ impl Tool<'_> {
         strictness: Strictness,
         ignored: &mut Vec<String>,
     ) -> Result<Value, Error> {
-        let admitted = Admitted::named(ingress, parts, &self.service.name, &self.described.name).await?;
+        let mut admitted = Admitted::named(ingress, parts, &self.service.name, &self.described.name).await?;
         let id = self.take_request_id(&mut arguments);
         let undeclared = self.built_in.is_none().then(|| unknown_fields(&outline(&self.described.request), &arguments));
         let mut parsed = if arguments.is_null() { ParsedBody::Nothing } else { ParsedBody::Json(arguments) };
+        let empty = admitted.apply_edition(ingress, &parsed).await?;
         let unknown = undeclared.map_or_else(|| admitted.check_fields(&mut parsed), Ok)?;
         if strictness == Strictness::Strict && !unknown.is_empty() {
             return Err(unknown_arguments(&unknown.join(", ")));
         }
-        *ignored = unknown;
+        *ignored = unknown.into_iter().chain(empty.labelled()).collect();
         let (resolved, mut request) = admitted.prepare(parsed, Instant::now())?;
         if let Some(id) = id.as_ref().map(|id| id.as_str().unwrap_or_default()) {
             check_request_id(id)?;

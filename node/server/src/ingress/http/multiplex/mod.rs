@@ -3,7 +3,7 @@
 //!
 //! | from | frame | meaning |
 //! |---|---|---|
-//! | client | `{id, open: "db/Watch", request, token, timeout_ms}` | Opens a stream. Each `id` is larger than the last |
+//! | client | `{id, open: "db/Watch", request, token, timeout_ms, edition}` | Opens a stream. Each `id` is larger than the last |
 //! | client | `{id, took: N}` | The application has received N more items |
 //! | client | `{id, close: true}` | Ends the stream |
 //! | node | `{id, live: true, time, ignored_fields}` | The stream is live. `time` is the node's time just before it opened the stream |
@@ -54,6 +54,7 @@ struct Frame {
     request: Option<Value>,
     token: Option<String>,
     timeout_ms: Option<u64>,
+    edition: Option<i32>,
     took: Option<usize>,
     #[serde(default)]
     close: bool,
@@ -151,8 +152,8 @@ impl Connection {
             _ => return Ok(None),
         };
         match frame {
-            Frame { id, open: Some(path), request, token, timeout_ms, took: None, close: false } => {
-                return self.open(id, Opening { path, request, token, timeout_ms });
+            Frame { id, open: Some(path), request, token, timeout_ms, edition, took: None, close: false } => {
+                return self.open(id, Opening { path, request, token, timeout_ms, edition });
             }
             Frame { id, open: None, took: Some(count), close: false, .. } => self.record_taken(id, count)?,
             Frame { id, open: None, took: None, close: true, .. } => drop(self.streams.remove(&id)),

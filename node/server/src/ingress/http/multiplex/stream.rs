@@ -29,6 +29,7 @@ pub struct Opening {
     pub request: Option<Value>,
     pub token: Option<String>,
     pub timeout_ms: Option<u64>,
+    pub edition: Option<i32>,
 }
 
 /// What a stream reports to its connection.
@@ -77,6 +78,9 @@ fn set_headers(parts: &mut Parts, opening: &Opening) -> Result<(), Error> {
     if let Some(ms) = opening.timeout_ms {
         parts.headers.insert(headers::TIMEOUT, ms.into());
     }
+    if let Some(year) = opening.edition {
+        parts.headers.insert(headers::EDITION, year.into());
+    }
     // A request id in the handshake would be shared by all streams.
     parts.headers.remove(headers::IDEMPOTENCY_KEY);
     Ok(())
@@ -91,7 +95,7 @@ async fn forward(
 ) -> Result<(), Error> {
     let (arrived, opening) = (Instant::now(), call::OpeningTime::now(ingress));
     let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
-    let admitted = Admitted::named(ingress, parts, service, endpoint).await?;
+    let mut admitted = Admitted::named(ingress, parts, service, endpoint).await?;
     let released = admitted.operation.released().clone();
     let at_endpoint = |error: Error| error.at(&released.id);
     let no_stream =
@@ -100,7 +104,8 @@ async fn forward(
         return Err(no_stream());
     }
     let mut parsed = request.map_or(ParsedBody::Nothing, ParsedBody::Json);
-    let ignored = admitted.check_fields(&mut parsed)?;
+    let empty = admitted.apply_edition(ingress, &parsed).await?;
+    let ignored = [admitted.check_fields(&mut parsed)?, empty.0].concat();
     let (resolved, request) = admitted.prepare(parsed, arrived)?;
     let IngressResponse::Items(mut items) = admitted::run(ingress, &resolved, request).await? else {
         return Err(no_stream());

@@ -1,0 +1,155 @@
+//! Tests what the editions of databases, pages and code mean for their calls.
+
+use super::{TIMEOUT, node};
+use anyhow::Result;
+use serde_json::{Value, json};
+use tests::http::Http;
+use tests::{Setup, Verb, cli, wait};
+
+const RELAY: &str = "export default ({ body }) => commons.call(...body.call).catch(({ reason }) => ({ reason }))";
+
+async fn must(http: &Http, path: &str, request: Value) -> Result<Value> {
+    http.call(&format!("/v1/{path}"), &request).await?.done()
+}
+
+async fn create_database(http: &Http, database: &str, edition: i32) -> Result<()> {
+    must(http, "db/SetSchema", json!({"database": database, "edition": edition, "tables": {"t": {}, "u": {}}})).await?;
+    must(http, "db/Create", json!({"table": format!("{database}/t"), "id": "a", "record": {"n": 1}})).await.map(drop)
+}
+
+async fn admit(http: &Http, release: &str) -> Result<Value> {
+    must(http, "db/Convert", json!({"table": "new/t", "step": "admit", "release": release})).await
+}
+
+#[tokio::test]
+async fn the_edition_of_a_database_governs_every_json_caller() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--mcp=db").start().await?;
+    let (http, rpc) = (node.caller(), node.client().await?);
+    create_database(&http, "old", 2026).await?;
+    create_database(&http, "new", 2027).await?;
+    http.deploy("relay", RELAY, json!({})).await?;
+    for (endpoint, mut request, field, reason) in [
+        ("Read", json!({"id": ""}), "id", "bad_id"),
+        ("Read", json!({"id": null}), "id", "bad_id"),
+        ("Count", json!({"colour": 1}), "colour", "unknown_field"),
+        ("Update", json!({"id": "a", "record": {"n": 1}, "if_version": null}), "if_version", "bad_field"),
+        ("Create", json!({"record": {"n": 1}, "returning": {}}), "returning", "bad_body"),
+    ] {
+        for table in ["old/t", "new/t"] {
+            request["table"] = table.into();
+            let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;
+            let tool = json!({"name": format!("db_{endpoint}"), "arguments": request});
+            let tool = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": tool});
+            let command = cli::call(&node, ["db", endpoint, &request.to_string(), "-o", "json"])?;
+            for answer in [
+                reply.text(),
+                format!("{:?}", rpc.call_json("db", endpoint, &request).await),
+                http.call("/mcp", &tool).await?.text(),
+                http.invoke("relay", json!({"call": ["db", endpoint, request]})).await?.to_string(),
+                format!("{}{}", command.out, command.err),
+            ] {
+                assert_eq!(answer.contains(reason), table == "new/t", "{request}: {answer}");
+            }
+            if table == "old/t" {
+                assert_eq!((reply.code, reply.header("commons-ignored-fields")), (200, Some(field)));
+                assert!(command.code == Some(0) && command.err.contains(field), "{}", command.err);
+            }
+        }
+    }
+    let page = must(&http, "db/Read", json!({"table": "old/t", "id": ""})).await?;
+    assert_eq!(page["warnings"], json!(["id: it is null or empty, so the call runs without it"]));
+    assert_eq!(http.get("/v1/db/Read?table=new/t&id=").await?.json()?["reason"], "bad_id");
+    // A condition that is given as a flag is never dropped.
+    let delete = |table| cli::call(&node, ["db", "Delete", "--table", table, "--id", "a", "--where", "n == 1"]);
+    assert!(delete("old/t")?.err.contains("need a database of edition 2027"));
+    assert_eq!(delete("new/t")?.code, Some(0));
+
+    let owner = http.new_account("acme").await?;
+    let weak = http.new_token("acme", &["db"]).await?;
+    for (caller, edition, topic, code) in [
+        (&weak, 2026, "a", 200),
+        (&weak, 2027, "b", 403),
+        (&weak, 2027, "a", 200),
+        (&weak, 0, "b", 403),
+        (&owner, 0, "b", 200),
+    ] {
+        let schema = json!({"database": "shop", "edition": edition, "tables": {"t": {"topic": topic}}});
+        assert_eq!(caller.call("/v1/db/SetSchema", &schema).await?.code, code, "{schema}");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn pages_and_code_of_the_edition_are_strict_and_carry_their_release() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    create_database(&http, "new", 2027).await?;
+    admit(&http, "shop/2").await?;
+    admit(&http, "other/9").await?;
+    http.deploy("lenient", RELAY, json!({})).await?;
+    http.deploy("strict", RELAY, json!({"edition": 2027, "release": "shop/1"})).await?;
+    let write = json!({"table": "New/T", "record": {"n": 3}});
+    let headers = [("Commons-Edition", "2027"), ("Commons-Release", "shop%2F1")];
+    for (service, endpoint, request, reason) in [
+        ("cache", "Set", json!({"key": "k", "value": "v", "colour": 1}), Some("unknown_field")),
+        ("db", "Create", json!({"table": "t", "record": {"n": 1}}), Some("bad_table")),
+        ("db", "Count", json!({}), Some("bad_table")),
+        ("db", "Create", write.clone(), Some("outdated_release")),
+        ("db", "Create", json!({"table": "new/t", "record": {"n": 3}, "returning": true}), Some("outdated_release")),
+        ("db", "Transact", json!({"database": "new", "writes": [write]}), Some("outdated_release")),
+        ("db", "Create", json!({"table": "new/u", "record": {"n": 3}}), None),
+        ("db", "Read", json!({"table": "new/t"}), None),
+    ] {
+        let call = json!({"call": [service, endpoint, request]});
+        let page =
+            http.send("POST", &format!("/v1/{service}/{endpoint}"), &headers, request.to_string().as_bytes()).await?;
+        assert_eq!(page.json()?["reason"].as_str(), reason, "{call}");
+        assert_eq!(http.invoke("strict", call.clone()).await?["reason"].as_str(), reason, "{call}");
+        assert_eq!(http.invoke("lenient", call.clone()).await?["reason"].as_str(), None, "{call}");
+    }
+
+    let source = "export class Writer {
+        write() { this.call('db', 'Create', { table: 'new/t', record: { n: 3 } }, { reply: 'ended' }); }
+        ended({ error }) { this.state.reason = error?.reason ?? 'none'; }
+        reason() { return this.state.reason; } }";
+    must(&http, "actor/Deploy", json!({"source": source, "edition": 2027, "release": "shop/1"})).await?;
+    let actor = |method: &str| must(&http, "actor/Call", json!({"class": "Writer", "key": "a", "method": method}));
+    actor("write").await?;
+    let reason = async || Ok(actor("reason").await?["result"].as_str().map(String::from));
+    assert_eq!(wait::until("the actor's call", TIMEOUT, reason).await?, "outdated_release");
+
+    admit(&http, "shop/1").await?;
+    assert!(http.invoke("strict", json!({"call": ["db", "Create", write]})).await?["id"].is_string());
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_pinned_run_of_an_older_release_fails_and_continues_after_its_upgrade() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    create_database(&http, "new", 2027).await?;
+    let source = "export const price = workflow(async (flow) => {
+        await flow.waitFor('go');
+        const save = () => commons.db.update({ table: 'new/t', id: 'a', record: { n: PRICE } });
+        await flow.step('save', save, { retries: 1 });
+    }, { pinned: true })";
+    let deploy = |price: &str, release: &str| {
+        let request = json!({"source": source.replace("PRICE", price), "edition": 2027, "release": release});
+        must(&http, "workflow/Deploy", request)
+    };
+    let run = json!({"name": "price", "id": "a"});
+    let ended = async || {
+        let reply = must(&http, "workflow/Status", run.clone()).await?;
+        Ok(reply["status"].as_str().filter(|status| *status != "running").map(String::from))
+    };
+    deploy("3", "shop/0").await?;
+    must(&http, "workflow/Start", run.clone()).await?;
+    deploy("300", "shop/1").await?;
+    admit(&http, "shop/1").await?;
+    must(&http, "workflow/Signal", json!({"name": "price", "id": "a", "signal": "go"})).await?;
+    assert_eq!(wait::until("the old code", TIMEOUT, &ended).await?, "failed");
+    must(&http, "workflow/Retry", json!({"name": "price", "id": "a", "upgrade": true})).await?;
+    assert_eq!(wait::until("the new code", TIMEOUT, &ended).await?, "completed");
+    assert_eq!(must(&http, "db/Read", json!({"table": "new/t"})).await?["records"][0]["n"], 300);
+    node.check_no_panic()
+}
