@@ -188,6 +188,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     }
 
     since(Format::V7) {
+        [RestoreStep] internal reads Handler ListOrphans(ListOrphansRequest) -> Orphans;
         [Grantable, ChangesDefinitions]
         Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
         internal Query ReadTerms(ReadTermsRequest) -> Terms, key(of_database, "database");

@@ -5,6 +5,7 @@ mod accounts;
 pub(super) mod entity_keys;
 mod import;
 pub(super) mod internal;
+pub(super) mod internal_erasure;
 pub(super) mod internal_oidc;
 pub(super) mod internal_sign_in;
 mod mails;
@@ -26,10 +27,12 @@ pub use templates::*;
 
 use entity_keys::{of_id, of_token};
 use internal::*;
+use internal_erasure::*;
 use internal_oidc::*;
 use internal_sign_in::*;
 use sdk::public::Served;
 use sdk::{EndUser, Format};
+use service_support_common::user_tables::SETTINGS;
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
@@ -41,7 +44,7 @@ endpoints! { user [BuiltIn, SignsIn]:
     [Grantable] Gather List(ListRequest) -> ListResponse, page(users: Account, 25..1000, offset);
     [Grantable, RestoreStep]
     Command Suspend(SuspendRequest) -> Done, key(|r: &SuspendRequest| of_id(&r.user_id), "user_id");
-    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable, NeverEmpty("id")] reads Stream Events(EventsRequest) -> EventsResponse;
 
     [Grantable] sensitive Handler UpdatePassword(UpdatePasswordRequest) -> Done;
     [Grantable, RevealsCredentials] sensitive Handler Login(LoginRequest) -> LoginResponse;
@@ -71,7 +74,7 @@ endpoints! { user [BuiltIn, SignsIn]:
     [Grantable, RevealsCredentials]
     sensitive Command VerifyToken(VerifyTokenRequest) -> VerifyTokenResponse, key(|r: &VerifyTokenRequest| of_token(&r.token), "the token's user");
     // This is a command because the mails hold reset codes, which a read-only token must not get.
-    [Grantable, RevealsCredentials]
+    [Grantable, RevealsCredentials, NeverEmpty("to")]
     sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
 
     since(Format::V4) {
@@ -168,10 +171,15 @@ endpoints! { user [BuiltIn, SignsIn]:
         internal Command DeriveIds(DeriveIdsRequest) -> DerivedIds, key(|_| SETTINGS.into(), "the settings");
         internal settles Command InsertImported(InsertImportedRequest) -> Verdict, key(|r: &InsertImportedRequest| of_id(&r.id), "id");
     }
+    since(Format::V7) {
+        internal frees Command ListFollowers(ListFollowersRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+        internal frees Command FollowersListed(FollowersListedRequest) -> Done, key(|r: &FollowersListedRequest| r.attempt.key.clone(), "the user");
+        internal frees Command RetryErasure(RetryErasureRequest) -> Done, key(|r: &RetryErasureRequest| r.attempt.key.clone(), "the user");
+        internal frees Command CheckRecord(CheckRecordRequest) -> Done, key(|r: &CheckRecordRequest| of_id(&r.id), "id");
+    }
 }
 
 const OUTBOX: &str = "outbox";
-const SETTINGS: &str = "settings";
 
 /// A required field is empty. The detail names it.
 pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
@@ -185,7 +193,8 @@ pub const BAD_HASH: Reason = Reason::bad_request("bad_hash");
 pub const ID_TAKEN: Reason = Reason::bad_request("id_taken");
 pub const EMAIL_TAKEN: Reason = Reason::bad_request("email_taken");
 pub const USERNAME_TAKEN: Reason = Reason::bad_request("username_taken");
-/// Another call is changing this user's email address or username. Try again.
+/// Another call is changing this user's email address or username, or the records of the id's last user are still being
+/// deleted. Try again.
 pub const IN_FLIGHT: Reason = Reason::conflict("in_flight");
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The password is wrong or there is no such user. The error does not say which.

@@ -2,7 +2,7 @@
 
 use super::reservations::{Change, Pending, UserNames, abandon, apply, begin};
 use super::users::{self, ACCOUNT, BY_ID, named, names_of, need, now_secs, save};
-use super::{email, imported, keys, passwords, sessions, unlinking};
+use super::{email, erasure, imported, keys, passwords, sessions, unlinking};
 use crate::api::{internal::*, internal_oidc::InsertVerifiedRequest, internal_sign_in::*, *};
 use sdk::names;
 use sdk::prelude::*;
@@ -123,6 +123,7 @@ pub fn remove(tx: &mut Tx) -> Result<Done> {
         tx.send(UserDeletedRequest { id: account.id.clone() })?.or_parked();
     }
     imported::delete_rows(tx)?;
+    erasure::begin(tx, &account.id)?;
     changes::publish(tx, Event::Delete, &account)?;
     Ok(Done {})
 }

@@ -5,8 +5,10 @@ mod accounts;
 pub mod credentials;
 pub mod email;
 mod end_users;
+mod erasure;
 pub mod examples;
 mod export;
+mod followers;
 mod guests;
 pub mod hashes;
 mod identity_rows;
@@ -112,7 +114,8 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .command(passwords::store)
         .audited(|req: SetPasswordRequest| Some(format!("user={}", req.user_id)))
         .audited(|req: ExportPasswordsRequest| Some(format!("users={}", req.ids.len())));
-    examples::add(optional_refusals(sign_in_refusals(refusals(end_users::open(internal(service))))))
+    let service = end_users::open(followers::register(internal(service)));
+    examples::add(optional_refusals(sign_in_refusals(refusals(service))))
 }
 
 fn rows(service: Service) -> Service {

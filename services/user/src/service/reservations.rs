@@ -5,7 +5,7 @@
 //! same pair cannot each hold one half and both fail.
 
 use super::users::{self, ACCOUNT, GUEST_TIMER, names_of, need, save};
-use super::{credentials, email, identity_rows, imported, keys, proof_state, sessions, tokens};
+use super::{credentials, email, erasure, identity_rows, imported, keys, proof_state, sessions, tokens};
 use crate::api::*;
 use sdk::names::{self, Claimed, Names};
 use sdk::prelude::*;
@@ -96,6 +96,7 @@ pub fn begin(tx: &mut Tx, pending: Pending) -> Result<()> {
     if tx.get(&PENDING)?.is_some() {
         return Err(IN_FLIGHT.because("another call is setting this user's email or username").retry_after_ms(100));
     }
+    erasure::check_finished(tx)?;
     tx.put(&PENDING, &pending)?;
     advance(tx, pending)
 }

@@ -1,4 +1,4 @@
-//! The internal requests with which `commons restore --table` replaces a table with its restored copy.
+//! The internal requests with which `commons restore` replaces a table with its restored copy, and checks a database.
 
 use super::*;
 
@@ -18,5 +18,30 @@ api_types! {
         /// The new name.
         #[schemars(transform = NAMED.on())]
         pub to: String,
+    }
+
+    /// Lists the records of a table of users whose users are gone.
+    pub struct ListOrphansRequest {
+        /// The name of the database.
+        #[schemars(transform = DATABASE.on())]
+        pub database: String,
+        /// The normalised name of the table, without that of the database.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+        /// The time to which the database has been restored.
+        pub point: wire::Rfc3339,
+        /// The cursor of the previous page.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+    }
+
+    /// A page of `ListOrphans`. It can be empty although more pages follow.
+    pub struct Orphans {
+        /// The ids that no user has.
+        pub ids: Vec<String>,
+        /// The ids whose users have signed up after the restore point.
+        pub reused: Vec<String>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
     }
 }

@@ -3,7 +3,7 @@
 use super::catalog::{self, DATABASE, INCARNATION, RESTORE};
 use super::conversion::hold::Hold;
 use super::tombstones::{self, Replaced};
-use super::{deletion, deletion_rows, events, migrations, misfits, schema_change};
+use super::{deletion, deletion_rows, events, migrations, misfits, schema_change, user_tables};
 use crate::api::{inner, *};
 use crate::service::index::FieldIndex;
 use crate::service::record::stored;
@@ -132,6 +132,7 @@ pub fn finish_restore(tx: &mut Tx, _: FinishDatabaseRestoreRequest) -> Result<Da
         }
         tombstones::after_restore(tx)?;
         deletion::resume(tx)?;
+        user_tables::follow_deletions(tx, &schema)?;
         tx.delete(&RESTORE)?;
     }
     Ok(DatabaseLocation::default().entity(tx.key().into()))

@@ -161,7 +161,12 @@ impl<'a> Walk<'a> {
         self.transaction.changed < STEP_RECORDS.get() && self.reads < STEP_READS.get() && self.bytes < STEP_BYTES
     }
 
+    /// Nothing may keep a user's record. No `restrict` reference can reach it, and its other references are unset even
+    /// if their records then violate their JSON Schema.
     fn can_be_refused(&self) -> bool {
+        if self.schema.tables.get(&self.cascade.table).is_some_and(|table| table.ids_are_users) {
+            return false;
+        }
         let tables = references::reach(self.schema, &self.cascade.table).into_iter();
         tables.flat_map(|table| self.schema.referrers(table)).any(|(child, _, to)| can_refuse(child, to))
     }

@@ -22,6 +22,7 @@
 //! | [`reads`], [`shortcut`], [`by_id`], [`expand`] | Run queries under the read rule, and add related records. |
 //! | [`misfits`], [`deletion`] | Check and delete records in the background. |
 //! | [`cascade`], [`marks`], [`tombstones`] | Delete a large cascade as a whole, and guard the ids of deleted records. |
+//! | [`user_tables`], [`user_erasure`] | Guard the tables whose ids are users, and delete the records of deleted users. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
 //! | [`migrations`] | Records migrations, and the restore that may have undone some. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
@@ -79,6 +80,8 @@ mod typed_query;
 mod typed_request;
 mod typed_values;
 mod typed_write;
+mod user_erasure;
+mod user_tables;
 pub mod validator;
 pub mod watchers;
 
@@ -134,6 +137,7 @@ pub fn register(service: Service) -> Service {
         .table(&tombstones::TOMBSTONES)
         .row(&tombstones::OPENS_FILES)
         .row(&tombstones::REPLACED)
+        .row(&user_tables::IDS_ARE_USERS)
         .row(&migrations::RECORDED)
         .row(&migrations::RESTORING_TO)
         .row(&migrations::RESTORES)
@@ -172,6 +176,9 @@ pub fn register(service: Service) -> Service {
         .command(tombstones::note_files)
         .query(|view, req| routing::by_kind(view, req, interests::interests, watchers::interests))
         .query(|view, req| routing::by_kind(view, req, interests::fingerprints, watchers::fingerprints))
+        .command(user_erasure::erase_user)
+        .reconcile(catalog::DATABASE.name(), user_tables::reconcile)
+        .handler(user_erasure::list_orphans)
         .command(migrations::record)
         .query(screen::read_terms)
         .screened(&screen::SCREEN)

@@ -3,7 +3,7 @@
 use super::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
 use super::schema::{Schema, Source, TableSchema};
 use super::schema_syntax::bad;
-use super::{alteration, defaults, deletion, marks, misfits, review};
+use super::{alteration, defaults, deletion, marks, misfits, review, user_tables};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
@@ -112,6 +112,7 @@ pub fn replace(tx: &mut Tx, old: Option<&Schema>, source: Source) -> Result<SetS
         // This does not affect `ready`, because a caller may repeat the call until that is true.
         misfits::recount(&mut section, table)?;
     }
+    user_tables::declare(tx, &schema)?;
     Ok(SetSchemaResponse { changed, ready, warnings })
 }
 

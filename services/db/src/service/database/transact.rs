@@ -4,7 +4,7 @@ use super::limits::{KEPT_BYTES_MAX, RETURNED_BYTES_MAX, explained, too_large};
 use super::schema::Schema;
 use super::selection::{self, Selector};
 use super::transaction::Transaction;
-use super::{catalog, checks, fields, permissions, typed_write};
+use super::{catalog, checks, fields, permissions, typed_write, user_tables};
 use crate::api::{inner::*, *};
 use crate::service::query::Query;
 use crate::service::record::stored;
@@ -143,7 +143,10 @@ impl<'a> Run<'a> {
         let condition = (!selection.condition.is_empty()).then(|| selector.condition(tx, selection, budget));
         self.transaction.has_random_id = false;
         if write.id.is_empty() {
-            let chosen = typed_write::integer_id(tx, self.schema, &write.table, at)?;
+            let chosen = match user_tables::own_id(table, self.reader) {
+                None => typed_write::integer_id(tx, self.schema, &write.table, at)?,
+                own => own,
+            };
             self.transaction.has_random_id = chosen.is_none();
             write.id = chosen.unwrap_or_else(|| tx.new_id());
             write.record.0.insert("id".into(), write.id.as_str().into());

@@ -14,7 +14,7 @@ use super::limits::{BYTES_MAX, ENTRIES_BYTES_MAX, READ_BUDGET, RECORDS_MAX, char
 use super::references::{self, Plan, Restriction};
 use super::schema::{Schema, Setter, TableSchema};
 use super::selection::Selector;
-use super::{marks, permissions, tombstones, typed_write};
+use super::{marks, permissions, tombstones, typed_write, user_tables};
 use crate::api::*;
 use crate::service::access::rules::not_allowed;
 use crate::service::query::budget::Budget;
@@ -201,6 +201,8 @@ impl<'a> Transaction<'a> {
             if fields::has_operators(write) {
                 self.need(tx, table, &table.rules.read, id, old)?;
             }
+        } else {
+            user_tables::admit(tx, table, id, self.user.as_ref())?;
         }
         let is_closed = self.user.is_some() && rule.is_empty();
         let mut readable = |old| Ok(self.allows(tx, table, &table.rules.read, id, old)?.then_some(old));

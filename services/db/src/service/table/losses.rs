@@ -1,4 +1,4 @@
-//! The reconciliation of standalone tables after a loss of writes. A database is one entity, and needs none.
+//! The reconciliation of standalone tables after a loss of writes. A database is one entity, so its tables agree.
 //!
 //! The directory, a table's head and its other parts are in different groups. Each tells the others again what it knows,
 //! so that every surviving record can be read. Nothing here deletes a record.
