@@ -1,4 +1,7 @@
 //! `expand`, which adds related records to those of a page, under each table's read rule.
+//!
+//! A parsed record can take 80 times the memory of its text. Records are therefore joined as text, and only their
+//! references and the fields that a rule tests are parsed.
 
 use super::declared::Declared;
 use super::permissions::Visibility;
@@ -8,18 +11,20 @@ use crate::service::query;
 use crate::service::query::budget::Budget;
 use crate::service::query::related::{Derived, Link};
 use crate::service::query::relations::Relations;
-use crate::service::query::{NEVER, merge};
-use crate::service::record::document::Document;
-use crate::service::record::stored;
+use crate::service::query::{NEVER, merge, unparsed};
+use crate::service::record::stored::{self, OwnId, Record};
+use crate::service::record::{field, outline};
 use crate::service::table::part;
 use sdk::prelude::*;
-use serde_json::{Map, Value};
+use serde_json::Value;
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The most referring records that one name in `expand` adds to a record.
-pub const CHILDREN_MAX: i32 = 100;
+const CHILDREN_MAX: i32 = 100;
 pub const BUDGET: Budget = Budget { rows: 10_000, bytes: 4 << 20 };
+const EXPAND: &str = "_expand";
 /// The entry of `_expand` that names the lists which lack records.
 const TRUNCATED: &str = "_truncated";
 
@@ -80,10 +85,8 @@ pub fn apply(section: &View, expansions: &[Expansion], hits: &mut [Hit]) -> Resu
     for hit in hits {
         // Read the whole record, because `hit` has only the requested fields, which may not include the references.
         let Some(record) = part::record(section, &hit.id)? else { continue };
-        let related = related(&relations, expansions, &record.document()?);
-        let mut shown = stored::object(&hit.json)?;
-        shown.insert("_expand".into(), related.map_err(explained)?);
-        hit.json = Value::Object(shown).to_string();
+        let related = related(&relations, expansions, &record).map_err(explained)?;
+        hit.json = with_related(&hit.json, &related)?;
     }
     Ok(())
 }
@@ -96,62 +99,97 @@ fn explained(error: Error) -> Error {
     EXPANSION_TOO_LARGE.because(format!("expand: the page needs over {rows} rows or {bytes} bytes: lower `limit`"))
 }
 
-fn related(relations: &Relations, expansions: &[Expansion], document: &Document) -> Result<Value> {
-    let (mut all, mut truncated) = (Map::new(), vec![]);
+/// Returns the JSON of a record's `_expand`.
+fn related(relations: &Relations, expansions: &[Expansion], record: &Record) -> Result<String> {
+    let (mut entries, mut truncated) = (vec![], vec![]);
     for expansion @ Expansion { name, link, is_backwards, .. } in expansions {
-        let (section, part) = relations.table(&link.table)?;
+        let key = Value::from(name.as_str());
         if *is_backwards {
-            let query = link.visible(query::is_exactly(&link.path, document.id.clone()));
-            let (before, mut left) = (relations.left(), relations.left());
-            let wanted = (&query, &Derived::new());
-            let found = merge::here(&section, &part, StepRequest::default(), wanted, CHILDREN_MAX, &mut left)?;
-            relations.spend(before.rows - left.rows, before.bytes - left.bytes)?;
+            let found = children(relations, link, &record.id, StepRequest::default())?;
             truncated.extend(found.beyond.map(|_| name.as_str()));
-            let child = |hit: Hit| {
-                shown(relations, expansion, Document { id: hit.id.into(), data: stored::object(&hit.json)? })
-            };
-            all.insert(name.clone(), found.hits.into_values().map(child).collect::<Result<Value>>()?);
-        } else if let Some(Value::String(id)) = document.value(&link.path).as_deref()
-            && let Some(record) = part::record(&section, id)?
-        {
-            relations.spend(1, record.json.len())?;
-            let parent = record.document()?;
-            if relations.matches(&link.rule, &parent)? {
-                all.insert(name.clone(), shown(relations, expansion, parent)?);
-            }
+            let child =
+                |Hit { id, version, json, .. }| shown(relations, expansion, Record { id, created: 0, version, json });
+            let children: Vec<_> = found.hits.into_values().map(child).collect::<Result<_>>()?;
+            entries.push(format!("{key}:[{}]", children.join(",")));
+        } else if let Some(parent) = visible_parent(relations, link, record)? {
+            entries.push(format!("{key}:{}", shown(relations, expansion, parent)?));
         }
     }
     if !truncated.is_empty() {
-        all.insert(TRUNCATED.into(), truncated.into());
+        entries.push(format!(r#""{TRUNCATED}":{}"#, Value::from(truncated)));
     }
-    Ok(all.into())
+    Ok(format!("{{{}}}", entries.join(",")))
 }
 
-fn shown(relations: &Relations, Expansion { declared, nested, .. }: &Expansion, document: Document) -> Result<Value> {
-    let related = (!nested.is_empty()).then(|| related(relations, nested, &document)).transpose()?;
-    let copies = declared.renamed.values().filter_map(|name| document.data.get(name));
-    relations.spend(0, copies.map(|value| value.to_string().len()).sum())?;
-    let mut shown = declared.shown(document, &[]);
-    if let Some(related) = related {
-        shown["_expand"] = related;
+/// Finds the first visible records that refer to `id`.
+pub fn children(relations: &Relations, link: &Link, id: &str, step: StepRequest) -> Result<merge::Merged> {
+    let (section, part) = relations.table(&link.table)?;
+    let query = link.visible(query::is_exactly(&link.path, Value::from(id)));
+    let (before, mut left) = (relations.left(), relations.left());
+    let found = merge::here(&section, &part, step, (&query, &Derived::new()), CHILDREN_MAX, &mut left)?;
+    relations.spend(before.rows - left.rows, before.bytes - left.bytes)?;
+    Ok(found)
+}
+
+/// Returns the id to which a record refers.
+pub fn parent_id(link: &Link, record: &Record) -> Result<Option<String>> {
+    let document = record.document_with(&[field::first_name(&link.path)].into())?;
+    Ok(document.value(&link.path).as_deref().and_then(Value::as_str).map(String::from))
+}
+
+fn visible_parent(relations: &Relations, link: &Link, record: &Record) -> Result<Option<Record>> {
+    let Some(id) = parent_id(link, record)? else { return Ok(None) };
+    let (section, _) = relations.table(&link.table)?;
+    let Some(parent) = part::record(&section, &id)? else { return Ok(None) };
+    relations.spend(1, parent.json.len())?;
+    let tested = unparsed::names(&link.rule).map_or_else(|| parent.document(), |names| parent.document_with(&names))?;
+    Ok(relations.matches(&link.rule, &tested)?.then_some(parent))
+}
+
+fn shown(relations: &Relations, Expansion { declared, nested, .. }: &Expansion, mut record: Record) -> Result<String> {
+    let related = (!nested.is_empty()).then(|| related(relations, nested, &record)).transpose()?;
+    let json = if declared.renamed.is_empty() {
+        let own_id = outline::fields(&record.json).map_or(OwnId::Unusual, |fields| record.own_id(&fields));
+        record.take_shown(own_id, &[])?
+    } else {
+        let document = record.document()?;
+        let copies = declared.renamed.values().filter_map(|name| document.data.get(name));
+        relations.spend(0, copies.map(|value| value.to_string().len()).sum())?;
+        declared.shown(document, &[]).to_string()
+    };
+    match related {
+        Some(related) => with_related(&json, &related),
+        None => Ok(json),
     }
-    Ok(shown)
+}
+
+/// Sets `_expand` in the JSON of a shown record, which has at least its id. It replaces a stored field of that name.
+fn with_related(json: &str, related: &str) -> Result<String> {
+    let mut json = Cow::Borrowed(json);
+    if outline::fields(&json).is_none_or(|fields| outline::get(&fields, EXPAND).is_some()) {
+        let mut data = stored::object(&json)?;
+        data.shift_remove(EXPAND);
+        json = stored::printed(&data).into();
+    }
+    let open = json.strip_suffix('}').expect("a record is an object");
+    Ok(format!(r#"{open},"{EXPAND}":{related}}}"#))
 }
 
 /// Returns a warning for each expansion that lacks records somewhere on a page.
-pub fn warnings(records: &[String]) -> Result<Vec<String>> {
-    fn collect(expanded: &Value, names: &mut BTreeSet<String>) {
-        names.extend(expanded[TRUNCATED].as_array().into_iter().flatten().filter_map(Value::as_str).map(String::from));
-        for related in expanded.as_object().into_iter().flat_map(Map::values) {
-            for record in related.as_array().map_or(std::slice::from_ref(related), Vec::as_slice) {
-                collect(&record["_expand"], names);
+pub fn warnings(records: &[String]) -> Vec<String> {
+    fn collect(record: &str, names: &mut BTreeSet<String>) {
+        let expanded = outline::fields(record).and_then(|fields| outline::get(&fields, EXPAND));
+        for (name, related) in expanded.and_then(outline::fields).unwrap_or_default() {
+            for item in outline::items(related).unwrap_or_else(|| vec![related]) {
+                match name {
+                    TRUNCATED => names.extend(serde_json::from_str::<String>(item)),
+                    _ => collect(item, names),
+                }
             }
         }
     }
     let mut names = BTreeSet::new();
-    for record in records.iter().filter(|record| record.contains(TRUNCATED)) {
-        collect(stored::object(record)?.get("_expand").unwrap_or(&Value::Null), &mut names);
-    }
+    records.iter().filter(|record| record.contains(TRUNCATED)).for_each(|record| collect(record, &mut names));
     let warning = |name| format!("expand: {name} has only its first {CHILDREN_MAX} records. Read its table for all");
-    Ok(names.into_iter().map(warning).collect())
+    names.into_iter().map(warning).collect()
 }

@@ -1,17 +1,15 @@
 //! Describes the records that `expand` adds to a page as queries, so that a live page can watch them.
 
-use super::expand::{self, BUDGET, CHILDREN_MAX, Expansion};
+use super::expand::{self, BUDGET, Expansion};
 use super::permissions::Visibility;
 use super::reads;
 use super::schema::Schema;
 use crate::api::{inner::*, *};
-use crate::service::query;
-use crate::service::query::merge;
-use crate::service::query::related::{Derived, Link};
+use crate::service::query::related::Link;
 use crate::service::query::relations::Relations;
 use crate::service::table::part;
 use sdk::prelude::*;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::BTreeSet;
 
 /// Instead of a longer list of records, their whole table is watched.
@@ -83,21 +81,16 @@ fn parents(rows: &Relations, table: &str, ids: &Ids, link: &Link) -> Result<Ids>
     for id in ids {
         let Some(record) = part::record(&section, id)? else { continue };
         rows.spend(1, record.json.len())?;
-        let document = record.document()?;
-        found.extend(document.value(&link.path).as_deref().and_then(Value::as_str).map(String::from));
+        found.extend(expand::parent_id(link, &record)?);
     }
     Ok(found)
 }
 
 /// Returns the ids of the referring records that a page shows.
 fn children(rows: &Relations, ids: &Ids, link: &Link) -> Result<Ids> {
-    let ((section, part), mut found) = (rows.table(&link.table)?, Ids::new());
+    let mut found = Ids::new();
     for id in ids {
-        let query = link.visible(query::is_exactly(&link.path, Value::from(id.as_str())));
-        let (step, before, mut left) =
-            (StepRequest { keys_only: true, ..Default::default() }, rows.left(), rows.left());
-        let page = merge::here(&section, &part, step, (&query, &Derived::new()), CHILDREN_MAX, &mut left)?;
-        rows.spend(before.rows - left.rows, before.bytes - left.bytes)?;
+        let page = expand::children(rows, link, id, StepRequest { keys_only: true, ..Default::default() })?;
         found.extend(page.hits.into_values().map(|hit| hit.id));
     }
     Ok(found)

@@ -23,7 +23,7 @@ async fn get_as(cx: &Cx, user: Option<&EndUser>, req: GetRequest) -> Result<OneR
     let found = reads::page(cx, user, read, Bindings::default().joins_id_and_query(true)).await?;
     let mut page = found.shown("", Direction::Ascending);
     if expands {
-        page.warnings.extend(expand::warnings(&page.records)?);
+        page.warnings.extend(expand::warnings(&page.records));
     }
     by_id::only_record(page).map(OneRecord::from)
 }

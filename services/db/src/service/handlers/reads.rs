@@ -63,7 +63,7 @@ pub async fn read_text(cx: &Cx, user: Option<&EndUser>, req: ReadV3Request) -> R
     let mut reply = found.shown(&order_by, direction);
     reply.warnings.extend(ignores_query.then(|| rules::QUERY_IGNORED.into()));
     if expands {
-        reply.warnings.extend(expand::warnings(&reply.records)?);
+        reply.warnings.extend(expand::warnings(&reply.records));
     }
     Ok(reply)
 }
