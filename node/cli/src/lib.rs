@@ -28,6 +28,8 @@ mod fault_test;
 mod fields;
 mod file_values;
 mod first_stage;
+#[cfg(target_os = "macos")]
+mod full_sync;
 mod function;
 mod help;
 mod linked;
