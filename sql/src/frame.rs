@@ -1,8 +1,18 @@
 //! The encoding of messages between the node and the child: a length of four bytes in little-endian order, and a body.
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use service_support_sql::{Comparisons, Query};
 use std::io;
+
+/// The node's first message.
+#[derive(Serialize, Deserialize)]
+pub struct Start {
+    pub query: Query,
+    pub comparisons: Comparisons,
+    /// The most memory that SQLite may use, for the copied columns and the query together.
+    pub memory_bytes: u64,
+}
 
 pub fn encode(message: &impl Serialize) -> io::Result<Vec<u8>> {
     let mut frame = vec![0; 4];

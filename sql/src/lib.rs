@@ -4,7 +4,7 @@
 //! database in memory, and kills that process when the call ends. They talk through its standard input and output:
 //!
 //! ```text
-//! node ── Query ──────────────► child   creates empty tables, and compiles the statement
+//! node ── Start ──────────────► child   creates empty tables, and compiles the statement
 //!      ◄─ the tables it reads ─
 //!      ── Some(Batch), … ─────►         stores the columns that the statement reads
 //!      ── None ───────────────►         runs the statement
@@ -26,7 +26,7 @@ const ROLE: &str = "--sql-query";
 
 /// Returns the engine. The program must call [`run_child`] at the start of `main`.
 pub fn engine() -> SqlEngine {
-    SqlEngine(Arc::new(supervisor::Supervisor::new()))
+    SqlEngine(Arc::new(supervisor::Supervisor::default()))
 }
 
 /// Does the work of a child process if this process was started as one, and otherwise returns `None`.

@@ -4,10 +4,12 @@ use crate::{ROLE, frame};
 use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use service_support_sql::{Answer, Batch, Engine, Query, SQL_FAILED, SQL_TIME_LIMIT, Session};
+use service_support_sql::{
+    Answer, Batch, Comparisons, Engine, Query, SQL_FAILED, SQL_MEMORY_LIMIT, SQL_TIME_LIMIT, Session,
+};
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::Child;
@@ -16,19 +18,40 @@ use tokio::time::{Instant, timeout, timeout_at};
 use wire::Error;
 use wire::error::reasons::OVERLOADED;
 
-/// How many queries a node runs at once.
-const QUERIES_MAX: usize = 4;
-/// How many of them may belong to one account.
-const ACCOUNT_QUERIES_MAX: usize = 2;
+/// The most memory that one query gets, however large the node's budget is.
+const QUERY_BYTES_MAX: u64 = 1 << 30;
+/// How many queries the smallest node runs at once. One account may use half of a node's turns.
+const QUERIES_MIN: u64 = 2;
+const QUERIES_MAX: u64 = 4;
 
+#[derive(Default)]
 pub struct Supervisor {
-    turns: Arc<Semaphore>,
+    limits: OnceLock<Limits>,
     account_turns: Mutex<BTreeMap<Arc<str>, Arc<Semaphore>>>,
 }
 
+struct Limits {
+    query_bytes: u64,
+    account_queries: usize,
+    turns: Arc<Semaphore>,
+}
+
+impl Limits {
+    /// Divides up to half of a node's memory budget among its queries.
+    fn of(budget_bytes: u64) -> Limits {
+        let share = budget_bytes / 2;
+        let queries = (share / QUERY_BYTES_MAX).clamp(QUERIES_MIN, QUERIES_MAX);
+        Limits {
+            query_bytes: QUERY_BYTES_MAX.min(share / queries),
+            account_queries: queries as usize / 2,
+            turns: Arc::new(Semaphore::new(queries as usize)),
+        }
+    }
+}
+
 impl Supervisor {
-    pub fn new() -> Supervisor {
-        Supervisor { turns: Arc::new(Semaphore::new(QUERIES_MAX)), account_turns: Mutex::default() }
+    fn limits(&self) -> &Limits {
+        self.limits.get_or_init(|| Limits::of(u64::MAX))
     }
 
     fn turns_of(&self, account: Arc<str>) -> Arc<Semaphore> {
@@ -36,16 +59,21 @@ impl Supervisor {
         accounts.retain(|_, turns| Arc::strong_count(turns) > 1);
         accounts
             .entry(wire::installation::host(&account).into())
-            .or_insert_with(|| Arc::new(Semaphore::new(ACCOUNT_QUERIES_MAX)))
+            .or_insert_with(|| Arc::new(Semaphore::new(self.limits().account_queries)))
             .clone()
     }
 
     async fn take_turn(&self, account: Arc<str>) -> Option<[OwnedSemaphorePermit; 2]> {
-        Some([self.turns_of(account).acquire_owned().await.ok()?, self.turns.clone().acquire_owned().await.ok()?])
+        let of_account = self.turns_of(account).acquire_owned().await.ok()?;
+        Some([of_account, self.limits().turns.clone().acquire_owned().await.ok()?])
     }
 }
 
 impl Engine for Supervisor {
+    fn set_memory_budget(&self, bytes: u64) {
+        self.limits.get_or_init(|| Limits::of(bytes));
+    }
+
     fn start(&self, account: Arc<str>, time: Duration) -> BoxFuture<'_, Result<Box<dyn Session>, Error>> {
         Box::pin(async move {
             let due = Instant::now() + time;
@@ -55,7 +83,8 @@ impl Engine for Supervisor {
             let _turn = turn.ok_or_else(busy)?;
             let child = confine::child(ROLE).and_then(|mut command| command.spawn());
             let child = child.map_err(|why| SQL_FAILED.because(format!("cannot start the process for SQL: {why}")))?;
-            Ok(Box::new(Process { child, time, due, _turn }) as Box<dyn Session>)
+            let (comparisons, memory_bytes) = (Comparisons::default(), self.limits().query_bytes);
+            Ok(Box::new(Process { child, comparisons, memory_bytes, time, due, _turn }) as Box<dyn Session>)
         })
     }
 }
@@ -63,6 +92,8 @@ impl Engine for Supervisor {
 /// The process of one query. Dropping it kills the process.
 struct Process {
     child: Child,
+    comparisons: Comparisons,
+    memory_bytes: u64,
     time: Duration,
     due: Instant,
     _turn: [OwnedSemaphorePermit; 2],
@@ -88,7 +119,16 @@ impl Process {
             frame::decode::<Result<T, Error>>(&body)
         };
         let reply = timeout_at(self.due, read).await;
-        reply.map_err(|_| self.too_slow())?.map_err(crashed)?
+        let reply = reply.map_err(|_| self.too_slow())?.map_err(crashed)?;
+        reply.map_err(|error| if error.is(&SQL_MEMORY_LIMIT) { self.too_large() } else { error })
+    }
+
+    fn too_large(&self) -> Error {
+        let remedy = if self.memory_bytes < QUERY_BYTES_MAX { ", or raise the node's memory budget" } else { "" };
+        SQL_MEMORY_LIMIT.because(format!(
+            "the query reached its memory limit of {} MiB. Name only the columns that you need{remedy}",
+            self.memory_bytes >> 20
+        ))
     }
 
     fn too_slow(&self) -> Error {
@@ -101,9 +141,14 @@ impl Process {
 }
 
 impl Session for Process {
+    fn set_comparisons(&mut self, comparisons: Comparisons) {
+        self.comparisons = comparisons;
+    }
+
     fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>, Error>> {
         Box::pin(async move {
-            self.send(query).await?;
+            let comparisons = std::mem::take(&mut self.comparisons);
+            self.send(frame::Start { query, comparisons, memory_bytes: self.memory_bytes }).await?;
             self.receive().await
         })
     }

@@ -1,7 +1,8 @@
 //! Names the columns of a table. SQL ignores the case of names and JSON does not, so two names can collide.
 
 use super::failure::{Result, bad};
-use service_support_sql::{FieldType, Table};
+use super::{times, tokens};
+use service_support_sql::{ColumnKind, Comparisons, FieldType, Table};
 use std::collections::BTreeSet;
 
 /// SQLite allows 2,000 columns. Further fields can be read from the whole record.
@@ -16,6 +17,7 @@ pub struct Layout {
 pub struct Column {
     pub name: String,
     pub content: Content,
+    pub kind: Option<ColumnKind>,
     /// Whether the statement reads the column.
     pub is_used: bool,
 }
@@ -28,7 +30,7 @@ pub enum Content {
 
 impl Layout {
     /// A column whose name an earlier one has taken gets a suffix such as `_2`.
-    pub fn of(Table { name, fields }: Table) -> Layout {
+    pub fn of(Table { name: table, fields }: Table, comparisons: &Comparisons) -> Layout {
         let fields = fields.into_iter().filter(|(name, _)| !name.contains('\0')).take(FIELDS_MAX);
         let mut wanted = vec![("id".to_string(), Content::Id)];
         wanted.extend(fields.map(|(name, field_type)| (name.clone(), Content::Field(name, field_type))));
@@ -36,25 +38,36 @@ impl Layout {
         let mut reserved: BTreeSet<_> = wanted.iter().map(|(name, _)| name.to_ascii_lowercase()).collect();
         let (mut taken, mut columns) = (BTreeSet::new(), vec![]);
         for (mut name, content) in wanted {
+            let kind = match content {
+                Content::Record => None,
+                _ => comparisons.columns.get(&(table.clone(), name.clone())).copied(),
+            };
             if !taken.insert(name.to_ascii_lowercase()) {
                 let free = (2..).map(|n| format!("{name}_{n}")).find(|name| reserved.insert(name.to_ascii_lowercase()));
                 name = free.expect("the search is unbounded");
             }
-            columns.push(Column { name, content, is_used: false });
+            columns.push(Column { name, content, kind, is_used: false });
         }
-        Layout { name, columns }
+        Layout { name: table, columns }
     }
 
-    pub fn definition(&self) -> String {
+    /// Returns the statement that creates the table. Columns other than times get `usual_collation`.
+    pub fn definition(&self, usual_collation: &str) -> String {
         let define = |column: &Column| {
             let declared = match column.content {
+                _ if column.kind == Some(ColumnKind::IntegerId) => "INTEGER",
                 Content::Id | Content::Record | Content::Field(_, FieldType::Text) => "TEXT",
                 Content::Field(_, FieldType::Integer) => "INTEGER",
                 Content::Field(_, FieldType::Number) => "REAL",
                 Content::Field(_, FieldType::Boolean) => "BOOLEAN",
                 Content::Field(_, FieldType::Any) => "",
             };
-            format!("{} {declared}", quoted(&column.name))
+            let collation = match column.kind {
+                Some(ColumnKind::Stamp) => times::STAMP,
+                Some(ColumnKind::Time | ColumnKind::Date) => times::STRICT,
+                _ => usual_collation,
+            };
+            format!("{} {declared} COLLATE {collation}", quoted(&column.name))
         };
         let columns: Vec<_> = self.columns.iter().map(define).collect();
         format!("CREATE TABLE {} ({})", quoted(&self.name), columns.join(", "))
@@ -75,7 +88,7 @@ impl Layout {
             let is_mistaken = |other: &Column| other.name != original && other.name.eq_ignore_ascii_case(original);
             if column.name != original
                 && let Some(other) = self.used().find(|other| is_mistaken(other))
-                && names(sql).contains(&original)
+                && tokens::of(sql).iter().any(|token| token.name() == original)
             {
                 return Err(bad(format!(
                     "sql: {original} is ambiguous, because SQL ignores case and table {} also has {}. Its column is {}",
@@ -89,23 +102,4 @@ impl Layout {
 
 pub fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
-}
-
-/// Returns the words and quoted names of a statement, outside its strings and comments.
-fn names(mut sql: &str) -> Vec<&str> {
-    const PAIRS: [(&str, &str); 6] = [("\"", "\""), ("`", "`"), ("[", "]"), ("'", "'"), ("--", "\n"), ("/*", "*/")];
-    let ends_word = |letter: char| letter.is_ascii() && !letter.is_ascii_alphanumeric() && !"_$".contains(letter);
-    let mut names = vec![];
-    while !sql.is_empty() {
-        if let Some((open, close)) = PAIRS.into_iter().find(|(open, _)| sql.starts_with(*open)) {
-            let (inner, rest) = sql[open.len()..].split_once(close).unwrap_or_default();
-            names.extend(matches!(open, "\"" | "`" | "[").then_some(inner));
-            sql = rest;
-        } else {
-            let (word, rest) = sql.split_at(sql.find(ends_word).unwrap_or(sql.len()).max(1));
-            names.push(word);
-            sql = rest;
-        }
-    }
-    names
 }

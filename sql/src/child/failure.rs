@@ -1,10 +1,8 @@
 //! Turns the errors of SQLite into errors for the caller.
 
-use rusqlite::ErrorCode;
+use rusqlite::{ErrorCode, ffi};
 use service_support_sql::{BAD_SQL, SQL_FAILED, SQL_MEMORY_LIMIT};
 
-/// The most memory that SQLite may use, for the copied columns and the query together.
-pub const MEMORY_BYTES_MAX: usize = 1 << 30;
 /// A message of SQLite can quote a value of any length.
 const DETAIL_CHARS_MAX: usize = 1000;
 
@@ -18,6 +16,11 @@ pub fn bad(detail: impl AsRef<str>) -> Failure {
 
 pub fn not_a_query() -> Failure {
     bad("sql: only one read-only SELECT statement is allowed")
+}
+
+/// Returns the error of a function that needs too much memory outside SQLite.
+pub fn out_of_memory() -> rusqlite::Error {
+    rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_TOOBIG), None)
 }
 
 impl From<std::io::Error> for Failure {
@@ -38,10 +41,7 @@ impl From<rusqlite::Error> for Failure {
         };
         match code {
             Some(ErrorCode::AuthorizationForStatementDenied) => not_a_query(),
-            Some(ErrorCode::OutOfMemory | ErrorCode::TooBig) => Failure(SQL_MEMORY_LIMIT.because(format!(
-                "the query reached its memory limit of {} MiB. Name only the columns that you need",
-                MEMORY_BYTES_MAX >> 20
-            ))),
+            Some(ErrorCode::OutOfMemory | ErrorCode::TooBig) => Failure(SQL_MEMORY_LIMIT.because("out of memory")),
             // tidy: text because SQLite has no error code for this
             _ if message.starts_with("no such column") => {
                 bad(format!("sql: {message}. Only declared fields are columns; read others with _record ->> 'name'"))
@@ -49,12 +49,6 @@ impl From<rusqlite::Error> for Failure {
             // tidy: text because SQLite has no error code for this
             _ if message.starts_with("no such table") => bad(format!(
                 "sql: {message}. Use a table's short name, with _ for -, and give its database if it has one"
-            )),
-            // `cargo install --git` does not read `.cargo/config.toml`, which sets this variable.
-            // tidy: text because SQLite has no error code for this
-            _ if message.starts_with("no such function") && option_env!("LIBSQLITE3_FLAGS").is_none() => bad(format!(
-                "sql: {message}. This binary was built without LIBSQLITE3_FLAGS, so it lacks functions such as floor, \
-                 sqrt and median; see docs/operations/install.md"
             )),
             _ => bad(format!("sql: {message}")),
         }

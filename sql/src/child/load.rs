@@ -2,9 +2,10 @@
 
 use super::columns::{Content, Layout, quoted};
 use super::failure::{Failure, Result, bad};
+use super::utc;
 use rusqlite::{Connection, Statement};
 use serde_json::Value;
-use service_support_sql::{Batch, FieldType, unpack};
+use service_support_sql::{Batch, ColumnKind, FieldType, unpack};
 use wire::exact;
 
 /// Every column holds an integer with fewer digits exactly.
@@ -24,7 +25,8 @@ impl<'a> Loader<'a> {
             Content::Id => "?2".to_string(),
             _ if !column.is_used => "NULL".into(),
             Content::Field(name, _) => {
-                format!("?1 ->> '$.{}'", Value::from(name.as_str()).to_string().replace('\'', "''"))
+                let value = format!("?1 ->> '$.{}'", Value::from(name.as_str()).to_string().replace('\'', "''"));
+                if column.kind == Some(ColumnKind::Time) { utc::expression(&value) } else { value }
             }
             Content::Record => "json_insert(?1, '$.id', ?2)".into(),
         });

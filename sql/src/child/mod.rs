@@ -1,14 +1,20 @@
 //! The code of the child process. Nothing here runs in the node.
 
 mod columns;
+mod computed;
 mod failure;
+mod functions;
 mod load;
+mod percentiles;
 mod plan;
 mod statement;
+mod times;
+mod tokens;
+mod utc;
 
 use crate::frame;
 use columns::Layout;
-use failure::{MEMORY_BYTES_MAX, Result};
+use failure::Result;
 use load::Loader;
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
@@ -22,6 +28,8 @@ use std::sync::mpsc::{Receiver, sync_channel};
 
 /// How many messages are read ahead, so that the node and SQLite work at the same time.
 const MESSAGES_AHEAD: usize = 8;
+/// The memory limit divided by this is what percentiles may hold in addition.
+const PERCENTILES_DIVISOR: u64 = 8;
 
 pub fn main() -> ExitCode {
     let Err(failure) = serve() else { return ExitCode::SUCCESS };
@@ -33,15 +41,22 @@ pub fn main() -> ExitCode {
 fn serve() -> Result<()> {
     confine::this_process(None)?;
     let inbox = listen();
-    let Query { sql, params, tables } = receive(&inbox)?;
-    let mut db = open()?;
+    let frame::Start { query, comparisons, memory_bytes } = receive(&inbox)?;
+    let Query { mut sql, params, tables } = query;
+    let mut db = open(memory_bytes)?;
     // SQLite reserves these names.
     let tables = tables.into_iter().filter(|table| !table.name.starts_with("sqlite_"));
-    let mut layouts: Vec<_> = tables.map(Layout::of).collect();
+    let mut layouts: Vec<_> = tables.map(|table| Layout::of(table, &comparisons)).collect();
     for layout in &layouts {
-        db.execute_batch(&layout.definition())?;
+        db.execute_batch(&layout.definition("BINARY"))?;
     }
-    statement::check(&mut db, &sql, &params)?;
+    let names = statement::check(&mut db, &sql, &params)?;
+    if let Some(collation) = computed::collation(&sql, &layouts, comparisons.as_instants) {
+        sql = computed::collate(&open(memory_bytes)?, &sql, &layouts, collation)?;
+        if collation == times::INSTANT {
+            times::compare_stamps_as_instants(&db)?;
+        }
+    }
     plan::keep_used(&db, &sql, &mut layouts)?;
     layouts.iter().try_for_each(|layout| layout.check_spelling(&sql))?;
     let indexes = plan::indexes(&db, &sql, &layouts)?;
@@ -49,21 +64,27 @@ fn serve() -> Result<()> {
 
     load(&db, &layouts, &inbox)?;
     db.execute_batch(&format!("{indexes} ANALYZE; COMMIT; PRAGMA query_only = ON;"))?;
-    Ok(reply(Ok(statement::run(&mut db, &sql, &params)?))?)
+    let answer = statement::run(&mut db, &sql, &params, names)?;
+    times::check_comparisons()?;
+    Ok(reply(Ok(answer))?)
 }
 
-fn open() -> Result<Connection> {
+fn open(memory_bytes: u64) -> Result<Connection> {
     let db = Connection::open_in_memory()?;
     // By default, SQLite takes a misspelt name in double quotes for a string.
     db.set_db_config(DbConfig::SQLITE_DBCONFIG_DQS_DML, false)?;
     // Plans are examined without their parameters, so they must not depend on them.
     db.set_db_config(DbConfig::SQLITE_DBCONFIG_ENABLE_QPSG, true)?;
-    db.execute_batch(&format!("PRAGMA hard_heap_limit = {MEMORY_BYTES_MAX}"))?;
+    db.execute_batch(&format!("PRAGMA hard_heap_limit = {memory_bytes}"))?;
     db.execute_batch("PRAGMA temp_store = MEMORY; PRAGMA journal_mode = OFF; BEGIN")?;
+    functions::register(&db)?;
+    percentiles::register(&db, memory_bytes / PERCENTILES_DIVISOR)?;
+    times::register(&db)?;
     Ok(db)
 }
 
 fn load(db: &Connection, layouts: &[Layout], inbox: &Receiver<Vec<u8>>) -> Result<()> {
+    let spelling = utc::Spelling::start(db)?;
     let mut loaders = BTreeMap::new();
     for layout in layouts {
         loaders.insert(layout.name.clone(), Loader::new(db, layout)?);
@@ -71,7 +92,8 @@ fn load(db: &Connection, layouts: &[Layout], inbox: &Receiver<Vec<u8>>) -> Resul
     while let Some(batch) = receive::<Option<Batch>>(inbox)? {
         loaders.get_mut(&batch.table).expect("the node sends only the tables that were asked for").add(&batch)?;
     }
-    loaders.into_values().try_for_each(Loader::finish)
+    loaders.into_values().try_for_each(Loader::finish)?;
+    spelling.finish(db, layouts)
 }
 
 /// Reads the node's messages on another thread. That thread ends the process if the node dies during a long query.

@@ -15,15 +15,15 @@ const RESULT_VALUES_MAX: usize = 500_000;
 /// A double holds every integer below this one.
 const EXACT_DOUBLE_MAX: f64 = (1u64 << 53) as f64;
 
-/// Fails unless `sql` is one valid query that has exactly these parameters.
-pub fn check(db: &mut Connection, sql: &str, params: &JsonObject) -> Result<()> {
-    prepare(db, sql, params)?;
-    Ok(db.authorizer(None::<fn(AuthContext<'_>) -> Authorization>)?)
+/// Fails unless `sql` is one valid query that has exactly these parameters. Returns the names of its columns.
+pub fn check(db: &mut Connection, sql: &str, params: &JsonObject) -> Result<Vec<String>> {
+    let columns = prepare(db, sql, params)?.column_names().map(String::from).collect();
+    db.authorizer(None::<fn(AuthContext<'_>) -> Authorization>)?;
+    Ok(columns)
 }
 
-pub fn run(db: &mut Connection, sql: &str, params: &JsonObject) -> Result<Answer> {
+pub fn run(db: &mut Connection, sql: &str, params: &JsonObject, columns: Vec<String>) -> Result<Answer> {
     let mut statement = prepare(db, sql, params)?;
-    let columns: Vec<String> = statement.column_names().map(String::from).collect();
     let (mut found, mut rows) = (statement.raw_query(), vec![]);
     let mut bytes: usize = columns.iter().map(String::len).sum();
     while let Some(row) = found.next()? {

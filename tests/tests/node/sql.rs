@@ -24,7 +24,7 @@ fn endless() -> Value {
 
 impl Shop {
     async fn start() -> Result<Shop> {
-        let shop = Shop(Setup::new(Verb::Start)?.start().await?);
+        let shop = Shop(Setup::new(Verb::Start)?.arg("--memory=8GiB").start().await?);
         let tables = json!({
             "people": {"schema": {"properties": {"name": {"type": "string"}, "city": {}}}, "rules": {"read": "true"}},
             "orders": {

@@ -2,7 +2,7 @@
 
 use futures::future::{BoxFuture, ready};
 use sdk::Result;
-use service_support_sql::{Answer, Batch, Engine, Query, Session, SqlEngine};
+use service_support_sql::{Answer, Batch, Comparisons, Engine, Query, Session, SqlEngine};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::{Handle, Runtime};
@@ -28,6 +28,10 @@ impl Engine for BlockingEngine {
 }
 
 impl Session for BlockingSession {
+    fn set_comparisons(&mut self, comparisons: Comparisons) {
+        self.1.set_comparisons(comparisons);
+    }
+
     fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>>> {
         complete(&self.0, self.1.prepare(query))
     }

@@ -154,7 +154,10 @@ async fn stages(
     let identity = folder.identity().expect("an opened data directory has an identity").clone();
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
     options.engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
-    options.sql_engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
+    if let Some(engine) = &options.sql_engine {
+        engine.0.set_memory_budget(budget.memory_bytes);
+        node.resources.insert(Arc::new(engine.clone()));
+    }
     budget.provide(&node.resources);
     let domain_tasks = serve::start_domains(&node, &config, &listeners, &services);
     let scrubber = serve::scrubber(&node, &options);

@@ -5,6 +5,7 @@ pub mod file;
 
 use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::{Bytes, Error, Json, JsonObject, Reason};
@@ -32,12 +33,16 @@ impl std::fmt::Debug for SqlEngine {
 
 /// Runs SQL queries on copies of tables.
 pub trait Engine: Send + Sync {
+    /// Gives the engine the memory budget of its node, before the first query.
+    fn set_memory_budget(&self, _bytes: u64) {}
     /// Waits for a turn, and starts a session that fails once `time` has passed.
     fn start(&self, account: Arc<str>, time: Duration) -> BoxFuture<'_, Result<Box<dyn Session>, Error>>;
 }
 
 /// The run of one query. Call its methods in this order. Dropping it stops the query.
 pub trait Session: Send {
+    /// Says which values are not compared as their [`FieldType`] suggests. This call is optional.
+    fn set_comparisons(&mut self, _comparisons: Comparisons) {}
     /// Checks the query, and returns the names of the tables that it reads.
     fn prepare(&mut self, query: Query) -> BoxFuture<'_, Result<Vec<String>, Error>>;
     /// Adds to the copy of one of those tables.
@@ -69,6 +74,30 @@ pub enum FieldType {
     Integer,
     Number,
     Boolean,
+}
+
+/// The values of a query's tables that are stored as text, but compared as times or numbers.
+#[derive(Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Comparisons {
+    /// Whether times that are not in a column, such as the results of functions, are compared as instants.
+    pub as_instants: bool,
+    /// The kinds of such fields, including `id`, by the names of the table and the field.
+    pub columns: BTreeMap<(String, String), ColumnKind>,
+}
+
+/// What the text of a field stands for.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ColumnKind {
+    /// A time that the server writes. It is compared as text, except with the times that SQL itself writes.
+    Stamp,
+    /// An instant, in any spelling.
+    Time,
+    /// A date, which is compared as its midnight in UTC.
+    Date,
+    /// An id or a reference that is an integer.
+    IntegerId,
 }
 
 /// Some records of one table. Both lists are made with [`pack`].

@@ -2,6 +2,7 @@
 
 mod columns;
 mod copy;
+mod released_columns;
 
 use crate::api::{inner::*, *};
 use sdk::prelude::*;
@@ -40,9 +41,10 @@ async fn sql(cx: Cx, SqlRequest { database, sql, params }: SqlRequest) -> Result
     let engine = cx.node_context().resource::<SqlEngine>().ok_or_else(|| {
         NO_SQL_ENGINE.because("this node has no SQL engine: start it with `commons` or with node::cli::main_with")
     })?;
-    let tables = columns::tables(&cx, &database).await?;
+    let (tables, comparisons) = columns::tables(&cx, &database).await?;
     let time = cx.time_left().map_or(TIME_DEFAULT, |left| left - TIME_TO_REPLY.min(left / 4));
     let mut session = engine.0.start(cx.account(), time).await?;
+    session.set_comparisons(comparisons);
     let used = session.prepare(Query { sql, params, tables }).await?;
     let positions: Vec<_> = used.into_iter().map(|table| CopyPosition::default().table(table)).collect();
     if database.is_empty() {
