@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 pub const TOPICS: Listing<ListTopics, ByName> = listing("event.Topics", "topics");
 pub const GROUPS: Query<ByTopic, Groups> = query("event.Groups");
+pub const ALL_GROUPS: Query<ListGroups, Groups> = query("event.Groups");
 pub const READ: Query<Both<ByTopic, Limit>, Events> = query("event.Read");
 pub const DEAD_LETTERS: Listing<ByGroup, Event> = listing("event.DeadLetters", "dead_letters");
 pub const CONFIGURE_GROUP: Command<Both<ByGroup, Group>> = command("event.ConfigureGroup");
@@ -33,6 +34,12 @@ pub struct ListTopics {
     pub include_empty: bool,
 }
 
+#[derive(Serialize)]
+pub struct ListGroups {
+    pub topic: String,
+    pub triggers: bool,
+}
+
 #[derive(Default, Deserialize)]
 pub struct Groups {
     pub groups: Vec<Both<GroupState, Object>>,
@@ -46,6 +53,11 @@ pub struct GroupState {
     #[serde(default)]
     pub dead_letters: Count,
     pub consumers: Count,
+    #[serde(default)]
+    pub trigger: bool,
+    /// Whether the group of a trigger collects events for its next consumer.
+    #[serde(default)]
+    pub reserved: bool,
 }
 
 #[derive(Deserialize)]

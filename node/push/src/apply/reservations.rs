@@ -7,8 +7,9 @@ use crate::error::{Error, Result};
 use crate::model::file::dotted;
 use crate::model::history::Reservation;
 use crate::model::step::Step;
-use crate::plan::triggers::{gained, lost, new_group, old_group, predecessor};
+use crate::plan::triggers::{gained, lost, new_group, old_group, predecessor, resumes};
 use crate::report::Report;
+use crate::review::backlog;
 use std::time::Duration;
 use wire::error::reasons::UPGRADE_PENDING;
 
@@ -32,7 +33,7 @@ pub fn reserve(api: &Writer, report: &Report, steps: &[&Step]) -> Result<()> {
         match predecessor(steps, new).map(old_group) {
             Some(old) if old == new_group(new) => continue,
             Some(old) => request.replaces = Some(old),
-            None => request.resume = new.restored.is_some() || !new.entry.spec.code().group.is_empty(),
+            None => request.resume = resumes(new),
         }
         if let Some(why) = try_reserve(api, topic, &new_group(new), request)? {
             let path = dotted(&new.entry.path);
@@ -49,6 +50,8 @@ pub fn keep_positions(api: &Writer, report: &Report, steps: &[&Step]) -> Result<
         let request = Reserve { cancel: true, resume: true, replaces: None };
         if let Some(why) = try_reserve(api, topic, &old_group(old), request)? {
             report.warn(&format!("{} loses its position in the topic {topic}: {why}", dotted(&old.entry.path)));
+        } else {
+            backlog::warn_of_collection(api, report, steps, old);
         }
     }
     Ok(())

@@ -130,6 +130,7 @@ impl Pusher<'_> {
     /// Refuses a plan with objections or risks, unless they are overridden.
     fn review(&self, plan: &Plan) -> Result<()> {
         let Pusher { api, asked, report, .. } = *self;
+        review::backlog::warn_of_waiting_events(api, report, &plan.steps);
         let risks = review::push::risks(api, report, &plan.steps, &plan.pending.migrations);
         // One flag overrides all objections, so a refusal must list them all.
         let objections = plan.objections.iter().chain(&risks);

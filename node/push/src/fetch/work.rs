@@ -3,7 +3,7 @@
 use crate::api::calls::Reader;
 use crate::api::code::{self, ListRuns, RunStatus, WorkflowRun};
 use crate::api::endpoint::{Both, Limit};
-use crate::api::event::{self, ByGroup};
+use crate::api::event::{self, ByGroup, GroupState, ListGroups};
 use crate::error::Result;
 use crate::model::kind::Kind;
 use crate::model::step::Entry;
@@ -13,6 +13,13 @@ use jiff::Timestamp;
 pub fn is_empty(api: &Reader, topic: &str) -> Option<bool> {
     let page = api.find(event::READ, Both(topic.into(), Limit { limit: 1 })).ok()?;
     Some(page.is_none_or(|page| page.events.is_empty()))
+}
+
+/// Returns the group of a trigger, if it exists and no code reads it.
+pub fn unread_group(api: &Reader, topic: &str, name: &str) -> Result<Option<GroupState>> {
+    let all = api.find(event::ALL_GROUPS, ListGroups { topic: topic.into(), triggers: true })?.unwrap_or_default();
+    let mut groups = all.groups.into_iter().map(|Both(group, _)| group);
+    Ok(groups.find(|group| group.trigger && group.name == name && group.consumers.0 == 0))
 }
 
 pub fn oldest_event(api: &Reader, entry: &Entry) -> Result<Option<Timestamp>> {

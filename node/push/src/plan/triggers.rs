@@ -62,6 +62,16 @@ pub fn predecessor<'a>(steps: &[&'a Step], new: &Step) -> Option<&'a Step> {
     losers().find(|old| old_group(old) == new_group(new)).or_else(|| losers().find(|old| !has_heir(old)))
 }
 
+/// Returns whether a consumer without a predecessor continues where its group has stopped, whatever removed the last one.
+pub fn resumes(new: &Step) -> bool {
+    new.restored.is_some() || !new.entry.spec.code().group.is_empty()
+}
+
+/// Returns whether other code takes over the topic that `old` loses.
+pub fn has_successor(steps: &[&Step], old: &Step) -> bool {
+    steps.iter().filter_map(|new| predecessor(steps, new)).any(|step| step.entry.path == old.entry.path)
+}
+
 /// Warns of each consumer that replaces another without taking over its group, or that takes the group of one that stays.
 pub fn warnings(steps: &[Step]) -> Vec<String> {
     let mut found = vec![];

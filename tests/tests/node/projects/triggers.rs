@@ -146,6 +146,33 @@ async fn a_consumer_that_is_rolled_back_continues_in_the_next_push_and_other_res
 }
 
 #[tokio::test]
+async fn the_events_that_wait_for_a_rolled_back_consumer_are_reported_and_can_be_skipped() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "inline").await?;
+    project.write("commons.toml", "[tables.logs]")?;
+    project.done("push")?;
+    project.push_consumer("pay", "")?;
+    for command in ["rollback --dry-run", "rollback"] {
+        assert_has(&project.run(command)?.err, &["if functions.pay is pushed again", "DeleteGroup"]);
+    }
+    project.order(1).await?;
+    assert_has(&project.run("push")?.err, &["functions.pay starts in the topic orders with 1 waiting event."]);
+    project.reaches("1", 0).await?;
+
+    project.done("rollback")?;
+    project.order(10).await?;
+    let warning = project.run("push --dry-run")?.err;
+    let advice = warning.split('`').nth(1).context("the dry run names no command")?.replace('\'', "");
+    let token = project.http.token.clone().unwrap_or_default();
+    let skipped = commons_in(vec![], advice.split(' ').skip(1).chain(["--node", &project.node, "--token", &token]))?;
+    assert_eq!(skipped.code, Some(0), "{skipped:#?}");
+    assert!(!project.run("push")?.err.contains("waiting event"));
+    project.order(100).await?;
+    project.reaches("101", 0).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn a_failed_push_ends_the_reservation_of_code_that_waited_for_the_address_of_an_app() -> Result<()> {
     let node = node().await?;
     let project = Project::new(&node, "waited").await?;
