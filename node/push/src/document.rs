@@ -164,6 +164,10 @@ impl Rest {
         self.unknown.shift_remove(key).map(Field::parse).unwrap_or_default()
     }
 
+    pub(crate) fn get(&self, key: &str) -> Option<&Value> {
+        self.unknown.get(key)
+    }
+
     pub(crate) fn put_first(&mut self, key: &str) {
         self.order.insert(0, key.into());
     }

@@ -46,14 +46,22 @@ pub struct Report<'a> {
     pub reporter: &'a dyn Reporter,
     verbosity: Verbosity,
     secrets: RefCell<Secrets>,
-    pub changes: Cell<usize>,
+    changes: Cell<usize>,
+    renewals: Cell<usize>,
     /// The warnings and kept parts that have been printed. An entry can be planned and applied more than once.
     printed: RefCell<BTreeSet<String>>,
 }
 
 impl<'a> Report<'a> {
     pub fn new(reporter: &'a dyn Reporter, verbosity: Verbosity) -> Report<'a> {
-        Report { reporter, verbosity, secrets: RefCell::default(), changes: Cell::new(0), printed: RefCell::default() }
+        Report {
+            reporter,
+            verbosity,
+            secrets: RefCell::default(),
+            changes: Cell::new(0),
+            renewals: Cell::new(0),
+            printed: RefCell::default(),
+        }
     }
 
     /// Hides the secrets of a plan from now on.
@@ -68,7 +76,10 @@ impl<'a> Report<'a> {
     pub fn step(&self, step: &Step) -> Result<()> {
         step.inner.iter().try_for_each(|inner| self.step(inner))?;
         let (entry, path) = (&step.entry, dotted(&step.entry.path));
-        if let Some(verb) = step.action.verb() {
+        if step.is_renewal {
+            self.renewals.set(self.renewals.get() + 1);
+            self.show("renew", &path, &step.details, "")?;
+        } else if let Some(verb) = step.action.verb() {
             let access = access::changes(step).into_iter().filter(|_| self.verbosity == Verbosity::DryRun);
             let access: Vec<_> = access.map(|change| change.line).collect();
             self.change(verb, &path, &[step.details.clone(), access].concat(), &entry.url)?;
@@ -84,6 +95,11 @@ impl<'a> Report<'a> {
             self.warn_of(step, &entry.warnings);
         }
         Ok(())
+    }
+
+    /// Returns the number of changes so far. Renewals follow from another change, so they count only if there is none.
+    pub fn changes(&self) -> usize {
+        if self.changes.get() == 0 { self.renewals.get() } else { self.changes.get() }
     }
 
     pub fn change(&self, action: &str, path: &str, details: &[String], url: &str) -> Result<()> {

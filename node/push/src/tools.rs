@@ -2,6 +2,7 @@
 
 use crate::document::Object;
 use crate::error::Result;
+use crate::model::edition;
 use crate::model::kind::{Keys, Kind};
 use crate::model::project::Script;
 use crate::model::spec::Spec;
@@ -54,7 +55,8 @@ impl Tools {
             Keys::Listed(keys) => keys.into(),
             Keys::OfRequest { except, more } => {
                 let fields = self.request_fields(kind).iter().map(|field| field.name.as_str());
-                fields.filter(|name| !except.contains(name)).chain(more.iter().copied()).collect()
+                let own = fields.filter(|name| !except.contains(name) && !edition::KEYS.contains(name));
+                own.chain(more.iter().copied()).collect()
             }
             Keys::InsideRequest => {
                 self.request_fields(kind).iter().flat_map(|all| &all.fields).map(|field| field.name.as_str()).collect()
@@ -65,7 +67,9 @@ impl Tools {
 
     /// Picks the keys of an entry from a service's reply, in the order of [`Tools::keys`].
     pub(crate) fn spec_in(&self, kind: Kind, mut reply: Object) -> Spec {
-        Spec::new(kind, self.keys(kind).iter().filter_map(|key| reply.remove_entry(key)).collect())
+        let mut keys = self.keys(kind);
+        keys.extend(edition::KEYS.into_iter().filter(|_| kind.has_edition()).map(String::from));
+        Spec::new(kind, keys.iter().filter_map(|key| reply.remove_entry(key)).collect())
     }
 
     fn request_fields(&self, kind: Kind) -> &[sdk::describe::Field] {

@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 use node_push::model::archive::Files;
 use std::path::PathBuf;
 use std::process::Command;
+use wire::Edition;
 
 macro_rules! react_files {
     ($($path:literal),* $(,)?) => { &[$(($path, include_str!(concat!("template/react/", $path, ".txt")))),*] };
@@ -32,7 +33,7 @@ const REACT: &[(&str, &str)] = react_files![
     "vite.config.ts",
 ];
 const PLAIN: &[(&str, &str)] = &[
-    ("commons.toml", include_str!("template/commons.toml")),
+    ("commons.toml", include_str!("template/commons.toml.txt")),
     ("site/index.html", include_str!("template/index.html")),
     ("site/main.js", include_str!("template/main.js.txt")),
     ("tests/tasks.test.js", include_str!("template/tasks.test.js.txt")),
@@ -42,6 +43,16 @@ const SERVICE: &[(&str, &str)] = &[
     ("api.js", include_str!("template/service/api.js.txt")),
     ("tests/book.test.js", include_str!("template/service/book.test.js.txt")),
 ];
+const ABOUT_EDITIONS: &str = "\
+# The edition selects safe defaults: a table with properties admits no other fields, times are compared as times,
+# and a call with a misspelt field is refused.
+";
+const STRICT: &str = "\
+# `strict` refuses a slightly misspelt field, and with `schema.additionalProperties = false` every undeclared one.
+[databases.DATABASE]
+strict = true
+
+";
 /// The allowed lengths of a project's name. The minimum is that of an app's name, and the maximum leaves room to append
 /// a table's name.
 const NAME_CHARS: std::ops::RangeInclusive<usize> = 3..=40;
@@ -64,11 +75,14 @@ pub struct Init {
     /// The kind of project
     #[arg(long, value_name = "NAME", default_value = "plain")]
     template: Template,
+    /// The project's edition; 2026 has the defaults of release 0.1.3, and also runs on its nodes
+    #[arg(long, value_name = "YEAR", default_value_t = Edition::NEWEST)]
+    edition: Edition,
 }
 
 pub fn run(asked: &Init) -> Result<()> {
     let path = asked.folder.canonicalize().unwrap_or(asked.folder.clone());
-    let files = files(&path.file_name().unwrap_or_default().to_string_lossy(), asked.template);
+    let files = files(&path.file_name().unwrap_or_default().to_string_lossy(), asked.template, asked.edition);
     if asked.template == Template::React {
         return write_react(asked, &files);
     }
@@ -93,17 +107,29 @@ fn write_react(asked: &Init, files: &Files) -> Result<()> {
 }
 
 /// Returns the project for a folder of this name.
-pub fn files(folder: &str, template: Template) -> Files {
+pub fn files(folder: &str, template: Template, edition: Edition) -> Files {
     let words = folder.split(|letter: char| !letter.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     let name = words.collect::<Vec<_>>().join("-").to_lowercase();
     let name = if NAME_CHARS.contains(&name.len()) { &name } else { "tasks" };
-    let fill = |text: &str| text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"));
+    let fill = |text: &str| {
+        let text = text.replace("DEFAULTS\n\n", &defaults(template, edition));
+        text.replace("PROJECT", name).replace("DATABASE", &name.replace('-', "_"))
+    };
     let files = match template {
         Template::Plain => PLAIN,
         Template::React => REACT,
         Template::Service => SERVICE,
     };
     files.iter().map(|(path, text)| (path.into(), fill(text).into())).collect()
+}
+
+/// Returns the paragraph of `commons.toml` that chooses the safest defaults of an edition.
+fn defaults(template: Template, edition: Edition) -> String {
+    match (edition, template) {
+        (Edition::E2026, Template::Service) => String::new(),
+        (Edition::E2026, _) => STRICT.into(),
+        _ => format!("{ABOUT_EDITIONS}edition = {edition}\n\n"),
+    }
 }
 
 #[cfg(test)]
@@ -118,9 +144,12 @@ mod tests {
     fn a_folder_of_any_name_gives_a_valid_project() {
         for (folder, name) in [("My Tasks_2", "my-tasks-2"), ("x", "tasks"), ("日本語", "tasks")] {
             for template in [Template::Plain, Template::React, Template::Service] {
-                let text = String::from_utf8(files(folder, template)[Path::new("commons.toml")].clone()).unwrap();
-                let project = Project::outline(&TOOLS, &File::parse(Path::new(""), &text).unwrap());
-                assert_eq!((project.name.as_str(), project.mistakes), (name, vec![]));
+                for edition in [Edition::E2026, Edition::E2027] {
+                    let content = &files(folder, template, edition)[Path::new("commons.toml")];
+                    let file = File::parse(Path::new(""), str::from_utf8(content).unwrap()).unwrap();
+                    let project = Project::outline(&TOOLS, &file);
+                    assert_eq!((project.name.as_str(), *file.root.edition, project.mistakes), (name, edition, vec![]));
+                }
             }
         }
     }

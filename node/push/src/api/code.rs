@@ -67,6 +67,7 @@ pub const DELETE_CLASS: Command<ByClass> = command("actor.DeleteClass");
 
 pub const WORKFLOWS: Listing<Nothing, ByName> = listing("workflow.Workflows", "workflows");
 pub const DESCRIBE_WORKFLOW: Query<ByName, DescribedCode> = query("workflow.Describe");
+pub const PINS: Query<ByName, Pins> = query("workflow.Describe");
 pub const WORKFLOW_BACKLOG: Query<ByName, Backlog> = query("workflow.Backlog");
 pub const RUNS: Listing<ListRuns, WorkflowRun> = listing("workflow.List", "runs");
 pub const DEPLOY_WORKFLOW: Command<Both<ByName, Deploy>> = command("workflow.Deploy");
@@ -186,6 +187,19 @@ pub enum RunStatus {
 pub struct WorkflowRun {
     pub id: String,
     pub created: String,
+}
+
+#[derive(Deserialize)]
+pub struct Pins {
+    pub pinned: Vec<PinnedVersion>,
+}
+
+#[derive(Deserialize)]
+pub struct PinnedVersion {
+    pub version: u64,
+    pub scopes: Vec<String>,
+    pub runs: Vec<String>,
+    pub more: bool,
 }
 
 /// The private file that stores one piece of the copy of an app's archive.

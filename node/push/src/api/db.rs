@@ -1,8 +1,8 @@
 //! The endpoints of `db`.
 
 use super::endpoint::{
-    Both, ByDatabase, ByField, ByName, ByTable, Command, Cursor, Listing, Nothing, Query, Warnings, command, listing,
-    query,
+    Both, ByDatabase, ByField, ByName, ByRelease, ByTable, Command, Cursor, Listing, Nothing, Query, Warnings, command,
+    listing, query,
 };
 use crate::document::{Field, Object};
 use crate::model::database::{Database, Index, Rules};
@@ -29,6 +29,7 @@ pub const DROP_INDEX: Command<Both<ByTable, ByField>> = command("db.DropIndex");
 
 pub const READ_CONVERSION: Query<ReadConversion, ConversionPage> = query("db.ReadConversion");
 pub const CONVERT: Command<Convert, Taken> = command("db.Convert");
+pub const ADMIT: Command<Both<Convert, ByRelease>> = command("db.Convert");
 pub const RECORD_MIGRATION: Command<Both<ByDatabase, ByName>> = command("db.RecordMigration");
 
 #[derive(Serialize, Deserialize)]
@@ -91,6 +92,8 @@ pub struct ConversionPage {
     pub more: bool,
     /// Whether the table is closed to other writes.
     pub held: Option<bool>,
+    /// For each project, the oldest release that may write to the table.
+    pub releases: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -112,6 +115,7 @@ pub enum ConvertStep {
     Finish,
     Cancel,
     Reopen,
+    Admit,
 }
 
 impl Convert {

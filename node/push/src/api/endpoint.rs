@@ -73,6 +73,7 @@ names! {
     ByKind { kind }
     ByName { name }
     ByPrefix { prefix }
+    ByRelease { release }
     ByTable { table }
     ByTopic { topic }
 }

@@ -6,6 +6,7 @@ use crate::api::endpoint::Both;
 use crate::document::Field;
 use crate::error::{Error, Result};
 use crate::fetch::deployed;
+use crate::model::edition;
 use crate::model::kind::Kind;
 use crate::model::live::{Deployment, DeploymentStatus};
 use crate::model::spec::Code;
@@ -25,6 +26,7 @@ pub fn request(entry: &Entry) -> Code {
         code.env.edit().entry(name.clone()).or_insert(String::new().into());
     }
     add_trigger_settings(&mut code, old, new);
+    edition::replace(&mut code.edition, &old.edition);
     // Ask for `none` explicitly, because code that is deployed without scopes gets those of the token that pushes it.
     let names_none = |given: &Value| given.as_array().is_some_and(|all| !all.iter().any(Value::is_string));
     if code.scopes.is_empty() && code.scopes.mistyped().is_none_or(names_none) {

@@ -6,11 +6,11 @@ use crate::api::db::{self, SearchedFields, TableLimits};
 use crate::api::endpoint::{Both, Warnings};
 use crate::error::{Result, invalid};
 use crate::model::database::{Index, Table};
-use crate::model::declared;
 use crate::model::kind::Kind;
 use crate::model::live::IndexState;
 use crate::model::notes::AddedField;
 use crate::model::step::Entry;
+use crate::model::{declared, edition};
 use std::time::{Duration, Instant};
 
 /// How long a push waits for indexes to be built and records to be checked. Unique indexes have no limit.
@@ -18,7 +18,9 @@ const READY_WITHIN: Duration = Duration::from_secs(10);
 const READ_EVERY: Duration = Duration::from_millis(100);
 
 pub fn set_schema(api: &Writer, entry: &Entry) -> Result<Warnings> {
-    api.write(db::SET_SCHEMA, Both(entry.id(), entry.spec.database().clone()))
+    let mut database = entry.spec.database().clone();
+    edition::replace(&mut database.edition, &entry.old().database().edition);
+    api.write(db::SET_SCHEMA, Both(entry.id(), database))
 }
 
 pub fn set_database(api: &Writer, entry: &mut Entry) -> Result<()> {

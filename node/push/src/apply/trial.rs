@@ -20,6 +20,7 @@ pub fn is_needed(step: &Step, all: &[Step]) -> bool {
         return false;
     }
     match entry.kind {
+        _ if step.is_renewal => false,
         Kind::Function => *entry.spec.code().runtime == "wasm",
         Kind::App => may_have_module(entry) && !all.iter().any(|other| may_need(entry, other)),
         _ => false,

@@ -10,6 +10,7 @@ use crate::document::{Object, to_value};
 use crate::error::Result;
 use crate::fetch::{self, stored};
 use crate::model::archive::Files;
+use crate::model::edition::{self, Policy};
 use crate::model::file::{self, dotted};
 use crate::model::kind::Kind;
 use crate::model::notes::Note;
@@ -34,6 +35,7 @@ impl Account {
         }
         let kinds = Kind::ALL.into_iter().filter(|kind| !is_denied || *kind != Kind::Installation);
         let mut entries = read(api, kinds.collect(), &notes, &empty, &mut files)?;
+        let edition = take_edition(&mut entries, &mut warnings);
         for entry in &mut entries {
             if entry.is_installation() {
                 add_package(api, entry, &notes, &empty, &mut files)?;
@@ -49,9 +51,30 @@ impl Account {
             [] | [_] => {}
             _ => warnings.push("the file merges several projects, so push it only to another account".into()),
         }
-        files.insert(file::NAME.into(), (text + &sections(entries)).into());
+        files.insert(file::NAME.into(), (text + &edition + &sections(entries)).into());
         Ok((files, warnings))
     }
+}
+
+/// Takes the editions out of the entries, and returns the line that gives the file their newest one. Pushed entries
+/// take precedence over others.
+fn take_edition(entries: &mut Vec<Entry>, warnings: &mut Vec<String>) -> String {
+    let stored = entries.iter().filter(|entry| entry.kind.has_edition());
+    let (_, chosen) = stored.map(|entry| (entry.note.is_applied, entry.spec.edition())).max().unwrap_or_default();
+    for entry in entries.iter_mut().filter(|entry| entry.kind.has_edition()) {
+        let own = entry.spec.edition();
+        if own != chosen {
+            entry.warnings.push(format!("it has edition {own}, but a push of this file gives it {chosen}"));
+        }
+        let mut keys = entry.spec.to_object();
+        keys.retain(|key, _| !edition::KEYS.contains(&key.as_str()));
+        entry.spec = Spec::new(entry.kind, keys);
+    }
+    for table in entries.extract_if(.., |it| it.kind == Kind::Table && Policy::of(chosen).refuses_standalone_tables) {
+        warnings
+            .push(format!("{} is left out, because edition {chosen} has no standalone tables", dotted(&table.path)));
+    }
+    edition::key(chosen).typed().map(|year| format!("edition = {year}\n")).unwrap_or_default()
 }
 
 fn lacks_package_scope(api: &Reader) -> bool {
@@ -63,12 +86,13 @@ fn add_package(api: &Reader, entry: &mut Entry, notes: &[Note], empty: &Reader, 
     let (inside, mut own) = (api.inside(&entry.name[0]), Files::new());
     let kinds = Kind::ALL.into_iter().filter(|kind| PACKAGE_KEYS.contains(&kind.path()[0])).collect();
     let mut inner = read(&inside, kinds, &stored::notes::<Note>(&inside)?, empty, &mut own)?;
+    let edition = take_edition(&mut inner, &mut entry.warnings);
     for Entry { path, warnings, .. } in &inner {
         entry.warnings.extend(warnings.iter().map(|warning| format!("{}: {warning}", dotted(path))));
     }
     let note = notes.iter().find(|note| note.is_about(entry.kind, &entry.name));
     let start = pull_package::split(entry, &note.cloned().unwrap_or_default().declared, &mut inner);
-    own.insert(file::NAME.into(), (start + &sections(inner)).trim_start().into());
+    own.insert(file::NAME.into(), (edition + &start + &sections(inner)).trim_start().into());
     let folder = Path::new(file::SERVICES).join(&entry.name[0]);
     files.extend(own.into_iter().map(|(path, content)| (folder.join(path), content)));
     Ok(())

@@ -10,6 +10,7 @@ use crate::apply::{self, store};
 use crate::error::{Error, Result};
 use crate::fetch::snapshot::Fetcher;
 use crate::fetch::stored;
+use crate::model::edition::Policy;
 use crate::model::file::File;
 use crate::model::history::{History, Release};
 use crate::model::kind::Kind;
@@ -20,6 +21,7 @@ use crate::plan::{self, access};
 use crate::read::{self, checkout};
 use crate::report::{Report, Reporter, Verbosity, count};
 use crate::review;
+use wire::Edition;
 
 /// The flags of `commons push`.
 #[derive(Default)]
@@ -37,7 +39,7 @@ impl Account {
     pub fn push(&self, me: &Identity, file: &File, asked: &PushFlags, reporter: &dyn Reporter) -> Result<()> {
         let report = Report::new(reporter, if asked.dry_run { Verbosity::DryRun } else { Verbosity::Normal });
         Pusher { api: &self.api, me, file, asked, report: &report }.push()?;
-        let (account, made) = (&me.account, report.changes.get());
+        let (account, made) = (&me.account, report.changes());
         let changes = count(made, "change");
         reporter.remark(&match (made, asked.dry_run) {
             (0, _) => format!("the account {account} is up to date"),
@@ -111,6 +113,7 @@ impl Pusher<'_> {
         let (api, activity) = (self.api, self.report.reporter.activity("checking"));
         let rehearsal = Rehearsal::start(api.tools, &api.runtime, &options.scopes);
         let project = read::content::project(api.tools, self.file, options)?;
+        self.check_cluster(project.newest_edition())?;
         let account = Fetcher { api, empty: &rehearsal.api, options }.for_push(&project)?;
         let plan = plan::push::plan(&project, &account, options, &rehearsal)?;
         drop(activity);
@@ -120,11 +123,22 @@ impl Pusher<'_> {
         }
         plan.mistakes.iter().for_each(|mistake| self.report.remark(&mistake.to_string()));
         let mistakes = count(plan.mistakes.len(), "mistake");
-        Err(Error::Usage(match self.report.changes.get() {
+        Err(Error::Usage(match self.report.changes() {
             _ if api.is_simulation() => format!("it has {mistakes}"),
             0 => format!("{mistakes}, so nothing was changed"),
             _ => format!("the project has {mistakes}"),
         }))
+    }
+
+    /// Refuses an edition that some node does not know, because that node would ignore it.
+    fn check_cluster(&self, edition: Edition) -> Result<()> {
+        if edition.year() <= self.me.newest_edition.unwrap_or(Edition::default().year()) {
+            return Ok(());
+        }
+        Err(Error::Run(format!(
+            "the project or one of its packages has edition {edition}, which this cluster does not support yet, so \
+             nothing was changed. Upgrade every node, or remove the key `edition`"
+        )))
     }
 
     /// Refuses a plan with objections or risks, unless they are overridden.
@@ -173,12 +187,20 @@ impl Pusher<'_> {
         let mut changes = plan.steps.iter().flat_map(access::changes);
         let returning = changes.find(|change| change.grants.as_ref().is_some_and(was_ended)).map(|change| change.line);
         let lacks = format!("this checkout lacks the commit {commit:.8} of release {number}");
+        // An old checkout may be from before the project had its edition.
+        let edition = plan.steps.iter().map(|step| step.entry.old().edition()).fold(plan.edition, Edition::max);
         match (checkout::has_commit(&self.file.folder, commit), returning) {
             (Some(false), Some(line)) => {
                 return Some(format!("{lacks}, and would bring back earlier {line}. Update the checkout"));
             }
             // A rebased or squashed branch lacks the commit too, so that alone is no reason to refuse.
             (Some(false), None) => self.report.warn(&lacks),
+            (None, Some(line)) if Policy::of(edition).needs_git_history && !commit.is_empty() => {
+                return Some(format!(
+                    "this checkout would bring back earlier {line}, and has no git history to show that it is newer \
+                     than release {number}. Push from a full clone, or run `git fetch --unshallow`"
+                ));
+            }
             (None, Some(line)) => self.report.warn(&format!(
                 "this checkout may be older than release {number}, because it brings back earlier {line}"
             )),

@@ -29,7 +29,7 @@ pub struct RollbackFlags {
 impl Account {
     pub fn roll_back(&self, asked: &RollbackFlags, reporter: &dyn Reporter) -> Result<()> {
         let report = Report::new(reporter, if asked.dry_run { Verbosity::DryRun } else { Verbosity::Normal });
-        let (api, Identity { account, token, scopes }) = (&self.api, self.identity()?);
+        let (api, Identity { account, token, scopes, .. }) = (&self.api, self.identity()?);
         let newest = |history: &History| history.0.first().map(|release| release.number);
         let seen = newest(&stored::history(api)?);
         let lock = if asked.dry_run { None } else { Lock::take(api, &report)? };
@@ -81,8 +81,7 @@ impl Account {
             }
             rollout.end(switched)?;
         }
-        let (verb, changes) =
-            (if asked.dry_run { "would roll" } else { "rolled" }, count(report.changes.get(), "change"));
+        let (verb, changes) = (if asked.dry_run { "would roll" } else { "rolled" }, count(report.changes(), "change"));
         report.remark(&format!("{verb} back release {number} with {changes} in the account {account}"));
         Ok(())
     }

@@ -82,7 +82,8 @@ impl TestedProject {
         for key in files.flat_map(|file| secrets::all_named(&file.root.to_object())) {
             values.entry(key).or_insert(DEFAULT_SECRET.into());
         }
-        let me = &Identity { scopes: vec!["admin".into()], ..Identity::default() };
+        let newest_edition = Some(wire::Edition::NEWEST.year());
+        let me = &Identity { scopes: vec!["admin".into()], newest_edition, ..Identity::default() };
         let report = &Report::new(reporter, Verbosity::Quiet);
         let stored = values.iter().try_for_each(|(key, value)| store::value(api, key, value));
         let pushed = stored.and_then(|()| Pusher { api, me, file, asked: &PushFlags::default(), report }.push());

@@ -6,8 +6,8 @@ use crate::api::endpoint::{Both, Nothing};
 use crate::error::Result;
 use crate::model::kind::{Kind, Name, TRIAL_PREFIX};
 use crate::model::live::{DeploymentStatus, Live, Version};
-use crate::model::migration;
 use crate::model::spec::Domains;
+use crate::model::{edition, migration};
 use service_support_guest::engine::Language;
 use std::time::Duration;
 
@@ -46,6 +46,8 @@ pub fn read(api: &Reader, kind: Kind, name: &str) -> Result<Option<Live>> {
     code.max_attempts.omit_zero();
     code.backoff_ms.omit_zero();
     code.max_backoff_ms.omit_zero();
+    code.release.omit_zero();
+    edition::normalise(&mut code.edition);
     code.env.set(env_vars.unwrap_or_else(|| deployment.env_vars.clone()));
     if kind.has_script() {
         code.runtime.set(extension(&deployment.runtime).into());

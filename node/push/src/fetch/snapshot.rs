@@ -50,7 +50,9 @@ impl Fetcher<'_> {
                 account.entries.learn((kind, name.clone()), read)?;
             }
         }
-        if !self.options.has_migrated {
+        if self.options.has_migrated {
+            account.migrations.notes = stored::versioned(api)?;
+        } else {
             account.migrations = conversions::of_project(api, project, self.options)?;
         }
         for entry in &project.entries {

@@ -6,11 +6,11 @@ use crate::api::endpoint::{Both, Cursor};
 use crate::document::{Document, to_json};
 use crate::error::Result;
 use crate::model::database::{Index, Rules, Table};
-use crate::model::diff;
 use crate::model::kind::Kind;
 use crate::model::live::{Count, DatabaseState, IndexState, Live, TableState};
 use crate::model::spec::as_number;
 use crate::model::step::Entry;
+use crate::model::{diff, edition};
 use serde_json::Value;
 
 pub fn database(api: &Reader, name: &str) -> Result<Option<Live>> {
@@ -18,6 +18,7 @@ pub fn database(api: &Reader, name: &str) -> Result<Option<Live>> {
     let mut database = api.tools.spec_in(Kind::Database, reply).database().clone();
     // An older cluster has no `strict`, and neither have the digests that its pushes stored.
     database.strict.omit_zero();
+    edition::normalise(&mut database.edition);
     for (_, table) in database.tables_mut().filter(|(_, table)| table.rest.is_table()) {
         *table = Table::parse(table.to_object().into_iter().filter(|(_, value)| !value.is_null()).collect());
     }

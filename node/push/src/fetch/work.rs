@@ -1,7 +1,7 @@
 //! Reads the work that waits for a function or a workflow.
 
 use crate::api::calls::Reader;
-use crate::api::code::{self, ListRuns, RunStatus, WorkflowRun};
+use crate::api::code::{self, ListRuns, PinnedVersion, RunStatus, WorkflowRun};
 use crate::api::endpoint::{Both, Limit};
 use crate::api::event::{self, ByGroup, GroupState, ListGroups};
 use crate::error::Result;
@@ -35,4 +35,8 @@ pub fn oldest_dead_letter(api: &Reader, entry: &Entry) -> Option<Timestamp> {
 
 pub fn runs(api: &Reader, workflow: &str, status: RunStatus) -> Result<Vec<WorkflowRun>> {
     api.list(code::RUNS, ListRuns { name: workflow.into(), status, limit: 1000 })
+}
+
+pub fn pinned(api: &Reader, workflow: &Entry) -> Result<Vec<PinnedVersion>> {
+    Ok(api.read(code::PINS, workflow.id())?.pinned)
 }

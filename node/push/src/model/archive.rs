@@ -12,7 +12,8 @@ use std::path::{Path, PathBuf};
 const TOP: &str = "app";
 /// The folders that a node may choose to serve if `app.toml` names none.
 const SITE_FOLDERS: [&str; 5] = ["", "dist", "build", "out", "public"];
-/// The module that gives a page its client. `CONFIG` stands for the content of `commons.json`.
+/// The module that gives a page its client. `CONFIG` stands for the content of `commons.json`, and `OPTIONS`
+/// for its edition and release. An import finds the token by the text before `CONFIG`, which must therefore not change.
 const MODULE: &str = include_str!("commons.js.txt");
 
 /// The contents of files, by their relative paths.
@@ -69,7 +70,8 @@ pub fn may_have_module(archive: &[u8]) -> bool {
 }
 
 /// Returns the archive with `commons.js` and `commons.json` in the site.
-pub fn with_client(archive: &[u8], config: &str) -> Result<Vec<u8>> {
+pub fn with_client(archive: &[u8], config: &str, options: &str) -> Result<Vec<u8>> {
+    let module = MODULE.replacen("OPTIONS", options, 1).replacen("CONFIG", config, 1);
     let mut files = unpack(archive)?;
     let manifest = manifest_in(&files);
     let folders = match manifest.site.typed() {
@@ -77,7 +79,7 @@ pub fn with_client(archive: &[u8], config: &str) -> Result<Vec<u8>> {
         None => SITE_FOLDERS.into_iter().filter(|at| files.contains_key(&Path::new(at).join("index.html"))).collect(),
     };
     for folder in folders.into_iter().map(|folder| Path::new(if folder == "." { "" } else { folder })) {
-        files.insert(folder.join("commons.js"), MODULE.replace("CONFIG", config).into());
+        files.insert(folder.join("commons.js"), module.clone().into());
         files.insert(folder.join("commons.json"), format!("{config}\n").into());
     }
     pack(&files)

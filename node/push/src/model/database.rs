@@ -4,6 +4,7 @@ use super::kind::normal;
 use crate::document::{Document, Field, Map, Object, documents};
 use crate::error::{Result, invalid};
 use serde_json::Value;
+use wire::Edition;
 
 documents! {
     /// `[databases.NAME]`. A table that is removed keeps its records.
@@ -11,6 +12,7 @@ documents! {
         strict: bool,
         lookups: Map<Field<String>>,
         tables: Map<Table>,
+        edition: Edition,
     }
 
     /// A table of a database, or `[tables.NAME]`.
@@ -96,6 +98,16 @@ impl Table {
         fields.iter().map(|(name, value)| (self.current(name).into(), value.clone())).collect()
     }
 
+    /// Returns the table without anything that admits end users, or that needs a lookup.
+    pub(crate) fn without_rules(&self) -> Table {
+        let mut table = self.clone();
+        table.rules.unset();
+        for (_, setter) in table.fields.typed_mut().into_iter().flatten() {
+            *setter = without_rule(setter).into();
+        }
+        table
+    }
+
     pub(crate) fn protect(&mut self, field: &str, setter: &str) {
         self.fields.edit().insert(field.into(), setter.into());
     }
@@ -110,6 +122,11 @@ impl Rules {
 impl Index {
     pub(crate) fn name(&self) -> String {
         self.fields.join(",")
+    }
+
+    /// Returns the `where` of a partial index.
+    pub(crate) fn condition(&self) -> Option<&str> {
+        self.rest.get("where")?.as_str().map(str::trim).filter(|query| !query.is_empty())
     }
 }
 

@@ -29,7 +29,9 @@ pub fn before_switch(stage: &mut Database, live: &Database, wanted: &Database) {
 
 /// Adds the declarations that bring an `earlier` database back. The names of the `live` one keep working.
 pub fn revert(earlier: &mut Database, live: &Database) -> Result<()> {
+    let explicit = earlier.with_explicit_schemas();
     for (name, table) in earlier.tables_mut() {
+        let schema = &explicit.table(name).schema;
         let Some(live) = live.find(name) else { continue };
         let was_dropped = |field: &str| live.names(field).iter().any(|name| table.is_dropped(name));
         if let Some(field) = live.dropped.iter().find(|field| !was_dropped(field)) {
@@ -41,11 +43,7 @@ pub fn revert(earlier: &mut Database, live: &Database) -> Result<()> {
         let backfill = backfills(table, [live, &*table]);
         // `db` admits any value of a backfilled field, even where the schema has kept end users from setting it.
         for field in backfill.keys() {
-            if table
-                .names(field)
-                .iter()
-                .all(|name| !is_defined(table, name) && json_schema::forbids(&table.schema, name))
-            {
+            if table.names(field).iter().all(|name| !is_defined(table, name) && json_schema::forbids(schema, name)) {
                 table.protect(field, "server");
             }
         }

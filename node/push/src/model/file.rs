@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use toml::de::{DeTable, DeValue};
+use wire::Edition;
 
 pub const NAME: &str = "commons.toml";
 /// The table that lists a project's packages, and the folder that holds them.
@@ -20,6 +21,7 @@ documents! {
     /// The top of the file, with the tables that are also read apart from their entries.
     pub struct Root {
         name: String,
+        edition: Edition,
         test: TestOptions,
         /// This table makes the project a package.
         service: ServiceOptions,

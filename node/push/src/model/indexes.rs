@@ -11,7 +11,7 @@ pub fn keep(table: &mut Table, old: &[Index]) -> Vec<String> {
     for index in old {
         let Some(index) = current(table, index) else { continue };
         if !table.indexes.iter().filter_map(|new| current(table, new)).any(|new| is_same(&new, &index)) {
-            kept.push(index.name());
+            kept.push(index.name() + &index.condition().map(|query| format!(" where {query}")).unwrap_or_default());
             table.indexes.edit().push(index);
         }
     }
@@ -19,6 +19,9 @@ pub fn keep(table: &mut Table, old: &[Index]) -> Vec<String> {
 }
 
 fn is_same(a: &Index, b: &Index) -> bool {
+    if a.condition() != b.condition() {
+        return false;
+    }
     let [a, b] = [a, b].map(|index| index.name().replace([' ', '`', '"'], ""));
     // An index can be scanned in both directions, so an all-ascending index equals the all-descending one.
     a == b || [(&a, &b), (&b, &a)].iter().any(|(up, down)| format!("{}desc", up.replace(',', "desc,")) == **down)

@@ -126,6 +126,25 @@ pub(crate) fn defaults(schema: &Value) -> Value {
     kept.collect()
 }
 
+/// Removes the defaults of some top-level fields from a [`normalised`] schema.
+pub(crate) fn remove_defaults(schema: &mut Value, is_chosen: &dyn Fn(&str) -> bool) {
+    edit_parts(schema, &|part| {
+        let fields = part.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten();
+        for (_, field) in fields.filter(|(name, _)| is_chosen(name)) {
+            edit_parts(field, &|part| drop(part.shift_remove("default")));
+        }
+    });
+}
+
+/// Edits a schema and those in its `allOf`.
+fn edit_parts(schema: &mut Value, edit: &dyn Fn(&mut Object)) {
+    let Value::Object(keywords) = schema else { return };
+    edit(keywords);
+    for part in keywords.get_mut("allOf").and_then(Value::as_array_mut).into_iter().flatten() {
+        edit_parts(part, edit);
+    }
+}
+
 /// Returns a schema that admits the values of both. The defaults of `base` take precedence.
 pub(crate) fn union(base: &Value, other: &Value, additions: Additions) -> Value {
     if base == other && !base.is_null() {

@@ -206,6 +206,11 @@ impl Kind {
         self.has_script() || self == Kind::App
     }
 
+    /// Returns whether the service stores an edition with an entry.
+    pub(crate) fn has_edition(self) -> bool {
+        self.has_code() || self == Kind::Database
+    }
+
     pub(crate) fn is_file_rules(self) -> bool {
         matches!(self, Kind::Files | Kind::Images)
     }

@@ -187,6 +187,10 @@ impl DatabaseState {
         !self.restores.is_empty()
     }
 
+    pub fn is_restored_since(&self, time: Timestamp) -> bool {
+        self.restores.iter().any(|restore| restore.time.parse::<Timestamp>().is_ok_and(|restored| restored >= time))
+    }
+
     /// Returns the time of the restore that has undone what happened at `time`, if there is one.
     pub fn undone_at(&self, time: Timestamp) -> Option<Timestamp> {
         let undone = |restore: &Restore| Some(restore.point.parse::<Timestamp>().ok()?..restore.time.parse().ok()?);

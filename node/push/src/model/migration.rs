@@ -3,6 +3,7 @@
 //! A migration is a *script* that makes calls, or a *conversion* with a function of one record.
 
 use super::database::Database;
+use super::json_schema;
 use super::kind::normal;
 use super::notes::{Stored, digest};
 use super::spec::Code;
@@ -92,6 +93,9 @@ pub struct Progress {
     pub is_inherited: bool,
     /// The fields of its table that were backfilled before a conversion. Notes of 0.1.3 lack them.
     pub backfills: Option<Vec<String>>,
+    /// Whether the table is known to have begun a fill. A table keeps no trace of one that is cancelled.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_begun: bool,
 }
 
 impl Stored for Progress {
@@ -197,6 +201,8 @@ pub struct Migration {
     pub databases: Vec<String>,
     /// The fields whose backfills must wait for a repeated conversion, because they were declared after it.
     pub later_backfills: Vec<String>,
+    /// Whether the push sets [`Progress::has_begun`].
+    pub notes_beginning: bool,
     pub code: MigrationCode,
     /// How far a conversion had come when it was planned.
     pub status: Option<ConversionStatus>,
@@ -205,8 +211,7 @@ pub struct Migration {
 #[derive(Default)]
 pub struct Pending {
     pub migrations: Vec<Migration>,
-    /// The progress of the migrations that ran under an earlier name of the project, to be saved under its current
-    /// name.
+    /// The notes to save for finished migrations that ran under an earlier name of the project, or have lost theirs.
     pub inherited: Vec<Progress>,
     /// The newest migration that the account has begun or run, if the folder has none with such a high number.
     pub missing: Option<String>,
@@ -266,6 +271,10 @@ pub fn without_later_backfills(database: &str, wanted: &Database, pending: &[Mig
                 |name: &str| migration.later_backfills.iter().any(|field| named.current(field) == named.current(name));
             table.backfill.edit().retain(|name, _| !is_later(name));
             table.backfill.omit_zero();
+            if migration.delays_backfills() && wanted.policy().defaults_backfill && table.schema.is_object() {
+                table.schema.set(json_schema::normalised(&table.schema, named));
+                json_schema::remove_defaults(table.schema.edit(), &is_later);
+            }
         }
     }
     stage

@@ -15,8 +15,9 @@ pub const PROJECT: &str = "package";
 /// The start of the keys under which an installation has copies of its host's secrets.
 pub const COPY_PREFIX: &str = "commons-host/";
 /// The top-level keys that a package's file may have.
-pub(crate) const PACKAGE_KEYS: [&str; 12] = [
+pub(crate) const PACKAGE_KEYS: [&str; 13] = [
     "name",
+    "edition",
     "test",
     "service",
     "endpoints",

@@ -11,6 +11,7 @@ use crate::document::Map;
 use crate::error::Result;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use wire::Edition;
 
 #[derive(Clone)]
 pub struct Project {
@@ -94,6 +95,19 @@ impl Options {
 }
 
 impl Project {
+    pub(crate) fn edition(&self) -> Edition {
+        *self.file.root.edition
+    }
+
+    /// Returns the newest edition that the project or one of its packages has.
+    pub(crate) fn newest_edition(&self) -> Edition {
+        let packages = self.entries.iter().filter_map(|entry| match &entry.content {
+            Ok(Content::Package(package)) => Some(package.project.edition()),
+            _ => None,
+        });
+        packages.fold(self.edition(), Edition::max)
+    }
+
     pub(crate) fn apps(&self) -> Vec<&String> {
         self.of_kind(Kind::App).map(|app| &app.name[0]).collect()
     }

@@ -9,6 +9,7 @@ use serde::Serialize;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
+use wire::Edition;
 
 /// Environment variables by name.
 pub type Env = Map<Field<String>>;
@@ -35,6 +36,9 @@ documents! {
         max_attempts: u64,
         backoff_ms: u64,
         max_backoff_ms: u64,
+        /// A plan adds these two.
+        edition: Edition,
+        release: String,
         /// This key and the following ones are an app's.
         folder: String,
         build: String,

@@ -10,10 +10,13 @@ use super::spec::Spec;
 use crate::document::Document;
 use service_package::MAIN_FUNCTION;
 use std::collections::BTreeMap;
+use wire::Edition;
 
 #[derive(Default)]
 pub struct Plan {
     pub project: String,
+    /// The edition of the project's file, in a push.
+    pub edition: Edition,
     pub steps: Vec<Step>,
     pub pending: Pending,
     /// A plan with mistakes must not be applied.
@@ -56,6 +59,8 @@ pub struct Step {
     pub details: Vec<String>,
     /// Whether the entry needs the address of an app that does not exist yet.
     pub is_provisional: bool,
+    /// Whether unchanged code is deployed again, only to give it another edition or release.
+    pub is_renewal: bool,
     /// The entry's note, as it is currently stored in the account.
     pub stored: Option<Note>,
     /// The values that are saved in the note once the entry is applied.
@@ -78,6 +83,7 @@ impl Step {
             entry,
             details: vec![],
             is_provisional: false,
+            is_renewal: false,
             stored,
             inputs: String::new(),
             declared: Declared::default(),
@@ -162,6 +168,12 @@ impl Entry {
     /// Returns the settings that the account has now.
     pub fn old(&self) -> &Spec {
         self.live.as_ref().map_or(&Spec::None, |live| &live.spec)
+    }
+
+    /// Returns whether a script and its settings differ from the deployed ones only in their edition or release.
+    pub fn has_same_script(&self) -> bool {
+        let (old, new) = (self.old().code(), self.canonical.code());
+        !new.source.is_empty() && old != new && old.without_edition() == new.without_edition()
     }
 
     /// Returns the entry's name, as a request has it.

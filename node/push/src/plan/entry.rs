@@ -1,14 +1,14 @@
 //! Decides the action for one entry, in the same way for every kind.
 
-use super::kinds;
 use super::planner::{Planner, Resolved};
+use super::{kinds, unlisted};
 use crate::document::{Document, to_json, to_value};
 use crate::error::{Error, Result, invalid, refused};
 use crate::model::notes::{DECLARED_BYTES_MAX, Declared, digest};
 use crate::model::project::Content;
 use crate::model::spec::Spec;
 use crate::model::step::{Action, Entry, Step};
-use crate::model::{diff, secrets};
+use crate::model::{diff, edition, secrets};
 use service_support_guest::settings::SECRET_PREFIX;
 
 /// Decides what becomes of an entry that is no longer wanted.
@@ -22,7 +22,18 @@ pub(super) fn remove(planner: &mut Planner, step: &mut Step) -> Result<()> {
         step.entry.warnings.push("it is not in the file, but stays, because no push has created or changed it".into());
         return Ok(());
     }
-    if let Some(why) = live.in_use.clone().or((!planner.options.prune).then(|| "only --prune removes it".into())) {
+    if let Spec::Database(database) = &mut step.entry.spec {
+        database.edition = live.spec.database().edition.clone();
+    }
+    let closes = planner.policy().closes_unlisted;
+    let may_remove = planner.options.prune || (closes && step.entry.kind.is_file_rules());
+    if let Some(why) = live.in_use.clone().or((!may_remove).then(|| "only --prune removes it".into())) {
+        if let Some(closed) = unlisted::closed(&step.entry).filter(|_| closes) {
+            step.entry.spec = closed;
+            compare(planner, step, &Ok(Content::None))?;
+            step.entry.warnings.push("it is not in the file, so it is closed to end users. Its data stays".into());
+            return Ok(());
+        }
         (step.action, step.details) = (Action::Keep, vec![format!("it is not in the file, but {why}")]);
         return Ok(());
     }
@@ -60,8 +71,17 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
     let problem = entry.live.as_ref().and_then(|live| live.problem.clone());
     let is_as_pushed =
         entry.live.as_ref().is_some_and(|live| entry.note.seen == live.digest()) && entry.note.inputs == step.inputs;
+    // These two keys are not in the digest, which therefore tells whether anything else has changed.
+    if let Spec::Code(code) = &mut entry.spec {
+        code.edition = edition::key(planner.plan.edition);
+        code.release = planner.release.clone();
+    }
     if kind.has_code() && is_as_pushed && problem.is_none() {
-        return Ok(());
+        let (old, new) = (entry.old().code(), entry.spec.code());
+        if old.edition == new.edition && old.release == new.release {
+            return Ok(());
+        }
+        step.is_renewal = true;
     }
     if let Some(missing) = missing {
         let is_same = diff::without_zeros(&entry.spec.readable(kind)) == diff::without_zeros(entry.old());
@@ -87,6 +107,7 @@ pub(super) fn compare(planner: &mut Planner, step: &mut Step, content: &Result<C
         return Ok(());
     }
     step.action = Action::Update;
+    step.is_renewal |= entry.has_same_script();
     entry.warnings.extend(shared);
     kinds::check_update(planner, entry)
 }

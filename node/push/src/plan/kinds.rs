@@ -1,6 +1,7 @@
 //! The decisions that belong to one kind of entry.
 
 use super::planner::Planner;
+use super::unlisted;
 use crate::document::{Document, Field};
 use crate::error::{Problem, Result, invalid, refused};
 use crate::model::archive::{self, Files};
@@ -18,10 +19,13 @@ pub(super) fn prepare(planner: &Planner, entry: &mut Entry, content: &Content) -
     let mut spec = std::mem::take(&mut entry.spec);
     let options = planner.options;
     match (&mut spec, content) {
-        (Spec::Database(new), _) => entry.kept = database(new, entry.old().database(), options)?,
+        (Spec::Database(new), _) => {
+            entry.kept = database(new, entry.old().database(), planner)?;
+            entry.warnings.extend(unlisted::keep_referring_tables(new, entry.live.as_ref()));
+        }
         (Spec::Table(new), _) => entry.kept = table(new, entry, options)?,
         (Spec::Domains(new), _) => entry.kept = domains(new, entry.old().domains(), options)?,
-        (Spec::FileRules(new), _) => file_rules(new, entry, options)?,
+        (Spec::FileRules(new), _) => file_rules(new, entry, planner)?,
         (Spec::Code(code), Content::Script(script)) => {
             code.file.unset();
             code.runtime.set(script.runtime.clone());
@@ -42,7 +46,7 @@ pub(super) fn prepare(planner: &Planner, entry: &mut Entry, content: &Content) -
 }
 
 /// Returns the parts that the database keeps although the file lacks them.
-fn database(new: &mut Database, old: &Database, options: &Options) -> Result<Vec<String>> {
+fn database(new: &mut Database, old: &Database, planner: &Planner) -> Result<Vec<String>> {
     new.parse_schemas()?;
     if new.lookups.mistyped().is_some() {
         return invalid("lookups: must be a table");
@@ -54,7 +58,7 @@ fn database(new: &mut Database, old: &Database, options: &Options) -> Result<Vec
         declared::check_removal(name, old.table(&normal(name)), table)?;
     }
     let mut kept = vec![];
-    if options.prune {
+    if planner.options.prune {
         return Ok(kept);
     }
     for (name, lookup) in old.lookups.iter() {
@@ -70,6 +74,10 @@ fn database(new: &mut Database, old: &Database, options: &Options) -> Result<Vec
                 kept.extend(indexes.iter().map(|index| format!("the index {index} of tables.{name}")));
             }
             Some(_) => {}
+            None if planner.policy().closes_unlisted => {
+                kept.push(format!("tables.{name} (closed to end users)"));
+                tables.insert(name.clone(), old.without_rules());
+            }
             None => {
                 kept.push(format!("tables.{name}"));
                 tables.insert(name.clone(), old.clone());
@@ -109,7 +117,7 @@ fn domains(new: &mut Domains, old: &Domains, options: &Options) -> Result<Vec<St
 }
 
 /// A service replaces all its rules at once, so those of others are added to the project's.
-fn file_rules(new: &mut FileRules, entry: &mut Entry, options: &Options) -> Result<()> {
+fn file_rules(new: &mut FileRules, entry: &mut Entry, planner: &Planner) -> Result<()> {
     new.iter().try_for_each(|(prefix, rule)| check_keys(&format!("{prefix:?}"), rule))?;
     let (old, pushed) = (entry.old().file_rules().clone(), &entry.note.memo.prefixes);
     let mut own: Vec<String> = new.keys().cloned().collect();
@@ -117,7 +125,7 @@ fn file_rules(new: &mut FileRules, entry: &mut Entry, options: &Options) -> Resu
     own.retain(|prefix| pushed.contains(prefix) || old.get(prefix) != Some(&new[prefix].normalised()));
     for (prefix, rule) in old {
         let is_own = pushed.contains(&prefix);
-        if new.contains_key(&prefix) || (is_own && options.prune) {
+        if new.contains_key(&prefix) || (is_own && (planner.options.prune || planner.policy().closes_unlisted)) {
             continue;
         }
         if is_own {

@@ -1,6 +1,7 @@
 //! Finds the migrations that a push must run, from the folder, the notes and the records in the databases.
 
 use super::planner::Planner;
+use super::recorded;
 use super::restored::{self, CONVERSION_SCOPES};
 use super::restored::{Migrated, Review};
 use crate::error::{Error, Problem, Result, invalid, refused};
@@ -9,7 +10,7 @@ use crate::model::migration::ConversionState::{Cancelled, Finished, NotBegun, Ru
 use crate::model::migration::{
     self, Converter, Migration, MigrationCode, MigrationFile, Pending, Progress, cancel_command, database_of, number,
 };
-use crate::model::notes::Stored;
+use crate::model::notes::{Stored, Versioned};
 use crate::model::project::Project;
 use crate::model::snapshot::MigrationState;
 use std::collections::BTreeSet;
@@ -43,6 +44,9 @@ pub(super) fn pending(planner: &Planner, project: &Project) -> Result<(Pending, 
             Ok(migration) => selector.pending.migrations.extend(migration),
             Err(why) => selector.refuse(file.path.display().to_string(), why.into_problem()?),
         }
+    }
+    if planner.policy().trusts_recorded_migrations {
+        selector.mistakes.extend(recorded::apply(planner, databases, &mut selector.pending));
     }
     selector.pending.warnings.extend(selector.pending.migrations.iter().filter_map(|it| warning(it, databases)));
     let newest = files.last().and_then(|file| number(&file.name));
@@ -178,6 +182,7 @@ impl Selector<'_> {
             progress,
             databases: self.review.databases.iter().map(|database| database.name.clone()).collect(),
             later_backfills: vec![],
+            notes_beginning: false,
             code: self.state.code.get(&file.path)?.clone(),
             status: None,
         };
@@ -190,6 +195,10 @@ impl Selector<'_> {
             self.planner.need(&CONVERSION_SCOPES)?;
             migration.status = *self.state.conversions.get(&migration.progress.address())?;
             restored::order_backfills(&mut migration, self.review.databases);
+            if self.planner.policy().refuses_cancelled_conversions && !migration.is_repeated {
+                self.refuse_cancelled(&migration, stored)?;
+                migration.notes_beginning = !migration.progress.is_in_place;
+            }
         }
         let is_same_kind =
             |old: &Progress| migration.converts(&old.table) && migration.progress.is_in_place == old.is_in_place;
@@ -200,6 +209,24 @@ impl Selector<'_> {
             return Ok(None);
         }
         Ok(Some(migration))
+    }
+
+    /// Refuses a conversion that would miss the edits since it was cancelled.
+    fn refuse_cancelled(&self, migration: &Migration, stored: Option<&Versioned<Progress>>) -> Result<()> {
+        let table = &migration.progress.table;
+        let database = self.review.databases.iter().find(|database| database.name == database_of(table));
+        let is_restored = |time| database.is_some_and(|database| database.state.is_restored_since(time));
+        let is_cancelled = match migration.status.map(|status| status.state) {
+            Some(NotBegun) => stored.is_some_and(|old| old.note.has_begun && !is_restored(old.time)),
+            state => state == Some(Cancelled),
+        };
+        if !is_cancelled || self.planner.options.rerun {
+            return Ok(());
+        }
+        refused(Problem::NeedsRerun(format!(
+            "it was cancelled, so it would miss the edits since then to the records of {table} that it had converted. \
+             Replace it by a migration with a higher number, or check those records and pass --rerun"
+        )))
     }
 
     /// Compares a note with the pending migrations. `newest` is the highest number in the folder.

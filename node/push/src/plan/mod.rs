@@ -5,15 +5,18 @@
 //! nothing of the account.
 
 pub mod access;
+mod adoption;
 mod entry;
 mod installation;
 mod kinds;
 mod migrations;
 pub mod planner;
 pub mod push;
+mod recorded;
 pub mod relax;
 pub mod restore;
 mod restored;
 #[cfg(test)]
 mod tests;
 pub mod triggers;
+mod unlisted;

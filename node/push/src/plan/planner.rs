@@ -1,7 +1,8 @@
 //! The inputs of a plan, and the checks of scopes and secrets that all its parts need.
 
-use crate::document::Object;
+use crate::document::{Field, Object};
 use crate::error::{Error, Problem, Result, invalid, refused};
+use crate::model::edition::Policy;
 use crate::model::kind::{Kind, Name};
 use crate::model::notes::Note;
 use crate::model::project::Options;
@@ -40,6 +41,8 @@ pub(super) struct Planner<'a> {
     pub account: &'a Snapshot,
     pub options: &'a Options,
     pub checker: &'a dyn Checker,
+    /// The release that the project's code sends, if it sends one.
+    pub release: Field<String>,
     /// The plan so far.
     pub plan: Plan,
 }
@@ -55,7 +58,17 @@ pub(super) struct Resolved {
 
 impl<'a> Planner<'a> {
     pub fn new(project: &str, account: &'a Snapshot, options: &'a Options, checker: &'a dyn Checker) -> Planner<'a> {
-        Planner { account, options, checker, plan: Plan { project: project.into(), ..Plan::default() } }
+        Planner {
+            account,
+            options,
+            checker,
+            release: Field::default(),
+            plan: Plan { project: project.into(), ..Plan::default() },
+        }
+    }
+
+    pub fn policy(&self) -> Policy {
+        Policy::of(self.plan.edition)
     }
 
     /// Returns a step that leaves an entry as it is.
@@ -81,6 +94,11 @@ impl<'a> Planner<'a> {
     }
 
     pub fn check_token(&self, step: &Step) -> Result<()> {
+        let (old, new) = (step.entry.old().database(), step.entry.canonical.database());
+        let gets_topic = new.tables.iter().any(|(name, it)| !it.topic.is_empty() && it.topic != old.table(name).topic);
+        if gets_topic && new.policy().topics_need_scope {
+            self.need(&["event:Publish"])?;
+        }
         if step.is_change() {
             self.need(&[&format!("{}:write", step.entry.kind.service()), "secret:Set"])
         } else {

@@ -1,21 +1,25 @@
 //! Plans a push.
 
 use super::planner::{Checker, Planner};
-use super::{entry, installation, migrations};
+use super::{adoption, entry, installation, migrations};
 use crate::error::{Error, Result};
 use crate::model::kind::{Kind, Name};
 use crate::model::package::not_installed;
 use crate::model::project::{Content, Definition, Options, Project};
 use crate::model::snapshot::Snapshot;
-use crate::model::spec::Env;
+use crate::model::spec::{Env, Spec};
 use crate::model::step::{Action, Plan, Step};
-use crate::model::variables;
+use crate::model::{edition, generation, variables};
 
 /// Returns the steps that give the account the project's set-up. It fails only if the snapshot lacks something that is
 /// not the project's fault.
 pub fn plan(project: &Project, account: &Snapshot, options: &Options, checker: &dyn Checker) -> Result<Plan> {
     let mut planner = Planner::new(&project.name, account, options, checker);
     planner.plan.mistakes.clone_from(&project.mistakes);
+    planner.plan.edition = project.edition();
+    if planner.policy().sends_release {
+        planner.release.set(generation::release(&project.name, generation::of(project, &account.migrations)));
+    }
     for kind in Kind::ALL {
         for definition in project.of_kind(kind) {
             let step = listed(&mut planner, project, definition);
@@ -72,7 +76,11 @@ fn listed(planner: &mut Planner, project: &Project, definition: &Definition) -> 
     step.is_provisional = expanded.is_provisional;
     step.entry.spec = expanded.spec;
     step.entry.path.clone_from(&definition.path);
+    if let Spec::Database(database) = &mut step.entry.spec {
+        database.edition = edition::key(project.edition());
+    }
     entry::compare(planner, &mut step, &definition.content)?;
+    adoption::describe(&mut step);
     Ok(step)
 }
 

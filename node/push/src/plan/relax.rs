@@ -1,6 +1,6 @@
 //! The definitions that are in force between two releases.
 //!
-//! Each has the lookups of one release, its *base*, and rules that admit no more than those of the base. Only the
+//! Each has the edition and lookups of one release, its *base*, and rules that admit no more than those of the base. Only the
 //! validation is relaxed, field by field, so that it admits the records of both releases and those that a migration
 //! has brought part of the way.
 
@@ -10,14 +10,29 @@ use crate::model::json_schema::{self, Additions};
 use crate::model::json_schema::{covers, property};
 use crate::model::spec::FileRules;
 use crate::model::step::Entry;
-use crate::model::{declared, indexes};
+use crate::model::{declared, edition, indexes};
 
 /// The longest rule that `db` accepts.
 const RULE_BYTES_MAX: usize = 4096;
 
 /// Returns the database before the switch: the old one with the new tables, defaults and indexes.
 pub fn prepared(old: &Database, new: &Database, migrates: bool) -> Database {
+    merged(old, new, |old, new| prepare(old, new, migrates))
+}
+
+/// Lets `merge` work on schemas whose meaning does not depend on their editions.
+fn merged(old: &Database, new: &Database, merge: impl Fn(&Database, &Database) -> Database) -> Database {
+    let mut stage = merge(&old.with_explicit_schemas(), &new.with_explicit_schemas());
+    stage.restate(&[old, new]);
+    stage
+}
+
+fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
     let mut stage = with_closed_tables(old, new);
+    if old.tables.is_empty() {
+        stage.edition = new.edition.clone();
+    }
+    let [old_types, types] = [old, new].map(Database::field_types);
     declared::before_switch(&mut stage, old, new);
     let conditions = Vec::from_iter(old.tables.values().map(|table| (&table.rules, &table.fields)));
     let conditions = to_json(&(conditions, &old.lookups)).replace('`', "");
@@ -27,10 +42,20 @@ pub fn prepared(old: &Database, new: &Database, migrates: bool) -> Database {
             // No end user reaches a new table yet, and early migrations may write a form that later ones convert.
             if migrates && table.schema.is_object() {
                 table.schema.set(json_schema::defaults(&json_schema::inlined(&wanted.schema, &wanted.schema)));
+                // No later migration can change the ids that these records get.
+                if new.policy().has_integer_ids && types[name].has_integer_ids() {
+                    table.schema.edit()["properties"]["id"]["type"] = "integer".into();
+                }
             }
             continue;
         }
         widen(table, wanted, Additions::Apply);
+        // The old edition must not backfill a default that the new release gives only to new records.
+        if old.policy().defaults_backfill && !new.policy().defaults_backfill {
+            let has_default = |field: &str| old_types[name].get(field).is_some_and(|it| it.default.is_some());
+            let is_new = |field: &str| !wanted.names(field).into_iter().any(has_default);
+            table.schema.typed_mut().into_iter().for_each(|schema| json_schema::remove_defaults(schema, &is_new));
+        }
         if table.search.is_empty() && wanted.search.is_given() {
             table.search = wanted.search.clone();
         }
@@ -72,6 +97,10 @@ fn admit_migrations(table: &mut Table, wanted: &Table, conditions: &str) {
 
 /// Returns the database during the switch: the new one, which still admits what the old code writes.
 pub fn switched(old: &Database, new: &Database) -> Database {
+    merged(old, new, switch)
+}
+
+fn switch(old: &Database, new: &Database) -> Database {
     let mut stage = with_closed_tables(new, old);
     declared::before_switch(&mut stage, old, new);
     widen_all(&mut stage, old);
@@ -110,14 +139,21 @@ pub fn hidden_tables<'a>(stage: &'a Database, new: &'a Database) -> impl Iterato
 
 /// Returns the database after a failure: the old one, which also admits what has been written under `live`.
 pub fn abandoned(old: &Database, live: &Database) -> Database {
-    let mut stage = with_closed_tables(old, live);
-    widen_all(&mut stage, live);
-    stage
+    merged(old, live, |old, live| {
+        let mut stage = with_closed_tables(old, live);
+        widen_all(&mut stage, live);
+        stage
+    })
 }
 
 /// Gives a stage the validation and indexes of the new release alone. This is for a database that would exceed a limit
-/// with those of both.
+/// with those of both, or whose edition refuses a part of the other release.
 pub fn narrow(stage: &mut Database, new: &Database) {
+    *stage = merged(stage, new, |stage, new| narrowed(stage.clone(), new));
+}
+
+fn narrowed(mut stage: Database, new: &Database) -> Database {
+    stage.edition = edition::key((*stage.edition).min(*new.edition));
     stage.strict.unset();
     for (name, table) in stage.tables_mut() {
         if let Some(wanted) = new.tables.get(name) {
@@ -125,6 +161,7 @@ pub fn narrow(stage: &mut Database, new: &Database) {
             table.indexes.set(wanted.indexes.cloned());
         }
     }
+    stage
 }
 
 /// Returns a standalone table before the switch: it has its old rules, and the indexes of both releases.
@@ -160,12 +197,7 @@ pub fn unaffected_rules(rules: &Entry, databases: &[&Entry]) -> Option<FileRules
 fn with_closed_tables(base: &Database, other: &Database) -> Database {
     let mut stage = base.clone();
     for (name, table) in other.tables.iter().filter(|(name, _)| !base.tables.contains_key(*name)) {
-        let mut table = table.clone();
-        table.rules.unset();
-        for (_, setter) in table.fields.typed_mut().into_iter().flatten() {
-            *setter = without_rule(setter).into();
-        }
-        stage.tables.edit().insert(name.clone(), table);
+        stage.tables.edit().insert(name.clone(), table.without_rules());
     }
     stage
 }

@@ -1,7 +1,7 @@
 //! Plans a rollback, or the recovery from a failed push.
 
 use super::planner::{Checker, Planner};
-use super::{entry, installation};
+use super::{entry, installation, unlisted};
 use crate::error::{Problem, Result, invalid, refused};
 use crate::model::earlier::{Earlier, Saved};
 use crate::model::file::{Mistake, dotted};
@@ -99,7 +99,10 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
     }
     let note = saved.note.clone().unwrap_or(Note { is_only_found: true, ..Note::default() });
     match &mut spec {
-        Spec::Database(database) => declared::revert(database, entry.old().database())?,
+        Spec::Database(database) => {
+            declared::revert(database, entry.old().database())?;
+            entry.warnings.extend(unlisted::keep_referring_tables(database, entry.live.as_ref()));
+        }
         Spec::FileRules(rules) => {
             let own = [&note.memo.prefixes[..], &entry.note.memo.prefixes[..], &saved.prefixes[..]].concat();
             rules.retain(|prefix, _| own.contains(prefix));
@@ -133,6 +136,7 @@ fn restore(planner: &mut Planner, step: &mut Step, saved: &Saved, mut spec: Spec
         return Ok(());
     }
     step.action = if entry.live.is_some() { Action::Update } else { Action::Create };
+    step.is_renewal = entry.has_same_script();
     step.details.retain(|_| entry.live.is_some());
     // The next push deploys an app again, which renews the copy of its files that a pull reads.
     step.inputs = if kind == Kind::App { String::new() } else { note.inputs.clone() };

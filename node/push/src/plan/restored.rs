@@ -7,7 +7,7 @@
 use super::planner::Planner;
 use crate::document::Document;
 use crate::error::Result;
-use crate::model::database::Table;
+use crate::model::database::{Database, Table};
 use crate::model::kind::Kind;
 use crate::model::live::DatabaseState;
 use crate::model::migration::{
@@ -22,22 +22,30 @@ use std::collections::BTreeSet;
 pub const CONVERSION_SCOPES: [&str; 3] = ["db:Convert", "db:ReadConversion", "secret:Set"];
 
 /// One of the databases that a project's migrations can reach.
-pub struct Migrated<'a> {
+pub struct Migrated {
     pub name: String,
     pub state: DatabaseState,
-    entry: &'a Entry,
+    /// Its definitions in the account and in the file, with all their backfills.
+    live: Database,
+    wanted: Database,
 }
 
-impl Migrated<'_> {
-    pub fn all(plan: &Plan) -> Vec<Migrated<'_>> {
+impl Migrated {
+    pub fn all(plan: &Plan) -> Vec<Migrated> {
         let kept = plan.steps.iter().filter(|step| !matches!(step.action, Action::Remove | Action::Forget));
         let entries = kept.map(|step| &step.entry).filter(|entry| entry.kind == Kind::Database);
         let state = |entry: &Entry| entry.live.as_ref().map(|live| live.database.clone()).unwrap_or_default();
-        entries.map(|entry| Migrated { name: entry.name[0].clone(), state: state(entry), entry }).collect()
+        let migrated = |entry: &Entry| Migrated {
+            name: entry.name[0].clone(),
+            state: state(entry),
+            live: entry.old().database().with_implied_backfills(),
+            wanted: entry.canonical.database().with_implied_backfills(),
+        };
+        entries.map(migrated).collect()
     }
 
     fn wanted(&self, table: &str) -> &Table {
-        self.entry.canonical.database().find(name_of(table)).unwrap_or(Table::empty())
+        self.wanted.find(name_of(table)).unwrap_or(Table::empty())
     }
 
     /// Returns the fields of a table that the project backfills.
@@ -55,7 +63,7 @@ impl Migrated<'_> {
 
     /// Returns whether a conversion can run in its original order with the backfills of its table.
     pub fn can_order_backfills(&self, note: &Progress) -> bool {
-        let applied = &self.entry.old().database().table(name_of(&note.table)).backfill;
+        let applied = &self.live.table(name_of(&note.table)).backfill;
         let is_applied =
             |field: &str| self.wanted(&note.table).names(field).into_iter().any(|name| applied.get(name).is_some());
         self.later_backfills(note).iter().all(|field| note.backfills.is_some() && !is_applied(field))
@@ -75,7 +83,7 @@ pub fn order_backfills(migration: &mut Migration, databases: &[Migrated]) {
 
 pub(super) struct Review<'a> {
     pub planner: &'a Planner<'a>,
-    pub databases: &'a [Migrated<'a>],
+    pub databases: &'a [Migrated],
     /// The project's notes, in the order of their numbers.
     pub own: &'a [&'a Progress],
     pub state: &'a MigrationState,

@@ -2,6 +2,7 @@
 
 use crate::document::{Document, Object};
 use crate::error::Problem;
+use crate::model::edition::Policy;
 use crate::model::file::File;
 use crate::model::kind::Kind;
 use crate::model::project::{Content, Definition, Project};
@@ -29,6 +30,10 @@ impl Project {
             project.name = name.cloned();
         } else {
             project.refuse(&["name".into()], format!("must be a text of at most {NAME_BYTES_MAX} bytes"));
+        }
+        if root.edition.unset().mistyped().is_some() {
+            project
+                .refuse(&["edition".into()], "must be the number 2026 or 2027. A later edition needs a newer commons");
         }
         let test = root.test.unset();
         if test.check_keys().is_err() || test.strict.mistyped().is_some() {
@@ -71,6 +76,10 @@ impl Project {
     fn add(&mut self, tools: &Tools, path: &[String], table: &Object, kinds: &[Kind]) {
         if let Err(error) = actors::unbuilt::check(kinds[0].service()) {
             return self.refuse(path, error.detail);
+        }
+        if kinds[0] == Kind::Table && Policy::of(self.edition()).refuses_standalone_tables {
+            let why = "this edition has no standalone tables. Declare it as [databases.NAME.tables.TABLE]";
+            return self.refuse(path, why);
         }
         let keys: Vec<Vec<String>> = kinds.iter().map(|kind| tools.keys(*kind)).collect();
         let known: Vec<&str> = keys.iter().flatten().map(String::as_str).collect();

@@ -4,6 +4,7 @@
 pub mod backlog;
 mod drops;
 mod outdated;
+mod pinned;
 pub mod push;
 pub mod rollback;
 mod survey;

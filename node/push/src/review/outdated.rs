@@ -77,8 +77,9 @@ fn warn_of_old_names(report: &Report, steps: &[Step], table: &str, [old, new]: [
 }
 
 impl Change<'_> {
-    fn concerns(&self, Step { action, entry, .. }: &Step) -> bool {
+    fn concerns(&self, Step { action, entry, is_renewal, .. }: &Step) -> bool {
         *action == Action::Update
+            && !is_renewal
             && matches!(entry.kind, Kind::Function | Kind::Workflow)
             && (self.is_in_place || self.added.iter().any(|field| may_use(entry, field)))
     }

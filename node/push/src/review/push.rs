@@ -1,6 +1,6 @@
 //! The risks of a push, and what its dry run shows.
 
-use super::{drops, outdated, survey};
+use super::{drops, outdated, pinned, survey};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::model::kind::Kind;
@@ -18,10 +18,14 @@ pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migrat
     };
     let mut found: Vec<String> = steps.iter().flat_map(of_step).collect();
     let readers = outdated::readers(api, report, steps, migrations);
+    let pinned = pinned::objections(api, steps, migrations);
     // The work that waits for a held table cannot finish before this push does.
-    if readers.is_empty() || migrations.iter().any(Migration::holds_its_table) {
-        readers.iter().for_each(|why| report.warn(why));
-    } else {
+    if migrations.iter().any(Migration::holds_its_table) {
+        readers.iter().chain(&pinned).for_each(|why| report.warn(why));
+        return found;
+    }
+    found.extend(pinned);
+    if !readers.is_empty() {
         found.push(format!(
             "{}. Push a rename or a backfill first, and such code once the earlier work has finished. This risk does \
                  not apply to pinned runs, or to code that accepts both forms",

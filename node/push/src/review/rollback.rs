@@ -64,9 +64,8 @@ fn repeated_backfills(api: &Reader, database: &Entry) -> Vec<String> {
         fetch::tables::may_have(api, database, table, "not exists", field)
             .then(|| format!("tables.{table}: the earlier backfill would fill every record that lacks {field}"))
     };
-    let repeated =
-        database.live.iter().flat_map(|live| declared::new_backfills(database.spec.database(), live.spec.database()));
-    repeated.filter_map(objection).collect()
+    let [earlier, live] = [&database.spec, database.old()].map(|spec| spec.database().with_implied_backfills());
+    declared::new_backfills(&earlier, &live).into_iter().filter_map(objection).collect()
 }
 
 /// Describes the fields that the release has added together with a read rule or its lookup, and that the earlier

@@ -63,7 +63,8 @@ pub fn database(api: &Reader, name: &str, proposed: &Database, pending: &[Migrat
         let old = live.spec.database().table(&table);
         let is_unenforced = state.indexes.iter().any(|index| index.unique && !index.ready);
         let is_converted = surveyor.stages.iter().any(|stage| stage.table == table);
-        if !is_unenforced && !is_converted && has_same_constraints(old, &new) {
+        let is_same = has_same_constraints(old, &new) && live.spec.database().edition == proposed.edition;
+        if !is_unenforced && !is_converted && is_same {
             continue;
         }
         for (field, to) in new.references.iter().filter(|_| new.references != old.references) {
@@ -128,6 +129,9 @@ struct TriedRecords {
     records: Vec<Value>,
     inputs: Vec<Value>,
     problems: Vec<String>,
+    /// For each record, the fields that its closed table does not declare.
+    #[serde(default)]
+    undeclared: Vec<String>,
     /// For each record, its keys by the names of the unique indexes.
     keys: Vec<Map<String>>,
 }
@@ -168,6 +172,7 @@ struct Tally {
     /// The fields whose references are checked, with the tables that they refer to.
     references: Vec<(String, String)>,
     misfits: Finding,
+    undeclared: Finding,
     /// For each unique index, the id of the first record with each key, and the later records.
     indexes: BTreeMap<String, (HashMap<u64, String>, Finding)>,
 }
@@ -244,6 +249,9 @@ impl<'a> Surveyor<'a> {
         }
         let tried = self.try_records(AFTER, table, TryRecords { records: &records, ..TryRecords::default() })?;
         let tally = self.tallies.entry(table.into()).or_default();
+        for (record, fields) in tried.records.iter().zip(&tried.undeclared).filter(|(_, fields)| !fields.is_empty()) {
+            tally.undeclared.add(|| format!("{} ({fields})", id_of(record)));
+        }
         for ((record, problem), keys) in tried.records.iter().zip(&tried.problems).zip(&tried.keys) {
             let id = id_of(record);
             let is_missing = |field: &str, to: &str| {
@@ -306,7 +314,7 @@ impl<'a> Surveyor<'a> {
             let count = format!("{} would change", changed.records());
             survey.samples.insert(path.into(), [vec![count], changed.examples].concat());
         }
-        for (table, Tally { misfits, indexes, .. }) in self.tallies {
+        for (table, Tally { misfits, undeclared, indexes, .. }) in self.tallies {
             let line = |found: &Finding, what: &str| {
                 let line =
                     format!("{}{} would {what}, such as {}", place(&table), found.records(), found.examples.join(", "));
@@ -314,6 +322,7 @@ impl<'a> Surveyor<'a> {
             };
             survey.misfit_counts.insert(table.clone(), misfits.count as u64);
             survey.misfits.extend(line(&misfits, "not fit"));
+            survey.remarks.extend(line(&undeclared, "keep fields that can no longer be set or queried"));
             for (index, (_, duplicates)) in indexes {
                 survey.duplicates.extend(line(&duplicates, &format!("block the unique index {index}")));
             }

@@ -16,7 +16,7 @@ use jiff::Timestamp;
 
 /// Describes each changed function or workflow that would get such records.
 pub fn readers(api: &Reader, report: &Report, steps: &[Step]) -> Vec<String> {
-    let changed = steps.iter().filter(|step| step.action == Action::Update).map(|step| &step.entry);
+    let changed = steps.iter().filter(|step| step.action == Action::Update && !step.is_renewal).map(|step| &step.entry);
     let describe = |code: &Entry| {
         let unknown = |why: Error| Some(format!("could not be checked for work with older records: {}", why.detail()));
         objection(api, report, code).unwrap_or_else(unknown).map(|why| format!("{} {why}", dotted(&code.path)))

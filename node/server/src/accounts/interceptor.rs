@@ -4,7 +4,7 @@
 //! and records operator actions in the audit log. Other services learn who calls them only through `guest` and
 //! `end_users`.
 
-use super::api::Actor;
+use super::api::{Actor, WhoamiV2Request, WhoamiV2Response};
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest, LogV2Request};
 use super::{
@@ -95,6 +95,13 @@ async fn to_registry(
         scope::need(&by.scopes, scope::ADMIN)?;
     }
     match name {
+        "Whoami" if call.endpoint.name == WhoamiV2Request::ENDPOINT => {
+            let Actor { account, token, scopes, expires } = by;
+            let edition = wire::Edition::NEWEST;
+            edition.check_format(|format| active >= format)?;
+            let reply = WhoamiV2Response { account, token, scopes, expires, newest_edition: edition.year() };
+            return Ok(Answer::Reply(wire::endpoint::encode(&reply)?.into()));
+        }
         "Whoami" => return Ok(Answer::Reply(wire::endpoint::encode(&by)?.into())),
         "Usage" | "ListTokens" => meter.report(inside, Some(&account)).await,
         _ => {}

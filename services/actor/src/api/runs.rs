@@ -317,6 +317,31 @@ api_types! {
         pub pin: Option<PinRequest>,
     }
 
+    /// Lists the versions of a workflow that pinned runs need.
+    pub struct ReadPinsRequest {
+        /// The class's entity.
+        #[schemars(transform = ENTITY.on())]
+        pub entity: String,
+    }
+
+    /// The versions that pinned runs need.
+    pub struct Pins {
+        /// The versions, newest first.
+        pub versions: Vec<PinnedVersion>,
+    }
+
+    /// A version of a workflow to which running or failed runs are pinned.
+    pub struct PinnedVersion {
+        /// The version.
+        pub version: i32,
+        /// What its steps may call.
+        pub scopes: Vec<String>,
+        /// The ids of up to 20 of those runs.
+        pub runs: Vec<String>,
+        /// Whether there are further ones.
+        pub more: bool,
+    }
+
     /// Records which version of a workflow a pinned run needs.
     pub struct PinRequest {
         /// The class's entity.

@@ -1,7 +1,7 @@
 //! The rows of a class, and the commands and queries that use them.
 
 use super::rows::{fresh, keep_reply_briefly};
-use crate::api::runs::{PinRequest, workflow_name};
+use crate::api::runs::{PinRequest, PinnedVersion, Pins, ReadPinsRequest, workflow_name};
 use crate::api::*;
 use sdk::blob::{self, Blob};
 use sdk::prelude::*;
@@ -19,6 +19,7 @@ pub static PINS: Table<(u32, String), Time> = Table::new("pins");
 pub const WORKER: &str = "worker";
 /// The key under which all of a class's scripts are stored in [`CONTENT`].
 const SCRIPTS: u32 = 0;
+const PINS_SHOWN: usize = 20;
 
 api_types! {
     /// The record of a class.
@@ -134,6 +135,19 @@ pub fn pin(tx: &mut Tx, req: PinRequest) -> Result<Done> {
         tx.put_at(&PINS, &(req.to, req.id), &tx.now())?;
     }
     Ok(Done {})
+}
+
+pub fn pins(view: &View, _: ReadPinsRequest) -> Result<Pins> {
+    let mut versions = vec![];
+    for (version, stored) in ClassRecord::versions(view)? {
+        let pins = view.scan(&PINS).only(&version.unsigned_abs()).take(PINS_SHOWN + 1)?;
+        if !pins.is_empty() {
+            let more = pins.len() > PINS_SHOWN;
+            let runs = pins.into_iter().take(PINS_SHOWN).map(|((_, id), _)| id).collect();
+            versions.push(PinnedVersion { version, scopes: open_settings(view, &stored.settings)?.scopes, runs, more });
+        }
+    }
+    Ok(Pins { versions })
 }
 
 pub fn delete(tx: &mut Tx, _: DeleteClassRequest) -> Result<DeleteResponse> {

@@ -137,6 +137,7 @@ pub fn service() -> Service {
         .command(workflow_engine::concurrency::wake)
         .command(workflow_engine::results::store)
         .command(classes::pin)
+        .query(classes::pins)
         .restore_keeps_effects::<workflow_engine::restored::Begun>()
         .command(workflow_engine::restored::mark)
         .query(workflow_engine::restored::check)

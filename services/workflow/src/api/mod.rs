@@ -4,8 +4,10 @@ mod internal;
 
 pub use internal::*;
 pub use service_actor::INBOX_FULL;
+pub use service_actor::runs::{
+    PinnedVersion, Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX,
+};
 pub use service_actor::runs::{RUN_FINISHED, RUN_NOT_FAILED, RUN_NOT_FINISHED, RUN_NOT_FOUND};
-pub use service_actor::runs::{Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX};
 pub use service_event::trigger::BAD_TRIGGER;
 pub use service_support_guest::reasons::{BAD_CODE, BAD_ENV, BAD_SOURCE, BUSY};
 
@@ -450,6 +452,8 @@ api_types! {
         pub source: String,
         /// The environment variables.
         pub env_vars: BTreeMap<String, String>,
+        /// The versions to which runs are pinned, newest first.
+        pub pinned: Vec<PinnedVersion>,
     }
 
     /// Counts the events of a workflow's topic that have not started their runs.

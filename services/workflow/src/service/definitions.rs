@@ -114,8 +114,11 @@ pub async fn list(cx: Cx, req: WorkflowsRequest) -> Result<WorkflowsResponse> {
 
 pub async fn describe(cx: Cx, DescribeRequest { name }: DescribeRequest) -> Result<DescribeResponse> {
     let found = call_actor(&cx, &name, runs::DescribeWorkflowRequest::default().entity(workflow_entity(&name))).await?;
+    let pins = runs::ReadPinsRequest::default().entity(workflow_entity(&name));
     let workflow = shown(found.class, inner::call(&cx, ReadTriggersRequest { name }).await?);
-    Ok(DescribeResponse { workflow, source: found.source, env_vars: found.env_vars })
+    // Gate: lists of pinned runs.
+    let pinned = if cx.is_active(sdk::Format::V7) { inner::call(&cx, pins).await?.versions } else { vec![] };
+    Ok(DescribeResponse { workflow, source: found.source, env_vars: found.env_vars, pinned })
 }
 
 pub async fn backlog(cx: Cx, BacklogRequest { name }: BacklogRequest) -> Result<BacklogResponse> {

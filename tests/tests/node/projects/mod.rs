@@ -4,6 +4,7 @@ mod apps;
 mod conversions;
 mod databases;
 mod declared;
+mod editions;
 mod environments;
 mod migrations;
 mod releases;

@@ -132,5 +132,7 @@ async fn releases_name_their_token_and_commit_and_take_bounded_room() -> Result<
         let pushed = shallow.run("push --dry-run")?;
         assert_eq!((pushed.code, pushed.err.contains("brings back earlier access")), (Some(0), is_earlier));
     }
+    shallow.write("commons.toml", format!("edition = 2027\n{drops}"))?;
+    assert_has(&shallow.refused("push")?, &["t.fax loses its values", "--unshallow"]);
     node.check_no_panic()
 }

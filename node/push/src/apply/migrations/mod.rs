@@ -5,3 +5,4 @@ mod heartbeat;
 pub mod progress;
 pub mod runner;
 mod script;
+pub mod writers;

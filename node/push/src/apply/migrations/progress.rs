@@ -8,7 +8,7 @@ use crate::apply::store;
 use crate::document::to_json;
 use crate::error::{Error, Result};
 use crate::fetch::{self, conversions, stored};
-use crate::model::migration::{Address, Migration, Progress};
+use crate::model::migration::{Address, ConversionState, ConversionStatus, Migration, Progress};
 use crate::model::notes::Stored;
 
 /// Stores a migration's note, unless another push has changed it.
@@ -49,7 +49,12 @@ pub fn reopen(api: &Writer, project: &str, names: &[String]) -> Result<()> {
     for name in names.iter().rev() {
         let mut own = notes.iter().filter(|note| note.project == project && note.name == *name);
         if let Some(note) = own.find(|note| !note.table.is_empty() && !note.is_in_place) {
-            store::note(api, &Progress { is_done: false, ..note.clone() })?;
+            if note.is_done {
+                // A restore may have taken the fill from its table.
+                let is_known = |status: ConversionStatus| status.state != ConversionState::NotBegun;
+                let has_begun = note.has_begun && conversions::status(api, note.address())?.is_some_and(is_known);
+                store::note(api, &Progress { is_done: false, has_begun, ..note.clone() })?;
+            }
             api.write_if_found(db::CONVERT, Convert::step(note.address(), ConvertStep::Reopen))?;
         }
     }

@@ -56,6 +56,7 @@ impl<'a> Runner<'a> {
             return progress::mark_done(api, &mut migration);
         };
         if !migration.is_repeated {
+            migration.progress.has_begun &= status.state != ConversionState::NotBegun;
             progress::save(api, &mut migration)?;
         }
         if converter.holds() {
@@ -67,6 +68,11 @@ impl<'a> Runner<'a> {
         let earlier = self.open.len();
         self.open.push(Conversion { migration, converter, is_new: status.state == ConversionState::NotBegun });
         self.open[earlier].step(api, ConvertStep::Begin)?;
+        let migration = &mut self.open[earlier].migration;
+        if migration.notes_beginning {
+            migration.progress.has_begun = true;
+            progress::save(api, migration)?;
+        }
         // The live code may have written the new form between the plan and the hold.
         if needs_restored_table && fetch::tables::state(api, database_of(&table))?.unwritten_since(&table).is_none() {
             self.open.remove(earlier).step(api, ConvertStep::Cancel)?;

@@ -105,6 +105,7 @@ impl Rollout<'_> {
             history: History(vec![Release { project: PROJECT.into(), undoes, ..Release::default() }]),
             earlier: self.earlier.inside(installation).cloned().unwrap_or_default(),
             runner: Runner::new(inside, self.report),
+            generation: 0,
             stages: vec![],
             deferred: vec![],
             dropping: vec![],

@@ -16,6 +16,7 @@ pub mod recovery;
 
 use super::lock::Lock;
 use super::migrations::runner::Runner;
+use super::migrations::writers;
 use super::{entries, reservations, store, tables, trial};
 use crate::api::calls::Writer;
 use crate::error::{Error, Result};
@@ -47,6 +48,8 @@ pub struct Rollout<'a> {
     history: History,
     earlier: Earlier,
     runner: Runner<'a>,
+    /// The generation of the code that a push deploys. It is 0 in a rollback, which refuses no further writers.
+    generation: u64,
     /// The stages that have begun.
     stages: Vec<&'static str>,
     /// The steps that the last stage completes: databases and removals.
@@ -95,7 +98,7 @@ impl<'a> Rollout<'a> {
         release.time = format!("{:.0}", jiff::Timestamp::now());
         history.0.insert(0, release);
         let (runner, stages, deferred, dropping) = (Runner::new(api, report), vec![], vec![], vec![]);
-        Ok(Rollout { api, options, report, lock, history, earlier, runner, stages, deferred, dropping })
+        Ok(Rollout { api, options, report, lock, history, earlier, runner, generation: 0, stages, deferred, dropping })
     }
 
     /// Takes steps through every stage but the last. A second call adds those that needed the address of a new app.
@@ -146,7 +149,10 @@ impl<'a> Rollout<'a> {
         let all = Vec::from_iter(code.iter().chain(&data).chain(&removals));
         if is_rollback {
             reservations::keep_positions(self.api, self.report, &all)?;
+        } else {
+            self.generation = writers::generation_of(&self.history.0[0].project, &code).unwrap_or(0);
         }
+        writers::admit_returning(self.api, &self.history.0[0].project, &all)?;
         reservations::reserve(self.api, self.report, &all)?;
         self.close_affected_rules(data.iter().chain(&removals).collect())?;
         for mut step in data {
@@ -337,6 +343,9 @@ impl<'a> Rollout<'a> {
 
     fn tighten(&mut self) -> Result<()> {
         self.enter("tighten");
+        if self.generation > 0 {
+            writers::refuse_older(self.api, &self.history.0[0].project, self.generation)?;
+        }
         self.runner.settle()?;
         let (removals, mut databases): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.deferred).into_iter().partition(|step| step.action == Action::Remove);

@@ -3,7 +3,7 @@
 use super::installations::callers_first;
 use super::{Rollout, at};
 use crate::api::calls::Reader;
-use crate::apply::migrations::progress;
+use crate::apply::migrations::{progress, writers};
 use crate::apply::rehearsal::Rehearsal;
 use crate::apply::reservations;
 use crate::error::{Error, Result};
@@ -84,6 +84,7 @@ impl Rollout<'_> {
             .and_then(|()| reservations::keep_positions(api, self.report, &all))
             .and_then(|()| reservations::reserve(api, self.report, &all));
         failures.extend(reserved.err().as_ref().map(Error::detail));
+        failures.extend(writers::admit_returning(api, &project, &all).err().as_ref().map(Error::detail));
         triggers::successors_first(&mut plan.steps);
         self.close_affected_rules(plan.steps.iter().collect())?;
         // Databases get their old rules first, and their old validation only once the new code has gone.

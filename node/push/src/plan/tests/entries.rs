@@ -26,7 +26,7 @@ const JOB_WITH_BODY: &str =
     "[schedules.job]\ncallback = 'http://127.0.0.1:9/'\ninterval = '@yearly'\nmethod = 'POST'\nbody = 'secret:key'";
 
 /// What has happened in the account.
-enum Before {
+pub(super) enum Before {
     Pushed(&'static str),
     /// These entries were set through the API.
     ByHand(&'static str),
@@ -34,11 +34,11 @@ enum Before {
     SecretSet(&'static str),
 }
 
-fn admin() -> Options {
+pub(super) fn admin() -> Options {
     Options { scopes: vec!["admin".into()], ..Options::default() }
 }
 
-fn planned(api: &Reader, text: &str, options: &Options) -> Plan {
+pub(super) fn planned(api: &Reader, text: &str, options: &Options) -> Plan {
     let checker = empty_account(&options.scopes);
     let project = read::content::project(&TOOLS, &parse(text), options).unwrap();
     let snapshot = Fetcher { api, empty: &checker.api, options }.for_push(&project).unwrap();
@@ -46,7 +46,7 @@ fn planned(api: &Reader, text: &str, options: &Options) -> Plan {
 }
 
 /// Returns an account, and its state before the last push.
-fn account(history: &[Before]) -> (Writer, Earlier) {
+pub(super) fn account(history: &[Before]) -> (Writer, Earlier) {
     let (api, mut earlier) = (empty_account(&admin().scopes).api, Earlier::default());
     let steps = |text| {
         let plan = planned(&api, text, &Options { prune: true, ..admin() });
@@ -70,7 +70,7 @@ fn account(history: &[Before]) -> (Writer, Earlier) {
 }
 
 /// Returns the action or the problem of a plan's only entry.
-fn outcome(plan: Plan) -> Result<Action, Problem> {
+pub(super) fn outcome(plan: Plan) -> Result<Action, Problem> {
     assert_eq!(plan.steps.len() + plan.mistakes.len(), 1, "{:?}", plan.mistakes);
     plan.steps.first().map(|step| step.action).ok_or_else(|| plan.mistakes[0].problem.clone())
 }

@@ -1,7 +1,9 @@
 //! The public endpoints of the `account` service, with their request and response types.
 
+mod identity;
 mod recent;
 
+pub use identity::*;
 pub use recent::*;
 
 use schemars::JsonSchema;
@@ -11,6 +13,7 @@ use wire::{Reason, Rfc3339 as Time, endpoints};
 
 endpoints! { account:
     [NeedsNoScope] Local Whoami(WhoamiRequest) -> Actor;
+    extends(WhoamiRequest) since(wire::Format::V7) Local WhoamiV2(WhoamiV2Request) -> WhoamiV2Response;
     [ChangesDefinitions] Command Create(CreateRequest) -> Account, key account;
     [ChangesDefinitions] frees Command Update(UpdateRequest) -> Account, key account;
     extends(UpdateRequest) since(wire::Format::V6) frees Command UpdateV2(UpdateV2Request) -> Account, key account;

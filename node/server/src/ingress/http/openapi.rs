@@ -19,10 +19,11 @@ const SERVER: &str = "http://the-address-asked.invalid";
 /// Describes the public endpoints of `account`, which is part of the node and so is not among the services.
 pub fn account() -> &'static [Described] {
     static DESCRIBED: LazyLock<Vec<Described>> = LazyLock::new(|| {
-        // The node answers these two endpoints itself, so the `account` service lacks them. These stubs exist only to
+        // The node answers these endpoints itself, so the `account` service lacks them. These stubs exist only to
         // be described, and never run.
         let registry = accounts::service()
             .local(|_, _: api::WhoamiRequest| Ok(api::Actor::default()))
+            .local(|_, _: api::WhoamiV2Request| Ok(api::WhoamiV2Response::default()))
             .local(|_, _: api::RecentCallsRequest| Ok(api::RecentCallsResponse::default()))
             .local(|_, _: api::ReadTraceRequest| Ok(api::ReadTraceResponse::default()));
         let (mut described, public) = (describe(&[registry]), api::endpoints());

@@ -1,0 +1,80 @@
+//! Spells out what a database's edition implies, so that the definitions of two releases can be compared and merged.
+
+use super::database::{Database, Table};
+use super::json_schema;
+use crate::document::{Object, to_object};
+use service_support_query::field_types::{self, Openness, TableTypes};
+use std::collections::BTreeMap;
+
+const OTHERS: &str = "additionalProperties";
+
+impl Database {
+    pub(crate) fn field_types(&self) -> BTreeMap<String, TableTypes> {
+        field_types::compile(&to_object(&self.tables))
+    }
+
+    /// Returns the definition with the backfills that its defaults imply.
+    pub(crate) fn with_implied_backfills(&self) -> Database {
+        let mut database = self.clone();
+        for (name, types) in self.field_types().iter().filter(|_| self.policy().defaults_backfill) {
+            let table = &mut database.tables.edit()[name];
+            for (field, default) in types.fields().filter_map(|(field, it)| Some((field, it.default.clone()?))) {
+                table.backfill.edit().entry(field).or_insert(default);
+            }
+        }
+        database
+    }
+
+    /// Returns the definition with JSON Schemas that say by themselves which fields they admit.
+    pub(crate) fn with_explicit_schemas(&self) -> Database {
+        let mut database = self.clone();
+        for (name, types) in self.field_types().iter().filter(|_| self.policy().closes_tables) {
+            if types.openness != Openness::Open {
+                close(&mut database.tables.edit()[name], types);
+            }
+        }
+        database
+    }
+
+    /// Makes explicit schemas mean the same under this database's edition. A table gets back the schema of one of the
+    /// `originals` if that is equivalent, so that `db` need not check its records again.
+    pub(crate) fn restate(&mut self, originals: &[&Database]) {
+        if !self.policy().closes_tables {
+            return;
+        }
+        let types = self.field_types();
+        let originals = originals.iter().filter(|original| original.edition == self.edition);
+        let originals = Vec::from_iter(originals.map(|original| (original, original.with_explicit_schemas())));
+        for (name, table) in self.tables_mut() {
+            let is_equivalent = |it: &Table| it.schema == table.schema && declares_all_of(table, it);
+            if let Some((original, _)) = originals.iter().find(|(_, explicit)| is_equivalent(explicit.table(name))) {
+                table.schema = original.table(name).schema.clone();
+            } else if types[name].openness == Openness::Unstated {
+                table.schema.edit()[OTHERS] = true.into();
+            } else if types[name].openness == Openness::Closed
+                && json_schema::properties(&table.schema).next().is_some()
+            {
+                // The edition's own closing lets records keep the fields that neither release declares.
+                table.schema.edit().as_object_mut().and_then(|keywords| keywords.shift_remove(OTHERS));
+            }
+        }
+    }
+}
+
+/// Returns whether a table has all declarations that `other` makes outside its JSON Schema.
+fn declares_all_of(table: &Table, other: &Table) -> bool {
+    other.fields.keys().all(|name| table.fields.contains_key(name))
+        && other.references.keys().all(|name| table.references.contains_key(name))
+        && other.backfill.keys().all(|name| table.backfill.contains_key(name))
+}
+
+fn close(table: &mut Table, types: &TableTypes) {
+    let mut schema = json_schema::normalised(&table.schema, table);
+    for (name, _) in types.fields().filter(|(name, _)| *name != "id") {
+        if schema["properties"].get(name).is_none() {
+            schema["properties"][name] = Object::new().into();
+        }
+    }
+    schema[OTHERS] = false.into();
+    table.schema.set(schema);
+}

@@ -1,0 +1,53 @@
+//! Says what changes for an entry that gets another edition.
+
+use crate::model::database::Database;
+use crate::model::declared;
+use crate::model::step::{Action, Step};
+use service_support_query::field_types::{Kind, Openness};
+use std::cmp::Ordering;
+
+const DATABASE: [&str; 3] = [
+    "every caller is refused for an unknown request field, an empty id, a null parameter or a value of the wrong type",
+    "a query beside an id applies, and only imports supply stamped times",
+    "records without a value sort last, and the minimum, maximum and average of nothing are null",
+];
+const CODE: &str = "its calls are refused for an unknown field, or for a table outside a database";
+
+pub fn describe(Step { action, entry, details, .. }: &mut Step) {
+    let (old, new) = (entry.old().edition(), entry.spec.edition());
+    match new.cmp(&old) {
+        Ordering::Less => entry.warnings.push(format!(
+            "it goes back from edition {old} to {new}, which refuses fewer mistakes. To keep the edition, write \
+             `edition = {old}` at the top of commons.toml"
+        )),
+        Ordering::Greater if *action == Action::Update => {
+            let effects = match entry.kind.has_code() {
+                true => vec![CODE.into()],
+                false => effects(entry.old().database(), entry.canonical.database()),
+            };
+            details.extend(effects.iter().map(|effect| format!("edition {new}: {effect}")));
+        }
+        _ => {}
+    }
+}
+
+fn effects(old: &Database, new: &Database) -> Vec<String> {
+    let mut found = Vec::from(DATABASE.map(String::from));
+    for (table, types) in new.field_types().iter().filter(|(name, _)| old.tables.contains_key(*name)) {
+        if types.openness == Openness::Unstated {
+            let names = Vec::from_iter(types.fields().map(|(name, _)| name)).join(", ");
+            found.push(format!("{table} admits only the fields {names}"));
+        }
+        for (name, field) in types.fields() {
+            match field.kind() {
+                Kind::Time | Kind::Date => found.push(format!("{table}.{name} is validated and compared as a time")),
+                Kind::IntegerId => found.push(format!("{table}.{name} is compared as a number")),
+                _ => {}
+            }
+        }
+    }
+    for (table, field) in declared::new_backfills(&new.with_implied_backfills(), new) {
+        found.push(format!("records of {table} that lack {field} get its default, and keep it after a rollback"));
+    }
+    found
+}

@@ -1,0 +1,173 @@
+//! The key `edition` in pushes, rollbacks and pulls.
+
+use super::*;
+use std::time::Duration;
+use tests::wait;
+
+const SHOP: &str = "name = 'shop'
+functions.price = { file = 'price.js', scopes = ['db'] }
+apps.site = { folder = 'site', publishable = ['db'] }
+[databases.shop.tables.items]
+schema.properties = { price = {}, sold.format = 'date-time' }
+";
+const CENTS: &str = "export const table = 'shop/items', convert = ({ price }) => ({ price: price * 100 })";
+
+impl Project {
+    async fn shop(node: &Node, edition: i32) -> Result<Project> {
+        let project = Project::new(node, "shop").await?;
+        let code = "export default () => commons.db.create({ table: 'shop/items', record: { price: 1 } })";
+        project.write("price.js", code)?;
+        project.write("site/index.html", "hello")?;
+        project.write_shop(edition, "")?;
+        project.done("push")?;
+        project.call("db.Create", json!({"table": "shop/items", "id": "tea", "record": {"price": 3}})).await?;
+        Ok(project)
+    }
+
+    fn write_shop(&self, edition: i32, more: &str) -> Result<()> {
+        self.write("commons.toml", format!("edition = {edition}\n{SHOP}{more}"))
+    }
+
+    async fn tea(&self) -> Result<Value> {
+        Ok(self.call("db.Read", json!({"table": "shop/items", "id": "tea"})).await?["records"][0].take())
+    }
+
+    /// Returns whether the database, the function and the page have edition 2027.
+    async fn have_edition(&self, node: &Node) -> Result<[bool; 3]> {
+        let database = self.call("db.DescribeDatabase", json!({"database": "shop"})).await?;
+        let function = self.call("function.Describe", json!({"name": "price"})).await?["function"].take();
+        let page = node.caller().get("/apps/site/commons.json").await?.json()?;
+        Ok([database, function, page].map(|it| it["edition"] == 2027))
+    }
+}
+
+#[tokio::test]
+async fn the_edition_is_previewed_adopted_pulled_lowered_and_rolled_back() -> Result<()> {
+    let node = node().await?;
+    let project = Project::shop(&node, 2026).await?;
+    let record = json!({"sold": "yesterday", "colour": "red"});
+    project.call("db.Create", json!({"table": "shop/items", "id": "jam", "record": record})).await?;
+    project.write_shop(2027, "")?;
+    let preview = project.run("push --dry-run")?;
+    assert_has(&preview.out, &["items admits only the fields id, price, sold", "items.sold is validated", "renew"]);
+    assert_has(&preview.err, &["would not fit, such as jam (sold", "colour"]);
+    assert_eq!(project.have_edition(&node).await?, [false; 3]);
+    project.done("push")?;
+    assert_eq!(project.have_edition(&node).await?, [true; 3]);
+    let copy = project.with_folder("copy");
+    copy.done("pull")?;
+    assert_eq!(copy.done("push")?, "");
+
+    project.write("commons.toml", SHOP)?;
+    assert_has(&project.run("push")?.err, &["databases.shop: it goes back from edition 2027", "made 1 change"]);
+    assert_eq!(project.have_edition(&node).await?, [false; 3]);
+    project.call("db.Delete", json!({"table": "shop/items", "id": "jam"})).await?;
+    for has_edition in [true, false] {
+        project.done("rollback")?;
+        assert_eq!(project.have_edition(&node).await?, [has_edition; 3]);
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_cluster_with_an_older_format_is_not_changed() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups").arg("2").env("COMMONS_FORMATS", "2-6").start().await?;
+    let project = Project::new(&node, "old").await?;
+    project.write("commons.toml", "edition = 2027\n[files.'a/']\nread = 'users'")?;
+    assert_has(&project.refused("push")?, &["Upgrade every node"]);
+    assert_eq!(project.call("secret.List", json!({})).await?["keys"], json!([]));
+    let released = project.with_folder("released");
+    released.done("init --edition 2026")?;
+    released.done("push")?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_conversion_lists_pinned_runs_and_admits_only_code_that_knows_it() -> Result<()> {
+    let node = node().await?;
+    let project = Project::shop(&node, 2027).await?;
+    let workflow = "[workflows.wait]\nfile = 'wait.js'\nscopes = ['db', 'wallet']";
+    project.write("wait.js", "export const wait = workflow((flow) => flow.waitFor('go'), { pinned: true })")?;
+    project.write_shop(2027, &format!("renamed.cost = 'price'\n{workflow}"))?;
+    project.done("push")?;
+    project.call("workflow.Start", json!({"name": "wait", "id": "first"})).await?;
+    wait::until("the pin", Duration::from_secs(60), || async {
+        Ok(project.call("workflow.Describe", json!({"name": "wait"})).await?["pinned"].get(0).map(drop))
+    })
+    .await?;
+    project.write("migrations/1-cents.js", CENTS)?;
+    project.write_shop(2027, &format!("dropped = ['fax']\n{}", workflow.replace(", 'wallet'", "")))?;
+    let reasons = ["version 1 (first)", "converts shop/items", "drops fax", "retires the name cost", "scope wallet"];
+    assert_has(&project.refused("push")?, &reasons);
+
+    project.write_shop(2027, workflow)?;
+    for (command, release, oldest) in [
+        ("push --force", "shop/2", json!(["shop/2"])),
+        ("rollback --force", "shop/0", json!([])),
+        ("push --force", "shop/2", json!(["shop/2"])),
+    ] {
+        project.done(command)?;
+        assert_eq!(project.call("db.ReadConversion", json!({"table": "shop/items"})).await?["releases"], oldest);
+        assert_has(&node.caller().get("/apps/site/commons.js").await?.text(), &[release]);
+        project.call("function.Call", json!({"name": "price"})).await?;
+    }
+    assert_eq!(project.tea().await?["price"], 300);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_script_needs_versions_and_runs_once_even_if_the_secrets_are_deleted() -> Result<()> {
+    let node = node().await?;
+    let project = Project::shop(&node, 2027).await?;
+    let script = "export async function migrate() {
+      const tea = { table: 'shop/items', id: 'tea' }, { records, versions } = await commons.db.read(tea);
+      await commons.db.update({ ...tea, record: { price: records[0].price + 1 }, if_version: versions[0] });
+    }";
+    project.write("migrations/2-raise.js", script.replace(", if_version: versions[0]", ""))?;
+    assert_has(&project.refused("push")?, &["needs `if_version`"]);
+    project.write("migrations/2-raise.js", script)?;
+    project.done("push --rerun")?;
+    let keys = project.call("secret.List", json!({"prefix": "commons-project/migrations/"})).await?;
+    project.call("secret.Delete", json!({"key": keys["keys"][0]})).await?;
+
+    project.write("migrations/1-cents.js", CENTS)?;
+    assert_has(&project.refused("push --rerun")?, &["2-raise has already run"]);
+    std::fs::remove_file(project.folder.join("migrations/1-cents.js"))?;
+    assert_has(&project.run("push")?.err, &["2-raise has lost its secret", "up to date"]);
+    assert_eq!(project.done("push --rerun")?, "");
+    assert_eq!(project.tea().await?["price"], 4);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_cancelled_conversion_does_not_resume_by_itself() -> Result<()> {
+    let node = node().await?;
+    let project = Project::shop(&node, 2027).await?;
+    let fill = "export const table = 'shop/items', fills = ['cents'], convert = ({ price }) => ({ cents: price })";
+    project.write("migrations/9-fails.js", "export function migrate() { throw new Error('stop') }")?;
+    for conversion in [fill, CENTS] {
+        project.write("migrations/1-cents.js", conversion)?;
+        assert_has(&project.refused("push --rerun")?, &["stopped at the stage migrate"]);
+        project.call("db.Convert", json!({"table": "shop/items", "step": "cancel"})).await?;
+        assert_has(&project.refused("push")?, &["it was cancelled", "nothing was changed"]);
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_rollback_closes_a_new_table_whose_records_refer_to_others() -> Result<()> {
+    let node = node().await?;
+    let project = Project::shop(&node, 2027).await?;
+    let notes = "[databases.shop.tables.notes]\nreferences.item = 'items cascade'\nrules.read = 'true'";
+    project.write_shop(2027, &format!("fields.stock = 'server'\n{notes}"))?;
+    project.done("push")?;
+    project.call("db.Create", json!({"table": "shop/notes", "record": {"item": "tea"}})).await?;
+    project.call("db.Update", json!({"table": "shop/items", "id": "tea", "record": {"stock": 1}})).await?;
+    project.done("rollback")?;
+    let database = project.call("db.DescribeDatabase", json!({"database": "shop"})).await?;
+    assert_eq!(database["tables"]["notes"], json!({"references": {"item": "items cascade"}}));
+    project.call("db.Update", json!({"table": "shop/items", "id": "tea", "record": {"price": 4}})).await?;
+    project.write_shop(2027, "")?;
+    assert_eq!(project.done("push --prune")?, "");
+    node.check_no_panic()
+}
