@@ -25,10 +25,9 @@ EXPORTS = "Actor Commons CommonsError IgnoredFieldsWarning Installation Run Stre
 # The method of the runtime's `Service` for each kind of endpoint.
 METHODS = dict(command="write", handler="write", query="read", gather="read", local="read", stream="stream")
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
-# Methods and fields can have names such as `list` and `bytes`, so the generated code qualifies those.
 # Without an id these endpoints list the table, so they must tell `id=None` from no argument.
 LISTING = ("/v1/db/Read", "/v1/db/WatchPage")
-
+# Methods and fields can have names such as `list` and `bytes`, so the generated code qualifies those.
 IMPORTS = """from __future__ import annotations
 
 import builtins as _b
