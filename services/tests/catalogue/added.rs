@@ -598,6 +598,7 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "db.deletewhere",
     "db.dropdatabase",
     "db.recordmigration",
+    "db.import",
     "db.convert",
     "db.readconversion",
     "db.sql",

@@ -1,7 +1,7 @@
 //! Teams with large cascades are deleted while another client adds records to them and leaders are lost.
 //!
 //! Each deletion must remove every record of its team, or none. It must be refused exactly if a bill, which restricts
-//! a task, was acknowledged.
+//! a task, was acknowledged. Importing the team again must not bring it back.
 
 use super::transactions::typed;
 use super::{must_succeed, violation};
@@ -34,6 +34,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         };
         let writing = add_records(&run, &database, &has_ended, &mut counts);
         let (is_deleted, ()) = futures::future::try_join(deleting, writing).await?;
+        import_team(&client, &database, if is_deleted { "deleted" } else { "exists" }).await?;
         let states = describe(&client, &database).await?.states;
         let expected = |table: &str| counts.get(table).copied().filter(|_| !is_deleted).unwrap_or(0);
         if is_deleted == counts.contains_key("bills") || states.iter().any(|it| it.count != expected(&it.name)) {
@@ -59,7 +60,8 @@ async fn fill(client: &Client, database: &str, notes: u64) -> Result<BTreeMap<&'
         "bills": {"references": {"task": "tasks restrict"}},
     }});
     must_succeed("the schema", client.call(typed::<SetSchemaRequest>(schema)).await)?;
-    let mut writes = vec![create("teams", json!({"id": "a"})), create("tasks", json!({"id": "0", "team": "a"}))];
+    import_team(client, database, "written").await?;
+    let mut writes = vec![create("tasks", json!({"id": "0", "team": "a"}))];
     writes.extend((1..TASKS).map(|n| create("tasks", json!({"id": n.to_string(), "task": (n - 1).to_string()}))));
     writes.extend((0..notes).map(|n| create("notes", json!({"task": (n % TASKS).to_string()}))));
     for writes in writes.chunks(25) {
@@ -67,6 +69,13 @@ async fn fill(client: &Client, database: &str, notes: u64) -> Result<BTreeMap<&'
         must_succeed("the records", client.call(request).await)?;
     }
     Ok(BTreeMap::from([("teams", 1), ("tasks", TASKS as i64), ("notes", notes as i64)]))
+}
+
+async fn import_team(client: &Client, database: &str, expected: &str) -> Result<(), String> {
+    let writes = json!([{"op": "create", "table": "teams", "id": "a"}]);
+    let request = typed::<ImportRequest>(json!({"database": database, "writes": writes}));
+    let statuses = must_succeed("an import", client.call(request).await)?.statuses;
+    if statuses == [expected] { Ok(()) } else { violation(format!("an import gave {statuses:?}, not {expected}")) }
 }
 
 async fn add_records(

@@ -3,6 +3,7 @@
 mod conversions;
 mod databases;
 mod get;
+mod imports;
 mod indexes;
 pub(super) mod inner;
 mod live;
@@ -20,6 +21,7 @@ mod writes;
 pub use conversions::*;
 pub use databases::*;
 pub use get::*;
+pub use imports::*;
 pub use indexes::*;
 pub use live::*;
 pub use pages::*;
@@ -191,6 +193,8 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         [RestoreStep] internal reads Handler ListOrphans(ListOrphansRequest) -> Orphans;
         [Grantable, ChangesDefinitions]
         Command RecordMigration(RecordMigrationRequest) -> RecordMigrationResponse, key(of_database, "database");
+        [Grantable, Destroys]
+        Command Import(ImportRequest) -> ImportResponse, key(of_database, "database");
         internal Query ReadTerms(ReadTermsRequest) -> Terms, key(of_database, "database");
     }
 

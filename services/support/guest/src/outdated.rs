@@ -18,7 +18,7 @@ const GRACE: Duration = Duration::from_secs(2);
 pub const MIGRATING: Reason = Reason::unavailable("migrating");
 /// The reason with which `db` refuses a write of a release that is older than a conversion of its table.
 const OUTDATED_RELEASE: Reason = Reason::conflict("outdated_release");
-const WRITES: [&str; 5] = ["Create", "Update", "Batch", "Transact", "DeleteWhere"];
+const WRITES: [&str; 6] = ["Create", "Update", "Batch", "Transact", "Import", "DeleteWhere"];
 
 /// Returns whether `db` has left a write undone because of a migration.
 pub fn is_held(error: &Error) -> bool {

@@ -220,6 +220,7 @@ addressed! {
     database: LookupRequest LocateDatabaseRequest BeginDatabaseRestoreRequest FinishDatabaseRestoreRequest;
     database: DeleteMoreRequest AwaitCascadeRequest NoteFilesRequest RecordMigrationRequest;
     database: ReadTermsRequest TransactV2Request;
+    database: ImportRequest;
     transaction.database: ApplyRequest;
     apply.transaction.database: ApplyErasureRequest;
 }

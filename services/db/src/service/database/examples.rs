@@ -60,6 +60,14 @@ pub fn of_databases(mut service: Service) -> Service {
     let request = json!({"table": "shop/orders", "query": "item == $item", "params": {"item": "jam"}});
     let response = json!({"deleted": 1, "done": true});
     service = example::<DeleteWhereRequest>(service, "Delete the orders of an item", request, response);
+
+    let writes = json!([
+        {"op": "create", "table": "stock", "id": "jam", "record": {"left": 5}},
+        {"op": "create", "table": "orders", "id": "2", "record": {"item": "jam"}},
+    ]);
+    let request = json!({"database": "shop", "writes": writes});
+    let response = json!({"statuses": ["exists", "written"], "versions": [0, 3]});
+    service = example::<ImportRequest>(service, "Import the records that are missing", request, response);
     of_complete_writes(example::<DropDatabaseRequest>(service, "Drop the database", shop, json!({})))
 }
 

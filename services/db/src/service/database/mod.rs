@@ -25,6 +25,7 @@
 //! | [`user_tables`], [`user_erasure`] | Guard the tables whose ids are users, and delete the records of deleted users. |
 //! | [`conversion`] | Applies a migration to each record exactly once. |
 //! | [`migrations`] | Records migrations, and the restore that may have undone some. |
+//! | [`imports`] | Writes records from another system, and remembers their ids. |
 //! | [`admin`] | Describes, exports, drops and restores databases. |
 
 pub mod address_use;
@@ -48,6 +49,7 @@ pub mod expanded;
 mod failed_indexes;
 pub mod fields;
 mod hazards;
+mod imports;
 pub mod limits;
 mod marks;
 mod migrations;
@@ -138,6 +140,7 @@ pub fn register(service: Service) -> Service {
         .row(&tombstones::OPENS_FILES)
         .row(&tombstones::REPLACED)
         .row(&user_tables::IDS_ARE_USERS)
+        .table(&imports::IMPORTED)
         .row(&migrations::RECORDED)
         .row(&migrations::RESTORING_TO)
         .row(&migrations::RESTORES)
@@ -180,11 +183,13 @@ pub fn register(service: Service) -> Service {
         .reconcile(catalog::DATABASE.name(), user_tables::reconcile)
         .handler(user_erasure::list_orphans)
         .command(migrations::record)
+        .command(imports::import)
         .query(screen::read_terms)
         .screened(&screen::SCREEN)
         .user_handler(Audience::Anybody, submit::user_transact)
         .refuses::<SetSchemaRequest>(&[BAD_SCHEMA, wire::edition::BAD_EDITION, RESTORING, TABLE_IN_USE])
         .refuses::<TransactRequest>(TRANSACT_ERRORS)
+        .refuses::<ImportRequest>(TRANSACT_ERRORS)
         .refuses::<DescribeDatabaseRequest>(MISSING)
         .refuses::<RecordMigrationRequest>(MISSING)
         .refuses::<ExportDatabaseRequest>(&[BAD_CURSOR, NO_DATABASE, RESTORING])

@@ -5,7 +5,7 @@
 
 use super::conversion::guard;
 use super::events::Events;
-use super::{catalog, deletion, misfits, review, schema_change};
+use super::{catalog, deletion, imports, misfits, review, schema_change};
 use crate::api::{inner::*, *};
 use crate::service::index::definition;
 use crate::service::table::kind::Kind;
@@ -65,6 +65,7 @@ pub fn clear(tx: &mut Tx, req: ClearRequest) -> Result<Done> {
     guard::forget_all(&mut section)?;
     head::clear(&mut section, req)?;
     misfits::forget(&mut section)?;
+    imports::forget(&mut section)?;
     let mut events = Events::new("");
     if let Some(table) = schema.tables.get(&name) {
         events.add(&section, table, "truncate", head::TableState::load(&section)?.head.version, None, None)?;

@@ -35,6 +35,16 @@ pub fn apply(tx: &mut Tx, req: unparsed::Apply) -> Result<TransactV2Response> {
 }
 
 fn run(tx: &mut Tx, request: bodies::Apply, may_take_steps: bool) -> Result<TransactV2Response> {
+    run_some(tx, request, may_take_steps, &|_| true)
+}
+
+/// Makes the writes at the wanted positions. The others keep their place in errors and in the reply, with version 0.
+pub fn run_some(
+    tx: &mut Tx,
+    request: bodies::Apply,
+    may_take_steps: bool,
+    is_wanted: &dyn Fn(usize) -> bool,
+) -> Result<TransactV2Response> {
     let bodies::Apply { transaction, user, selections, returning, keep_stamps } = request;
     let bodies::Transact { writes, checks, migration, .. } = transaction;
     let (positions, is_end_user) = (Positions::in_command(tx, writes.len()), user.is_some());
@@ -66,6 +76,11 @@ fn run(tx: &mut Tx, request: bodies::Apply, may_take_steps: bool) -> Result<Tran
     let mut run = Run { schema: &schema, reader, positions, transaction, reply, to_return: vec![], returned_bytes: 0 };
     let can_repair = checked.len() > 1;
     for (at, (mut write, selection, large)) in checked.into_iter().enumerate() {
+        if !is_wanted(at) {
+            run.reply.ids.push(write.id);
+            run.reply.versions.push(0);
+            continue;
+        }
         if let Some(record) = large {
             write.record = record.parsed()?;
         }

@@ -12,6 +12,7 @@ mod edition_changes;
 mod events;
 mod exact_reads;
 mod field_types;
+mod imports;
 mod json_schema;
 mod live_pages;
 mod model;
