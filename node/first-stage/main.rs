@@ -64,6 +64,7 @@ fn main() -> ExitCode {
         services_with_mail,
         engine: Some(|_| SharedEngine(Arc::new(UnbuiltEngine))),
         sql_engine: Some(|| SqlEngine(Arc::new(UnbuiltEngine))),
+        open_sqlite: None,
         data_sets: Vec::new,
         commit: None,
     })

@@ -24,6 +24,7 @@ pub fn main() -> ExitCode {
         services_with_mail,
         engine: Some(wasm::engine),
         sql_engine: Some(sql::engine),
+        open_sqlite: Some(sql::file::open),
         data_sets: services::data_sets,
         commit: Some(env!("COMMONS_COMMIT")).filter(|commit| !commit.is_empty()),
     };

@@ -14,6 +14,7 @@
 //! Each reply is a `Result`. The child can send an error at any time, and then exits.
 
 mod child;
+pub mod file;
 mod frame;
 mod supervisor;
 

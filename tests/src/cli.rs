@@ -38,6 +38,11 @@ pub fn commons_in<'a>(env: Vec<(&str, OsString)>, args: impl IntoIterator<Item =
     Ok(command()?.envs(env).args(args).stdin(Stdio::null()).output()?.into())
 }
 
+/// Like [`commons`], in another folder.
+pub fn commons_at<'a>(folder: &std::path::Path, args: impl IntoIterator<Item = &'a str>) -> Result<CommandOutput> {
+    Ok(command()?.current_dir(folder).args(args).stdin(Stdio::null()).output()?.into())
+}
+
 /// Like [`commons`], with the given input on stdin.
 pub fn commons_reading<'a>(args: impl IntoIterator<Item = &'a str>, input: &str) -> Result<CommandOutput> {
     let mut command = command()?;

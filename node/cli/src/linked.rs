@@ -6,7 +6,7 @@ use crate::Mail;
 use sdk::Service;
 use service_support_data::DataSet;
 use service_support_guest::engine::SharedEngine;
-use service_support_sql::SqlEngine;
+use service_support_sql::{SqlEngine, file};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -22,6 +22,8 @@ pub struct Linked {
     pub engine: Option<fn(PathBuf) -> SharedEngine>,
     /// Returns the engine that answers `db.Sql`.
     pub sql_engine: Option<fn() -> SqlEngine>,
+    /// Opens a SQLite file for an import.
+    pub open_sqlite: Option<file::Open>,
     /// Returns the data sets that the services can use.
     pub data_sets: fn() -> Vec<&'static DataSet>,
     /// The commit that the binary was built from, if it is known. It ends in `-dirty` if the sources differed from it.
@@ -56,6 +58,10 @@ pub fn sql_engine() -> Option<SqlEngine> {
     linked().sql_engine.map(|engine| engine())
 }
 
+pub fn open_sqlite() -> Option<file::Open> {
+    linked().open_sqlite
+}
+
 pub fn data_sets() -> Vec<&'static DataSet> {
     (linked().data_sets)()
 }
@@ -67,6 +73,7 @@ fn linked() -> &'static Linked {
         services_with_mail: |_| services::all(),
         engine: None,
         sql_engine: None,
+        open_sqlite: None,
         data_sets: services::data_sets,
         commit: None,
     });

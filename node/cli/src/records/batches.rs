@@ -9,11 +9,28 @@ use crate::output::{self, Format};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::fmt;
 use tokio::sync::mpsc;
 
 /// The most rows that `db.Batch` and `user.Import` take.
 pub const BATCH_ROWS_MAX: usize = 100;
-const BATCH_BYTES_MAX: usize = 512 << 10;
+pub const BATCH_BYTES_MAX: usize = 512 << 10;
+
+/// The reasons for which `db` refuses one row. Any other error concerns the table or the cluster, and ends the import.
+pub const ROW_REASONS: [&str; 12] = [
+    "already_exists",
+    "bad_field",
+    "bad_id",
+    "bad_record",
+    "batch_too_large",
+    "invalid_record",
+    "missing_reference",
+    "not_found",
+    "not_unique",
+    "other_version",
+    "too_large",
+    "transaction_too_large",
+];
 
 #[derive(Default, Serialize, Deserialize)]
 pub struct Row {
@@ -36,6 +53,9 @@ pub struct Tally {
     pub imported: u64,
     pub existing: u64,
     pub failed: u64,
+    /// The rows that are skipped because they have been deleted since an earlier import.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub deleted: u64,
     /// The lines and reasons of the failures that have not been printed yet.
     #[serde(skip)]
     problems: Vec<(u64, String)>,
@@ -44,7 +64,28 @@ pub struct Tally {
     pub warnings: Vec<(u64, String, &'static str)>,
 }
 
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, out: &mut fmt::Formatter) -> fmt::Result {
+        write!(out, "imported: {}, already there: {}, failed: {}", self.imported, self.existing, self.failed)?;
+        if self.deleted > 0 { write!(out, ", deleted since: {}", self.deleted) } else { Ok(()) }
+    }
+}
+
 impl Tally {
+    /// Counts a row by the status that `db.Import` or `user.Import` has given it.
+    pub fn count(&mut self, status: &str) {
+        match status {
+            "written" | "created" => self.imported += 1,
+            "exists" => self.existing += 1,
+            "deleted" => self.deleted += 1,
+            _ => self.failed += 1,
+        }
+    }
+
     pub fn fail(&mut self, line: u64, why: String) {
         self.failed += 1;
         self.problems.push((line, why));
@@ -70,6 +111,7 @@ impl Progress {
         self.total.imported += tally.imported;
         self.total.existing += tally.existing;
         self.total.failed += tally.failed;
+        self.total.deleted += tally.deleted;
         tally.warnings.iter().for_each(|(line, field, message)| self.warnings.add(*line, field, message));
         tally.problems.sort();
         for (line, why) in tally.problems {
@@ -81,18 +123,24 @@ impl Progress {
     pub fn finish(self, format: Format, ended: Result<(), Failure>) -> Result<(), Failure> {
         self.bar.finish_and_clear();
         self.warnings.lines().for_each(|line| output::remark(&output::one_line(&line)));
-        output::show(format, &self.total, |Tally { imported, existing, failed, .. }| {
-            format!("imported: {imported}, already there: {existing}, failed: {failed}")
-        })?;
-        let again = "run the same command again, which imports no row twice";
-        if ended.is_err() && self.total.imported + self.total.existing > 0 {
-            output::remark(&format!("the import has stopped: to continue, {again}"));
-        }
-        ended?;
-        match self.total.failed {
-            0 => Ok(()),
-            _ => Err(Failure::Run(format!("some rows were not imported: correct them and {again}"))),
-        }
+        output::show(format, &self.total, Tally::to_string)?;
+        conclude(&self.total, ended)
+    }
+}
+
+/// Says how to go on after an import, and returns its result.
+pub fn conclude(total: &Tally, ended: Result<(), Failure>) -> Result<(), Failure> {
+    if total.deleted > 0 {
+        output::remark("records that have been deleted since an earlier import are skipped without --restore-deleted");
+    }
+    let again = "run the same command again, which imports no row twice";
+    if ended.is_err() && total.imported + total.existing > 0 {
+        output::remark(&format!("the import has stopped: to continue, {again}"));
+    }
+    ended?;
+    match total.failed {
+        0 => Ok(()),
+        _ => Err(Failure::Run(format!("some rows were not imported: correct them and {again}"))),
     }
 }
 
@@ -114,12 +162,15 @@ pub fn read(args: FileArgs, fields: Fields, has_records: bool) -> Result<(Batche
         ProgressBar::new(0).with_style(style.expect("the template is valid")).with_finish(ProgressFinish::AndClear);
     bar.set_message("checking");
     let names = fields.names.clone();
+    let compares_ids_as_text = !fields.are_users && !fields.compares_ids_as_numbers();
+    let mut are_ids_integers = None;
     let source = Source::open(args, fields, bar.clone()).map_err(&refuse)?;
     let (mut repeats, mut warnings, mut rows, mut has_aliases) = (Repeats::new(), Warnings::default(), 0, false);
     let checked = source.each(|line, item| {
         rows += 1;
         let Ok(row) = item else { return Ok(()) };
         row.warnings.iter().for_each(|(field, message)| warnings.add(line, field, message));
+        *are_ids_integers.get_or_insert(true) &= ids::is_integer(&row.record);
         repeats.add(key(&name, &row.record));
         for alias in has_records.then(|| ids::alias_keys(&name, &row, &names)).into_iter().flatten() {
             has_aliases = true;
@@ -140,6 +191,9 @@ pub fn read(args: FileArgs, fields: Fields, has_records: bool) -> Result<(Batche
     }
     let (remarks, keys) = (source.remarks().into_iter().chain(warnings.lines()), repeats.filter.clone());
     bar.suspend(|| remarks.for_each(|remark| output::remark(&output::one_line(&remark))));
+    if compares_ids_as_text && are_ids_integers == Some(true) {
+        bar.suspend(|| output::remark(ids::COMPARED_AS_TEXT));
+    }
     bar.set_message("importing");
 
     let (sender, receiver) = mpsc::channel(4);

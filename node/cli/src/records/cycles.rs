@@ -190,7 +190,7 @@ impl<'a> Cycles<'a> {
 }
 
 /// Returns the field and the target's table of each reference in a table's definition.
-fn targets(table: &Value) -> impl Iterator<Item = (&String, String)> {
+pub fn targets(table: &Value) -> impl Iterator<Item = (&String, String)> {
     let references = table["references"].as_object().into_iter().flatten();
     references.filter_map(|(field, to)| Some((field, normalized(to.as_str()?.split_whitespace().next()?))))
 }

@@ -45,7 +45,7 @@ pub async fn run(client: &Client, asked: Export, format: Format) -> Result<(), F
         if asked.table.contains('/')
             && page["records"].as_array().into_iter().flatten().any(|it| it["_renamed"].is_object())
         {
-            let (_, definition) = super::definitions(client, &asked.table).await?;
+            let definition = super::definitions(client, &asked.table).await?.own;
             remove_old_names(&mut page["records"], &definition);
         }
         if cursor.is_empty() {

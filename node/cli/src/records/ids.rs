@@ -14,6 +14,15 @@ use std::collections::BTreeSet;
 /// cell or all of them.
 const COMBINED_CELLS_MAX: usize = 4;
 
+pub const COMPARED_AS_TEXT: &str = "warning: the ids are integers, but they and the references to them compare as text, so 99 \
+    comes after 412. Under edition 2027, `schema.properties.id.type = \"integer\"` compares them as numbers";
+
+/// Returns whether the file gives a record an id that is an integer in its shortest form.
+pub fn is_integer(record: &Record) -> bool {
+    let id = given_id(record).and_then(Value::as_str).unwrap_or_default();
+    id.parse::<i64>().is_ok_and(|number| number.to_string() == id)
+}
+
 /// Returns the id of the row that has `key`, after `earlier` rows with the same key.
 pub fn uuid(key: u128, earlier: u32) -> String {
     let mut bytes = (key ^ u128::from(earlier)).to_be_bytes();

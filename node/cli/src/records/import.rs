@@ -1,10 +1,10 @@
 //! `commons db import TABLE FILE` creates a record for each row of a file.
 
-use super::batches::{self, Batch, Batches, Row, Tally};
+use super::batches::{self, Batch, Batches, ROW_REASONS, Row, Tally};
 use super::cycles::Cycles;
 use super::file::FileArgs;
 use super::file::fields::Fields;
-use super::stored;
+use super::{Definitions, stored};
 use crate::failure::Failure;
 use crate::output::Format;
 use clap::Args;
@@ -13,6 +13,7 @@ use futures::{StreamExt, stream};
 use serde_json::{Value, json};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, Write};
+use wire::Edition;
 
 /// Up to this many rows are created in the order of the file. A longer file has several batches in flight.
 const ORDERED_ROWS_MAX: u64 = 10_000;
@@ -21,44 +22,48 @@ const IN_FLIGHT_MAX: usize = 8;
 const UNSET_NAMES_MAX: usize = 100;
 const NAME_BYTES_MAX: usize = 256;
 
-/// The reasons for which `db` refuses one row. Any other error concerns the table or the cluster, and ends the import.
-const ROW_REASONS: [&str; 12] = [
-    "already_exists",
-    "bad_field",
-    "bad_id",
-    "bad_record",
-    "batch_too_large",
-    "invalid_record",
-    "missing_reference",
-    "not_found",
-    "not_unique",
-    "other_version",
-    "too_large",
-    "transaction_too_large",
-];
-
 #[derive(Args)]
 pub struct Import {
-    /// The table, such as shop/orders
-    table: String,
+    /// The table, such as shop/orders; for a SQLite file, the database, such as shop
+    pub table: String,
     #[command(flatten)]
-    source: FileArgs,
+    pub source: FileArgs,
     /// Set the file's fields in records that are already there, instead of skipping them
     #[arg(long)]
     update: bool,
+    /// Also create what has been deleted since an earlier import, which edition 2027 skips
+    #[arg(long)]
+    pub restore_deleted: bool,
+}
+
+impl Import {
+    pub fn op(&self) -> &'static str {
+        if self.update { "upsert" } else { "create" }
+    }
+
+    /// Returns whether deleted records come back into a database of this edition.
+    pub fn restores_deleted(&self, of_database: Edition) -> bool {
+        self.restore_deleted || self.source.edition.unwrap_or(of_database) < Edition::E2027
+    }
 }
 
 pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), Failure> {
-    let Import { table, source, update } = asked;
-    let (tables, definition) = super::definitions(client, &table).await?;
-    let fields = Fields::of(&definition, source.map.clone());
+    let Definitions { tables, own, edition } = super::definitions(client, &asked.table).await?;
+    let (op, restores_deleted) = (asked.op(), asked.restores_deleted(edition));
+    let Import { table, source, update, .. } = asked;
+    let database = match table.split_once('/') {
+        _ if edition.max(source.edition.unwrap_or_default()) < Edition::E2027 => None,
+        Some((database, _)) => Some(database),
+        None => return Err(Failure::Usage(format!("edition 2027 needs a table of a database, such as shop/{table}"))),
+    };
+    let fields = Fields::of(&own, source.map.clone()).in_edition(edition);
     let (Batches { rows, keys, mut receiver }, mut progress) =
         batches::read(source, fields.clone(), has_records(client, &table).await?)?;
     let cycles = Cycles::new(client, &table, &tables, &fields, keys);
     // A row may refer to an earlier one, which must be stored first.
     let in_flight = if rows <= ORDERED_ROWS_MAX || cycles.refers_to_own_table() { 1 } else { IN_FLIGHT_MAX };
 
-    let writer = Writer { client, table: &table, op: if update { "upsert" } else { "create" } };
+    let writer = Writer { client, table: &table, op, database, restores_deleted };
     let write = async |batch: Result<Batch, Failure>| {
         let mut batch = batch?;
         writer.adopt_aliases(&mut batch.rows).await?;
@@ -108,6 +113,9 @@ struct Writer<'a> {
     client: &'a Client,
     table: &'a str,
     op: &'static str,
+    /// The table's database, if the rows go to `db.Import`. Edition 2026 uses `db.Batch`.
+    database: Option<&'a str>,
+    restores_deleted: bool,
 }
 
 impl Writer<'_> {
@@ -134,6 +142,16 @@ impl Writer<'_> {
         json!({ "op": "update", "id": id, "record": record, "unset": unset, "if_version": version })
     }
 
+    async fn send(&self, rows: &[Row]) -> Result<Value, client::Error> {
+        let mut writes: Vec<Value> = rows.iter().map(|row| self.request(row)).collect();
+        let Some(database) = self.database else {
+            return self.client.call_json("db", "Batch", &json!({ "table": self.table, "writes": writes })).await;
+        };
+        writes.iter_mut().for_each(|write| write["table"] = self.table.into());
+        let request = json!({ "database": database, "writes": writes, "restore_deleted": self.restores_deleted });
+        self.client.call_json("db", "Import", &request).await
+    }
+
     /// Writes the rows that `db` accepts, and adds those that are still incomplete to `waiting`. A batch is atomic, so
     /// one that is refused is halved until the bad row is alone.
     async fn write(&self, Batch { rows, mut tally }: Batch, waiting: &mut Vec<Row>) -> Result<Tally, Failure> {
@@ -142,14 +160,13 @@ impl Writer<'_> {
             if rows.is_empty() {
                 continue;
             }
-            let writes: Value = rows.iter().map(|row| self.request(row)).collect();
-            let request = json!({ "table": self.table, "writes": writes });
-            let error = match self.client.call_json("db", "Batch", &request).await {
+            let error = match self.send(&rows).await {
                 Ok(reply) => {
                     for (at, mut row) in rows.into_iter().enumerate() {
-                        match row.whole.take() {
+                        let status = reply["statuses"][at].as_str().unwrap_or("written");
+                        match row.whole.take().filter(|_| status == "written") {
                             Some(record) => waiting.push(Row { record, version: reply["versions"][at].clone(), ..row }),
-                            None => tally.imported += 1,
+                            None => tally.count(status),
                         }
                     }
                     continue;

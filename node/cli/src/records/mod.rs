@@ -2,6 +2,7 @@
 
 mod batches;
 mod cycles;
+mod database;
 mod export;
 mod file;
 mod ids;
@@ -19,10 +20,11 @@ use clap::Subcommand;
 use client::Client;
 use node_server::deadline::DEADLINE_MAX;
 use serde_json::{Value, json};
+use wire::Edition;
 
 #[derive(Subcommand)]
 pub enum DbVerb {
-    /// Create a record for each row of a file; run it again to resume
+    /// Import a file of rows, or a whole SQLite file; run it again to resume
     Import(Box<import::Import>),
     /// Write a table's records as CSV, JSON or JSON lines
     Export(export::Export),
@@ -41,6 +43,12 @@ pub enum UserVerb {
 pub async fn db(target: &ConnectArgs, verb: DbVerb, format: Format) -> Result<(), Failure> {
     let client = target.connect().await?.with_deadline(DEADLINE_MAX);
     match verb {
+        DbVerb::Import(asked) if !asked.table.contains('/') && file::dumps::is_sqlite(&asked.source.file) => {
+            if target.installation.is_some() {
+                return Err(Failure::Usage("a package defines its own tables: import each from JSON or CSV".into()));
+            }
+            database::run(&client, *asked, format).await
+        }
         DbVerb::Import(asked) => import::run(&client, *asked, format).await,
         DbVerb::Export(asked) => export::run(&client, asked, format).await,
         DbVerb::Sql(asked) => sql::run(&client, asked, format).await,
@@ -55,10 +63,18 @@ pub async fn user(target: &ConnectArgs, verb: UserVerb, format: Format) -> Resul
     }
 }
 
-/// Returns the definitions of all tables of a table's database by their normalised names, and the table's own. Both
-/// are null for a standalone table. The table's own `renamed` also has the names that are no longer declared.
-async fn definitions(client: &Client, table: &str) -> Result<(Value, Value), Failure> {
-    let Some((database, name)) = table.split_once('/') else { return Ok((Value::Null, Value::Null)) };
+/// What a table's database says about it. A standalone table has the default.
+#[derive(Default)]
+struct Definitions {
+    /// The definitions of all tables, by their normalised names.
+    tables: Value,
+    /// The table's own definition. Its `renamed` also has the names that are no longer declared.
+    own: Value,
+    edition: Edition,
+}
+
+async fn definitions(client: &Client, table: &str) -> Result<Definitions, Failure> {
+    let Some((database, name)) = table.split_once('/') else { return Ok(Definitions::default()) };
     let described = client.call_json("db", "DescribeDatabase", &json!({ "database": database })).await?;
     let tables = described["tables"].as_object().cloned().unwrap_or_default();
     let names = tables.keys().cloned().collect::<Vec<_>>().join(", ");
@@ -68,9 +84,17 @@ async fn definitions(client: &Client, table: &str) -> Result<(Value, Value), Fai
             for (old, current) in described["retired"][normalized(name)].as_object().into_iter().flatten() {
                 own["renamed"][old] = current.clone();
             }
-            Ok((tables, own))
+            Ok(Definitions { tables, own, edition: edition_of(&described)? })
         }
         None => Err(Failure::Usage(format!("database {database} has no table {name}; its tables are: {names}"))),
+    }
+}
+
+/// Returns the edition of a project or of a described database.
+fn edition_of(object: &Value) -> Result<Edition, Failure> {
+    match &object["edition"] {
+        year if year.is_null() || *year == 0 => Ok(Edition::E2026),
+        year => serde_json::from_value(year.clone()).map_err(|why| Failure::Usage(format!("edition: {why}"))),
     }
 }
 

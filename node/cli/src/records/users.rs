@@ -45,7 +45,8 @@ pub async fn import(
     Import { source, restore_deleted }: Import,
     format: Format,
 ) -> Result<(), Failure> {
-    let fields = Fields::of(&columns(), source.map.clone());
+    let mut fields = Fields::of(&columns(), source.map.clone());
+    fields.are_users = true;
     let (mut batches, mut progress) = batches::read(source, fields, false)?;
     let mut unused = BTreeSet::new();
     let ended = async {

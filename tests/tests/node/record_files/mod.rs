@@ -1,6 +1,9 @@
 //! The commands `import` and `export` of `commons db` and `commons user`.
 
+mod dumps;
+mod pocketbase;
 mod round_trip;
+mod sqlite;
 mod users;
 mod values;
 
@@ -51,6 +54,13 @@ impl Site {
 
     fn records(&self, table: &str) -> Result<Value> {
         run_cli(&self.node, &["db", "export", table, "--format", "json"])?.json()
+    }
+}
+
+#[track_caller]
+fn mentions(output: &CommandOutput, texts: &[&str]) {
+    for text in texts {
+        assert!(output.err.contains(text), "no {text:?} in {output:?}");
     }
 }
 
@@ -135,5 +145,28 @@ async fn a_killed_import_resumes_without_duplicates() -> Result<()> {
     assert!(second["existing"].as_u64() > Some(0) && second["failed"] == 0, "{second}");
     assert_eq!(count().await?, Some(10_200));
     assert_eq!(site.call("db/Count", json!({"table": "log", "query": "n == 17"})).await?["count"], 3);
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn edition_2027_does_not_bring_deleted_records_back() -> Result<()> {
+    let site = Site::start().await?;
+    let tables = json!({"t": {"fields": {"at": "created_at"}, "references": {"next": "t unset"}}});
+    let file = "id,next,at\na,b,2001-01-01T00:00:00Z\nb,a,2001-01-01T00:00:00Z\nc,a,\n";
+    for (edition, flags, restored) in [
+        (2027, &[][..], 0),
+        (2027, &["--restore-deleted"], 1),
+        (2027, &["--edition", "2026"], 1),
+        (2026, &[], 1),
+        (2026, &["--edition", "2027"], 0),
+    ] {
+        site.call("db/SetSchema", json!({"database": "d", "edition": edition, "tables": tables})).await?;
+        assert_eq!(site.import("d/t", "t.csv", file, flags)?.json()?["imported"], 3);
+        assert_eq!(site.records("d/t")?[0], json!({"id": "a", "next": "b", "at": "2001-01-01T00:00:00Z"}));
+        site.call("db/Delete", json!({"table": "d/t", "id": "c"})).await?;
+        let again = site.import("d/t", "t.csv", file, flags)?;
+        assert!(again.code == Some(0) && again.json()?["imported"] == restored, "{edition} {flags:?}: {again:?}");
+        site.call("db/DropDatabase", json!({"database": "d"})).await?;
+    }
     site.node.check_no_panic()
 }

@@ -55,7 +55,7 @@ pub fn date(text: &str, order: Option<Order>) -> Result<Date, String> {
     }
 }
 
-/// Reads a point in time, and returns it in UTC with at least milliseconds, as `db` writes its own times.
+/// Reads a point in time, and returns it in UTC.
 pub fn instant(text: &str, order: Option<Order>, zone: Option<&TimeZone>) -> Result<String, String> {
     // Databases write the last day of 9999 for "never", which is beyond the range of `Timestamp`. The calendar repeats
     // every 400 years.
@@ -76,7 +76,12 @@ pub fn instant(text: &str, order: Option<Order>, zone: Option<&TimeZone>) -> Res
             unique.map_err(|_| "is skipped or repeated by a clock change: add its offset, such as +01:00")?
         }
     };
-    Ok(if instant.subsec_nanosecond() % 1_000_000 == 0 { format!("{instant:.3}") } else { instant.to_string() })
+    Ok(print(instant))
+}
+
+/// Writes a time in UTC with at least milliseconds, as `db` writes its own times.
+pub fn print(instant: Timestamp) -> String {
+    if instant.subsec_nanosecond() % 1_000_000 == 0 { format!("{instant:.3}") } else { instant.to_string() }
 }
 
 /// Splits a text into its date and its time of day.

@@ -2,12 +2,11 @@
 
 use node_push::document::Document;
 use node_push::model::database::Table;
-use serde_json::Value;
+use serde_json::{Map, Value};
+use service_support_query::field_types::{self, FieldType, Openness, TableTypes};
 use std::cell::Cell;
 use std::collections::BTreeSet;
-
-/// `$ref` and `anyOf` are followed this deep.
-const DEPTH_MAX: usize = 8;
+use wire::Edition;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Kind {
@@ -64,27 +63,39 @@ impl Field {
         Field { name: name.into(), kind, allows_null: kind.is_none(), ..Field::default() }
     }
 
-    fn of_property(name: &str, root: &Value, property: &Value) -> Field {
-        let (kind, allows_null) = kind_of(root, property);
-        let resolved = resolve(root, property);
-        let nested = std::iter::successors(resolved.get("items"), |&items| resolve(root, items).get("items"));
-        let constraints = ["type", "enum", "const", "anyOf", "oneOf", "allOf", "$ref"];
-        let has_only_format = !allows_null && constraints.iter().all(|keyword| resolved[keyword].is_null());
+    /// `property` is the field's entry in the JSON Schema, or null.
+    fn of_type(name: &str, typed: &FieldType, property: &Value) -> Field {
+        let kind = kind_of(typed);
+        let innermost = std::iter::successors(typed.items.as_deref(), |items| items.items.as_deref()).last();
+        // A time or a reference can allow null only because nothing rules it out.
+        let is_null_implied = matches!(kind, Some(Kind::Id | Kind::Date | Kind::Instant))
+            && ["type", "enum", "const", "anyOf", "oneOf", "allOf", "$ref"].iter().all(|key| property[key].is_null());
+        let allows_null = typed.allows_null() && !(typed.is_stamped && property.is_null());
         Field {
-            item_kind: nested.take(DEPTH_MAX).last().and_then(|items| kind_of(root, items).0),
-            allows_null: allows_null || has_only_format,
-            names_null: allows_null && kind.is_some(),
-            null_was_dropped: has_only_format,
-            has_default: property.get("default").or(resolved.get("default")).is_some(),
-            forbids_empty: resolved["enum"].as_array().is_some_and(|values| values.iter().all(|value| value != "")),
+            item_kind: innermost.and_then(kind_of),
+            allows_null,
+            names_null: allows_null && kind.is_some() && !is_null_implied,
+            null_was_dropped: is_null_implied || typed.is_stamped || kind == Some(Kind::Id),
+            is_required: typed.is_required,
+            has_default: typed.default.is_some() || typed.is_stamped,
+            forbids_empty: typed.values.as_ref().is_some_and(|values| values.iter().all(|value| value != "")),
             ..Field::new(name, kind)
         }
+    }
+
+    pub fn has_date(&self) -> bool {
+        matches!(self.kind, Some(Kind::Date | Kind::Instant))
     }
 }
 
 #[derive(Clone)]
 pub struct Fields {
     all: Vec<Field>,
+    types: TableTypes,
+    /// The edition of the table's database.
+    pub edition: Edition,
+    /// Whether the rows are users instead of records.
+    pub are_users: bool,
     /// Whether a record can have no other fields.
     pub is_closed: bool,
     /// All names of each field that has had several.
@@ -97,50 +108,39 @@ pub struct Fields {
 impl Fields {
     /// Reads a table's definition, in the form that `db.SetSchema` takes. It is null for a standalone table.
     pub fn of(table: &Value, renamed: Vec<(String, String)>) -> Fields {
-        let root = &table["schema"];
-        let schema = resolve(root, root);
-        let entries = |object: &Value| object.as_object().cloned().unwrap_or_default();
-        let required: Vec<&str> =
-            schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+        let mut compiled = field_types::compile(&Map::from_iter([(String::new(), table.clone())]));
+        let types = compiled.remove("").unwrap_or_default();
         let mut all = vec![Field::new("id", Some(Kind::Id))];
-        let id = |name: &str| Field { allows_null: true, null_was_dropped: true, ..Field::new(name, Some(Kind::Id)) };
-        all.extend(entries(&table["references"]).keys().map(|name| id(name)));
-        let setters = entries(&table["fields"]);
-        all.extend(setters.iter().filter_map(|(name, setter)| match setter.as_str()? {
-            "creator" => Some(id(name)),
-            "created_at" | "updated_at" => Some(Field { has_default: true, ..Field::new(name, Some(Kind::Instant)) }),
-            _ => None,
-        }));
-        for (name, property) in entries(&schema["properties"]) {
-            let field = Field::of_property(&name, root, &property);
-            match all.iter_mut().skip(1).find(|known| known.name == name) {
-                Some(known) => {
-                    let has_default = known.has_default || field.has_default;
-                    *known = Field { kind: known.kind, has_default, null_was_dropped: true, ..field };
-                }
-                None => all.push(field),
-            }
+        for (name, typed) in types.fields().filter(|(name, _)| *name != "id") {
+            all.push(Field::of_type(name, typed, &table["schema"]["properties"][name]));
         }
-        all.extend(
-            required.iter().copied().chain(setters.keys().map(String::as_str)).map(|name| Field::new(name, None)),
-        );
-        all.iter_mut().for_each(|field| field.is_required = required.contains(&field.name.as_str()));
         // `db` resolves old names and ignores dropped fields, so a file from before such a change can be imported.
         let declared = Table::parse(table.clone());
-        let (filled, dropped) = (&declared.backfill, declared.dropped.iter().map(String::as_str));
-        all.extend(dropped.chain(filled.keys().map(String::as_str)).map(|name| Field::new(name, None)));
-        for mut field in std::mem::take(&mut all) {
-            field.has_default |= filled.contains_key(&field.name);
+        all.extend(declared.dropped.iter().map(|name| Field::new(name, None)));
+        for field in std::mem::take(&mut all) {
             // A column with an old spelling of the current name must match that name, which stays valid.
             let current = declared.current(&field.name);
             let names = declared.names(current).into_iter().filter(|it| *it == current || !is_alike(it, current));
             all.extend(names.map(|name| Field { name: name.into(), ..field.clone() }));
         }
-        let is_closed = schema["additionalProperties"] == false && schema["patternProperties"].is_null();
+        let is_closed = types.openness == Openness::Closed;
         let renamed = renamed.into_iter().map(|(from, to)| (from, to, Cell::new(false))).collect();
         let old_names = &declared.renamed;
         let names = old_names.keys().map(|old| declared.names(old).into_iter().map(String::from).collect());
-        Fields { all, is_closed, renamed, names: names.collect() }
+        Fields { all, types, edition: Edition::E2026, are_users: false, is_closed, renamed, names: names.collect() }
+    }
+
+    pub fn in_edition(self, edition: Edition) -> Fields {
+        let is_closed = self.is_closed || (edition >= Edition::E2027 && self.types.openness == Openness::Unstated);
+        Fields { edition, is_closed, ..self }
+    }
+
+    pub fn compares_ids_as_numbers(&self) -> bool {
+        self.edition >= Edition::E2027 && self.types.has_integer_ids()
+    }
+
+    pub fn has_dates(&self) -> bool {
+        self.all.iter().any(Field::has_date)
     }
 
     /// Returns whether the table names a field besides `id`.
@@ -177,60 +177,19 @@ fn is_alike(one: &str, other: &str) -> bool {
     letters(one).eq(letters(other))
 }
 
-fn resolve<'a>(root: &'a Value, schema: &'a Value) -> &'a Value {
-    schema["$ref"].as_str().and_then(|target| root.pointer(target.strip_prefix('#')?)).unwrap_or(schema)
-}
-
-/// Returns the one type that `schema` allows apart from null, and whether it allows null.
-fn kind_of(root: &Value, schema: &Value) -> (Option<Kind>, bool) {
-    let mut kinds = vec![];
-    collect(root, schema, 0, &mut kinds);
-    let allows_null = kinds.is_empty() || kinds.contains(&None);
-    let kinds: Vec<Kind> = kinds.into_iter().flatten().collect();
-    let has = |among: &[Kind]| kinds.iter().any(|kind| among.contains(kind));
-    let kind = match kinds.first().copied() {
-        first if kinds.iter().all(|kind| Some(*kind) == first) => first,
-        _ if has(&[Kind::Text, Kind::Date, Kind::Instant]) => None,
-        _ if has(&[Kind::List, Kind::Json]) => Some(Kind::Json),
-        _ => (!has(&[Kind::Boolean])).then_some(Kind::Number),
-    };
-    (kind, allows_null)
-}
-
-/// Adds the types that `schema` allows to `kinds`, with `None` for null.
-fn collect(root: &Value, schema: &Value, depth: usize, kinds: &mut Vec<Option<Kind>>) {
-    let list = |keyword: &str| match &schema[keyword] {
-        Value::Array(items) => &items[..],
-        Value::Null => &[],
-        one => std::slice::from_ref(one),
-    };
-    let text = match schema["format"].as_str() {
-        Some("date") => Kind::Date,
-        Some("date-time") => Kind::Instant,
-        _ => Kind::Text,
-    };
-    kinds.extend(list("type").iter().map(|name| match name.as_str()? {
-        "string" => Some(text),
-        "integer" => Some(Kind::Integer),
-        "number" => Some(Kind::Number),
-        "boolean" => Some(Kind::Boolean),
-        "array" => Some(Kind::List),
-        "object" => Some(Kind::Json),
-        _ => None,
-    }));
-    if !list("type").is_empty() || depth == DEPTH_MAX {
-        return;
-    }
-    kinds.extend(list("enum").iter().chain(schema.get("const")).map(|value| match value {
-        Value::Null => None,
-        Value::String(_) => Some(Kind::Text),
-        Value::Number(_) => Some(Kind::Number),
-        Value::Bool(_) => Some(Kind::Boolean),
-        _ => Some(Kind::Json),
-    }));
-    kinds.extend((text != Kind::Text).then_some(Some(text)));
-    let target = schema.get("$ref").map(|_| resolve(root, schema));
-    for inner in ["anyOf", "oneOf", "allOf"].into_iter().flat_map(list).chain(target) {
-        collect(root, inner, depth + 1, kinds);
+/// Returns how the text of a value is read, unless its type leaves that open.
+fn kind_of(typed: &FieldType) -> Option<Kind> {
+    use field_types::Kind as Declared;
+    match typed.kind() {
+        Declared::Text => Some(Kind::Text),
+        Declared::Id | Declared::IntegerId => Some(Kind::Id),
+        Declared::Integer => Some(Kind::Integer),
+        Declared::Number => Some(Kind::Number),
+        Declared::Boolean => Some(Kind::Boolean),
+        Declared::Date => Some(Kind::Date),
+        Declared::Time => (!typed.allows_date()).then_some(Kind::Instant),
+        Declared::List => Some(Kind::List),
+        Declared::Object => Some(Kind::Json),
+        Declared::Any => (typed.allows_list_or_object() && !typed.allows_text()).then_some(Kind::Json),
     }
 }

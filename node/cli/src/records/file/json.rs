@@ -1,5 +1,6 @@
 //! Splits a JSON array, or a sequence of JSON objects, into its items, with only one item in memory at a time.
 
+use super::dumps::TO_ROWS;
 use super::text::{ROW_BYTES_MAX, Text};
 use serde_json::{Map, Value};
 
@@ -116,7 +117,8 @@ fn item(text: &mut Text, layout: Layout) -> Result<String, String> {
         if bytes.len() >= ROW_BYTES_MAX {
             let most = ROW_BYTES_MAX >> 20;
             return Err(format!(
-                "line {line}: the row is longer than {most} MiB; the rows must not be inside an object"
+                "line {line}: the row is longer than {most} MiB; the rows must not be inside an object. \
+                 Take a list out with `jq .NAME`, and documents keyed by id with `jq -c '.NAME | {TO_ROWS}'`"
             ));
         }
         bytes.extend(text.take()?);

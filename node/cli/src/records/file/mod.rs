@@ -3,8 +3,10 @@
 
 mod arrays;
 pub mod csv;
-mod dates;
+pub mod dates;
+pub mod dumps;
 pub mod fields;
+mod firebase;
 mod json;
 mod numbers;
 mod parsed;
@@ -15,6 +17,7 @@ mod text;
 mod values;
 
 pub use parsed::{Item, Parsed, Record, Warnings};
+pub use values::Notation;
 
 use clap::{Args, ValueEnum};
 use encoding_rs::Encoding;
@@ -23,9 +26,10 @@ use indicatif::ProgressBar;
 use jiff::tz::TimeZone;
 use serde_json::Value;
 use sheet::Sheet;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use text::Text;
-use values::Notation;
+use wire::Edition;
 
 const RENAMED: &str = "the key is imported as the field with a similar name";
 
@@ -60,7 +64,7 @@ pub struct FileArgs {
     pub map: Vec<(String, String)>,
     /// The character set, such as windows-1252 [default: UTF-8 or UTF-16]
     #[arg(long, value_name = "NAME", value_parser = encoding)]
-    encoding: Option<&'static Encoding>,
+    pub encoding: Option<&'static Encoding>,
     /// The decimal mark of ambiguous numbers such as 1,234 [default: inferred from the file]
     #[arg(long, value_name = "MARK")]
     decimal: Option<numbers::Mark>,
@@ -76,6 +80,24 @@ pub struct FileArgs {
     /// Keep text as it is written: spaces and apostrophes in CSV, and dates in JSON
     #[arg(long)]
     literal: bool,
+    /// The edition whose defaults apply [default: that of the database or the project]
+    #[arg(long, value_name = "YEAR")]
+    pub edition: Option<Edition>,
+}
+
+impl FileArgs {
+    pub fn notation(&self) -> Notation {
+        Notation {
+            mark: self.decimal,
+            prefers_point: true,
+            order: self.dates,
+            has_month_before_point: self.dates == Some(dates::Order::MonthFirst),
+            zone: self.time_zone.clone(),
+            nulls: self.null.clone(),
+            is_literal: self.literal,
+            ..Notation::default()
+        }
+    }
 }
 
 fn renaming(text: &str) -> Result<(String, String), &'static str> {
@@ -105,6 +127,9 @@ impl Source {
     /// Finds out how to read the file. `bar` shows the progress of each pass over it.
     pub fn open(mut args: FileArgs, fields: Fields, bar: ProgressBar) -> Result<Source, String> {
         let metadata = args.file.metadata().map_err(|why| why.to_string())?;
+        if let Some(recipe) = dumps::recipe(&args.file).filter(|_| args.format.is_none()) {
+            return Err(recipe);
+        }
         if !metadata.is_file() {
             return Err("this is not a regular file: save the rows to a file first".into());
         }
@@ -115,20 +140,15 @@ impl Source {
             None if matches!(open(ProgressBar::hidden())?.skip_space()?, Some(b'[' | b'{')) => FileFormat::Json,
             None => FileFormat::Csv,
         };
-        let mut notation = Notation {
-            mark: args.decimal,
-            prefers_point: true,
-            order: args.dates,
-            has_month_before_point: args.dates == Some(dates::Order::MonthFirst),
-            zone: args.time_zone.clone(),
-            nulls: args.null.clone(),
-            is_literal: args.literal,
-        };
+        let mut notation = Notation { checks_times: fields.edition >= Edition::E2027, ..args.notation() };
         let mut sheet = None;
         if format == FileFormat::Csv {
             let is_known = |column: &str| fields.renamed(column).is_some() || fields.find(column).is_some();
             let header = csv::header(|| open(ProgressBar::hidden()), is_known)?;
             sheet.insert(Sheet::new(header, &fields)?).survey(&mut open(bar.clone())?, &mut notation)?;
+        } else if notation.order.is_none() && !notation.is_literal && fields.has_dates() {
+            notation.order = order_of_dates(&mut open(bar.clone())?, format, &fields)?;
+            notation.is_order_inferred = notation.order.is_some();
         }
         args.format = Some(format);
         Ok(Source { args, fields, notation, sheet, bar })
@@ -154,26 +174,24 @@ impl Source {
             return sheet.records(&mut text, &self.notation, visit);
         }
         let is_lines = self.args.format == Some(FileFormat::Jsonl);
-        let (may_be_wrapper, mut lists) = (!is_lines && text.skip_space()? == Some(b'{'), vec![]);
-        let mut rows = 0u64;
+        let may_be_wrapper = !is_lines && text.skip_space()? == Some(b'{');
+        let (mut rows, mut recipe) = (0u64, None);
         json::items(&mut text, is_lines, |line, item| {
             rows += 1;
-            if let (1, Ok(object)) = (rows, &item) {
-                lists.extend(
-                    object.fields.iter().filter(|(_, value)| value[0].is_object()).map(|(name, _)| name.clone()),
-                );
-            }
+            let only = item.as_ref().ok().filter(|_| may_be_wrapper && rows == 1);
+            let edition = self.args.edition.unwrap_or(self.fields.edition);
+            recipe = only.and_then(|object| dumps::object_recipe(&object.fields, &self.fields, edition));
             visit(line, item.and_then(|object| self.record(object)))
         })?;
-        match lists.first().filter(|_| may_be_wrapper && rows == 1) {
-            Some(name) => Err(format!("the file is one object, not a list: take its rows out with `jq .{name}`")),
-            None => Ok(()),
-        }
+        recipe.map_or(Ok(()), Err)
     }
 
     fn record(&self, json::Object { fields: mut object, fractions }: json::Object) -> Item {
         let mut row = Parsed::default();
         let is_plain = |name: &str| self.fields.renamed(name).is_none();
+        if self.fields.are_users {
+            firebase::rename_user_keys(&mut object, is_plain, &mut row);
+        }
         // A standalone table shows the id as `_id` if the record's own `id` is another value, which can be of any type.
         let has_other_id =
             !self.fields.has_schema() && object.get("_id").is_some_and(Value::is_string) && is_plain("_id");
@@ -198,6 +216,19 @@ impl Source {
         }
         Ok(row)
     }
+}
+
+/// Returns the order of day and month in a JSON file, if its dates allow only one.
+fn order_of_dates(text: &mut Text, format: FileFormat, fields: &Fields) -> Result<Option<dates::Order>, String> {
+    let mut orders = BTreeSet::new();
+    json::items(text, format == FileFormat::Jsonl, |_, item| {
+        for (name, value) in item.iter().flat_map(|object| &object.fields) {
+            let is_date = fields.find(fields.renamed(name).unwrap_or(name)).is_some_and(Field::has_date);
+            orders.extend(value.as_str().filter(|_| is_date).and_then(|date| dates::evidence(date.trim())));
+        }
+        Ok(())
+    })?;
+    Ok(sheet::only(orders))
 }
 
 /// Returns the field that a column is imported into, or `None` if `--map` excludes the column.

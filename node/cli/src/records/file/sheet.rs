@@ -138,6 +138,6 @@ impl Sheet {
     }
 }
 
-fn only<T: Ord>(mut seen: BTreeSet<T>) -> Option<T> {
+pub fn only<T: Ord>(mut seen: BTreeSet<T>) -> Option<T> {
     seen.pop_first().filter(|_| seen.is_empty())
 }

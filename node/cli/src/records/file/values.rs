@@ -5,7 +5,7 @@ use super::dates::{self, Order};
 use super::fields::{Field, Kind};
 use super::numbers::{self, Mark};
 use super::parsed::Parsed;
-use super::{arrays, json};
+use super::{arrays, firebase, json};
 use jiff::tz::TimeZone;
 use serde_json::Value;
 use wire::exact;
@@ -31,6 +31,8 @@ pub struct Notation {
     /// Whether `1.234` is read as a fraction if `mark` is unknown. It is false for a file delimited by semicolons.
     pub prefers_point: bool,
     pub order: Option<Order>,
+    /// Whether `order` comes from the other dates of a JSON file, which release 0.1.3 did not compare.
+    pub is_order_inferred: bool,
     /// Whether `02.03.2024` is in February. Only the user can say so, because such dates are nearly always day-first.
     pub has_month_before_point: bool,
     pub zone: Option<TimeZone>,
@@ -38,6 +40,8 @@ pub struct Notation {
     pub nulls: Vec<String>,
     /// Whether text is kept exactly as it is written.
     pub is_literal: bool,
+    /// Whether the table refuses a text that is not a definite date or time.
+    pub checks_times: bool,
 }
 
 /// A field's value, or `None` if the record does not get the field.
@@ -116,6 +120,10 @@ impl Notation {
             }
             (_, Value::String(text)) => self.string(field, text, row)?,
             (Some(Kind::Integer), number) => Some(numbers::whole(number)),
+            (Some(Kind::Instant), parts) if parts.is_object() && !self.is_literal => {
+                row.released.push((name(), Some(parts.clone())));
+                Some(firebase::timestamp(&parts).map_or(parts, Value::from))
+            }
             // SQLite stores booleans as 0 and 1.
             (Some(Kind::Boolean), number) if number == 0 || number == 1 => Some((number == 1).into()),
             (_, value) => Some(value),
@@ -144,9 +152,15 @@ impl Notation {
                 }
                 Ok(time) => {
                     row.warn(&field.name, REWRITTEN);
+                    if self.is_order_inferred
+                        && (Notation { order: None, ..self.clone() }).time(kind, text.trim()).is_err()
+                    {
+                        row.released.push((field.name.clone(), Some(text.as_str().into())));
+                    }
                     row.retyped.push((field.name.clone(), text.into()));
                     Some(time)
                 }
+                Err(why) if self.checks_times => return Err(problem(field, &text, &why)),
                 Err(_) => {
                     row.warn(&field.name, NOT_A_TIME);
                     Some(text.into())
@@ -168,6 +182,13 @@ impl Notation {
             return Ok(required_null(field).or_else(|| leave_out(field, row)));
         }
         self.read(field, kind, text, row).map(Some).map_err(|why| problem(field, text, &why))
+    }
+
+    /// Converts a text to a type, unless that would round a number.
+    pub fn exactly(&self, kind: Kind, text: &str) -> Result<Value, String> {
+        let mut row = Parsed::default();
+        let value = self.read(&Field::default(), kind, text, &mut row)?;
+        if row.warnings.is_empty() { Ok(value) } else { Err("has a number that would be rounded".into()) }
     }
 
     fn read(&self, field: &Field, kind: Kind, text: &str, row: &mut Parsed) -> Result<Value, String> {

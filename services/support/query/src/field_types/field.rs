@@ -86,6 +86,10 @@ impl FieldType {
         self.excluded & TEXT != TEXT
     }
 
+    pub fn allows_list_or_object(&self) -> bool {
+        self.excluded & (LIST | OBJECT) != LIST | OBJECT
+    }
+
     /// Whether the field is a date, or a choice of a date and a time.
     pub fn allows_date(&self) -> bool {
         self.assigned.is_none() && self.excluded & DATE == 0
