@@ -12,6 +12,8 @@ pub fn open(path: &Path) -> Result<Box<dyn SqliteFile>, String> {
     // SQLite would take a relative path that begins with `file:` for a URI.
     let path = std::path::absolute(path).map_err(describe)?;
     let connection = Connection::open_with_flags(path, OpenFlags::SQLITE_OPEN_READ_ONLY).map_err(describe)?;
+    // Generated columns can call mathematical functions.
+    crate::functions::register(&connection).map_err(describe)?;
     connection.execute_batch("PRAGMA cell_size_check = ON; BEGIN").map_err(describe)?;
     // A transaction takes its snapshot at its first read.
     connection.query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(())).map_err(describe)?;

@@ -16,6 +16,7 @@
 mod child;
 pub mod file;
 mod frame;
+mod functions;
 mod supervisor;
 
 use service_support_sql::SqlEngine;

@@ -1,6 +1,6 @@
 //! Turns the errors of SQLite into errors for the caller.
 
-use rusqlite::{ErrorCode, ffi};
+use rusqlite::ErrorCode;
 use service_support_sql::{BAD_SQL, SQL_FAILED, SQL_MEMORY_LIMIT};
 
 /// A message of SQLite can quote a value of any length.
@@ -16,11 +16,6 @@ pub fn bad(detail: impl AsRef<str>) -> Failure {
 
 pub fn not_a_query() -> Failure {
     bad("sql: only one read-only SELECT statement is allowed")
-}
-
-/// Returns the error of a function that needs too much memory outside SQLite.
-pub fn out_of_memory() -> rusqlite::Error {
-    rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_TOOBIG), None)
 }
 
 impl From<std::io::Error> for Failure {

@@ -3,7 +3,6 @@
 mod columns;
 mod computed;
 mod failure;
-mod functions;
 mod load;
 mod percentiles;
 mod plan;
@@ -12,7 +11,7 @@ mod times;
 mod tokens;
 mod utc;
 
-use crate::frame;
+use crate::{frame, functions};
 use columns::Layout;
 use failure::Result;
 use load::Loader;

@@ -1,7 +1,7 @@
 //! SQLite's [percentile functions](https://sqlite.org/percentile.html), which it too compiles only with a flag.
 
-use super::failure::{Result, out_of_memory};
-use super::functions::number;
+use super::failure::Result;
+use crate::functions::{number, out_of_memory};
 use rusqlite::Connection;
 use rusqlite::functions::{Aggregate, Context, FunctionFlags, WindowAggregate};
 use rusqlite::types::ValueRef;

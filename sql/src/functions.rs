@@ -3,10 +3,9 @@
 //! SQLite compiles its own only with a flag from the environment, which `cargo install` would not set. Each function
 //! returns null for an argument that is not a number. SQLite turns a result of NaN into null.
 
-use super::failure::{Result, out_of_memory};
-use rusqlite::Connection;
 use rusqlite::functions::{Context, FunctionFlags};
 use rusqlite::types::{Type, Value, ValueRef};
+use rusqlite::{Connection, Result, ffi};
 
 const LOWERED_BYTES_MAX: usize = 4 << 20;
 
@@ -90,6 +89,11 @@ pub fn number(call: &mut Context<'_>, at: usize) -> Option<f64> {
         Type::Integer | Type::Real => call.get(at).ok(),
         _ => None,
     }
+}
+
+/// Returns the error of a function that needs too much memory outside SQLite.
+pub fn out_of_memory() -> rusqlite::Error {
+    rusqlite::Error::SqliteFailure(ffi::Error::new(ffi::SQLITE_TOOBIG), None)
 }
 
 fn positive(x: f64) -> f64 {
