@@ -8,14 +8,16 @@ use super::{Result, globals};
 use crate::failure::Failure;
 use crate::output;
 use clap::Args;
-use node_push::document::Object;
+use node_push::document::{Document, Object};
 use node_push::model;
 use node_push::model::file::File;
 use node_push::model::json_schema::strings;
 use node_push::model::kind::{Kind, normal};
 use node_push::model::project::Definition;
 use serde_json::{Value, json};
+use service_support_query::field_types::{self, TableTypes};
 use std::path::PathBuf;
+use wire::Edition;
 
 #[derive(Args)]
 pub struct Types {
@@ -46,6 +48,8 @@ struct Table {
     schema: Value,
     /// The fields that a new record must have.
     given: Vec<String>,
+    /// The integer ids, which a new record may give as numbers.
+    integer_ids: Vec<String>,
     /// Whether the file says nothing about the record's own fields.
     is_open: bool,
     /// Each field that holds an id, with the name of the table that it refers to.
@@ -53,6 +57,7 @@ struct Table {
 }
 
 pub struct Project {
+    edition: Edition,
     tables: Vec<Table>,
     /// The name of each class of actors, and its file.
     actors: Vec<(String, String)>,
@@ -67,19 +72,26 @@ impl Project {
         if let Some(mistake) = outline.mistakes.first() {
             return Err(Failure::Usage(mistake.to_string()));
         }
-        let mut project =
-            Project { tables: vec![], actors: vec![], workflows: vec![], endpoints: EndpointTypes::default() };
+        let mut project = Project {
+            edition: *file.root.edition,
+            tables: vec![],
+            actors: vec![],
+            workflows: vec![],
+            endpoints: EndpointTypes::default(),
+        };
         for Definition { kind, name, path, spec, .. } in outline.entries {
             let code = name.first().cloned().zip(spec.code().file.typed().cloned());
             match kind {
                 Kind::Database => {
                     let mut database = spec.database().clone();
                     database.parse_schemas().map_err(|why| Failure::Usage(file.mistake(&path, &why.detail())))?;
+                    let written = database.tables.iter().map(|(name, table)| (name.clone(), table.to_object().into()));
+                    let types = field_types::compile(&written.collect());
                     for (table, definition) in database.tables.iter() {
-                        project.add(&format!("{}/", path[1]), table, definition);
+                        project.add(&format!("{}/", path[1]), table, definition, &types[table]);
                     }
                 }
-                Kind::Table => project.add("", &path[1], spec.table()),
+                Kind::Table => project.add("", &path[1], spec.table(), &TableTypes::default()),
                 Kind::Actor => project.actors.extend(code),
                 Kind::Workflow => project.workflows.extend(code),
                 _ => {}
@@ -94,7 +106,7 @@ impl Project {
         Ok(project)
     }
 
-    fn add(&mut self, database: &str, table: &str, definition: &model::database::Table) {
+    fn add(&mut self, database: &str, table: &str, definition: &model::database::Table, types: &TableTypes) {
         // Old names are left out, so that the compiler finds the code that still uses them.
         let definition = definition.with_current_names();
         let name = format!("{database}{table}");
@@ -118,8 +130,8 @@ impl Project {
         let mut properties = schema.get("properties").and_then(Value::as_object).cloned().unwrap_or_default();
         let is_open = properties.is_empty() && ["allOf", "anyOf", "oneOf"].iter().all(|key| !schema.contains_key(*key));
         let mut given = strings(schema.get("required").unwrap_or(&Value::Null));
-        let mut filled: Vec<String> =
-            properties.iter().filter(|(_, one)| one.get("default").is_some()).map(|(name, _)| name.clone()).collect();
+        let has_default = |name: &&String| types.get(name).is_some_and(|field| field.default.is_some());
+        let mut filled: Vec<String> = properties.keys().filter(has_default).cloned().collect();
         properties.shift_insert(0, "id".into(), json!({ "type": "string" }));
         filled.insert(0, "id".into());
         let mut references = vec![];
@@ -143,6 +155,15 @@ impl Project {
                 filled.push(field);
             }
         }
+        let mut integer_ids = vec![];
+        for (name, field) in types.fields().filter(|(_, field)| field.kind() == field_types::Kind::IntegerId) {
+            let is_nullable = name != "id" && field.allows_null();
+            properties.insert(
+                name.into(),
+                json!({ "type": if is_nullable { json!(["string", "null"]) } else { json!("string") } }),
+            );
+            integer_ids.push(name.into());
+        }
         given.retain(|field| !filled.contains(field));
         for field in &given {
             properties.entry(field).or_insert(json!({}));
@@ -150,7 +171,7 @@ impl Project {
         schema.retain(|key, _| !key.starts_with('$'));
         let own = json!({ "title": type_name, "type": "object", "properties": properties, "required": ([filled, given.clone()].concat()) });
         schema.extend(own.as_object().cloned().unwrap_or_default());
-        self.tables.push(Table { name, type_name, schema: schema.into(), given, is_open, references });
+        self.tables.push(Table { name, type_name, schema: schema.into(), given, integer_ids, is_open, references });
     }
 
     pub fn json_schema(&self) -> Value {
@@ -176,10 +197,15 @@ impl Project {
             let read = object(schema, open.clone().into_iter().chain(self.expansions(table)).collect(), true);
             let mut new = schema.clone();
             new["required"] = given.clone().into();
+            for field in &table.integer_ids {
+                new["properties"][field] = json!({ "anyOf": [{ "type": "integer" }, schema["properties"][field]] });
+            }
+            let has_edition = self.edition > Edition::E2026 && name.contains('/');
+            let edition = if has_edition { format!("; edition: {}", self.edition) } else { String::new() };
             let new = object(&new, open.into_iter().collect(), true);
             out += &format!("\n/** A record of `{name}`. */\nexport type {type_name} = {read};\n");
             out += &format!("\n/** What a new record of `{name}` is given. */\nexport type New{type_name} = {new};\n");
-            tables += &format!("    {}: {{ record: {type_name}; create: New{type_name} }};\n", json!(name));
+            tables += &format!("    {}: {{ record: {type_name}; create: New{type_name}{edition} }};\n", json!(name));
         }
         out += &format!("\ndeclare module \"commons-client\" {{\n  interface Tables {{\n{tables}  }}\n");
         out += &exports("Actors", "", &self.actors);

@@ -392,3 +392,16 @@ fn the_types_leave_out_a_global_that_the_project_declares() -> Result<()> {
     }
     Ok(())
 }
+
+#[test]
+fn the_types_return_integer_ids_as_text_and_take_numbers() -> Result<()> {
+    let setup = Setup::new(Verb::Start)?;
+    let project = r#"edition = 2027
+        [databases.shop.tables.staff]
+        schema.properties = { id = { type = "integer" }, boss = { type = "integer" } }
+        references.boss = "staff""#;
+    std::fs::write(setup.folder().join("commons.toml"), project)?;
+    let types = commons_in(vec![], ["types", setup.folder().display().to_string().as_str()])?.out;
+    assert_has(&types, &["id: string", "boss?: string", "boss?: number | string", "edition: 2027"]);
+    Ok(())
+}
