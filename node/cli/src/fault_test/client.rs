@@ -13,6 +13,7 @@ use node_server::accounts::LOCAL;
 use node_server::ingress::{check_request_id, simulated};
 use rand::Rng;
 use sdk::end_user::{AuthenticateRequest, EndUser, parse_access_token};
+use sdk::screen::Sender;
 use sdk::{Endpoint, Error, Reason, Result};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -23,6 +24,7 @@ use service_support_guest::visit::{self, Part, VISIT};
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::Duration;
+use wire::Edition;
 use wire::endpoint::{decode, encode};
 use wire::error::{Source, reasons};
 use wire::rpc::RequestId;
@@ -79,12 +81,14 @@ pub struct Client {
     pub world: World,
     /// The scopes of the end users' publishable token.
     pub publishable: Arc<[String]>,
+    /// The edition of the end users' pages.
+    pub edition: Edition,
 }
 
 impl Client {
     /// Returns a client that makes no calls as end users.
     pub fn owner(world: &World) -> Client {
-        Client { world: world.clone(), publishable: Arc::default() }
+        Client { world: world.clone(), publishable: Arc::default(), edition: Edition::default() }
     }
 
     /// Runs a caller as a task of its own, until it has its answer or `leaves`.
@@ -165,6 +169,7 @@ impl Client {
     }
 
     fn entering(&self, request: Request, user: Option<EndUser>, request_id: RequestId) -> simulated::Request {
+        let edition = if user.is_some() { self.edition } else { Edition::default() };
         simulated::Request {
             account: LOCAL.into(),
             scopes: if user.is_some() { self.publishable.to_vec() } else { vec!["admin".into()] },
@@ -173,7 +178,7 @@ impl Client {
             // Refuse unknown fields, because a misspelt field would make a test check something that its author did not
             // mean.
             strictness: Strictness::Strict,
-            sender: Default::default(),
+            sender: Sender { edition, release: None },
             json: request.json(),
             service: request.service,
             endpoint: request.endpoint,

@@ -90,7 +90,7 @@ impl Runner {
 
     fn start(&self, snapshot: Snapshot, chance: Chance) -> Client {
         let world = World::start(&self.program, snapshot, chance).with_guests();
-        Client { world, publishable: self.project.publishable().into() }
+        Client { world, publishable: self.project.publishable().into(), edition: self.project.edition() }
     }
 
     /// Runs the harness in a simulated cluster, which is then stopped. The inner error means that the test itself

@@ -66,6 +66,11 @@ impl TestedProject {
         *self.file.root.test.strict
     }
 
+    /// Returns the edition of the project, which its pages have too.
+    pub fn edition(&self) -> wire::Edition {
+        *self.file.root.edition
+    }
+
     /// Returns the scopes of the tokens that the project's pages get, or all scopes if they get none.
     pub fn publishable(&self) -> Vec<String> {
         let scopes = Vec::from_iter(self.file.root.apps.values().flat_map(|app| app.publishable.cloned()));

@@ -69,6 +69,11 @@ fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
 }
 
 #[test]
+fn the_edition_applies_to_code_pages_and_databases() -> Result<()> {
+    check_passes(&path("tests/tests/node/applications/edition"), 1)
+}
+
+#[test]
 fn workflows_act_like_ordinary_promises_in_a_sample_of_orders() -> Result<()> {
     tests::applications::check_model_of_workflows(&[])
 }

@@ -233,3 +233,15 @@ fn a_binary_request_whose_record_is_not_an_object_writes_nothing() {
     }
     assert_eq!((visible(&s, None, "t"), ids(&s, json!({}))), (String::new(), String::new()));
 }
+
+#[test]
+fn an_empty_id_is_left_to_the_edition() {
+    let (sandbox, service) = (Sandbox::new(service()), service());
+    assert_eq!((service.run("ReadV3").unwrap().0.text.request)(r#"{"id":""}"#), None);
+    for (edition, refusal) in [(2026, None), (2027, Some("bad_id"))] {
+        let schema = serde_json::json!({"database": "d", "edition": edition, "tables": {"t": {}}});
+        sandbox.call_json("SetSchema", schema).unwrap();
+        let read = sandbox.call_json("Read", serde_json::json!({"table": "d/t", "id": ""}));
+        assert_eq!(read.err().map(|error| error.reason).as_deref(), refusal);
+    }
+}
