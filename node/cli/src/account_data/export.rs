@@ -68,7 +68,8 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
         suspend(client, account, Duration::from_secs(asked.wait.into())).await?;
     }
     refuse_incomplete(client, account).await?;
-    let mut manifest = Manifest { suspended: asked.suspend, ..each(client, asked, services).await? };
+    let time = Some(super::cluster_time(client).await?);
+    let mut manifest = Manifest { suspended: asked.suspend, time, ..each(client, asked, services).await? };
     if manifest.has_rows("app") {
         manifest.page_tokens = Some(PageTokens::read(client, account).await?);
     }

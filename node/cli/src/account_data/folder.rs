@@ -17,7 +17,7 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use wire::{Bytes, Format};
+use wire::{Bytes, Format, Rfc3339};
 
 /// The newest version of the manifest. Version 2 has the same layout as version 1, and is written for exports in format
 /// 4 or later. The first release does not check `format`, so the higher version is what makes it refuse such an export.
@@ -44,6 +44,9 @@ pub struct Manifest {
     /// Releases before 0.1.4 did not record this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub page_tokens: Option<PageTokens>,
+    /// The cluster's time when the export began to read. Releases before 0.1.4 did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<Rfc3339>,
 }
 
 /// The manifest's entry for one service.
@@ -117,6 +120,7 @@ impl Manifest {
             installations: Installations::new(),
             suspended: false,
             page_tokens: None,
+            time: None,
         }
     }
 

@@ -3,26 +3,25 @@
 //! A dry run comes first, so nothing is written until the cluster has confirmed that it can read every row. Timers are
 //! written last, because they may fire as soon as they exist. The account is suspended meanwhile, so that an
 //! interrupted import serves no partial data.
+//!
+//! Under edition 2027 an import works like a restore. Its timers stay paused, and if it replaces the account's own data,
+//! it keeps what has [happened since](super::present) the export.
 
-use super::folder::{self, Exported, Manifest, at};
+use super::folder::Manifest;
 use super::notes::Notes;
-use super::present::Present;
+use super::pass::{Imported, Pass};
+use super::present::{Ended, Present};
+use super::source::Source;
 use super::suspension::{put_into_service, suspend};
-use super::{Lock, addresses, installations, pages};
+use super::{Lock, STEPS_WAIT, addresses, pages};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use actors::system::account_data::{
-    EraseRequest, ImportRequest, ImportTimersRequest, Portable, ROWS_MAX, StoredRequest,
-};
+use actors::system::account_data::{EraseRequest, Portable, StoredRequest};
 use node_server::accounts::api as accounts;
 use node_server::accounts::restores::api::{IMPORT, RecordRestoreRequest, RestoresRequest};
-use sdk::runtime::TIMERS;
-use std::path::{Path, PathBuf};
-
-/// A request is sent once its rows have this many bytes. Even with the largest possible row added, it stays within the
-/// body limit.
-const CALL_BYTES: usize = 512 << 10;
+use std::path::PathBuf;
+use wire::Edition;
 
 #[derive(clap::Args)]
 pub struct Import {
@@ -37,12 +36,24 @@ pub struct Import {
     /// Where another account has an address, leave out the short link, and import the function or app without it
     #[arg(long)]
     skip_taken: bool,
+    /// With 2027, timers stay paused, and replacing the account's own data revives no user or session [default: 2026]
+    #[arg(long, value_name = "YEAR")]
+    edition: Option<Edition>,
+    /// Do not suspend the users who were deleted or suspended since the export
+    #[arg(long, requires_all = ["edition", "replace"])]
+    revive_users: bool,
 }
 
 pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Result<(), Failure> {
     let (manifest, client) = (&Manifest::read(&asked.dir)?, &super::connect(target).await?);
-    manifest.check_format(super::active_format(client).await?)?;
+    let active = super::active_format(client).await?;
+    manifest.check_format(active)?;
+    let edition = asked.edition.unwrap_or_default();
+    edition.check_format(|format| active >= format).map_err(|error| Failure::Run(error.detail))?;
     let account = asked.account.as_ref().unwrap_or(&manifest.account);
+    if asked.is_like_restore() {
+        super::refuse_own_account(client, account, "--edition").await?;
+    }
     // The account must exist, or the imported rows would belong to whoever creates an account with that name later.
     match client.call(accounts::ReadRequest { account: account.clone() }).await {
         Ok(found) if !found.deleted => {}
@@ -61,42 +72,33 @@ pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Res
 async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), Failure> {
     let account = &lock.account;
     asked.refuse_data(lock).await?;
-    let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused: false };
+    let paused = asked.is_like_restore();
+    let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused };
     let Imported { taken, timers } = check.all().await?;
     asked.refuse_taken(&taken)?;
-    if !manifest.suspended && (timers > 0 || manifest.has_rows("actor")) {
-        output::remark(
-            "warning: if the original account has run since the export, this copy repeats its schedules, queued mail \
-             and unfinished work. To move an account, export it with --suspend",
-        );
+    if !asked.is_like_restore() {
+        warn_of_exact_copy(lock, manifest, timers).await?;
     }
-    asked.warn_of_older_state(lock, manifest).await?;
-    let record = begin(lock).await?;
+    let record = begin(lock, paused).await?;
     if let Err(failure) = asked.refuse_data(lock).await {
         // The account has been written to since it was checked.
-        return finish(lock, record).await.and(Err(failure));
+        return finish(lock, record.map(|record| record.paused(false))).await.and(Err(failure));
     }
     let written = async {
         if let Some(record) = record.as_ref().filter(|record| !record.erased) {
+            if asked.is_like_restore() {
+                super::wait_for_jobs(&lock.client, account, "actor", STEPS_WAIT).await?;
+            }
             summarise(lock, record).await?;
         }
-        if asked.replace {
-            super::wait_for_erasures(lock).await?;
-            lock.call(EraseRequest { account: account.clone() }).await?;
-        }
-        let taken = Pass { dry_run: false, ..check }.all().await?.taken;
-        asked.refuse_taken(&taken)?;
-        let addresses = addresses::bind(lock, |service| manifest.has_rows(service), false, &[]).await?;
-        let mut lines: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-        if manifest.has_rows("app") {
-            lines.extend(pages::redirect(lock, &manifest.account, manifest.page_tokens.as_ref()).await?);
-        }
-        Ok::<_, Failure>((taken, lines))
+        replace(asked, check).await
     };
     let (taken, lines) = written.await.inspect_err(|_| {
-        output::remark(&format!("the import is incomplete; run it again with --account {account} --replace"));
+        let edition = asked.edition.map(|edition| format!(" --edition {edition}")).unwrap_or_default();
+        output::remark(&format!("the import is incomplete; run it again with --account {account} --replace{edition}"));
     })?;
-    finish(lock, record).await?;
+    let has_paused = paused && timers > 0;
+    finish(lock, record.map(|record| record.paused(has_paused))).await?;
     for (service, name) in taken {
         output::remark(&match service.as_str() {
             "function" | "app" => {
@@ -106,11 +108,67 @@ async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), F
         });
     }
     lines.iter().for_each(|line| output::remark(line));
+    if has_paused {
+        output::remark(&format!(
+            "its timers and queued deliveries stay paused until you run: commons resume --account {account}"
+        ));
+    }
+    Ok(())
+}
+
+/// Replaces the account's data. Returns the names that belong to other accounts, and the lines for the operator.
+async fn replace(asked: &Import, check: Pass<'_>) -> Result<(Vec<(String, String)>, Vec<String>), Failure> {
+    let Pass { lock, dir, manifest, .. } = check;
+    let export = Source::Export { dir, manifest };
+    let present = asked.later_state(lock, manifest).await?;
+    let ended = match &present {
+        Some(present) => present.ended(export).await?,
+        None => Ended::default(),
+    };
+    if asked.replace {
+        super::wait_for_erasures(lock).await?;
+        lock.call(EraseRequest { account: lock.account.clone() }).await?;
+    }
+    let keeps = |service: &str, row: &Portable| !ended.has_credential(service, row);
+    let taken = Pass { dry_run: false, keeps: &keeps, ..check }.all().await?.taken;
+    asked.refuse_taken(&taken)?;
+    if let Some(present) = &present {
+        present.mark_effects(lock, export).await?;
+    }
+    let addresses = addresses::bind(lock, |service| manifest.has_rows(service), false, &[]).await?;
+    let mut lines: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+    if manifest.has_rows("app") {
+        lines.extend(pages::redirect(lock, &manifest.account, manifest.page_tokens.as_ref()).await?);
+    }
+    if asked.revive_users {
+        ended.warn_of_users("import");
+    } else {
+        lines.extend(ended.suspend_users(lock).await?);
+    }
+    Ok((taken, lines))
+}
+
+async fn warn_of_exact_copy(lock: &Lock, manifest: &Manifest, timers: u64) -> Result<(), Failure> {
+    if !manifest.suspended && (timers > 0 || manifest.has_rows("actor")) {
+        output::remark(
+            "warning: if the original account has run since the export, this copy repeats its schedules, queued mail \
+             and unfinished work. To move an account, export it with --suspend. To keep a copy paused, import it with \
+             --edition 2027",
+        );
+    }
+    let stored = lock.call(StoredRequest { account: lock.account.clone() }).await?.services;
+    let is_replaced = |name: &str| manifest.has_rows(name) && stored.iter().any(|usage| usage.service == name);
+    if lock.account == manifest.account && ["user", "actor"].into_iter().any(is_replaced) {
+        output::remark(
+            "warning: users and sessions that have ended since the export will work again, and `once` steps can \
+             repeat. To go back in time, `commons restore --account` is safer, and so is --edition 2027",
+        );
+    }
     Ok(())
 }
 
 /// Records that the import is unfinished, and suspends the account. There is no record if it cannot be suspended.
-async fn begin(lock: &Lock) -> Result<Option<RecordRestoreRequest>, Failure> {
+async fn begin(lock: &Lock, paused: bool) -> Result<Option<RecordRestoreRequest>, Failure> {
     let (client, account) = (&lock.client, &lock.account);
     if !lock.is_upgraded || super::export::is_own_account(client, account).await? {
         let why = if lock.is_upgraded { "this token belongs to it" } else { "not every node is upgraded" };
@@ -128,6 +186,7 @@ async fn begin(lock: &Lock) -> Result<Option<RecordRestoreRequest>, Failure> {
     let record = RecordRestoreRequest::default()
         .account(account.clone())
         .command(IMPORT.into())
+        .paused(paused)
         .point(earlier.map_or(now, |earlier| earlier.point))
         .suspends(!was_suspended || earlier.is_some_and(|earlier| earlier.suspends))
         .erased(earlier.is_some_and(|earlier| earlier.erased));
@@ -161,6 +220,10 @@ async fn finish(lock: &Lock, record: Option<RecordRestoreRequest>) -> Result<(),
 }
 
 impl Import {
+    fn is_like_restore(&self) -> bool {
+        self.edition >= Some(Edition::E2027)
+    }
+
     async fn refuse_data(&self, lock: &Lock) -> Result<(), Failure> {
         if self.replace {
             return Ok(());
@@ -171,17 +234,16 @@ impl Import {
         Err(Failure::Run(format!("account {:?} has rows in {} already: {advice}", lock.account, first.service)))
     }
 
-    /// An import makes an exact copy, because its export may be newer than the data that it replaces.
-    async fn warn_of_older_state(&self, lock: &Lock, manifest: &Manifest) -> Result<(), Failure> {
-        let stored = lock.call(StoredRequest { account: lock.account.clone() }).await?.services;
-        let is_replaced = |name: &str| manifest.has_rows(name) && stored.iter().any(|usage| usage.service == name);
-        if lock.account == manifest.account && ["user", "actor"].into_iter().any(is_replaced) {
-            output::remark(
-                "warning: users and sessions that have ended since the export will work again, and `once` steps can \
-                 repeat. To go back in time, `commons restore --account` is safer",
-            );
+    /// Returns the summary of the replaced data, if that counts as a later state of the exported account.
+    async fn later_state(&self, lock: &Lock, manifest: &Manifest) -> Result<Option<Present>, Failure> {
+        if !self.is_like_restore() || lock.account != manifest.account {
+            return Ok(None);
         }
-        Ok(())
+        let notes = Notes::load(lock).await?;
+        Ok(match manifest.time {
+            Some(time) => notes.into_present(time),
+            None => notes.present,
+        })
     }
 
     fn refuse_taken(&self, taken: &[(String, String)]) -> Result<(), Failure> {
@@ -192,93 +254,4 @@ impl Import {
              links, and imports functions and apps without their addresses"
         )))
     }
-}
-
-/// One pass over the whole export.
-pub struct Pass<'a> {
-    pub lock: &'a Lock,
-    pub dir: &'a Path,
-    pub manifest: &'a Manifest,
-    /// Returns whether to import a row of a service.
-    pub keeps: &'a dyn Fn(&str, &Portable) -> bool,
-    pub dry_run: bool,
-    /// Whether the timers wait for `commons resume --account`.
-    pub paused: bool,
-}
-
-/// The result of a pass.
-pub struct Imported {
-    /// The names that belong to other accounts, each after its service.
-    pub taken: Vec<(String, String)>,
-    pub timers: u64,
-}
-
-impl Pass<'_> {
-    pub async fn all(&self) -> Result<Imported, Failure> {
-        for of in &self.manifest.services {
-            self.lock.call(ImportRequest { key: of.key.clone(), ..self.request(of) }).await?;
-        }
-        let (taken, _) = self.rows(|table| table != TIMERS, false).await?;
-        let (_, timers) = self.rows(|table| table == TIMERS, self.paused && !self.dry_run).await?;
-        Ok(Imported { taken, timers })
-    }
-
-    /// Imports the rows of the `wanted` tables. Returns the names that belong to other accounts, and the number of
-    /// rows.
-    async fn rows(&self, wanted: fn(&str) -> bool, paused: bool) -> Result<(Vec<(String, String)>, u64), Failure> {
-        let (mut taken, mut count) = (vec![], 0);
-        for of in &self.manifest.services {
-            let dir = folder::of_service(self.dir, &of.installation, &of.service)?;
-            let rows = folder::read(&dir, of, wanted).map_err(at(&dir))?.map(|row| row.map_err(at(&dir)));
-            let rows = rows.filter(|row| !matches!(row, Ok(row) if !(self.keeps)(&of.service, row)));
-            let names = send(self.lock, &self.request(of), rows.inspect(|_| count += 1), paused).await?;
-            taken.extend(names.into_iter().map(|name| (of.service.clone(), name)));
-        }
-        Ok((taken, count))
-    }
-
-    fn request(&self, of: &Exported) -> ImportRequest {
-        let (account, service) = (installations::account(&self.lock.account, &of.installation), of.service.clone());
-        ImportRequest { account, service, dry_run: self.dry_run, ..Default::default() }
-    }
-}
-
-/// Imports `rows` in as many copies of the request `template` as they need, and returns the names that belong to other
-/// accounts. With `paused`, timers do not fire until they are resumed.
-pub async fn send(
-    lock: &Lock,
-    template: &ImportRequest,
-    rows: impl Iterator<Item = Result<Portable, Failure>>,
-    paused: bool,
-) -> Result<Vec<String>, Failure> {
-    let mut taken = vec![];
-    for rows in batches(rows) {
-        let request = ImportRequest { rows: rows?, ..template.clone() };
-        let imported = if paused {
-            let ImportRequest { account, service, rows, .. } = request;
-            lock.call(ImportTimersRequest::default().account(account).service(service).rows(rows)).await?
-        } else {
-            lock.call(request).await?
-        };
-        taken.extend(imported.taken);
-    }
-    Ok(taken)
-}
-
-/// Divides rows into batches that each fit into one request.
-pub fn batches(
-    mut rows: impl Iterator<Item = Result<Portable, Failure>>,
-) -> impl Iterator<Item = Result<Vec<Portable>, Failure>> {
-    let mut next = move || -> Result<Option<Vec<Portable>>, Failure> {
-        let (mut batch, mut bytes) = (vec![], 0);
-        while bytes < CALL_BYTES
-            && batch.len() < ROWS_MAX
-            && let Some(row) = rows.next().transpose()?
-        {
-            bytes += row.table.len() + row.entity.len() + row.key.0.len() + row.content.0.len();
-            batch.push(row);
-        }
-        Ok((!batch.is_empty()).then_some(batch))
-    };
-    std::iter::from_fn(move || next().transpose())
 }

@@ -11,13 +11,16 @@ mod lock;
 pub mod notes;
 pub mod page_tokens;
 pub mod pages;
+mod pass;
 pub mod present;
+pub mod source;
 pub mod suspension;
 
 pub use export::{Export, export, export_quiet, read_replies, refuse_own_account, wait_for_jobs, wait_for_suspension};
 pub use folder::{at, sha256};
-pub use import::{Import, Pass, batches, import, send};
+pub use import::{Import, import};
 pub use lock::Lock;
+pub use pass::{Pass, batches, send};
 
 use super::connect::ConnectArgs;
 use super::failure::Failure;
@@ -27,7 +30,19 @@ use actors::env::{Env, SystemEnv};
 use client::Client;
 use folder::Manifest;
 use serde_json::json;
+use std::time::Duration;
 use wire::Rfc3339;
+
+/// How long an import or a restore waits for the steps of workflows that may finish in spite of the suspension.
+pub const STEPS_WAIT: Duration = Duration::from_secs(30);
+/// The most addresses or ids in a report for people.
+pub const PRINTED_MAX: usize = 100;
+
+/// Returns the first ids of a list, and their total number.
+pub fn abridged(ids: &[String]) -> String {
+    let printed: Vec<_> = ids.iter().take(PRINTED_MAX).map(|id| id.escape_debug().to_string()).collect();
+    format!("{} ({} in all)", printed.join(", "), ids.len())
+}
 
 pub async fn connect(target: &ConnectArgs) -> Result<Client, Failure> {
     Ok(target.connect().await?.with_deadline(node_server::deadline::DEADLINE_MAX))

@@ -1,14 +1,15 @@
 //! Runs the services' [hooks](sdk::restore), which tell what has happened since the restore point and must not be undone.
 
-use super::calls::{concurrently, try_read_rows};
-use super::{Lock, installations, sha256};
+use super::calls::concurrently;
+use super::source::Source;
+use super::{Lock, abridged, installations, sha256};
 use crate::failure::Failure;
-use crate::linked;
+use crate::{linked, output};
 use actors::system::account_data::Portable;
 use client::Client;
 use sdk::restore::{self, EffectsHook};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The digests of the users who may sign in and of the valid credentials, by the digest of their entity.
@@ -44,6 +45,27 @@ impl Ended {
     pub fn has_credential(&self, service: &str, row: &Portable) -> bool {
         self.credentials.contains(&row_id(service, row))
     }
+
+    /// Suspends the users, and returns a line that says so, if there are any.
+    pub async fn suspend_users(&self, lock: &Lock) -> Result<Option<String>, Failure> {
+        concurrently(self.users.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
+        Ok(self.described().map(|users| format!("suspended the {users}")))
+    }
+
+    /// Warns that `command` has revived the users.
+    pub fn warn_of_users(&self, command: &str) {
+        if let Some(users) = self.described() {
+            output::remark(&format!(
+                "warning: the {command} revives {users}. They can sign in with their old passwords until you call \
+                 user.Suspend or user.Delete"
+            ));
+        }
+    }
+
+    fn described(&self) -> Option<String> {
+        let ids = Vec::from_iter(self.users.iter().cloned());
+        (!ids.is_empty()).then(|| format!("users who were deleted or suspended since then: {}", abridged(&ids)))
+    }
 }
 
 impl Present {
@@ -51,15 +73,15 @@ impl Present {
         let mut present = Present { access: read_access(client, account).await?, effects: BTreeMap::new() };
         for id in installations::ids(&installations::list(client, account).await?) {
             for (service, hook) in effects_hooks() {
-                let summaries = summarise(client, &installations::account(account, id), service, hook).await?;
+                let summaries = summarise(Source::Node { client, account }, id, service, hook).await?;
                 present.effects.entry(hook.name.into()).or_default().insert(id.into(), summaries);
             }
         }
         Ok(present)
     }
 
-    /// Returns the access that the account `source` has in `backup`, but not at present.
-    pub async fn ended(&self, backup: &Client, source: &str) -> Result<Ended, Failure> {
+    /// Returns the access that the account has in `backup`, but not at present.
+    pub async fn ended(&self, backup: Source<'_>) -> Result<Ended, Failure> {
         let mut ended = Ended::default();
         let visit = |service: &str, row: &Portable, access: restore::Access| {
             let (entity, digest) = digests(row, &access);
@@ -71,17 +93,17 @@ impl Present {
                 restore::Access::User { id, .. } => ended.users.insert(id),
             };
         };
-        visit_access(backup, source, visit).await?;
+        visit_access(backup, visit).await?;
         Ok(ended)
     }
 
-    /// Tells the restored entities what they have done since the point at which `backup` has the account `source`.
-    pub async fn mark_effects(&self, lock: &Lock, backup: &Client, source: &str) -> Result<(), Failure> {
+    /// Tells the restored entities what they have done since the point of `backup`.
+    pub async fn mark_effects(&self, lock: &Lock, backup: Source<'_>) -> Result<(), Failure> {
         let none = Summaries::new();
-        for id in installations::ids(&installations::list(backup, source).await?) {
+        for id in installations::ids(&backup.installations().await?) {
             let lock = lock.inside(id);
             for (service, hook) in effects_hooks() {
-                let restored = summarise(backup, &installations::account(source, id), service, hook).await?;
+                let restored = summarise(backup, id, service, hook).await?;
                 let replaced = self.effects.get(hook.name).and_then(|all| all.get(id)).unwrap_or(&none);
                 let marks = marks(hook, &restored, replaced).map_err(unreadable)?;
                 let endpoint = format!("{service}.{}", hook.endpoint);
@@ -96,7 +118,12 @@ fn effects_hooks() -> impl Iterator<Item = (&'static str, EffectsHook)> {
     linked::services().iter().filter_map(|service| Some((service.name(), service.restore_hooks().effects?)))
 }
 
-async fn summarise(client: &Client, account: &str, service: &str, hook: EffectsHook) -> Result<Summaries, Failure> {
+async fn summarise(
+    source: Source<'_>,
+    installation: &str,
+    service: &str,
+    hook: EffectsHook,
+) -> Result<Summaries, Failure> {
     let mut summaries = Summaries::new();
     let visit = |row: Portable| {
         let summary = (hook.add)(&summaries.remove(&row.entity).unwrap_or_default(), &row).map_err(unreadable)?;
@@ -105,7 +132,7 @@ async fn summarise(client: &Client, account: &str, service: &str, hook: EffectsH
         }
         Ok(())
     };
-    try_read_rows(client, account, service, visit).await?;
+    source.read(installation, service, visit).await?;
     Ok(summaries)
 }
 
@@ -125,13 +152,12 @@ pub async fn read_access(client: &Client, account: &str) -> Result<Access, Failu
         let (entity, digest) = digests(row, &access);
         all.entry(entity).or_default().insert(digest);
     };
-    visit_access(client, account, visit).await?;
+    visit_access(Source::Node { client, account }, visit).await?;
     Ok(all)
 }
 
 async fn visit_access(
-    client: &Client,
-    account: &str,
+    source: Source<'_>,
     mut visit: impl FnMut(&str, &Portable, restore::Access),
 ) -> Result<(), Failure> {
     for service in linked::services() {
@@ -142,7 +168,7 @@ async fn visit_access(
             }
             Ok(())
         };
-        try_read_rows(client, account, service.name(), visit_row).await?;
+        source.read("", service.name(), visit_row).await?;
     }
     Ok(())
 }

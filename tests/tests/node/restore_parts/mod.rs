@@ -1,6 +1,7 @@
 //! `commons restore --account` and `commons backup drill`, against a running node.
 
 mod formats;
+mod imports;
 mod installations;
 mod migrations;
 mod teams;

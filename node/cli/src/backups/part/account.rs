@@ -5,22 +5,17 @@ use crate::account_data::calls::{concurrently, find_account, items, read_rows, s
 use crate::account_data::notes::Notes;
 use crate::account_data::page_tokens::PageTokens;
 use crate::account_data::present::{Ended, Present};
+use crate::account_data::source::Source;
 use crate::account_data::suspension::{put_into_service, suspend};
-use crate::account_data::{self, Pass, addresses, pages};
+use crate::account_data::{self, PRINTED_MAX, Pass, STEPS_WAIT, addresses, pages};
 use crate::failure::Failure;
-use crate::output;
 use crate::spinner::Spinner;
 use actors::system::account_data::{EraseRequest, Portable, StoredRequest};
 use node_server::accounts::api::{Account, CreateRequest, EXISTS};
 use node_server::accounts::restores::api::{CheckNewAccountRequest, RecordRestoreRequest};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use std::time::Duration;
 
-/// How long a restore waits for the steps of workflows that may finish in spite of the suspension.
-const STEPS_WAIT: Duration = Duration::from_secs(30);
-/// The most addresses or users in a report for people.
-const PRINTED_MAX: usize = 100;
 const BEFORE_FORMAT_6: &str = "Not every node is upgraded, so ended sessions work again, deleted and suspended users \
                                can sign in, retried calls and `once` steps can repeat, and a copy's functions and apps \
                                list the addresses of the original.";
@@ -118,8 +113,9 @@ async fn write(
     let (lock, source, name, manifest) =
         (restorer.lock, restorer.account, restorer.name(restorer.account), pass.manifest);
     let is_copy = owner.as_ref().is_some_and(|owner| owner.account != name);
+    let rows = Source::Node { client: &backup.client, account: source };
     let ended = match &present {
-        Some(present) => present.ended(&backup.client, source).await?,
+        Some(present) => present.ended(rows).await?,
         None => Ended::default(),
     };
     let keeps = |service: &str, row: &Portable| match row.shared {
@@ -128,12 +124,8 @@ async fn write(
     };
     lock.call(EraseRequest { account: name.into() }).await?;
     let imported = Pass { dry_run: false, keeps: &keeps, ..pass }.all().await?;
-    let revived_users = Vec::from_iter(ended.users);
     if let Some(present) = &present {
-        present.mark_effects(lock, &backup.client, source).await?;
-        if restorer.asked.suspend_revived {
-            concurrently(revived_users.iter().map(|id| lock.step("user.Suspend", json!({ "user_id": id })))).await?;
-        }
+        present.mark_effects(lock, rows).await?;
     }
 
     // A domain was verified for one account of one cluster, so neither a copy nor a namesake elsewhere gets it.
@@ -163,17 +155,10 @@ async fn write(
             .lines
             .push(format!("left out, because another account owns it: {service} {first:?} ({} in all)", taken.len()));
     }
-    if !revived_users.is_empty() {
-        let (count, ids) = (revived_users.len(), revived_users[..revived_users.len().min(PRINTED_MAX)].join(", "));
-        let users = format!("users who were deleted or suspended since then: {ids} ({count} in all)");
-        if restorer.asked.suspend_revived {
-            report.lines.push(format!("suspended the {users}"));
-        } else {
-            output::remark(&format!(
-                "warning: the restore revives {users}. They can sign in with their old passwords until you call \
-                 user.Suspend or user.Delete"
-            ));
-        }
+    if restorer.asked.suspend_revived {
+        report.lines.extend(ended.suspend_users(lock).await?);
+    } else {
+        ended.warn_of_users("restore");
     }
     if !lock.is_upgraded {
         report.lines.push(BEFORE_FORMAT_6.into());
@@ -188,7 +173,7 @@ async fn write(
         let tokens = PageTokens::read(&backup.client, source).await?.of_cluster(&backup.cluster);
         report.lines.extend(pages::redirect(lock, source, Some(&tokens)).await?);
     }
-    Ok(Report { addresses, revived_users, ..report })
+    Ok(Report { addresses, revived_users: Vec::from_iter(ended.users), ..report })
 }
 
 /// Returns the account of this cluster that has the public addresses of the account in the backup. If that was deleted

@@ -3,7 +3,7 @@
 //! `db` refuses all calls to the database from the moment at which it is emptied until the last row has arrived.
 
 use super::table::{check_copy, copy_rows, described, missing, normalized};
-use super::{Backup, Report, Restorer, found, replies, step, text};
+use super::{Backup, Report, Restorer, found, orphans, replies, step, text};
 use crate::account_data::calls::{items, read_rows, value_of};
 use crate::failure::Failure;
 use crate::output;
@@ -25,7 +25,8 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
         located => (found(located)?.is_some(), false),
     };
     if let Some(earlier) = restorer.repeated().filter(|earlier| earlier.copied && exists) {
-        return restorer.finish_earlier(earlier, name).await;
+        let orphans = orphans::find(restorer, name, earlier.point).await?;
+        return Ok(orphans.add_to(restorer.finish_earlier(earlier, name).await?));
     }
     if exists && !replace {
         let advice = "choose another name with --as, or add --replace to drop it";
@@ -69,8 +70,11 @@ pub async fn restore(restorer: &Restorer<'_>, source: &str) -> Result<Report, Fa
     replies::undo_invocations(restorer, &backup, to).await?;
     writing.advance(|record| record.copied(true)).await?;
     live("db.FinishDatabaseRestore", json!({ "database": name })).await?;
+    writing.set_state(&format!("database {name} is restored, but its records without users are not listed yet"));
+    let orphans = orphans::find(restorer, name, backup.point).await?;
     writing.finish(false).await?;
-    let mut report = Report { copied, ..backup.report(account, name, &described("database", source, name, &owner)) };
+    let report = Report { copied, ..backup.report(account, name, &described("database", source, name, &owner)) };
+    let mut report = orphans.add_to(report);
     if (exists || is_incomplete) && !is_same {
         let effect = "The schema and its rules are those of that point, so newer code may misread the records";
         report.lines.push(format!("{effect}. Push the project, or set the current schema again."));

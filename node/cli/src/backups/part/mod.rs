@@ -7,6 +7,7 @@
 mod account;
 mod database;
 mod files;
+mod orphans;
 mod replies;
 mod table;
 
@@ -94,6 +95,12 @@ struct Report {
     addresses: Vec<Address>,
     /// The ids of the restored users who were deleted or suspended since the point.
     revived_users: Vec<String>,
+    /// For each table of users in a restored database, the ids that no user has.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    records_without_users: BTreeMap<String, Vec<String>>,
+    /// The same for the ids whose users have signed up since the point.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    records_of_earlier_users: BTreeMap<String, Vec<String>>,
     /// Human-readable lines that say what was done and what is left to do.
     #[serde(skip)]
     lines: Vec<String>,

@@ -59,7 +59,7 @@ api_types! {
         pub finished: bool,
         /// Whether the restore suspends an account that was active, and so must lift the suspension.
         pub suspends: bool,
-        /// Whether the finished restore has left timers paused.
+        /// Whether the finished restore has left timers paused, or the unfinished import is going to.
         pub paused: bool,
         /// A digest of what the command was asked to restore, by which it recognises that it is being repeated.
         #[schemars(transform = TEXT.on())]
@@ -145,7 +145,8 @@ impl RecordRestoreRequest {
     /// restore point could hold the incomplete data that the interrupted restore left behind.
     pub fn flags_to_repeat(&self) -> String {
         if self.command == IMPORT {
-            return format!("--account {} --replace", self.account);
+            let edition = if self.paused { " --edition 2027" } else { "" };
+            return format!("--account {} --replace{edition}", self.account);
         }
         format!("--at {}{}", self.point, if self.part.is_empty() { " --replace" } else { "" })
     }
