@@ -10,5 +10,6 @@ mod password;
 mod sms;
 #[path = "../user/tests/user/main.rs"]
 mod user;
+mod user_tables;
 #[path = "../wallet/tests/wallet/main.rs"]
 mod wallet;

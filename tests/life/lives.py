@@ -74,6 +74,7 @@ def waits() -> list[str]:
         "archive",
         "refused-debit",
         "closed-table",
+        "deleted-users",
     ]
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 import accounts
 import carriers
 import days
+import departures
 import invariants
 import obstacles
 import pushes
@@ -85,6 +86,7 @@ ACTIONS: dict[str, Action] = OPERATIONS | {
     "refused-debit": obstacles.refuse_debit,
     "archive": obstacles.archive_across_rename,
     "closed-table": obstacles.close_other_table,
+    "deleted-users": departures.delete_users,
     "backfill": pushes.backfill,
     "old-checkout": pushes.push_old_checkout,
     "push-newest": pushes.push_newest,

@@ -42,7 +42,11 @@ fn every_endpoint_in_an_api_table_is_implemented() {
         let is_sdks = |endpoint: &Endpoint| {
             endpoint.name.contains('~') || ["user.authenticate", "db.usesaddress"].contains(&endpoint.id().as_str())
         };
-        let built: Vec<_> = service.endpoints().filter(|endpoint| !is_sdks(endpoint)).map(of).collect();
+        let built = service.endpoints().filter(|endpoint| !is_sdks(endpoint)).map(of);
+        let between = service_support_common::user_tables::endpoints();
+        let between: Vec<_> = between.iter().filter(|endpoint| endpoint.service == service.name()).map(of).collect();
+        let (shared, built): (Vec<_>, Vec<_>) = built.partition(|endpoint| between.contains(endpoint));
+        assert_eq!(shared, between, "{}: the endpoints for tables of users", service.name());
         let told: Vec<_> = table.iter().map(of).collect();
         assert_eq!(built, told, "{}: service/mod.rs must match the table in api.rs, in order", service.name());
     }

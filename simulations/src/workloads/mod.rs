@@ -42,6 +42,8 @@ mod tests;
 mod timers;
 mod transactions;
 mod trips;
+#[cfg(test)]
+mod user_tables;
 mod workflows;
 
 use crate::cluster::{Plan, Services};

@@ -94,6 +94,11 @@ fn renames_fail_no_call_and_lose_no_write_when_nodes_are_lost() {
     run_with_low_limits(|| crate::workload::Workload::new("renames", super::renames::run));
 }
 
+#[test]
+fn a_deleted_user_loses_all_records_and_the_next_user_of_the_id_none() {
+    run_with_low_limits(|| crate::workload::Workload::new("user_tables", super::user_tables::run));
+}
+
 /// Runs a workload that lowers the limits of `db` for its thread, which no other test may share.
 fn run_with_low_limits(workload: fn() -> crate::workload::Workload) {
     let seeds = std::thread::spawn(move || {
