@@ -10,7 +10,7 @@ endpoints! { chat [BuiltIn]:
     [Grantable] Command Create(CreateRequest) -> CreateResponse, key new;
     [Grantable] Query History(HistoryRequest) -> HistoryResponse, key group_id;
     [Grantable] Command Send(SendRequest) -> SendResponse, key group_id;
-    [Grantable] Gather List(ListRequest) -> ListResponse, page(groups: Group, 100..1000);
+    [Grantable, NeverEmpty("user_id")] Gather List(ListRequest) -> ListResponse, page(groups: Group, 100..1000);
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key group_id;
     [Grantable] Stream Join(JoinRequest) -> JoinResponse;
     [Grantable] Command Invite(InviteRequest) -> InviteResponse, key group_id;

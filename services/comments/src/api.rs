@@ -17,8 +17,8 @@ endpoints! { comments [BuiltIn]:
     [Grantable]
     Command Update(UpdateRequest) -> CommentResponse, key(|r: &UpdateRequest| r.comment.id.clone(), "comment.id");
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    [Grantable] reads Handler List(ListRequest) -> ListResponse;
-    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable, NeverEmpty("topic")] reads Handler List(ListRequest) -> ListResponse;
+    [Grantable, NeverEmpty("id")] reads Stream Events(EventsRequest) -> EventsResponse;
     [Grantable] Command Vote(VoteRequest) -> CommentResponse, key id;
     [Grantable] Command Moderate(ModerateRequest) -> CommentResponse, key id;
     [Grantable] Query Count(CountRequest) -> CountResponse, key topic;

@@ -9,7 +9,7 @@ endpoints! { email since(Format::V4) [BuiltIn]:
     [Grantable] Local Validate(ValidateRequest) -> ValidateResponse;
     [Grantable] Query Status(StatusRequest) -> StatusResponse, key id;
     [Grantable] Gather Messages(MessagesRequest) -> MessagesResponse, page(messages: Delivery, 25..1000);
-    [Grantable, RevealsCredentials] sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
+    [Grantable, RevealsCredentials, NeverEmpty("to")] sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
     [Grantable]
     frees Command Unsuppress(UnsuppressRequest) -> UnsuppressResponse, key(suppressed, "the account's list");
     internal sensitive Handler Submit(SubmitRequest) -> SendResponse;

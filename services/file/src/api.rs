@@ -12,7 +12,8 @@ endpoints! { file [BuiltIn, HoldsReleases("project"), HoldsReleases("file.projec
     [Grantable] Query List(ListRequest) -> ListResponse, key project;
     [Grantable]
     body(2 << 20) Command Save(SaveRequest) -> SaveResponse, key(|req: &SaveRequest| req.file.project.clone(), "file.project");
-    [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key project;
+    [Grantable, NeverOmitted("path"), NeverEmpty("upload")]
+    frees Command Delete(DeleteRequest) -> DeleteResponse, key project;
     [Grantable] Command Upload(UploadRequest) -> UploadResponse, key project;
     [Grantable] reads Stream Download(DownloadRequest) -> DownloadResponse;
 

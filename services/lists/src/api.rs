@@ -15,7 +15,7 @@ endpoints! { lists [BuiltIn]:
     [Grantable] Command Update(UpdateRequest)   -> WholeResponse, key(|r: &UpdateRequest| r.list.id.clone(), "list.id");
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     [Grantable] Gather  List(ListRequest)       -> ListResponse,  page(lists: List, 100..1000);
-    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable, NeverEmpty("id")] reads Stream Events(EventsRequest) -> EventsResponse;
     [Grantable] Query   Range(RangeRequest)     -> ItemsResponse, key id;
     [Grantable] Command Push(PushRequest)       -> ItemsResponse, key id;
     [Grantable] destructive Command Pop(PopRequest) -> ItemsResponse, key id;

@@ -17,7 +17,7 @@ endpoints! { notes [BuiltIn]:
     [Grantable] Command Update(UpdateRequest) -> NoteResponse, key(|r: &UpdateRequest| r.note.id.clone(), "note.id");
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
     [Grantable] Gather List(ListRequest) -> ListResponse, page(notes: Note, 100..1000);
-    [Grantable] reads Stream Events(EventsRequest) -> EventsResponse;
+    [Grantable, NeverEmpty("id")] reads Stream Events(EventsRequest) -> EventsResponse;
     [Grantable] Query History(HistoryRequest) -> HistoryResponse, key id;
     [Grantable, RevealsCredentials] sensitive Command Share(ShareRequest) -> ShareResponse, key id;
 

@@ -10,9 +10,9 @@ use wire::{Reason, Rfc3339, endpoints};
 pub use service_support_common::versions::{CONTRADICTION, NOT_ABSENT, OTHER_VERSION};
 
 endpoints! { secret [BuiltIn, InPackages, HoldsReleases("key")]:
-    [RevealsCredentials] sensitive Query Get(GetRequest) -> GetResponse, key key;
-    [ChangesDefinitions] sensitive Command Set(SetRequest) -> SetResponse, key key;
-    [ChangesDefinitions] frees sensitive Command Delete(DeleteRequest) -> DeleteResponse, key key;
+    [RevealsCredentials, NeverEmpty("path")] sensitive Query Get(GetRequest) -> GetResponse, key key;
+    [ChangesDefinitions, NeverEmpty("path")] sensitive Command Set(SetRequest) -> SetResponse, key key;
+    [ChangesDefinitions, NeverEmpty("path")] frees sensitive Command Delete(DeleteRequest) -> DeleteResponse, key key;
     sensitive Gather List(ListRequest) -> ListResponse, page(keys: String, 100..1000);
 }
 

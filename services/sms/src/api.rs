@@ -6,7 +6,7 @@ use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 endpoints! { sms since(Format::V4) [BuiltIn]:
     [Grantable, SpendsMoney] sensitive Handler Send(SendRequest) -> SendResponse;
     [Grantable] Query Status(StatusRequest) -> StatusResponse, key id;
-    [Grantable, RevealsCredentials] sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
+    [Grantable, RevealsCredentials, NeverEmpty("to")] sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
     internal sensitive Command Count(CountRequest) -> CountResponse, key(|_| "limits".into(), "the account's limits");
 }
 

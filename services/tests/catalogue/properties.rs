@@ -97,6 +97,29 @@ fn properties_reach_extensions_and_the_endpoints_outside_the_table() {
     }
 }
 
+mod own {
+    wire::endpoints! { workflow:
+        Local Ping(PingRequest) -> PingRequest;
+    }
+
+    wire::api_types! {
+        /// Returns the request.
+        pub struct PingRequest {}
+    }
+}
+
+#[test]
+fn a_programs_own_service_keeps_the_treatment_that_its_name_had() {
+    let service = Service::new("workflow", "Mine").local(|_, request: own::PingRequest| Ok(request));
+    let (ping, _) = service.run(own::endpoints()[0].name).unwrap();
+    assert!(ping.has(HostsCode) && ping.has(StoresIn("actor")) && !ping.has(BuiltIn));
+    assert!(service.properties().contains(&HostsCode), "its timers must wait during a suspension");
+    assert!(Service::new("actor", "Mine").properties().contains(&LongJobs));
+    assert!(Service::new("ai", "Mine").properties().contains(&NeedsApproval));
+    assert!(!Service::new("package", "Mine").properties().contains(&ManagesPackages));
+    assert_eq!(Service::new("poll", "Mine").properties(), []);
+}
+
 #[test]
 fn no_endpoint_declares_properties_that_contradict_each_other() {
     for it in endpoints() {
@@ -144,8 +167,8 @@ fn the_fields_that_properties_name_exist() {
     let all = endpoints();
     for endpoint in all.iter().filter(|endpoint| !endpoint.internal) {
         for property in endpoint.properties() {
-            let (PublishesTo(path) | FetchesUrl(path) | FetchesLinks(path) | HoldsReleases(path) | Visibility(path)) =
-                property
+            let (PublishesTo(path) | FetchesUrl(path) | FetchesLinks(path) | HoldsReleases(path) | Visibility(path)
+            | NeverEmpty(path) | NeverOmitted(path)) = property
             else {
                 continue;
             };

@@ -13,7 +13,7 @@ endpoints! { url [BuiltIn]:
     [Grantable] Handler Update(UpdateRequest) -> UpdateResponse;
     [Grantable]
     frees shared Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| id_of(&r.id, &r.short_url), "id or shortURL");
-    [Grantable, RestoreStep] reads Handler List(ListRequest) -> ListResponse;
+    [Grantable, RestoreStep, NeverEmpty("shortURL")] reads Handler List(ListRequest) -> ListResponse;
     internal shared Command Make(MakeRequest) -> URLPair, key id;
     internal shared Command Visit(VisitRequest) -> Link, key id;
     internal shared Command Change(ChangeRequest) -> UpdateResponse, key id;

@@ -16,7 +16,8 @@ endpoints! { wordle [BuiltIn]:
     [Grantable]
     Gather        Leaderboard(LeaderboardRequest) -> LeaderboardResponse, page(players: Standing, 100..1000);
     [Grantable] Command       Challenge(ChallengeRequest)     -> ChallengeResponse,   key new;
-    [Grantable] frees Command Delete(DeleteRequest)           -> DeleteResponse,      key player or "1";
+    [Grantable, NeverEmpty("player")]
+    frees Command Delete(DeleteRequest)           -> DeleteResponse,      key player or "1";
 }
 
 /// No word was given.

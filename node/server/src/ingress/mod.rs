@@ -10,6 +10,7 @@ mod failed_at;
 pub(crate) mod gateway;
 pub mod http;
 pub mod json;
+mod never_empty;
 mod operation;
 mod recent;
 mod resolved;

@@ -1,13 +1,13 @@
 //! Applies a service's [screen](sdk::screen) to a call. Every listener, the gateway and `commons test` share this.
 
 use super::recent::{Question, RecentReplies};
-use super::{IngressState, Operation, ResolvedEndpoint};
+use super::{IngressState, Operation, ResolvedEndpoint, never_empty};
 use crate::accounts::installations::Route;
 use crate::accounts::{self, Caller};
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use sdk::screen::Ingress;
+use sdk::screen::{Ingress, Sender};
 use serde_json::Value;
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -23,6 +23,7 @@ pub(super) struct Screening<'a> {
     pub account: &'a Arc<str>,
     pub route: &'a Route,
     pub scopes: Cow<'a, [String]>,
+    pub sender: &'a Sender,
     pub active: Format,
     pub deadline: Instant,
     pub stale_ok: bool,
@@ -31,12 +32,24 @@ pub(super) struct Screening<'a> {
 impl<'a> Screening<'a> {
     pub fn of(dispatcher: &'a dyn Dispatch, caller: &'a Caller, active: Format, deadline: Instant) -> Screening<'a> {
         let (account, route, scopes) = (caller.account(), caller.route(), caller.scopes());
-        Screening { dispatcher, recent: None, account, route, scopes, active, deadline, stale_ok: false }
+        Screening {
+            dispatcher,
+            recent: None,
+            account,
+            route,
+            scopes,
+            sender: caller.sender(),
+            active,
+            deadline,
+            stale_ok: false,
+        }
     }
 
     /// Replaces `operation` with the one that reads this request, and returns the empty fields that it will ignore.
     pub async fn choose(&self, operation: &mut Arc<Operation>, request: &Value) -> Result<EmptyFields, Error> {
-        let Some(screen) = operation.screen_for(request) else { return Ok(EmptyFields::default()) };
+        let Some(screen) = operation.screen_for(request) else {
+            return EmptyFields::declared(operation, request, self.sender);
+        };
         let released = operation.released();
         if !(screen.is_exact)(self, &released.endpoint, request).await.map_err(|error| error.at(&released.id))? {
             let paths = operation.versions().map(|versions| screen.empty_fields(versions, request));
@@ -102,6 +115,14 @@ impl IngressState {
 pub struct EmptyFields(pub Vec<String>);
 
 impl EmptyFields {
+    /// Checks a request that needs no screen for the fields that its endpoint declares as [never empty](never_empty).
+    pub(super) fn declared(operation: &Operation, request: &Value, sender: &Sender) -> Result<EmptyFields, Error> {
+        operation
+            .versions()
+            .map_or(Ok(vec![]), |versions| never_empty::check(versions, request, sender))
+            .map(EmptyFields)
+    }
+
     /// Returns the paths as they appear among unknown fields in a text for people.
     pub fn labelled(&self) -> impl Iterator<Item = String> {
         self.0.iter().map(|path| format!("{path} (empty)"))

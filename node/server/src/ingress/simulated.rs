@@ -141,6 +141,7 @@ async fn enter(
     let screening = Screening {
         dispatcher,
         recent: None,
+        sender: &sender,
         account: &account,
         route: &route,
         scopes: scopes.as_slice().into(),

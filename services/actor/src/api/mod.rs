@@ -40,9 +40,9 @@ endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, 
     frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| actor_id(&r.class, &r.key), "key");
     [Grantable] Query DeadLetters(DeadLettersRequest) -> DeadLettersResponse,
         key(|r: &DeadLettersRequest| actor_id(&r.class, &r.key), "key");
-    [Grantable, RunsActor] Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,
+    [Grantable, RunsActor, NeverEmpty("id")] Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,
         key(|r: &ReplayDeadLettersRequest| actor_id(&r.class, &r.key), "key");
-    [Grantable] frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts,
+    [Grantable, NeverEmpty("id")] frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts,
         key(|r: &DeleteDeadLettersRequest| actor_id(&r.class, &r.key), "key");
     [Grantable] Gather Classes(ClassesRequest) -> ClassesResponse, page(classes: Class, 100..1000);
     [Grantable, RevealsCredentials]

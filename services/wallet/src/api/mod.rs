@@ -19,19 +19,22 @@ use wire::{Format, Reason, Rfc3339, endpoints};
 
 endpoints! { wallet [BuiltIn, InPackages]:
     [Grantable] Command Create(CreateRequest) -> CreateResponse, key id or new;
-    [Grantable] Query Read(ReadRequest) -> ReadResponse, key id or "default";
-    [Grantable] Query Balance(BalanceRequest) -> BalanceResponse, key id or "default";
-    [Grantable, SpendsMoney] Command Credit(CreditRequest) -> CreditResponse, key id or "default";
-    [Grantable, SpendsMoney] Command Debit(DebitRequest) -> DebitResponse, key id or "default";
+    [Grantable, NeverEmpty("id")] Query Read(ReadRequest) -> ReadResponse, key id or "default";
+    [Grantable, NeverEmpty("id")] Query Balance(BalanceRequest) -> BalanceResponse, key id or "default";
+    [Grantable, SpendsMoney, NeverEmpty("id")] Command Credit(CreditRequest) -> CreditResponse, key id or "default";
+    [Grantable, SpendsMoney, NeverEmpty("id")] Command Debit(DebitRequest) -> DebitResponse, key id or "default";
     [Grantable, SpendsMoney] settles Command Transfer(TransferRequest) -> TransferResponse, key from_id;
-    [Grantable] Query Transactions(TransactionsRequest) -> TransactionsResponse, key id or "default";
+    [Grantable, NeverEmpty("id"), NeverEmpty("reference")]
+    Query Transactions(TransactionsRequest) -> TransactionsResponse, key id or "default";
     [Grantable] Gather List(ListRequest) -> ListResponse, page(accounts: Account, 100..1000);
     [Grantable] frees Command Delete(DeleteRequest) -> DeleteResponse, key id;
-    [Grantable, SpendsMoney] Command Authorize(AuthorizeRequest) -> AuthorizeResponse, key id or "default";
-    [Grantable, SpendsMoney] Command Capture(CaptureRequest) -> CaptureResponse, key id or "default";
-    [Grantable] Command Void(VoidRequest) -> VoidResponse, key id or "default";
-    [Grantable] Query Holds(HoldsRequest) -> HoldsResponse, key id or "default";
-    [Grantable] Query Statement(StatementRequest) -> StatementResponse, key id or "default";
+    [Grantable, SpendsMoney, NeverEmpty("id")]
+    Command Authorize(AuthorizeRequest) -> AuthorizeResponse, key id or "default";
+    [Grantable, SpendsMoney, NeverEmpty("id"), NeverEmpty("amount")]
+    Command Capture(CaptureRequest) -> CaptureResponse, key id or "default";
+    [Grantable, NeverEmpty("id")] Command Void(VoidRequest) -> VoidResponse, key id or "default";
+    [Grantable, NeverEmpty("id")] Query Holds(HoldsRequest) -> HoldsResponse, key id or "default";
+    [Grantable, NeverEmpty("id")] Query Statement(StatementRequest) -> StatementResponse, key id or "default";
     internal Command Accept(AcceptRequest) -> AcceptResponse, key to_id;
     internal Command Finish(FinishRequest) -> FinishResponse, key from_id;
     internal Command Refund(RefundRequest) -> RefundResponse, key from_id;

@@ -153,3 +153,27 @@ async fn a_pinned_run_of_an_older_release_fails_and_continues_after_its_upgrade(
     assert_eq!(must(&http, "db/Read", json!({"table": "new/t"})).await?["records"][0]["n"], 300);
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn an_empty_value_that_widens_a_call_is_reported_or_under_the_edition_refused() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    http.deploy("strict", RELAY, json!({"edition": 2027})).await?;
+    for (service, endpoint, request, field) in [
+        ("file", "Delete", json!({"project": "p", "path": ""}), Some("path")),
+        ("file", "Delete", json!({"project": "p"}), Some("path")),
+        ("file", "Delete", json!({"project": "p", "path": "/"}), None),
+        ("wallet", "Credit", json!({"id": null, "amount": 1, "reference": "r"}), Some("id")),
+        ("wallet", "Credit", json!({"amount": 1, "reference": "r", "metadata": {"id": ""}}), None),
+        ("chat", "List", json!({"userId": ""}), Some("user_id")),
+    ] {
+        let (path, call) = (format!("/v1/{service}/{endpoint}"), json!({"call": [service, endpoint, request]}));
+        let reason = field.map(|_| "bad_field");
+        let page = http.send("POST", &path, &[("Commons-Edition", "2027")], request.to_string().as_bytes()).await?;
+        assert_eq!(page.json()?["reason"].as_str(), reason, "{call}");
+        assert_eq!(http.invoke("strict", call.clone()).await?["reason"].as_str(), reason, "{call}");
+        let lenient = http.call(&path, &request).await?;
+        assert_eq!((lenient.code, lenient.header("commons-ignored-fields")), (200, field), "{call}");
+    }
+    node.check_no_panic()
+}

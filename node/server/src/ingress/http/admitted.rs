@@ -145,10 +145,10 @@ impl Admitted {
 
     /// Lets the edition of the addressed data decide how the request is read. Call it before [`Admitted::check_fields`].
     pub async fn apply_edition(&mut self, ingress: &IngressState, parsed: &ParsedBody) -> Result<EmptyFields, Error> {
-        let Some(request) = as_sent(&self.query, parsed).filter(|request| self.operation.screen_for(request).is_some())
-        else {
-            return Ok(EmptyFields::default());
-        };
+        let Some(request) = as_sent(&self.query, parsed) else { return Ok(EmptyFields::default()) };
+        if self.operation.screen_for(&request).is_none() {
+            return EmptyFields::declared(&self.operation, &request, self.caller.sender());
+        }
         let screening = ingress.screening(&self.caller, Instant::now() + self.time, self.stale_ok);
         screening.choose(&mut self.operation, &request).await
     }
