@@ -171,7 +171,7 @@ fn values(endpoint: &Endpoint, field: &str) -> Vec<Value> {
         "table" => ["ruled", "closed", "app/ruled", "app/closed"].map(|table| json!(table)).into(),
         "database" => vec![json!("app")],
         "group_by" => vec![json!([]), json!(["text"])],
-        "writes" if endpoint.name == "Transact" => transaction_writes(),
+        "writes" if endpoint.public_name() == "Transact" => transaction_writes(),
         // These transaction preconditions hold only if the victim's records are hidden from the caller.
         "checks" => vec![
             json!([]),
