@@ -13,11 +13,13 @@ import json
 import os
 import re
 import sys
+import time
 from pathlib import Path
 
 from scripts import HERE, Caller, Json, node, until
 
 UUID = r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+STAMP = time.strftime("%Y-%m-%d", time.gmtime()) + r"T[\d:.]+Z"
 
 
 def answer(caller: Caller, case: Json, database: str, edition: dict[str, int]) -> Json:
@@ -47,7 +49,7 @@ def meets(reply: Json, expected: Json) -> bool:
 def comparable(reply: Json) -> Json:
     """Leaves out what differs between two runs, and the texts whose wording may change."""
     kept = {key: value for key, value in reply.items() if key not in ("warnings", "hint", "request_id", "trace_id")}
-    return json.loads(re.sub(UUID, "UUID", json.dumps(kept)))
+    return json.loads(re.sub(f"{UUID}|{STAMP}", "", json.dumps(kept)))
 
 
 def main() -> int:
