@@ -29,7 +29,7 @@ async fn new_fields_need_the_edition_and_the_scope_to_read() -> Result<()> {
     set_edition(2027).await?;
     writer.call("/v1/db/Update", &plain).await?.done()?;
     let refused = writer.call("/v1/db/Update", &complete).await?;
-    assert!(refused.code == 403 && refused.text().contains("db:Read"), "{}", refused.text());
+    assert!(refused.code == 403 && refused.text().contains("db:read"), "{}", refused.text());
     for _ in 0..2 {
         assert_eq!(owner.call_with_id("/v1/db/Update", &complete, "second").await?.done()?["record"]["n"], 1);
     }
