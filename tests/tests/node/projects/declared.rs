@@ -402,6 +402,6 @@ fn the_types_return_integer_ids_as_text_and_take_numbers() -> Result<()> {
         references.boss = "staff""#;
     std::fs::write(setup.folder().join("commons.toml"), project)?;
     let types = commons_in(vec![], ["types", setup.folder().display().to_string().as_str()])?.out;
-    assert_has(&types, &["id: string", "boss?: string", "boss?: number | string", "edition: 2027"]);
+    assert_has(&types, &["id: string", "boss?: string", "boss?: (number | string)", "edition: 2027"]);
     Ok(())
 }

@@ -32,8 +32,14 @@ pub fn of_databases(mut service: Service) -> Service {
         {"name": "orders", "count": 1, "version": 1, "in_schema": true, "indexes": [index]},
         {"name": "stock", "count": 1, "version": 2, "in_schema": true},
     ]);
-    let response =
-        json!({"tables": tables, "ready": true, "states": states, "migrations": [], "upgrades_events": true});
+    let response = json!({
+        "tables": tables,
+        "ready": true,
+        "states": states,
+        "migrations": [],
+        "upgrades_events": true,
+        "edition": 2026,
+    });
     service = example::<DescribeDatabaseRequest>(service, "Describe the database", shop.clone(), response);
     service =
         example::<ListDatabasesRequest>(service, "List your databases", json!({}), json!({"databases": ["shop"]}));

@@ -84,6 +84,7 @@ fn integer_ids_and_references_compare_as_numbers() {
     write(&s, [delete("t", "10")]);
     assert_eq!(visible(&s, None, "t"), "9");
 
+    s.advance(std::time::Duration::from_secs(1));
     let new = || transact(&s, None, &[create("t", "", json!({}))]).unwrap().ids[0].parse::<i64>().unwrap();
     let (first, second) = (new(), new());
     assert!(100 < first && first < second && second < 1 << 53);

@@ -322,7 +322,10 @@ fn check_reads(model: &Model, s: &Sandbox, random: &mut Random, seed: u64) {
     }
     if random.below(2) == 0 {
         expected.reverse();
-        request["order"] = "desc".into();
+        match request["orderBy"].as_str().filter(|_| model.is_typed) {
+            Some(order) => request["orderBy"] = order.replace("nulls first", "desc").into(),
+            None => request["order"] = "desc".into(),
+        }
     }
     request["limit"] = random.pick(&[1, 4, 30]).into();
     let mut found = vec![];

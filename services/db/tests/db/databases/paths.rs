@@ -123,7 +123,7 @@ fn names_are_found_behind_refs_alternatives_patterns_and_arrays() {
         "unevaluatedProperties": false,
     }}}));
     let warnings = |query: &str| s.ask::<CountV3Request>(json!({"table": "app/t", "query": query})).unwrap().warnings;
-    let valid = "lines.sku == 'a' or any(lines, sku == 'a') or one.sku == 'a' or x_1 == 1 or free.a.b == 1";
+    let valid = "lines.sku == 'jam' or any(lines, sku == 'jam') or one.sku == 'jam' or x_1 == 1 or free.a.b == 1";
     assert_eq!(warnings(valid), [""; 0]);
     for query in ["lines.sk == 1", "any(lines, id == 'a')", "one.sku > 1", "one.x == 1", "y_1 == 1", "lines == 'a'"] {
         assert_eq!(warnings(query).len(), 1, "{query}");
