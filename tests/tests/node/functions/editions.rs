@@ -109,6 +109,7 @@ async fn pages_and_code_of_the_edition_are_strict_and_carry_their_release() -> R
     }
 
     let source = "export class Writer {
+        state = {};
         write() { this.call('db', 'Create', { table: 'new/t', record: { n: 3 } }, { reply: 'ended' }); }
         ended({ error }) { this.state.reason = error?.reason ?? 'none'; }
         reason() { return this.state.reason; } }";
