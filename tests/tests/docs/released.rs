@@ -20,6 +20,7 @@ fn allow_additions(output: &str) -> String {
 }
 
 #[tokio::test]
+// tidy: unfinished because a shallow clone lacks the release, and `--full` runs this test
 #[ignore = "it needs the git history, and `cargo xtask test released-manual` runs it"]
 async fn the_commands_of_the_released_manual_still_run() -> Result<()> {
     let only = std::env::var("DOCS_PAGE").unwrap_or_default();
