@@ -30,10 +30,7 @@ async fn an_import_under_the_edition_is_paused_and_revives_nothing_even_if_it_is
     }
     let session = async || anyhow::Ok(json!({"session_id": log_in("ann").await?.done()?["session"]["id"]}));
     let (kept, ended) = (session().await?, session().await?);
-    call(shop, "wallet/Create", json!({"id": "held"})).await?;
-    for endpoint in ["wallet/Credit", "wallet/Authorize"] {
-        call(shop, endpoint, json!({"id": "held", "amount": 1, "reference": "r"})).await?;
-    }
+    call(shop, "event/Publish", json!({"topic": "later", "message": {"n": 1}, "delay_ms": 3_600_000})).await?;
     shop.call_compiled("/v1/workflow/Deploy", json!({"source": WORKFLOW})).await?.done()?;
     call(shop, "workflow/Start", json!({"name": "order", "id": "1"})).await?;
     let export = site.node.path("export").display().to_string();
