@@ -3,20 +3,20 @@
 
 use super::*;
 
-example!(actor_deploy_1, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":0,"memory":0}"#, |client| {
+example!(actor_deploy_1, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"edition":0,"release":""}"#, |client| {
     let reply = client.call(actor::DeployRequest::default()
         .source("export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }".into())
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(actor_deploy_2, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":20,"memory":0}"#, |client| {
+example!(actor_deploy_2, "actor", "Deploy", r#"{"source":"export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }","runtime":"","class":"","open":[],"env_vars":{},"scopes":["none"],"timeout":20,"memory":0,"edition":0,"release":""}"#, |client| {
     let reply = client.call(actor::DeployRequest::default()
         .source("export class Counter { state = { n: 0 }; add({ n }) { this.emit('added', n); console.log('adding'); return this.state.n += n } }".into())
         .scopes(vec!["none".into()])
         .timeout(20)).await?;
 });
 
-example!(actor_deploy_3, "actor", "Deploy", r#"{"source":"","runtime":"worker","class":"Mailer","open":[],"env_vars":{},"scopes":[],"timeout":0,"memory":0}"#, |client| {
+example!(actor_deploy_3, "actor", "Deploy", r#"{"source":"","runtime":"worker","class":"Mailer","open":[],"env_vars":{},"scopes":[],"timeout":0,"memory":0,"edition":0,"release":""}"#, |client| {
     let reply = client.call(actor::DeployRequest::default()
         .runtime("worker".into())
         .class("Mailer".into())).await?;
@@ -250,14 +250,14 @@ example!(answer_question_2, "answer", "Question", r#"{"query":"5 miles in km"}"#
         .query("5 miles in km".into())).await?;
 });
 
-example!(app_run_1, "app", "Run", r#"{"name":"blog","repo":"github.com/example/blog","branch":"main","region":"","port":0,"env_vars":{},"path":"","upload":"","source":"","scopes":[]}"#, |client| {
+example!(app_run_1, "app", "Run", r#"{"name":"blog","repo":"github.com/example/blog","branch":"main","region":"","port":0,"env_vars":{},"path":"","upload":"","source":"","scopes":[],"edition":0,"release":""}"#, |client| {
     let reply = client.call(app::RunRequest::default()
         .name("blog".into())
         .repo("github.com/example/blog".into())
         .branch("main".into())).await?;
 });
 
-example!(app_update_1, "app", "Update", r#"{"name":"blog","env_vars":{},"repo":"","branch":"","path":"","upload":"","source":"","scopes":[]}"#, |client| {
+example!(app_update_1, "app", "Update", r#"{"name":"blog","env_vars":{},"repo":"","branch":"","path":"","upload":"","source":"","scopes":[],"edition":0,"release":""}"#, |client| {
     let reply = client.call(app::UpdateRequest::default()
         .name("blog".into())).await?;
 });
@@ -792,6 +792,14 @@ example!(db_create_1, "db", "Create", r#"{"table":"users","record":{"id":"1","na
     }).await?;
 });
 
+example!(db_create_2, "db", "Create", r#"{"table":"blog/tags","record":{"name":"jam"},"id":"1","returning":true}"#, |client| {
+    let reply = client.call(db::CreateV2Request::default()
+        .table("blog/tags".into())
+        .record([("name".into(), wire::Json(serde_json::json!("jam")))].into())
+        .id("1".into())
+        .returning(true)).await?;
+});
+
 example!(db_read_1, "db", "Read", r#"{"table":"users","id":"","query":"age >= 18","offset":0,"limit":0,"orderBy":"name","order":"","cursor":"","fields":[]}"#, |client| {
     let reply = client.call(db::ReadRequest {
         table: "users".into(),
@@ -824,12 +832,27 @@ example!(db_update_1, "db", "Update", r#"{"table":"users","id":"1","record":{"ag
     }).await?;
 });
 
+example!(db_update_2, "db", "Update", r#"{"table":"blog/tags","id":"1","record":{},"unset":[],"upsert":false,"if_version":0,"increment":{"uses":1},"add":{},"remove":{},"where":"uses < 10","params":{},"on":[],"returning":false}"#, |client| {
+    let reply = client.call(db::UpdateV2Request::default()
+        .table("blog/tags".into())
+        .id("1".into())
+        .increment([("uses".into(), wire::Json(serde_json::json!(1)))].into())
+        .r#where("uses < 10".into())).await?;
+});
+
 example!(db_delete_1, "db", "Delete", r#"{"table":"users","id":"2","if_version":0}"#, |client| {
     let reply = client.call(db::DeleteRequest {
         table: "users".into(),
         id: "2".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(db_delete_2, "db", "Delete", r#"{"table":"blog/tags","id":"1","if_version":0,"where":"uses == 0","params":{},"returning":false}"#, |client| {
+    let reply = client.call(db::DeleteV2Request::default()
+        .table("blog/tags".into())
+        .id("1".into())
+        .r#where("uses == 0".into())).await?;
 });
 
 example!(db_truncate_1, "db", "Truncate", r#"{"table":"users"}"#, |client| {
@@ -899,6 +922,22 @@ example!(db_batch_1, "db", "Batch", r#"{"table":"users","writes":[{"op":"create"
     }).await?;
 });
 
+example!(db_batch_2, "db", "Batch", r#"{"table":"blog/tags","writes":[{"op":"upsert","id":"2","record":{"name":"jam","uses":2},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{},"where":"uses < 2","params":{},"on":["name"]}],"returning":false,"keep_stamps":false}"#, |client| {
+    let reply = client.call(db::BatchV2Request::default()
+        .table("blog/tags".into())
+        .writes(vec![
+            db::WriteV2::default()
+                .op(db::Op::Upsert)
+                .id("2".into())
+                .record([
+                    ("name".into(), wire::Json(serde_json::json!("jam"))),
+                    ("uses".into(), wire::Json(serde_json::json!(2))),
+                ].into())
+                .r#where("uses < 2".into())
+                .on(vec!["name".into()]),
+        ])).await?;
+});
+
 example!(db_aggregate_1, "db", "Aggregate", r#"{"table":"users","query":"","field":"age"}"#, |client| {
     let reply = client.call(db::AggregateRequest {
         table: "users".into(),
@@ -921,6 +960,13 @@ example!(db_aggregate_3, "db", "Aggregate", r#"{"table":"users","query":"age > 4
         .query("age > 40".into())
         .field("age".into())
         .group_by(vec!["name".into()])).await?;
+});
+
+example!(db_aggregate_4, "db", "Aggregate", r#"{"table":"users","query":"age >= 18","field":"age","params":{},"group_by":[]}"#, |client| {
+    let reply = client.call(db::AggregateV4Request::default()
+        .table("users".into())
+        .query("age >= 18".into())
+        .field("age".into())).await?;
 });
 
 example!(db_explain_1, "db", "Explain", r#"{"table":"users","query":"age == 43","limit":0,"orderBy":"","order":""}"#, |client| {
@@ -1028,7 +1074,14 @@ example!(db_watchpage_1, "db", "WatchPage", r#"{"table":"users","query":"age > 4
     }
 });
 
-example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"tables":{"stock":{"schema":{"properties":{"left":{"type":"integer","minimum":0}}}},"orders":{"references":{"item":"stock restrict"}}},"strict":false}"#, |client| {
+example!(db_get_1, "db", "Get", r#"{"table":"users","id":"3","query":"age >= 18","params":{},"fields":[],"expand":[]}"#, |client| {
+    let reply = client.call(db::GetRequest::default()
+        .table("users".into())
+        .id("3".into())
+        .query("age >= 18".into())).await?;
+});
+
+example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"tables":{"stock":{"schema":{"properties":{"left":{"type":"integer","minimum":0}}}},"orders":{"references":{"item":"stock restrict"}}},"strict":false,"edition":0}"#, |client| {
     let reply = client.call(db::SetSchemaRequest::default()
         .database("shop".into())
         .tables([
@@ -1041,6 +1094,18 @@ example!(db_setschema_1, "db", "SetSchema", r#"{"database":"shop","lookups":{},"
                 wire::Json(serde_json::json!({"references":{"item":"stock restrict"}})),
             ),
         ].into())).await?;
+});
+
+example!(db_setschema_2, "db", "SetSchema", r#"{"database":"blog","lookups":{},"tables":{"tags":{"schema":{"properties":{"name":{"type":"string"},"uses":{"type":"integer","default":0}}},"indexes":[{"fields":["name"],"unique":true}]}},"strict":false,"edition":2027}"#, |client| {
+    let reply = client.call(db::SetSchemaRequest::default()
+        .database("blog".into())
+        .tables([
+            (
+                "tags".into(),
+                wire::Json(serde_json::json!({"schema":{"properties":{"name":{"type":"string"},"uses":{"type":"integer","default":0}}},"indexes":[{"fields":["name"],"unique":true}]})),
+            ),
+        ].into())
+        .edition(2027)).await?;
 });
 
 example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"op":"create","table":"stock","id":"","record":{"id":"jam","left":5},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}},{"op":"update","table":"stock","id":"jam","record":{},"unset":[],"if_version":0,"increment":{"left":-1},"add":{},"remove":{}},{"op":"create","table":"orders","id":"","record":{"id":"1","item":"jam"},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}}],"checks":[],"migration":false}"#, |client| {
@@ -1069,6 +1134,22 @@ example!(db_transact_1, "db", "Transact", r#"{"database":"shop","writes":[{"op":
                     ("item".into(), wire::Json(serde_json::json!("jam"))),
                 ].into()),
         ])).await?;
+});
+
+example!(db_transact_2, "db", "Transact", r#"{"database":"blog","writes":[{"op":"update","table":"tags","id":"1","record":{},"unset":[],"if_version":0,"increment":{"uses":-2},"add":{},"remove":{},"where":"uses >= 2","params":{},"on":[]}],"checks":[],"migration":false,"returning":true,"keep_stamps":false}"#, |client| {
+    let reply = client.call(db::TransactV2Request::default()
+        .database("blog".into())
+        .writes(vec![
+            db::TableWriteV2::default()
+                .op(db::Op::Update)
+                .table("tags".into())
+                .id("1".into())
+                .increment([
+                    ("uses".into(), wire::Json(serde_json::json!(-2))),
+                ].into())
+                .r#where("uses >= 2".into()),
+        ])
+        .returning(true)).await?;
 });
 
 example!(db_describedatabase_1, "db", "DescribeDatabase", r#"{"database":"shop"}"#, |client| {
@@ -1119,7 +1200,28 @@ example!(db_recordmigration_1, "db", "RecordMigration", r#"{"database":"shop","n
         .name("shop/0001-seed".into())).await?;
 });
 
-example!(db_convert_1, "db", "Convert", r#"{"table":"shop/stock","name":"labels","step":"begin","fills":["label"],"records":[]}"#, |client| {
+example!(db_import_1, "db", "Import", r#"{"database":"shop","writes":[{"op":"create","table":"stock","id":"jam","record":{"left":5},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}},{"op":"create","table":"orders","id":"2","record":{"item":"jam"},"unset":[],"if_version":0,"increment":{},"add":{},"remove":{}}],"restore_deleted":false}"#, |client| {
+    let reply = client.call(db::ImportRequest::default()
+        .database("shop".into())
+        .writes(vec![
+            db::TableWrite::default()
+                .op(db::Op::Create)
+                .table("stock".into())
+                .id("jam".into())
+                .record([
+                    ("left".into(), wire::Json(serde_json::json!(5))),
+                ].into()),
+            db::TableWrite::default()
+                .op(db::Op::Create)
+                .table("orders".into())
+                .id("2".into())
+                .record([
+                    ("item".into(), wire::Json(serde_json::json!("jam"))),
+                ].into()),
+        ])).await?;
+});
+
+example!(db_convert_1, "db", "Convert", r#"{"table":"shop/stock","name":"labels","step":"begin","fills":["label"],"records":[],"release":""}"#, |client| {
     let reply = client.call(db::ConvertRequest::default()
         .table("shop/stock".into())
         .name("labels".into())
@@ -1544,7 +1646,7 @@ example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client|
         .symbol("EURUSD".into())).await?;
 });
 
-example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0}"#, |client| {
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false,"respond_early":false,"group":"","max_attempts":0,"backoff_ms":0,"max_backoff_ms":0,"edition":0,"release":""}"#, |client| {
     let reply = client.call(function::DeployRequest::default()
         .name("hello".into())
         .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
@@ -1552,7 +1654,7 @@ example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"e
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null}"#, |client| {
+example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null,"respond_early":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null,"edition":0,"release":""}"#, |client| {
     let reply = client.call(function::UpdateRequest::default()
         .name("hello".into())
         .env_vars([("LANGUAGE".into(), "en".into())].into())
@@ -3640,7 +3742,7 @@ example!(wordle_delete_1, "wordle", "Delete", r#"{"player":"ada"}"#, |client| {
     }).await?;
 });
 
-example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null}"#, |client| {
+example!(workflow_deploy_1, "workflow", "Deploy", r#"{"source":"export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })","runtime":"","name":"","env_vars":{},"scopes":["none"],"timeout":0,"memory":0,"schedule":null,"topic":null,"group":null,"max_attempts":null,"backoff_ms":null,"max_backoff_ms":null,"edition":0,"release":""}"#, |client| {
     let reply = client.call(workflow::DeployRequest::default()
         .source("export const review = workflow(async (flow, { title }) => { if (await flow.waitFor('approval') === 'no') throw 'rejected'; return title })".into())
         .scopes(vec!["none".into()])).await?;
