@@ -67,8 +67,8 @@ pub fn sample(root: &Value, part: &Value) -> Value {
     if let Some(words) = part["oneOf"].as_array() {
         return words[words.len() - 1]["const"].clone();
     }
-    let is_optional_list = part["type"] == json!(["array", "null"]);
-    match (if is_optional_list { Some("array") } else { part["type"].as_str() }, part["format"].as_str()) {
+    let optional = ["array", "object"].into_iter().find(|kind| part["type"] == json!([kind, "null"]));
+    match (optional.or(part["type"].as_str()), part["format"].as_str()) {
         (Some("string"), Some("date-time")) => json!("2009-02-13T23:31:30.123456789Z"),
         (Some("string"), Some("byte")) => json!("AP8="),
         (Some("string"), _) => json!("Ünïcödé \0"),

@@ -18,6 +18,7 @@ pub const EXPANSION_TOO_LARGE: Reason = Reason::too_large("expansion_too_large")
 
 pub(super) const DATABASE: Bound = Bound::bytes(1, 62);
 pub(super) const SCHEMA: Bound = Bound::bytes(0, SCHEMA_BYTES_MAX);
+const EDITION: Bound = Bound::range(0, 9999);
 const MIGRATION: Bound = Bound::bytes(1, 512);
 pub(super) const EXPAND: Bound = Bound::items(0, 8).each(&FIELD);
 
@@ -48,6 +49,7 @@ api_types! {
         pub strict: bool,
         /// The edition that governs every call to the database: 2026 or 2027. Without it, a database keeps its
         /// edition, and a new one gets 2026. Edition 2027 is always strict.
+        #[schemars(transform = EDITION.on())]
         pub edition: i32,
     }
 

@@ -92,7 +92,6 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
 
     since(Format::V7) {
         [Grantable, AlsoAllowedBy("Read")] reads Handler Get(GetRequest) -> GetResponse;
-        internal Query GetById(GetByIdRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
     }
 
     [RestoreStep] internal Command Open(OpenRequest) -> Found, key(directory, "the caller's tables");
@@ -182,6 +181,11 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
         internal Query CheckedStep(CheckedStepRequest) -> CheckedStep, key(of_table, "the step's table");
         internal Query BeginRead(BeginReadRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
         internal reads body(2 << 20) Handler FinishRead(FinishReadRequest) -> ReadV3Response;
+    }
+    since(Format::V7) {
+        internal Query GetById(GetByIdRequest) -> sdk::shortcut::Attempt, key(of_table, "table");
+    }
+    since(Format::V6) {
         internal Query RuleUsesAddress(RuleUsesAddressRequest) -> AddressUse, key(of_table, "table");
         internal Query AwaitCascade(AwaitCascadeRequest) -> CascadeOutcome, key(of_database, "database");
         internal Command NoteFiles(NoteFilesRequest) -> Done, key(of_database, "database");
