@@ -52,7 +52,7 @@ impl Layout {
     }
 
     /// Returns the statement that creates the table. Columns other than times get `usual_collation`.
-    pub fn definition(&self, usual_collation: &str) -> String {
+    pub fn definition(&self, usual_collation: Option<&str>) -> String {
         let define = |column: &Column| {
             let declared = match column.content {
                 _ if column.kind == Some(ColumnKind::IntegerId) => "INTEGER",
@@ -63,11 +63,12 @@ impl Layout {
                 Content::Field(_, FieldType::Any) => "",
             };
             let collation = match column.kind {
-                Some(ColumnKind::Stamp) => times::STAMP,
-                Some(ColumnKind::Time | ColumnKind::Date) => times::STRICT,
+                Some(ColumnKind::Stamp) => Some(times::STAMP),
+                Some(ColumnKind::Time | ColumnKind::Date) => Some(times::STRICT),
                 _ => usual_collation,
             };
-            format!("{} {declared} COLLATE {collation}", quoted(&column.name))
+            let clause = collation.map(|name| format!(" COLLATE {name}")).unwrap_or_default();
+            format!("{} {declared}{clause}", quoted(&column.name))
         };
         let columns: Vec<_> = self.columns.iter().map(define).collect();
         format!("CREATE TABLE {} ({})", quoted(&self.name), columns.join(", "))

@@ -29,7 +29,7 @@ pub fn collation(sql: &str, layouts: &[Layout], as_instants: bool) -> Option<&'s
 /// Returns a valid statement with `collation` added to its comparisons of computed values.
 pub fn collate(empty: &Connection, sql: &str, layouts: &[Layout], collation: &str) -> Result<String> {
     for layout in layouts {
-        empty.execute_batch(&layout.definition(KEPT))?;
+        empty.execute_batch(&layout.definition(Some(KEPT)))?;
     }
     let tokens = tokens::of(sql);
     let probe = with_kept_for_binary(sql, &tokens);

@@ -47,7 +47,7 @@ fn serve() -> Result<()> {
     let tables = tables.into_iter().filter(|table| !table.name.starts_with("sqlite_"));
     let mut layouts: Vec<_> = tables.map(|table| Layout::of(table, &comparisons)).collect();
     for layout in &layouts {
-        db.execute_batch(&layout.definition("BINARY"))?;
+        db.execute_batch(&layout.definition(None))?;
     }
     let names = statement::check(&mut db, &sql, &params)?;
     if let Some(collation) = computed::collation(&sql, &layouts, comparisons.as_instants) {
