@@ -1,5 +1,6 @@
 //! Says what changes for an entry that gets another edition.
 
+use crate::error::{Result, invalid};
 use crate::model::database::Database;
 use crate::model::declared;
 use crate::model::step::{Action, Step};
@@ -12,6 +13,22 @@ const DATABASE: [&str; 3] = [
     "records without a value sort last, and the minimum, maximum and average of nothing are null",
 ];
 const CODE: &str = "its calls are refused for an unknown field, or for a table outside a database";
+
+/// Refuses to lower the edition of a database whose tables could then no longer be written.
+pub fn check(step: &Step) -> Result<()> {
+    let (old, new) = (step.entry.old().database(), step.entry.spec.database());
+    if !old.policy().has_integer_ids || new.policy().has_integer_ids {
+        return Ok(());
+    }
+    let Some((table, _)) = new.field_types().into_iter().find(|(_, types)| types.has_integer_ids()) else {
+        return Ok(());
+    };
+    invalid(format!(
+        "{table} has integer ids, so every write would fail without the edition. Write `edition = {}` at the top of \
+         commons.toml, or declare ids and references as strings",
+        *old.edition
+    ))
+}
 
 pub fn describe(Step { action, entry, details, .. }: &mut Step) {
     let (old, new) = (entry.old().edition(), entry.spec.edition());

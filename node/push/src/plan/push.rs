@@ -80,6 +80,7 @@ fn listed(planner: &mut Planner, project: &Project, definition: &Definition) -> 
         database.edition = edition::key(project.edition());
     }
     entry::compare(planner, &mut step, &definition.content)?;
+    adoption::check(&step)?;
     adoption::describe(&mut step);
     Ok(step)
 }

@@ -58,6 +58,8 @@ async fn the_edition_is_previewed_adopted_pulled_lowered_and_rolled_back() -> Re
     copy.done("pull")?;
     assert_eq!(copy.done("push")?, "");
 
+    project.write_shop(2026, "[databases.shop.tables.bills]\nschema.properties.id.type = 'integer'")?;
+    assert_has(&project.refused("push")?, &["bills has integer ids"]);
     project.write("commons.toml", SHOP)?;
     assert_has(&project.run("push")?.err, &["databases.shop: it goes back from edition 2027", "made 1 change"]);
     assert_eq!(project.have_edition(&node).await?, [false; 3]);
