@@ -6,20 +6,24 @@ use super::misfits;
 use super::schema::TableSchema;
 use crate::api::NOT_UNIQUE;
 use crate::service::index::{State, definition, unique};
+use crate::service::query::budget::Budget;
 use crate::service::record::document::Document;
 use crate::service::record::stored;
 use crate::service::table::part::Part;
 use sdk::prelude::*;
 use service_support_common::test_limits::Limit;
 use service_support_query::sort_key::SortKey;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+/// What one transaction may read for all of its failed indexes.
 const SCAN_ROWS: Limit<usize> = Limit { normal: 10_000, in_tests: 30 };
 const SCAN_BYTES: usize = 8 << 20;
 
 /// The values that a transaction has given records in failed indexes, each with its record's id, by table and index.
 #[derive(Default)]
-pub struct NewValues(BTreeMap<(String, String), BTreeMap<SortKey, String>>);
+pub struct NewValues(BTreeMap<String, ByIndex>);
+
+type ByIndex = BTreeMap<String, BTreeMap<SortKey, String>>;
 
 impl NewValues {
     pub fn note(&mut self, tx: &Tx, table: &TableSchema, id: &str, old: Option<&Data>, new: &Data) -> Result<()> {
@@ -30,7 +34,7 @@ impl NewValues {
             let value = |data: &Data| unique::value(&index.field, &Document { id: id.into(), data: data.clone() });
             let before = old.map(value).transpose()?.flatten();
             if let Some(after) = value(new)?.filter(|after| Some(after) != before.as_ref()) {
-                self.0.entry((table.name.clone(), index.field)).or_default().insert(after, id.into());
+                self.0.entry(table.name.clone()).or_default().entry(index.field).or_default().insert(after, id.into());
             }
         }
         Ok(())
@@ -38,29 +42,36 @@ impl NewValues {
 
     /// Fails if one of the values is not unique, or if that cannot be ruled out.
     pub fn check(&self, tx: &Tx) -> Result<()> {
-        self.0.iter().try_for_each(|((table, index), values)| check_index(&tx.read_section(table), index, values))
+        let mut left = Budget { rows: SCAN_ROWS.get(), bytes: SCAN_BYTES };
+        self.0.iter().try_for_each(|(table, indexes)| check_table(&tx.read_section(table), indexes, &mut left))
     }
 }
 
-fn check_index(rows: &impl Read, index: &str, values: &BTreeMap<SortKey, String>) -> Result<()> {
+fn check_table(rows: &impl Read, indexes: &ByIndex, left: &mut Budget) -> Result<()> {
     let part = Part::load(rows)?;
-    let is_small = part.count as usize <= SCAN_ROWS.get();
-    let records = if is_small { stored::batch(rows, 0, SCAN_ROWS.get(), SCAN_BYTES)? } else { vec![] };
-    let mut held = vec![];
+    let is_small = part.count as usize <= left.rows && left.bytes > 0;
+    let records = if is_small { stored::batch(rows, 0, left.rows, left.bytes)? } else { vec![] };
+    let mut held = BTreeSet::new();
     for record in &records {
-        let Some(value) = unique::value(index, &record.document()?)? else { continue };
-        let Some(id) = values.get(&value) else { continue };
-        if held.contains(&value) {
-            return Err(NOT_UNIQUE.because(format!("record {id} has the same {index} as another")));
+        *left = Budget { rows: left.rows - 1, bytes: left.bytes.saturating_sub(record.json.len()) };
+        let document = record.document()?;
+        for (index, values) in indexes {
+            let Some(value) = unique::value(index, &document)? else { continue };
+            let Some(id) = values.get(&value) else { continue };
+            if !held.insert((index, value)) {
+                return Err(NOT_UNIQUE.because(format!("record {id} has the same {index} as another")));
+            }
         }
-        held.push(value);
     }
-    // The index that this one replaces still gives the protection that the table had.
-    let mut enforced = part.indexes.iter().filter(|other| other.unique && other.state == State::Ready);
-    let has_predecessor = enforced.any(|other| definition::paths(&other.field) == definition::paths(index));
-    if has_predecessor || (is_small && misfits::continues(rows, &records)?.is_none()) {
+    if is_small && misfits::continues(rows, &records)?.is_none() {
         return Ok(());
     }
+    // The index that a failed one replaces still gives the protection that the table had.
+    let has_predecessor = |index: &str| {
+        let mut enforced = part.indexes.iter().filter(|other| other.unique && other.state == State::Ready);
+        enforced.any(|other| definition::paths(&other.field) == definition::paths(index))
+    };
+    let Some(index) = indexes.keys().find(|index| !has_predecessor(index)) else { return Ok(()) };
     Err(NOT_UNIQUE.because(format!(
         "the unique index {index} takes no new values, because stored records have duplicates. Delete, unset or \
          migrate those, and send the schema again"

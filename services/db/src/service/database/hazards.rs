@@ -5,6 +5,8 @@ use super::{names, shape, tombstones};
 use crate::service::table::part::Part;
 use sdk::{Read, Result};
 use serde_json::Value;
+use service_support_query::field_types::Kind;
+use std::collections::BTreeSet;
 
 /// Describes the hazards of `schema`, which replaces `old`.
 pub fn of(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec<String>> {
@@ -20,6 +22,33 @@ pub fn of(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<Vec
     if schema.policy.refuses_hazards {
         for table in old.iter().flat_map(|old| old.tables.values()) {
             found.extend(missed_by_deletions(rows, schema, table)?);
+        }
+    }
+    Ok(found)
+}
+
+/// Warns that a new edition can change which stored records a rule or lookup matches. `tested` has the tables and the
+/// top-level fields that it tests.
+pub fn of_adoption(
+    rows: &impl Read,
+    old: Option<&Schema>,
+    schema: &Schema,
+    place: &str,
+    tested: &[(String, String)],
+) -> Result<Vec<String>> {
+    let Some(old) = old.filter(|old| !old.policy.typed_values && schema.policy.typed_values) else { return Ok(vec![]) };
+    let mut found = vec![];
+    for (table, name) in BTreeSet::from_iter(tested) {
+        let Some(field) = schema.tables.get(table).and_then(|table| table.types.get(name)) else { continue };
+        let change = if field.default.is_some() && !old.declared(table).backfill.contains_key(name) {
+            "whose default now reaches the stored records that lack it"
+        } else if matches!(field.kind(), Kind::Time | Kind::Date) && !field.is_stamped {
+            "whose stored values now match a comparison only if they are valid times"
+        } else {
+            continue;
+        };
+        if Part::load(&rows.read_section(table))?.count > 0 {
+            found.push(format!("{place}: may match other records than before. It tests {table}.{name}, {change}"));
         }
     }
     Ok(found)

@@ -38,6 +38,7 @@ pub mod checks;
 pub mod conditions;
 mod constraints;
 pub mod conversion;
+mod cursors;
 pub mod declared;
 mod defaults;
 pub mod deletion;

@@ -3,6 +3,7 @@
 
 use super::catalog::{self, DATABASE, INCARNATION};
 use super::conditions::{self, Asked};
+use super::cursors::Mark;
 use super::declared::mentions;
 use super::permissions::Visibility;
 use super::policy::Policy;
@@ -172,7 +173,9 @@ pub fn checked_step(
         return Ok(reply);
     }
     // In a search, `order_by` names the search index.
-    let req = if bindings.text.is_empty() { conditions::place_nulls(&schema, req)? } else { req };
+    let mut req = if bindings.text.is_empty() { conditions::place_nulls(&schema, req)? } else { req };
+    let mark = Mark::of(&schema, &req);
+    mark.remove(&mut req)?;
     let section = view.read_section(&table);
     let state = TableState::load(&section)?;
     if !expansions.is_empty() && req.id.is_empty() {
@@ -190,5 +193,6 @@ pub fn checked_step(
     if !bindings.expand.is_empty() && !req.keys_only {
         expand::apply(&section, &expansions, &mut stepped.hits)?;
     }
+    mark.add(&mut stepped.hits);
     Ok(reply.stepped(stepped))
 }

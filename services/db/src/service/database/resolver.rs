@@ -73,7 +73,7 @@ struct Scope {
     /// Whether the caller must learn nothing about the table.
     is_closed: bool,
     is_negated: bool,
-    /// Whether a record can match because none of its children does.
+    /// Whether a record can match because none of its children does, or because a lookup finds nothing.
     counts_absence: bool,
 }
 
@@ -156,7 +156,8 @@ impl<'a> Resolver<'a> {
             condition = query::simplify(condition);
         }
         let field = Typed::of(self.schema, &table).equated(&lookup.field);
-        let (condition, field) = (self.query(&table, condition)?, self.value(&table, &field, ANY)?);
+        let scope = Scope { table: table.clone(), counts_absence: true, ..Default::default() };
+        let (condition, field) = (self.condition(&scope, condition)?, self.value(&table, &field, ANY)?);
         Ok(Resolved { name: format!("{}.{}", lookup.table, lookup.field), table, field, condition, is_known })
     }
 
@@ -259,8 +260,9 @@ impl<'a> Resolver<'a> {
     /// Converts a comparison to the declared type of its field, and checks its constants.
     fn typed(&mut self, scope: &Scope, mut comparison: Comparison) -> Comparison {
         let typed = scope.typed(self.schema);
-        // A stored value that is no time thus counts neither as present nor as absent.
-        if comparison.test == Test::Exists && !scope.is_negated {
+        // A stored value that is no time thus counts neither as present nor as absent. It stays present where
+        // overlooking its record could admit another, as in a lookup of bans.
+        if comparison.test == Test::Exists && !scope.is_negated && !scope.counts_absence {
             comparison.field = typed.equated(&comparison.field);
         }
         let mut problem = typed.convert(&mut comparison).err();

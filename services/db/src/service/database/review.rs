@@ -55,6 +55,7 @@ pub fn check(rows: &impl Read, old: Option<&Schema>, schema: &Schema) -> Result<
         remarks.extend(hazards);
     }
     for one in reviewed {
+        remarks.extend(hazards::of_adoption(rows, old, schema, &one.place, &one.findings.tested)?);
         problems.extend(one.findings.problems.into_iter().map(|error| error.detail));
         remarks.extend(one.remarks);
     }

@@ -130,7 +130,7 @@ impl<'a> Run<'a> {
 
     /// A violated constraint is the error of the earlier write that left it, and any other is this write's.
     fn write(&mut self, tx: &mut Tx, at: usize, mut write: TableWrite, selection: &Selection) -> Result<()> {
-        let selected = self.select(tx, at, &mut write, selection);
+        let selected = self.select(tx, &mut write, selection);
         let (selector, condition) = selected.map_err(|error| self.at_write(error, at))?;
         let Transaction { constraints, budget, .. } = &mut self.transaction;
         if self.reader.is_some() && condition.as_ref().is_some_and(selection::is_indirect) {
@@ -145,7 +145,6 @@ impl<'a> Run<'a> {
     fn select(
         &mut self,
         tx: &mut Tx,
-        at: usize,
         write: &mut TableWrite,
         selection: &Selection,
     ) -> Result<(Selector<'a>, Option<Query>)> {
@@ -159,7 +158,7 @@ impl<'a> Run<'a> {
         self.transaction.has_random_id = false;
         if write.id.is_empty() {
             let chosen = match user_tables::own_id(table, self.reader) {
-                None => typed_write::integer_id(tx, self.schema, &write.table, at)?,
+                None => typed_write::integer_id(tx, self.schema, &write.table)?,
                 own => own,
             };
             self.transaction.has_random_id = chosen.is_none();

@@ -4,6 +4,7 @@ use super::fields::Data;
 use super::schema::{Schema, TableSchema};
 use super::{catalog, shape, typed_values};
 use crate::api::*;
+use crate::service::table::head::TableState;
 use crate::service::table::part;
 use sdk::prelude::*;
 use std::borrow::Cow;
@@ -12,6 +13,8 @@ use wire::failed_at::{BadField, FailedAt};
 /// An error lists this many undeclared fields, and this much of each name.
 const LISTED_MAX: usize = 100;
 const NAME_BYTES_MAX: usize = 256;
+
+const ID_ATTEMPTS: u32 = 32;
 
 /// Accepts a number as the `id` of a record, if the table has integer ids. Later checks report a missing table.
 pub fn id_as_text(rows: &impl Read, write: &mut TableWrite) {
@@ -23,20 +26,23 @@ pub fn id_as_text(rows: &impl Read, write: &mut TableWrite) {
     }
 }
 
-/// Returns an unused id for the write at position `at` of a transaction, if its table has integer ids.
+/// Returns an unused id for a new record, if its table has integer ids.
 ///
-/// The id is the time in microseconds. Unlike a counter, that does not repeat after a restore, and no caller can use it
-/// up by choosing a large id.
-pub fn integer_id(rows: &impl Read, schema: &Schema, table: &str, at: usize) -> Result<Option<String>> {
+/// The id is the time in microseconds plus the table's version, so it rises even while the clock stands still. Unlike a
+/// counter, it does not repeat after a restore, and no caller can use it up by choosing a large id.
+pub fn integer_id(rows: &impl Read, schema: &Schema, table: &str) -> Result<Option<String>> {
     let Some(table) = catalog::defined(rows, schema, table).ok().filter(|table| table.has_integer_ids()) else {
         return Ok(None);
     };
     let section = rows.read_section(&table.name);
-    let mut id = rows.now().0 / 1000 + at as i64;
-    while part::record(&section, &id.to_string())?.is_some() {
-        id += 1;
+    let base = rows.now().0 / 1000 + TableState::load(&section)?.head.version;
+    // The steps double, so that a run of ids which callers have chosen costs few reads.
+    for id in (0..ID_ATTEMPTS).map(|attempt| (base + (1_i64 << attempt)).to_string()) {
+        if part::record(&section, &id)?.is_none() {
+            return Ok(Some(id));
+        }
     }
-    Ok(Some(id.to_string()))
+    Err(ALREADY_EXISTS.because("id: the generated ids are taken: try again"))
 }
 
 /// Returns a write with the names and values that are stored. `readable` returns the stored record if the caller may

@@ -116,3 +116,57 @@ fn a_unique_index_over_duplicates_admits_no_more_of_them() {
     settle(&s);
     write(&s, [create("t", "d", json!({"code": 4}))]);
 }
+
+#[test]
+fn the_failed_indexes_of_a_transaction_share_one_limit() {
+    let s = under_2027(json!({"t": {}, "u": {}}));
+    for table in ["t", "u"] {
+        write(&s, (0..20).map(|id| create(table, id, json!({"code": 1}))));
+    }
+    let table = json!({"indexes": [{"fields": ["code"], "unique": true}]});
+    set_schema(&s, json!({"tables": {"t": table, "u": table}})).unwrap();
+    settle(&s);
+    let writes = ["t", "u"].map(|table| create(table, "x", json!({"code": 2})));
+    refused(transact(&s, None, &writes), NOT_UNIQUE, "takes no new values");
+    for one in writes {
+        write(&s, [one]);
+    }
+}
+
+#[test]
+fn a_cursor_is_refused_once_its_order_means_something_else() {
+    let tables = |at: Value| json!({"t": {"schema": {"properties": {"at": at}}}});
+    let s = with_tables(tables(time()));
+    write(&s, (10..13).map(|hour| create("t", hour, json!({"at": format!("2030-01-01T{hour}:00:00Z")}))));
+    let page = |order: &str, cursor: &str| {
+        s.ask::<ReadV3Request>(json!({"table": "app/t", "orderBy": order, "limit": 1, "cursor": cursor}))
+    };
+    for (edition, at) in [(2027, time()), (2027, json!({"type": "string"})), (2026, time())] {
+        let cursors = ["", "at", "at desc"].map(|order| (order, page(order, "").unwrap().cursor));
+        for (order, cursor) in &cursors {
+            assert_eq!(page(order, cursor).unwrap().records[0].0["id"], "11");
+        }
+        set_schema(&s, json!({"edition": edition, "tables": tables(at)})).unwrap();
+        assert_eq!(page("", &cursors[0].1).unwrap().records[0].0["id"], "11");
+        for (order, cursor) in &cursors[1..] {
+            refused(page(order, cursor), BAD_CURSOR, "start again");
+        }
+    }
+}
+
+#[test]
+fn adoption_keeps_a_ban_with_an_invalid_time_and_names_the_rules_that_it_affects() {
+    let bans = json!({"schema": {"properties": {"since": time()}}, "references": {"post": "t"}});
+    let rules = json!({"read": "shown == true and not id in $banned"});
+    let posts = json!({"schema": {"properties": {"shown": {"default": true}}}, "rules": rules});
+    let lookups = json!({"banned": "bans.post where since != null"});
+    let mut schema = json!({"lookups": lookups, "tables": {"t": posts, "bans": bans}});
+    let s = with_schema(schema.clone());
+    write(&s, ["a", "b"].map(|id| create("t", id, json!({"shown": true}))));
+    write(&s, [create("bans", "x", json!({"post": "a", "since": "2030-03-01T12:00"}))]);
+    schema["edition"] = 2027.into();
+    let warnings = set_schema(&s, schema).unwrap().warnings.concat();
+    assert!(warnings.contains("It tests t.shown") && warnings.contains("It tests bans.since"), "{warnings}");
+    assert_eq!(visible(&s, Some("ann"), "t"), "b");
+    assert_eq!(matching(&s, "count(bans.post, since != null) == 0"), "b");
+}

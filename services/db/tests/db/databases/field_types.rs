@@ -88,6 +88,8 @@ fn integer_ids_and_references_compare_as_numbers() {
     let new = || transact(&s, None, &[create("t", "", json!({}))]).unwrap().ids[0].parse::<i64>().unwrap();
     let (first, second) = (new(), new());
     assert!(100 < first && first < second && second < 1 << 53);
+    write(&s, [delete("t", &second.to_string())]);
+    assert!(new() > second, "an id does not repeat while the clock stands still");
 }
 
 #[test]
