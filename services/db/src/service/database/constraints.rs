@@ -3,11 +3,11 @@
 //!
 //! No rule may see a violation, because a temporary duplicate or a missing record could grant access. An end user's
 //! violation is therefore refused at once if the rules of other records read its table, and otherwise before the next
-//! write to its record.
+//! write to its record. A cascade counts as such a write, so no event reports a record that the user could not store.
 
 use super::fields::Data;
 use super::limits::{READ_BUDGET, explained};
-use super::references::{self, Restriction};
+use super::references::{self, Plan, Restriction};
 use super::review::{self, RuleReads};
 use super::schema::{Schema, TableSchema};
 use super::tombstones;
@@ -120,6 +120,22 @@ impl<'a> Constraints<'a> {
             it.table == table && it.id == id && (self.is_of_end_user || matches!(it.fault, Fault::Referenced(_)))
         };
         self.check_those(tx, is_due, positions, budget)
+    }
+
+    /// Checks an end user's violations in the records that a deletion is about to change. After an error, `at` is the
+    /// position of the write that left the violation.
+    pub fn check_plan(&mut self, tx: &Tx, plan: &Plan, budget: &mut Budget) -> Result<()> {
+        for (index, violation) in self.violations.iter().enumerate().filter(|_| self.is_of_end_user) {
+            let deleted = plan.deleted.iter().map(|(table, record)| (table, record));
+            let mut changed = deleted.chain(plan.updated.iter().map(|(table, record, _)| (table, record)));
+            if changed.any(|(table, record)| table.name == violation.table && record.id == violation.id)
+                && let Err(error) = self.check(tx, violation, &self.violations[index + 1..], budget)
+            {
+                self.at = Some(violation.at);
+                return Err(error);
+            }
+        }
+        Ok(())
     }
 
     /// Checks all violations, which are then forgotten.

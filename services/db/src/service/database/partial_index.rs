@@ -3,7 +3,7 @@
 use super::schema::{OnDelete, Schema, Setter, TableSchema};
 use crate::api::BAD_SCHEMA;
 use crate::service::index::condition::Condition;
-use crate::service::index::definition;
+use crate::service::index::{FieldIndex, definition};
 use crate::service::query;
 use crate::service::record::field::{self, Function};
 use sdk::Format;
@@ -42,17 +42,36 @@ pub fn name(table: &TableSchema, keys: &str, is_unique: bool, written: &str) -> 
     }
     for path in Condition::parse(&text).map_err(invalid)?.paths() {
         let (name, rest) = field::split_first(&path);
-        let reference = table.references.get(&*name);
-        if reference.is_some() && rest.is_some() {
+        if table.references.contains_key(&*name) && rest.is_some() {
             return Err(bad(&format!("cannot test {path}, which is a field of another record")));
         }
-        // A cascade could not be completed if it moved a record into the index.
-        let is_unset = reference.is_some_and(|to| to.on_delete == OnDelete::Unset);
-        if is_unset || matches!(table.fields.get(&*name), Some(Setter::UpdatedAt)) {
+        if is_changed_by_cascades(table, &name) {
             return Err(bad(&format!("cannot test {name}, because deleting another record can change it")));
         }
     }
     Ok(definition::partial(keys, &text))
+}
+
+/// A cascade could not be completed if it moved a record into an index, so no condition may test such a field.
+fn is_changed_by_cascades(table: &TableSchema, name: &str) -> bool {
+    table.references.get(name).is_some_and(|to| to.on_delete == OnDelete::Unset)
+        || matches!(table.fields.get(name), Some(Setter::UpdatedAt))
+}
+
+/// Refuses a definition whose cascades a replaced index could block, since that holds until its successor is ready.
+pub fn check_replaced(table: &TableSchema, indexes: &[FieldIndex]) -> Result<()> {
+    for index in indexes {
+        let Some(text) = definition::split(&index.field).1 else { continue };
+        let mut names = Condition::parse(text)?.paths().into_iter().map(|path| field::first_name(&path));
+        if let Some(name) = names.find(|name| is_changed_by_cascades(table, name)) {
+            return Err(BAD_SCHEMA.because(format!(
+                "tables.{}: the replaced index {} still tests {name}. Replace the index first, and change the field \
+                 once the new index is ready",
+                table.name, index.field
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses the first partial index of a database while some node could not parse it.

@@ -3,7 +3,7 @@
 use super::catalog::{DATABASE, INCARNATION, SCHEMA, check_open, defined, load, stored};
 use super::schema::{Schema, Source, TableSchema};
 use super::schema_syntax::bad;
-use super::{alteration, defaults, deletion, marks, misfits, review, user_tables};
+use super::{alteration, defaults, deletion, marks, misfits, partial_index, review, user_tables};
 use crate::api::inner::*;
 use crate::api::*;
 use crate::service::index::{FieldIndex, State, replacement};
@@ -131,6 +131,7 @@ fn align(tx: &mut Tx, old: Option<&TableSchema>, table: &TableSchema, is_upgrade
     let before = old.iter().flat_map(|old| &old.indexes);
     let before: Vec<_> = before.map(|(name, unique)| (table.declared.keys(name), *unique)).collect();
     replacement::reconcile(tx, &mut state.own.indexes, &before, &table.indexes, &mut state.head.indexes_made)?;
+    partial_index::check_replaced(table, &state.own.indexes)?;
     if let Some(outdated) = state.own.search_index().filter(|index| index.field != table.search) {
         state.own.drop_index(tx, outdated.number)?;
     }

@@ -138,7 +138,8 @@ impl<'a> Run<'a> {
         }
         constraints.check_record(tx, (&selector.table.name, &write.id), self.positions, budget)?;
         self.reply.ids.push(write.id.clone());
-        self.apply(tx, at, selector, &write, condition.as_ref()).map_err(|error| self.at_write(error, at))
+        let applied = self.apply(tx, at, selector, &write, condition.as_ref());
+        applied.map_err(|error| self.at_write(error, self.transaction.constraints.at.unwrap_or(at)))
     }
 
     /// Gives the write its final id, and returns its table and its condition.

@@ -160,7 +160,9 @@ impl<'a> Transaction<'a> {
                 Err(error) => is_too_large(error),
             };
         if !takes_steps {
-            return self.carry_out(tx, plan?);
+            let plan = plan?;
+            self.constraints.check_plan(tx, &plan, &mut self.budget)?;
+            return self.carry_out(tx, plan);
         }
         let user = self.user.as_ref().map_or("", |user| &user.id);
         self.cascade = Some(marks::begin_or_join(tx, self.schema, &table.name, &id, user)?);

@@ -92,6 +92,18 @@ fn the_rules_of_a_record_never_see_its_own_violation() {
     refused(transact(&s, Some("ann"), &writes), MISSING_REFERENCE, "writes[0]");
 }
 
+#[test]
+fn an_end_user_cannot_repair_a_duplicate_by_a_cascade_to_it() {
+    let mut table = seats();
+    table["references"] = json!({"order": "orders cascade"});
+    let s = with_tables(json!({"seats": table, "orders": {"rules": open()}}));
+    write(&s, [seat("a", 1), create("orders", "1", json!({"n": 1}))]);
+    let writes = [create("seats", "b", json!({"n": 1, "order": "1"})), delete("orders", "1")];
+    refused(transact(&s, Some("ann"), &writes), NOT_UNIQUE, "writes[0]: record b");
+    write(&s, writes);
+    transact(&s, Some("ann"), &[seat("b", 1), delete("seats", "a")]).unwrap();
+}
+
 fn partial(condition: &str) -> Value {
     json!({"indexes": [{"fields": ["e"], "unique": true, "where": condition}]})
 }
@@ -172,4 +184,20 @@ fn a_condition_that_an_index_cannot_keep_is_refused() {
     refused(set(json!({"indexes": [{"fields": ["e"], "where": "e > 0"}]})), BAD_SCHEMA, "needs unique");
     s.set_format(Format::V6);
     refused(set_schema(&s, json!({"tables": {"t": partial("e > 0")}})), UPGRADE_PENDING, "format 7");
+}
+
+#[test]
+fn a_reference_cannot_become_unset_while_a_replaced_index_tests_it() {
+    let s = Sandbox::new(service());
+    let set = |condition: &str, reference: &str| {
+        let mut table = partial(condition);
+        table["references"] = json!({"up": reference});
+        set_schema(&s, json!({"tables": {"t": table}}))
+    };
+    set("up == null", "t").unwrap();
+    write(&s, [create("t", "a", json!({"e": 1}))]);
+    refused(set("e > 0", "t unset"), BAD_SCHEMA, "still tests up");
+    set("e > 0", "t").unwrap();
+    settle(&s);
+    set("e > 0", "t unset").unwrap();
 }

@@ -167,10 +167,13 @@ impl Model {
             let (op, key) = self.select(user, write)?;
             self.check(|of, broken| *of == key && (user.is_some() || matches!(broken, Broken::Restriction(_))))?;
             let deleted = (returning && op == "delete").then(|| self.shown(user, &key)).transpose()?;
+            let before = self.clone();
             self.write(user, op, key.clone(), write)?;
             // The lookup reads `members`.
             let by_members = Broken::Restriction("members".into());
             self.check(|of, broken| user.is_some() && (of.0 == "members" || *broken == by_members))?;
+            // A cascade counts as a write to each record that it changes.
+            before.check(|of, _| user.is_some() && before.records.get(of) != self.records.get(of))?;
             written.push((key, deleted));
         }
         self.check(|_, _| true)?;
