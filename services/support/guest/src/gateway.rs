@@ -8,6 +8,7 @@ use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use sdk::fetch::{BAD_FETCH, Fetch, FetchOptions, Streamed};
 use sdk::screen::Sender;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::time::Duration;
@@ -109,6 +110,17 @@ impl GuestCall {
     /// Returns whether the call addresses `db`, `host.db` or `NAME.db`.
     pub(crate) fn is_to_db(&self) -> bool {
         self.service.rsplit('.').next().is_some_and(|service| service.eq_ignore_ascii_case(DB))
+    }
+
+    /// Returns whether the call is a transaction with an empty list of writes, which only checks what it has read.
+    pub(crate) fn only_checks(&self) -> bool {
+        #[derive(Deserialize)]
+        struct Transaction {
+            writes: Vec<IgnoredAny>,
+        }
+        self.is_to_db()
+            && self.endpoint.eq_ignore_ascii_case("Transact")
+            && serde_json::from_str::<Transaction>(&self.json).is_ok_and(|transaction| transaction.writes.is_empty())
     }
 }
 

@@ -11,6 +11,7 @@ use crate::http::{DEPTH_HEADER, HttpRequest, HttpResponse};
 use crate::journal::entry::{Digest, Entry, Observed, RequestKey, Source, Write, digest};
 use crate::reasons::{BAD_ENV, LIMIT_EXCEEDED};
 use crate::resources::gateway;
+use crate::returned::Returned;
 use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings};
 use crate::streams::{Reply, Streams, response_of};
 use crate::visit::Visitor;
@@ -21,7 +22,6 @@ use futures::{FutureExt, TryFutureExt};
 use sdk::fetch::{FetchOptions, Method, Streamed};
 use sdk::{Bytes, Cx, Error, Fetch, Format, Result, Time};
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -67,6 +67,7 @@ pub struct Counts {
     replayed: u32,
     /// When the first read of `db` that the journal has answered was really made.
     replayed_read: Option<Time>,
+    returned: Returned,
     /// The error of a call that can succeed once a migration has ended.
     pub held: Option<Error>,
     pub has_fetched: bool,
@@ -196,7 +197,7 @@ impl GuestHost<'_, '_> {
                 effects.lock().pass.observe(Observed { request, source, sent, pieces: vec![reply.clone()] });
             }
         };
-        if !writes || only_checks(&call) && effects.is_in_no_older_attempt(&write) {
+        if !writes || call.only_checks() && effects.is_in_no_older_attempt(&write) {
             self.counts().replayed += u32::from(recorded.is_some());
             if recorded.is_some() && call.is_to_db() {
                 self.counts().replayed_read.get_or_insert(sent);
@@ -234,6 +235,8 @@ impl GuestHost<'_, '_> {
         self.counts().replayed += u32::from(begun.is_repeated);
         let is_new = !begun.is_repeated || effects.lock().pass.was_held(request);
         let replayed_read = self.counts().replayed_read.filter(|_| is_new);
+        let received = if is_new { self.counts().returned.clone() } else { Returned::default() };
+        let expected = Returned::by(self.cx, effects, &call, &begun);
         let (running, has_reply) = oneshot::channel();
         let previous = self.counts().latest_write.replace(has_reply);
         Ok(Box::pin(async move {
@@ -257,7 +260,7 @@ impl GuestHost<'_, '_> {
                     let frees = found.is_some_and(|found| found.frees);
                     let reply = match is_read {
                         true => self.send(call).await,
-                        false => self.write(call, &begun.write, frees, replayed_read).await,
+                        false => self.write(call, &begun.write, frees, replayed_read, received).await,
                     };
                     if reply.is_err() || !repeats_reply || effects.lock().pass.has_reply(request) {
                         observe(if is_read { Source::Read } else { Source::Write }, &reply);
@@ -267,6 +270,7 @@ impl GuestHost<'_, '_> {
             };
             let reply =
                 reply.map_err(|error| if error.is(&ID_REUSED) { effects.conflict(&begun.write) } else { error });
+            self.counts().returned.add(expected, &reply);
             if is_read {
                 effects.lock().pass.end_read(begun, request);
             } else if let Err(error) = &reply {
@@ -301,6 +305,7 @@ impl GuestHost<'_, '_> {
         write: &Write,
         frees: bool,
         replayed_read: Option<Time>,
+        received: Returned,
     ) -> Result<StreamReply> {
         if !self.effects.store_before_write(frees).await? {
             return self.effects.stop(Stop::Overtaken).await;
@@ -312,6 +317,7 @@ impl GuestHost<'_, '_> {
         if may_have_moved && gateway(self.cx)?.ran_on_another_entity(call.clone()).await? {
             return Err(self.effects.conflict(write));
         }
+        received.check(self.cx, &call).await?;
         outdated::check_replay(self.cx, &call, replayed_read).await?;
         self.send(call).await
     }
@@ -485,15 +491,4 @@ fn increment(count: &mut u32) -> u32 {
 
 fn whole(response: HttpResponse) -> StreamReply {
     StreamReply { response, ..StreamReply::default() }
-}
-
-/// Returns whether the call is a transaction with an empty list of writes, which only checks what it has read.
-fn only_checks(call: &GuestCall) -> bool {
-    #[derive(Deserialize)]
-    struct Transaction {
-        writes: Vec<IgnoredAny>,
-    }
-    call.is_to_db()
-        && call.endpoint.eq_ignore_ascii_case("Transact")
-        && serde_json::from_str::<Transaction>(&call.json).is_ok_and(|transaction| transaction.writes.is_empty())
 }

@@ -38,6 +38,7 @@ pub mod reasons;
 mod released_text;
 pub mod replies;
 mod resources;
+mod returned;
 pub mod run;
 mod secrets;
 pub mod settings;

@@ -17,7 +17,7 @@ const GRACE: Duration = Duration::from_secs(2);
 /// The reason with which `db` refuses a write to a table that it holds.
 pub const MIGRATING: Reason = Reason::unavailable("migrating");
 /// The reason with which `db` refuses a write of a release that is older than a conversion of its table.
-const OUTDATED_RELEASE: Reason = Reason::conflict("outdated_release");
+pub const OUTDATED_RELEASE: Reason = Reason::conflict("outdated_release");
 const WRITES: [&str; 6] = ["Create", "Update", "Batch", "Transact", "Import", "DeleteWhere"];
 
 /// Returns whether `db` has left a write undone because of a migration.
@@ -34,36 +34,15 @@ pub async fn check(cx: &Cx, call: &GuestCall, began: Time) -> Result<()> {
 /// The attempt's next pass then reads the converted records.
 pub async fn check_replay(cx: &Cx, call: &GuestCall, read: Option<Time>) -> Result<()> {
     let Some(read) = read else { return Ok(()) };
-    // `db` reports 0 for a table that has never been migrated.
-    Box::pin(check_since(cx, call, read, Duration::from_millis(1))).await
+    Box::pin(check_since(cx, call, read, Duration::ZERO)).await
 }
 
 async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) -> Result<()> {
-    let age = || began.until(cx.node_context().now());
-    let writes = call.is_to_db() && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint));
-    if !writes || age() < grace || !cx.is_active(sdk::Format::V6) {
+    if !writes_records(call) || began.until(cx.node_context().now()) < grace || !cx.is_active(sdk::Format::V6) {
         return Ok(());
     }
-    let scopes = match call.service.contains('.') {
-        true => [call.scopes.clone(), vec![MIGRATION_CHECK.to_string()]].concat(),
-        false => vec![format!("{DB}:ReadConversion")],
-    };
     for table in tables(&serde_json::from_str(&call.json).unwrap_or_default()) {
-        let question = GuestCall {
-            scopes: scopes.clone(),
-            endpoint: "ReadConversion".into(),
-            json: json!({ "table": table }).to_string(),
-            request_id: String::new(),
-            ..call.clone()
-        };
-        let reply: Value = match gateway(cx)?.call(question).await {
-            Ok(reply) => serde_json::from_str(&reply).unwrap_or_default(),
-            // The write itself reports that its table is invalid or missing, or that it lacks a grant.
-            Err(error) if matches!(error.code, 400 | 404) || error.is(&NOT_GRANTED) => continue,
-            Err(error) => return Err(error),
-        };
-        let ago = reply["switched_ms_ago"].as_str().and_then(|ms| ms.parse().ok()).unwrap_or(0);
-        if (grace..age()).contains(&Duration::from_millis(ago)) {
+        if is_migrated(cx, call, &table, began, grace).await? {
             let detail = format!("table {table} has been migrated since this code began to run");
             return Err(MIGRATING.because(detail).with_outcome(Outcome::NotRun));
         }
@@ -71,8 +50,36 @@ async fn check_since(cx: &Cx, call: &GuestCall, began: Time, grace: Duration) ->
     Ok(())
 }
 
+pub fn writes_records(call: &GuestCall) -> bool {
+    call.is_to_db() && WRITES.iter().any(|it| it.eq_ignore_ascii_case(&call.endpoint))
+}
+
+/// Returns whether a table of the call was switched after `since`, and at least `grace` ago.
+pub async fn is_migrated(cx: &Cx, call: &GuestCall, table: &str, since: Time, grace: Duration) -> Result<bool> {
+    let scopes = match call.service.contains('.') {
+        true => [call.scopes.clone(), vec![MIGRATION_CHECK.to_string()]].concat(),
+        false => vec![format!("{DB}:ReadConversion")],
+    };
+    let question = GuestCall {
+        scopes,
+        endpoint: "ReadConversion".into(),
+        json: json!({ "table": table }).to_string(),
+        request_id: String::new(),
+        ..call.clone()
+    };
+    let reply: Value = match gateway(cx)?.call(question).await {
+        Ok(reply) => serde_json::from_str(&reply).unwrap_or_default(),
+        // The write itself reports that its table is invalid or missing, or that it lacks a grant.
+        Err(error) if matches!(error.code, 400 | 404) || error.is(&NOT_GRANTED) => return Ok(false),
+        Err(error) => return Err(error),
+    };
+    // `db` reports 0 for a table that has never been migrated.
+    let ago = reply["switched_ms_ago"].as_str().and_then(|ms| ms.parse().ok()).unwrap_or(0);
+    Ok(ago > 0 && (grace..since.until(cx.node_context().now())).contains(&Duration::from_millis(ago)))
+}
+
 /// Returns the tables of databases that a request writes to.
-fn tables(request: &Value) -> BTreeSet<String> {
+pub fn tables(request: &Value) -> BTreeSet<String> {
     let parts = request["writes"].as_array().into_iter().flatten().chain([request]);
     let full_name = |table: &str| match table.contains('/') {
         true => Some(table.to_string()),

@@ -385,3 +385,36 @@ async fn a_table_that_waits_for_a_long_script_of_its_push_is_not_reported_as_int
     assert_has(&set_price(&project, "1", 1).await?.to_string(), &["shop/1-cents is changing it"]);
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_retry_cannot_save_a_record_that_was_returned_before_a_migration() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "returned").await?;
+    project
+        .write("commons.toml", format!("edition = 2027\n{FILE}[functions.double]\nfile = 'f.js'\nscopes = ['db']"))?;
+    let code = "export default async ({ body: { table } }) => {
+        const { id, record } = await commons.call('db', 'Create', { table, record: { price: 1 }, returning: true });
+        const { count } = await commons.call('db', 'Count', { table: 'shop/items', query: 'price == 100' });
+        if (!count) throw new Error('too early');
+        return commons.call('db', 'Update', { table, id, record: { price: record.price * 2 } });
+    }";
+    project.write("f.js", code)?;
+    project.done("push")?;
+    let token = project.http.token.clone().unwrap_or_default();
+    let client = client::Client::builder().node(&project.node).token(token).connect().await?;
+    let call = async |table: &str| {
+        let request = json!({"name": "double", "request": {"table": format!("shop/{table}")}});
+        client.with_request_id(format!("double-{table}")).call_json("function", "Call", &request).await
+    };
+    for table in ["items", "parts"] {
+        assert!(call(table).await.is_err_and(|error| error.to_string().contains("too early")));
+    }
+    project.write("migrations/1-cents.js", conversion("", "record.price *= 100"))?;
+    project.done("push")?;
+    call("parts").await?;
+    for _ in 0..2 {
+        assert!(call("items").await.is_err_and(|error| error.to_string().contains("no retry can write")));
+    }
+    assert_eq!(sum(&project).await?, Some(100.0));
+    node.check_no_panic()
+}

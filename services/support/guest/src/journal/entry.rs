@@ -44,11 +44,13 @@ pub enum Entry {
     Wrote(Changed),
     /// A restore has undone some of a successful attempt's writes. It takes the place of the response.
     PartlyUndone,
-    /// The guest's label, from which the request ids of the writes are derived. This variant and the next exist since
-    /// format 7.
+    /// The guest's label, from which the request ids of the writes are derived. This variant and the following ones
+    /// exist since format 7.
     Label(String),
     /// Two digests of a fetch: one with the names of its secrets, and the one with their values that its reply has.
     Secrets { by_name: Digest, by_value: Digest },
+    /// When the write with this [`Write::body`], which asks `db` for its records, was first sent.
+    Returning(Digest, Time),
 }
 
 /// What an attempt has changed, as far as the restore of one table or database needs to know.

@@ -166,6 +166,7 @@ impl Pass {
             next.fetched.retain(|_, reply| avoids_unsafe_fetches && reply.source == Source::UnsafeFetch);
             next.entries.retain(|entry| match entry {
                 Entry::Tape(_) => mode == Mode::Reread,
+                Entry::Returning(..) => true,
                 _ => matches!(entry, Entry::Caller(_) | Entry::Renewed(..) | Entry::Inherited | Entry::Secrets { .. }),
             });
             next.observed_bytes = next.entries.iter().map(Entry::observed_bytes).sum();
@@ -445,6 +446,8 @@ impl Pass {
             Entry::Reply(reply) => dropped.iter().all(|refused| refused.request != reply.request),
             _ => true,
         });
+        let bodies = Vec::from_iter(kept.iter().filter_map(Entry::write).map(|write| write.body));
+        kept.retain(|entry| !matches!(entry, Entry::Returning(body, _) if !bodies.contains(body)));
         let rest = kept.split_off(kept.iter().rposition(|entry| entry.write().is_some()).map_or(0, |last| last + 1));
         kept.extend(rest.into_iter().filter(|entry| !entry.is_observation()));
         let renewed = dropped.iter().filter(|refused| refused.is_stored);
