@@ -146,7 +146,9 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
     match verb {
         Verb::Deploy(asked) => {
             let (request, spinner) = (asked.request()?, Spinner::start("deploying"));
-            let reply = ask("Deploy", request).await?;
+            let client = connect().await?;
+            crate::edition::check_cluster(&client, request.get("edition")).await?;
+            let reply = client.call_json("actor", "Deploy", &request).await?;
             drop(spinner);
             output::show(format, &reply, |reply| items(&reply["classes"]).map(summary).collect::<Vec<_>>().join("\n"))
         }

@@ -1,7 +1,9 @@
 //! The option `--edition` of the commands that deploy code.
 
+use crate::failure::Failure;
 use clap::Args;
-use serde_json::Value;
+use client::Client;
+use serde_json::{Value, json};
 use wire::Edition;
 
 #[derive(Args, Default)]
@@ -22,4 +24,18 @@ impl EditionOption {
         }
         request
     }
+}
+
+/// Refuses the `edition` of a deployment unless every node knows it, because an older node would ignore it.
+pub async fn check_cluster(client: &Client, edition: Option<&Value>) -> Result<(), Failure> {
+    let Some(year) = edition.and_then(Value::as_i64).filter(|year| *year > i64::from(Edition::default().year())) else {
+        return Ok(());
+    };
+    let identity = client.call_json("account", "Whoami", &json!({})).await?;
+    if identity["newest_edition"].as_i64().is_some_and(|newest| year <= newest) {
+        return Ok(());
+    }
+    Err(Failure::Run(format!(
+        "this cluster does not support edition {year} yet, so nothing was deployed. Upgrade every node, or leave out --edition"
+    )))
 }

@@ -78,6 +78,7 @@ impl Prepared {
 
     /// Returns the app once it is running.
     async fn deploy(mut self, client: &Client) -> Result<Value, Failure> {
+        crate::edition::check_cluster(client, self.request.get("edition")).await?;
         let name = text(&self.request, "name");
         if let Some(archive) = &self.archive {
             let upload = sdk::hex(&rand::random::<[u8; 16]>());

@@ -165,6 +165,7 @@ impl Prepared {
 
     /// Returns the function once it has compiled.
     async fn deploy(mut self, client: &Client) -> Result<Value, Failure> {
+        crate::edition::check_cluster(client, self.request.get("edition")).await?;
         let name = self.request["name"].clone();
         if let Some(code) = &self.upload {
             let upload = sdk::hex(&rand::random::<[u8; 16]>());

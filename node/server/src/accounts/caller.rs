@@ -8,13 +8,13 @@ use super::quota::{Share, charged_as};
 use super::refusals::{unauthorized, unverified};
 use super::tenant::{Snapshot, Tenant};
 use super::trust::{LOOKUP_TIMEOUT, TRUSTED, TRUSTED_STALE};
-use super::{pause, scope};
+use super::{lock, pause, scope};
 use actors::call::Call;
 use sdk::EndUser;
 use sdk::screen::Sender;
 use std::borrow::Cow;
 use std::net::IpAddr;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, Mutex};
 use std::time::Instant;
 use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind};
@@ -24,7 +24,10 @@ pub(super) const ROOT: &str = "root";
 
 /// An authenticated caller. It is cheap to clone.
 #[derive(Clone)]
-pub struct Caller(pub(super) Proof, Option<IpAddr>, Route, Option<Arc<Sender>>);
+pub struct Caller(pub(super) Proof, Option<IpAddr>, Route, Option<Arc<Sender>>, Option<EarlyShare>);
+
+/// The share that [`Caller::admit_early`] has taken for the caller's next call.
+type EarlyShare = Arc<Mutex<Option<Share>>>;
 
 #[derive(Clone)]
 pub(super) enum Proof {
@@ -67,21 +70,21 @@ pub(super) struct Guest {
 
 impl Caller {
     pub(super) fn new(proof: Proof) -> Caller {
-        Caller(proof, None, Route::default(), None)
+        Caller(proof, None, Route::default(), None, None)
     }
 
     pub(crate) fn with_address(self, address: Option<IpAddr>) -> Caller {
-        Caller(self.0, address, self.2, self.3)
+        Caller(self.0, address, self.2, self.3, self.4)
     }
 
     /// Returns the same caller, with the same quotas, for a call that takes `route`.
     pub fn with_route(self, route: Route) -> Caller {
-        Caller(self.0, self.1, route, self.3)
+        Caller(self.0, self.1, route, self.3, self.4)
     }
 
     /// Returns the same caller, for a call that a page or code of this edition and release makes.
     pub(crate) fn with_sender(self, sender: Sender) -> Caller {
-        Caller(self.0, self.1, self.2, (sender != Sender::default()).then(|| Arc::new(sender)))
+        Caller(self.0, self.1, self.2, (sender != Sender::default()).then(|| Arc::new(sender)), self.4)
     }
 
     pub(crate) fn sender(&self) -> &Sender {
@@ -224,6 +227,25 @@ impl Caller {
     /// separate function serves end users.
     pub(crate) async fn admit(&self, call: &Call, runs_as: Kind) -> Result<Option<Share>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
+        let early = self.4.as_ref().and_then(|early| lock(early).take());
+        let mut share = match early {
+            Some(share) => share,
+            None => self.take_share(tenant, call).await?,
+        };
+        share.take_turn(runs_as, call.deadline).await;
+        // Check the token again, because the call may have waited a long time for admission.
+        self.check(&tenant.latest()).map(|()| Some(share))
+    }
+
+    /// Applies the quotas to a call that causes work before its body is encoded. [`Caller::admit`] does not count it again.
+    pub(crate) async fn admit_early(&mut self, call: &Call) -> Result<(), Error> {
+        let Some(tenant) = self.tenant() else { return Ok(()) };
+        let share = self.take_share(tenant, call).await?;
+        self.4 = Some(Arc::new(Mutex::new(Some(share))));
+        Ok(())
+    }
+
+    async fn take_share(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Share, Error> {
         let mut open = None;
         if let Proof::EndUser { user, .. } = &self.0 {
             open = Some(user.limits.admit(&tenant.name, (&user.user().id, self.1), &call.endpoint, Instant::now())?);
@@ -246,9 +268,7 @@ impl Caller {
         let account = lifted.as_deref().unwrap_or(&snapshot.account);
         let mut share = Share::take(tenant, quotas, account, &endpoint, call.deadline).await?;
         share.of_end_user = open;
-        share.take_turn(runs_as, call.deadline).await;
-        // Check the token again, because the call may have waited a long time for admission.
-        self.check(&tenant.latest()).map(|()| Some(share))
+        Ok(share)
     }
 
     /// Checks that the caller is still authenticated, and returns when the next check is due. `None` means never.

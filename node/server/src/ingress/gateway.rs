@@ -219,7 +219,7 @@ async fn enter(
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
     let deadline = Instant::now() + time_for(Some(call.time));
     let (caller, operation) = authorize(ingress, &call).await?;
-    let caller = caller.with_sender(sender);
+    let mut caller = caller.with_sender(sender);
     let found = operation.released();
     if (found.endpoint.kind == Kind::Stream) != is_stream {
         let why = match is_stream {
@@ -235,7 +235,7 @@ async fn enter(
         None => {
             let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
             let mut operation = operation.clone();
-            empty = ingress.screening(&caller, deadline, false).choose(&mut operation, &request).await?;
+            empty = ingress.apply_edition(&mut caller, &mut operation, &request, deadline, false).await?;
             operation.restrict_integers(&mut request, active);
             *ignored = operation.unknown_fields(&request, caller.strictness())?;
             ignored.extend(empty.labelled());

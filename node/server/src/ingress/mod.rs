@@ -210,7 +210,7 @@ impl IngressState {
             if let Some((screen, recent)) = screen {
                 let screening =
                     Screening { recent: Some(&recent), ..Screening::of(&*dispatcher, &caller, active, deadline) };
-                (screen.admit)(&screening, caller.sender(), &call.endpoint, &call.body).await.map_err(at_endpoint)?;
+                Box::pin(screening.admit(screen, &caller, &call)).await.map_err(at_endpoint)?;
             }
             if let Some(detail) = system::audit_detail(&call, &restore_steps).map_err(at_endpoint)? {
                 interceptor::record(&dispatcher, &caller, active, &call, &detail);

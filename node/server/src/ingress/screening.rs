@@ -5,13 +5,17 @@ use super::{IngressState, Operation, ResolvedEndpoint, never_empty};
 use crate::accounts::installations::Route;
 use crate::accounts::{self, Caller};
 use actors::call::{Answer, Call, Dispatch};
+use actors::call_id::CallId;
+use actors::system::outcome::{OutcomeRequest, OutcomeResponse};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use sdk::screen::{Ingress, Sender};
+use sdk::screen::{Ingress, Screen, Sender};
 use serde_json::Value;
 use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use wire::endpoint::property::Property;
+use wire::endpoint::{decode, encode};
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Format, Outcome};
 
@@ -60,16 +64,37 @@ impl<'a> Screening<'a> {
         Ok(EmptyFields::default())
     }
 
-    async fn send(&self, endpoint: Endpoint, body: Bytes) -> Result<Bytes, Error> {
-        let call = Call {
+    /// Applies [`Screen::admit`]. A write that succeeded before its release became outdated passes, so that its retry
+    /// gets the first reply (P5).
+    pub async fn admit(&self, screen: &Screen, caller: &Caller, call: &Call) -> Result<(), Error> {
+        let Err(refusal) = (screen.admit)(self, self.sender, &call.endpoint, &call.body).await else { return Ok(()) };
+        let may_be_outdated = matches!(refusal.code, 409 | 503) && !call.endpoint.has(Property::ChangesDefinitions);
+        if may_be_outdated && self.has_succeeded(caller, call).await? { Ok(()) } else { Err(refusal) }
+    }
+
+    async fn has_succeeded(&self, caller: &Caller, call: &Call) -> Result<bool, Error> {
+        let RequestId::Caller(text) = &call.request_id else { return Ok(false) };
+        let of_user = caller.is_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
+        let id = of_user.flatten().unwrap_or_else(|| CallId::parse(text)).key().into();
+        let request = OutcomeRequest { id, service: call.endpoint.service.into(), fence: false };
+        let reply = self.send(Endpoint::of::<OutcomeRequest>(), encode(&request)?.into()).await?;
+        Ok(decode::<OutcomeResponse>(&reply)?.calls.iter().any(|done| done.error.0.is_null()))
+    }
+
+    fn call(&self, endpoint: Endpoint, body: Bytes) -> Call {
+        Call {
             account: self.account.clone(),
-            endpoint: accounts::callable(endpoint),
+            endpoint,
             request_id: RequestId::None,
             deadline: self.deadline,
             trace: Default::default(),
             body,
             stale_ok: self.stale_ok,
-        };
+        }
+    }
+
+    async fn send(&self, endpoint: Endpoint, body: Bytes) -> Result<Bytes, Error> {
+        let call = self.call(accounts::callable(endpoint), body);
         let as_own = |error: Error| Error { id: String::new(), outcome: Outcome::NotRun, ..error };
         match self.dispatcher.call(call).await.map_err(as_own)? {
             Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
@@ -105,8 +130,28 @@ impl Ingress for Screening<'_> {
 }
 
 impl IngressState {
-    pub(super) fn screening<'a>(&'a self, caller: &'a Caller, deadline: Instant, stale_ok: bool) -> Screening<'a> {
-        Screening { stale_ok, ..Screening::of(&*self.dispatch, caller, self.status.active_format(), deadline) }
+    /// Works like [`Screening::choose`], but applies the caller's quotas before it looks up an edition.
+    pub(super) async fn apply_edition(
+        &self,
+        caller: &mut Caller,
+        operation: &mut Arc<Operation>,
+        request: &Value,
+        deadline: Instant,
+        stale_ok: bool,
+    ) -> Result<EmptyFields, Error> {
+        if operation.screen_for(request).is_none() {
+            return EmptyFields::declared(operation, request, caller.sender());
+        }
+        // Few calls come here, so the others do not carry this large future.
+        Box::pin(async move {
+            let active = self.status.active_format();
+            let screening = Screening { stale_ok, ..Screening::of(&*self.dispatch, caller, active, deadline) };
+            let call = screening.call(operation.released().endpoint.clone(), Bytes::new());
+            caller.admit_early(&call).await?;
+            let screening = Screening { stale_ok, ..Screening::of(&*self.dispatch, caller, active, deadline) };
+            screening.choose(operation, request).await
+        })
+        .await
     }
 }
 
@@ -116,7 +161,7 @@ pub struct EmptyFields(pub Vec<String>);
 
 impl EmptyFields {
     /// Checks a request that needs no screen for the fields that its endpoint declares as [never empty](never_empty).
-    pub(super) fn declared(operation: &Operation, request: &Value, sender: &Sender) -> Result<EmptyFields, Error> {
+    fn declared(operation: &Operation, request: &Value, sender: &Sender) -> Result<EmptyFields, Error> {
         operation
             .versions()
             .map_or(Ok(vec![]), |versions| never_empty::check(versions, request, sender))

@@ -178,3 +178,60 @@ async fn an_empty_value_that_widens_a_call_is_reported_or_under_the_edition_refu
     }
     node.check_no_panic()
 }
+
+/// Returns a page that may create records in `new/t`.
+async fn open_page(http: &Http) -> Result<Http> {
+    let tables = json!({"t": {"rules": {"read": "true", "create": "true"}}});
+    must(http, "db/SetSchema", json!({"database": "new", "edition": 2027, "tables": tables})).await?;
+    let created = http.call_account("CreatePublishableToken", json!({"account": "local", "scopes": ["db"]})).await?;
+    Ok(Http::new(http.at, created["secret"].as_str().map(String::from)))
+}
+
+#[tokio::test]
+async fn a_write_that_succeeded_before_a_conversion_keeps_its_reply() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups=2").start().await?;
+    let http = node.caller();
+    let page = open_page(&http).await?;
+    let create = async |caller: &Http, id: &str| {
+        let headers = [("Commons-Edition", "2027"), ("Commons-Release", "shop%2F1"), ("Idempotency-Key", id)];
+        caller.send("POST", "/v1/db/Create", &headers, br#"{"table":"new/t","record":{"n":1}}"#).await
+    };
+    let (of_owner, of_page) = (create(&http, "owner").await?.done()?, create(&page, "page").await?.done()?);
+    admit(&http, "shop/2").await?;
+    // tidy: sleep because a node relies on the admitted releases for one second
+    tokio::time::sleep(std::time::Duration::from_millis(1100)).await;
+    assert_eq!(create(&http, "owner").await?.done()?, of_owner);
+    assert_eq!(create(&page, "page").await?.done()?, of_page);
+    assert_eq!(create(&page, "owner").await?.json()?["reason"], "outdated_release");
+    assert_eq!(create(&http, "page").await?.json()?["reason"], "outdated_release");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_call_that_looks_up_an_edition_counts_once_against_the_rate_limit() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups=2").start().await?;
+    let http = node.caller();
+    let page = open_page(&http).await?;
+    must(&http, "_/SetSetting", json!({"key": "end_users.calls_per_second", "value": "1"})).await?;
+    for (field, code) in [("colour", 429), ("returning", 200)] {
+        let request = json!({"table": "new/t", "record": {"n": 1}, field: true});
+        let has_code = || async { Ok((page.call("/v1/db/Create", &request).await?.code == code).then_some(())) };
+        wait::until("the expected status", TIMEOUT, has_code).await?;
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn deploy_commands_ask_whether_the_cluster_knows_the_edition() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups=2").env("COMMONS_FORMATS", "2-6").start().await?;
+    let (address, token) = (node.listen().to_string(), node.token().unwrap_or_default());
+    let folder = tests::place::TempDir::new()?;
+    std::fs::write(folder.path().join("relay.js"), RELAY)?;
+    std::fs::write(folder.path().join("index.html"), "Hello")?;
+    for (kind, source) in [("function", "relay.js"), ("actor", "relay.js"), ("workflow", "relay.js"), ("app", ".")] {
+        let args = ["--node", &address, "--token", &token, kind, "deploy", source, "--edition", "2027"];
+        let output = cli::commons_at(folder.path(), args)?;
+        assert!(output.err.contains("does not support edition 2027 yet"), "{output:?}");
+    }
+    node.check_no_panic()
+}

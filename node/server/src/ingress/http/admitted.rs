@@ -146,11 +146,8 @@ impl Admitted {
     /// Lets the edition of the addressed data decide how the request is read. Call it before [`Admitted::check_fields`].
     pub async fn apply_edition(&mut self, ingress: &IngressState, parsed: &ParsedBody) -> Result<EmptyFields, Error> {
         let Some(request) = as_sent(&self.query, parsed) else { return Ok(EmptyFields::default()) };
-        if self.operation.screen_for(&request).is_none() {
-            return EmptyFields::declared(&self.operation, &request, self.caller.sender());
-        }
-        let screening = ingress.screening(&self.caller, Instant::now() + self.time, self.stale_ok);
-        screening.choose(&mut self.operation, &request).await
+        let deadline = Instant::now() + self.time;
+        ingress.apply_edition(&mut self.caller, &mut self.operation, &request, deadline, self.stale_ok).await
     }
 
     /// Checks the query and the body together for unknown fields, and returns those that are ignored instead of

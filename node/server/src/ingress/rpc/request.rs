@@ -28,7 +28,7 @@ pub enum Prepared {
 pub async fn resolve(
     ingress: &IngressState,
     arrived: &mut Arrived,
-    caller: Caller,
+    mut caller: Caller,
     unscreened: Option<Arc<Operation>>,
 ) -> Result<(Caller, Arc<Operation>), Error> {
     let call = &arrived.call;
@@ -37,7 +37,7 @@ pub async fn resolve(
         return ingress.resolve(&caller, address.expect("the name is not a built-in one")).await;
     };
     let request = json::body(&text.0)?;
-    ingress.screening(&caller, arrived.deadline, call.stale_ok).choose(&mut operation, &request).await?;
+    ingress.apply_edition(&mut caller, &mut operation, &request, arrived.deadline, call.stale_ok).await?;
     arrived.is_screened = true;
     Ok((caller, operation))
 }

@@ -49,10 +49,12 @@ fn policy(year: i32) -> Policy {
 }
 
 async fn is_exact(ingress: &dyn Ingress, endpoint: &Endpoint, request: &Value) -> Result<bool> {
-    let database = match endpoint.key == "database" || endpoint.has(Property::Subject("database")) {
-        true => request["database"].as_str(),
+    let of_table = match endpoint.key == "database" || endpoint.has(Property::Subject("database")) {
+        true => None,
         false => request["table"].as_str().and_then(|table| Some(table.split_once('/')?.0)),
     };
+    // If an unknown field `database` were ignored, the call would go to a standalone table instead.
+    let database = of_table.or(request["database"].as_str());
     let given = match &request["edition"] {
         _ if endpoint.name != SetSchemaRequest::ENDPOINT => None,
         Value::String(text) => text.parse::<Edition>().ok(),
