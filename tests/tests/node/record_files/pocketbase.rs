@@ -40,8 +40,9 @@ async fn both_forms_of_the_file_bring_types_relations_and_passwords() -> Result<
     for is_old in [false, true] {
         let site = Site::start().await?;
         site.sqlite(&file(is_old))?;
-        site.call("user/Import", json!({"users": [{"id": "other", "email": "kim@example.com"}]})).await?;
-        mentions(&site.run("db import d data.db", 2)?, &["another user with the address"]);
+        site.call("user/Import", json!({"users": [{"id": "other", "username": "other", "email": "kim@example.com"}]}))
+            .await?;
+        mentions(&site.run("db import d data.db", 2)?, &["another user with the email"]);
         site.call("user/Update", json!({"id": "other", "email": "other@example.com"})).await?;
 
         let output = site.run("db import d data.db", 0)?;

@@ -33,19 +33,22 @@ pub struct Loader<'a> {
 }
 
 impl Loader<'_> {
-    /// Fails if the account has one of the file's addresses under another id.
-    pub async fn check_addresses(&self) -> Result<(), Failure> {
-        for user in self.plan.users.iter().filter(|user| user["email"] != "") {
-            let found = match self.client.call_json("user", "Read", &json!({ "email": user["email"] })).await {
-                Err(client::Error::Answered(error)) if error.code == 404 => continue,
-                found => found?,
-            };
-            if found["account"]["id"] != user["id"] {
-                return Err(Failure::Usage(format!(
-                    "the account has another user with the address {}. Delete that user, or change the address. \
-                     Nothing was written",
-                    user["email"]
-                )));
+    /// Fails if another user of the account has the id, the address or the username of one of the file's users.
+    pub async fn check_users(&self) -> Result<(), Failure> {
+        for user in &self.plan.users {
+            for field in ["id", "email", "username"].into_iter().filter(|field| user[field] != "") {
+                let found = match self.client.call_json("user", "Read", &json!({ field: user[field] })).await {
+                    Err(client::Error::Answered(error)) if error.code == 404 => continue,
+                    found => found?["account"].take(),
+                };
+                let address = |user: &Value| text(user, "email").to_lowercase();
+                if found["id"] != user["id"] || address(&found) != address(user) {
+                    return Err(Failure::Usage(format!(
+                        "the account has another user with the {field} {}. Delete or change one of the two. Nothing \
+                         was written",
+                        user[field]
+                    )));
+                }
             }
         }
         Ok(())

@@ -61,7 +61,7 @@ pub async fn run(client: &Client, asked: Import, format: Format) -> Result<(), F
     };
     // After the first run, an imported user may have left and signed up again.
     if tables.iter().all(|table| !target.has_records(&table.name)) {
-        loader.check_addresses().await?;
+        loader.check_users().await?;
     }
     explain(&plan.catalog, project.edition);
     let mut outcome = Outcome::default();
