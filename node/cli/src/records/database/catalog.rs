@@ -74,7 +74,7 @@ fn column(described: &Value, omissions: &mut Vec<String>) -> Column {
         "JSON" | "JSONB" => (None, vec![Reading::Json]),
         _ if has(&["DATETIME", "TIMESTAMP"]) => (None, vec![Reading::Time]),
         _ if has(&["INT"]) => (Some("integer"), vec![]),
-        _ if has(&["CHAR", "CLOB", "TEXT", "BLOB"]) => (Some("string"), vec![]),
+        _ if has(&["CHAR", "CLOB", "TEXT", "BLOB", "ENUM"]) => (Some("string"), vec![]),
         _ if has(&["REAL", "FLOA", "DOUB", "NUM", "DEC", "MONEY"]) => (Some("number"), vec![]),
         _ => (None, vec![]),
     };
