@@ -2,6 +2,7 @@
 //!
 //! RocksDB uses `F_FULLFSYNC` only if it was compiled with a flag from `.cargo/config.toml`, which `cargo install`
 //! ignores. The program therefore defines `fsync` itself, and the linker binds the static library to this definition.
+//! That binding has not been verified on a Mac, so a node that was built without the flag still warns.
 #![allow(unsafe_code)]
 
 use std::ffi::c_int;

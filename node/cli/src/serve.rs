@@ -16,6 +16,13 @@ use node_server::start::{Config, Mode, Options, SHUTDOWN_DELAY, run_with};
 use std::collections::BTreeSet;
 use std::path::Path;
 
+/// The flags with which RocksDB is compiled on macOS. `cargo install` ignores those in `.cargo/config.toml`.
+const CXXFLAGS: [Option<&str>; 3] = [
+    option_env!("CXXFLAGS"),
+    option_env!("CXXFLAGS_aarch64_apple_darwin"),
+    option_env!("CXXFLAGS_x86_64_apple_darwin"),
+];
+
 /// Runs a node until it receives a shutdown signal.
 pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
     logs::start(start.log_format, Some(start.observe.logs.clone()));
@@ -27,6 +34,9 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
             user,
             "this node runs as root, so the user who owns its data directory cannot open its new files"
         );
+    }
+    if cfg!(target_os = "macos") && !CXXFLAGS.iter().flatten().any(|flags| flags.contains("HAVE_FULLFSYNC")) {
+        tracing::warn!("this binary was built without CXXFLAGS=-DHAVE_FULLFSYNC, so a power cut may lose writes");
     }
     runtime()?.block_on(async {
         let (stopper, stop) =
