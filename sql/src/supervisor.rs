@@ -20,8 +20,10 @@ use wire::error::reasons::OVERLOADED;
 
 /// The most memory that one query gets, however large the node's budget is.
 const QUERY_BYTES_MAX: u64 = 1 << 30;
-/// How many queries the smallest node runs at once. One account may use half of a node's turns.
-const QUERIES_MIN: u64 = 2;
+/// How many queries one account may run at once on a node.
+const ACCOUNT_QUERIES_MAX: usize = 2;
+/// How many queries the smallest node runs at once. One account cannot take all its turns.
+const QUERIES_MIN: u64 = ACCOUNT_QUERIES_MAX as u64 + 1;
 const QUERIES_MAX: u64 = 4;
 
 #[derive(Default)]
@@ -32,20 +34,14 @@ pub struct Supervisor {
 
 struct Limits {
     query_bytes: u64,
-    account_queries: usize,
     turns: Arc<Semaphore>,
 }
 
 impl Limits {
-    /// Divides up to half of a node's memory budget among its queries.
+    /// Gives each query up to a quarter of the budget, and adds a turn if all queries then fit into half of it.
     fn of(budget_bytes: u64) -> Limits {
-        let share = budget_bytes / 2;
-        let queries = (share / QUERY_BYTES_MAX).clamp(QUERIES_MIN, QUERIES_MAX);
-        Limits {
-            query_bytes: QUERY_BYTES_MAX.min(share / queries),
-            account_queries: queries as usize / 2,
-            turns: Arc::new(Semaphore::new(queries as usize)),
-        }
+        let queries = (budget_bytes / 2 / QUERY_BYTES_MAX).clamp(QUERIES_MIN, QUERIES_MAX);
+        Limits { query_bytes: QUERY_BYTES_MAX.min(budget_bytes / 4), turns: Arc::new(Semaphore::new(queries as usize)) }
     }
 }
 
@@ -59,7 +55,7 @@ impl Supervisor {
         accounts.retain(|_, turns| Arc::strong_count(turns) > 1);
         accounts
             .entry(wire::installation::host(&account).into())
-            .or_insert_with(|| Arc::new(Semaphore::new(self.limits().account_queries)))
+            .or_insert_with(|| Arc::new(Semaphore::new(ACCOUNT_QUERIES_MAX)))
             .clone()
     }
 

@@ -7,7 +7,7 @@
 
 use super::columns::Layout;
 use super::failure::Result;
-use super::times::{INSTANT, STAMP, STRICT};
+use super::times::{COMPUTED_STAMP, INSTANT, STAMP, STRICT};
 use super::tokens::{self, Token};
 use rusqlite::Connection;
 use service_support_sql::ColumnKind;
@@ -22,8 +22,13 @@ pub fn collation(sql: &str, layouts: &[Layout], as_instants: bool) -> Option<&'s
     if as_instants || tokens.windows(2).any(is_conversion) {
         return Some(INSTANT);
     }
+    if !tokens.iter().any(|token| token.is("datetime") || token.is("current_timestamp")) {
+        return None;
+    }
     let mut stamps = layouts.iter().flat_map(|layout| &layout.columns).filter(|it| it.kind == Some(ColumnKind::Stamp));
-    stamps.any(|stamp| tokens.iter().any(|token| token.name().eq_ignore_ascii_case(&stamp.name))).then_some(STAMP)
+    stamps
+        .any(|stamp| tokens.iter().any(|token| token.name().eq_ignore_ascii_case(&stamp.name)))
+        .then_some(COMPUTED_STAMP)
 }
 
 /// Returns a valid statement with `collation` added to its comparisons of computed values.
@@ -58,15 +63,26 @@ fn with_kept_for_binary(sql: &str, tokens: &[Token]) -> String {
     probe
 }
 
-/// If the tokens begin with a comparison operator, returns how many comparisons choose their collation separately.
+/// If the tokens begin with an operator that may compare times, returns how many collations it chooses.
 fn comparisons_of(tokens: &[Token]) -> Option<usize> {
-    let words: Vec<_> = tokens.iter().take(3).map(|token| token.text.to_ascii_lowercase()).collect();
+    let words: Vec<_> = tokens.iter().take(4).map(|token| token.text.to_ascii_lowercase()).collect();
     match Vec::from_iter(words.iter().map(String::as_str))[..] {
-        ["is", "null", ..] | ["is", "not", "null"] => None,
+        ["is", "null", ..] | ["is", "not", "null", ..] => None,
+        // Each operator costs a compilation, and a generated statement can have thousands of these.
+        ["<" | ">" | "!" | "=", "=" | ">", operand, next] | ["<" | ">" | "=", operand, next, ..]
+            if is_number_or_word(operand) && next != "|" =>
+        {
+            None
+        }
         ["<" | ">" | "=" | "!" | "is" | "in", ..] | ["not", "in", ..] => Some(1),
         ["between", ..] | ["not", "between", ..] => Some(2),
         _ => None,
     }
+}
+
+/// Whether a token is a number, or a string that begins with a letter.
+fn is_number_or_word(token: &str) -> bool {
+    matches!(token.as_bytes(), [b'0'..=b'9', ..] | [b'\'', b'a'..=b'z' | b'A'..=b'Z', ..])
 }
 
 /// How often a compiled statement names the collations of times, and the others that must be kept.

@@ -14,6 +14,8 @@ use std::sync::OnceLock;
 
 /// The collation of stamped columns in a database that compares other times as text.
 pub const STAMP: &str = "as_stamp";
+/// The collation of computed values in such a database. It also completes a stamp that was cut after its seconds.
+pub const COMPUTED_STAMP: &str = "as_computed_stamp";
 /// The collation that compares times as instants, and other texts by their bytes.
 pub const INSTANT: &str = "as_instant";
 /// The collation of declared times and dates. It is [`INSTANT`], but another text fails the query.
@@ -29,7 +31,8 @@ const QUOTED_CHARS_MAX: usize = 100;
 static UNREADABLE: OnceLock<String> = OnceLock::new();
 
 pub fn register(db: &Connection) -> Result<()> {
-    db.create_collation(STAMP, |a, b| as_stamp(a).cmp(&as_stamp(b)))?;
+    db.create_collation(STAMP, |a, b| as_stamp(a, &[' ']).cmp(&as_stamp(b, &[' '])))?;
+    db.create_collation(COMPUTED_STAMP, |a, b| as_stamp(a, &[' ', 'T']).cmp(&as_stamp(b, &[' ', 'T'])))?;
     db.create_collation(INSTANT, |a, b| compare(a, b, |_| ()))?;
     db.create_collation(STRICT, |a, b| compare(a, b, note_unreadable))?;
     let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
@@ -83,10 +86,10 @@ fn is_start_of(form: &str, text: &str) -> bool {
     text.len() <= form.len() && form.bytes().zip(text.bytes()).all(fits)
 }
 
-/// Spells a result of SQLite's `datetime()` like a stamp. Texts without a space after their date stay as they are.
-fn as_stamp(text: &str) -> Cow<'_, str> {
+/// Spells a time like a stamp if one of `separators` follows its date. Other texts stay as they are.
+fn as_stamp<'a>(text: &'a str, separators: &[char]) -> Cow<'a, str> {
     let Some((date, rest)) = text.split_at_checked(DATE_FORM.len()) else { return text.into() };
-    let Some(time) = rest.strip_prefix(' ').filter(|_| is_start_of(DATE_FORM, date)) else { return text.into() };
+    let Some(time) = rest.strip_prefix(separators).filter(|_| is_start_of(DATE_FORM, date)) else { return text.into() };
     let stamp = format!("{date}T{time}");
     let has_seconds = stamp.len() >= DATETIME_FORM.len() && is_start_of(STAMP_FORM, &stamp);
     let padding = if has_seconds { &STAMP_FORM[stamp.len()..] } else { "" };

@@ -194,6 +194,16 @@ async fn the_node_outlives_a_query_and_a_query_does_not_outlive_the_node() -> Re
 }
 
 #[tokio::test]
+async fn a_slow_query_does_not_hold_up_the_next_on_a_small_node() -> Result<()> {
+    let shop = Shop(Setup::new(Verb::Start)?.arg("--memory=512MiB").start().await?);
+    let slow = tokio::spawn(send(shop.0.caller(), endless(), "60000"));
+    shop.children(1).await?;
+    assert_eq!(send(shop.0.caller(), json!({"sql": "SELECT 1"}), "20000").await?.json()?["rows"], json!([[1]]));
+    assert!(!slow.is_finished());
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_correlated_subquery_gets_an_index_and_an_ordinary_join_needs_none() -> Result<()> {
     let shop = Shop::start().await?;
     let indexed = "(SELECT group_concat(tbl_name) FROM sqlite_schema WHERE type = 'index')";

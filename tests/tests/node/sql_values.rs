@@ -47,6 +47,9 @@ async fn stamps_compare_with_datetime_and_group_by_local_days_in_edition_2026() 
         ("SELECT made FROM t WHERE made <= datetime('2025-10-25 22:00') ORDER BY 1", json!(times[..2])),
         ("SELECT made FROM t WHERE datetime('2025-10-25 22:00', 'subsec') = made", json!([times[1]])),
         ("SELECT max(made) < datetime('2025-10-26 23:00'), min(made) > '2025-10' FROM t", json!([1, 1])),
+        ("SELECT sum(substr(made, 1, 19) >= datetime('2025-10-25 22:00')) FROM t", json!([2])),
+        ("SELECT max(made) < 2025 || substr(datetime('2000-10-26 23:00'), 5) FROM t", json!([1])),
+        ("SELECT count(made), trim('2025-01-01 10:00') = '2025-01-01T10:00' FROM t", json!([3, 0])),
         ("SELECT sum(instant(made) < '2025-10-26T00:00:00+02:00'), sum(made = instant(made)) FROM t", json!([1, 3])),
         (
             "SELECT date(local_time(made, 'Europe/Berlin')), count(*) FROM t GROUP BY 1",
@@ -57,6 +60,8 @@ async fn stamps_compare_with_datetime_and_group_by_local_days_in_edition_2026() 
     ] {
         db.answers(sql, values).await?;
     }
+    let arms = Vec::from_iter((0..2500).map(|n| format!("WHEN rowid>={n} THEN 1"))).join(" ");
+    db.answers(&format!("SELECT sum(CASE {arms} END) FROM t WHERE made < datetime('2026-01-01')"), json!([3])).await?;
     db.refuses("SELECT local_time(made, 'Berlin') FROM t", "no time zone").await
 }
 
