@@ -53,7 +53,10 @@ fn send(tx: &mut Tx, attempt: ErasureAttempt) -> Result<()> {
     if attempt.database == LIST {
         tx.send(ListFollowersRequest { attempt, after: String::new() })?.or_parked();
     } else {
-        tx.send(EraseUserRequest::default().attempt(attempt))?.or_parked();
+        // A parked attempt could be resent when the id has a new user. A refusal therefore becomes an answer that
+        // matches no attempt, and the timer tries again.
+        let ignored = ErasedRequest::default().attempt(attempt.clone().nonce(String::new()));
+        tx.send(EraseUserRequest::default().attempt(attempt))?.if_refused(ignored)?;
     }
     Ok(())
 }
