@@ -69,7 +69,8 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
     }
     refuse_incomplete(client, account).await?;
     let time = Some(super::cluster_time(client).await?);
-    let mut manifest = Manifest { suspended: asked.suspend, time, ..each(client, asked, services).await? };
+    let cluster = Some(super::cluster_id(client).await?);
+    let mut manifest = Manifest { suspended: asked.suspend, time, cluster, ..each(client, asked, services).await? };
     if manifest.has_rows("app") {
         manifest.page_tokens = Some(PageTokens::read(client, account).await?);
     }

@@ -47,6 +47,9 @@ pub struct Manifest {
     /// The cluster's time when the export began to read. Releases before 0.1.4 did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<Rfc3339>,
+    /// The id of that cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
 }
 
 /// The manifest's entry for one service.
@@ -121,6 +124,7 @@ impl Manifest {
             suspended: false,
             page_tokens: None,
             time: None,
+            cluster: None,
         }
     }
 

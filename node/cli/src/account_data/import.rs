@@ -42,6 +42,15 @@ pub struct Import {
     /// Do not suspend the users who were deleted or suspended since the export
     #[arg(long, requires_all = ["edition", "replace"])]
     revive_users: bool,
+    /// Whether the export is older or newer than the data that it replaces [default: older, if this cluster made it]
+    #[arg(long, value_name = "AGE", requires_all = ["edition", "replace"])]
+    export_is: Option<Age>,
+}
+
+#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
+enum Age {
+    Older,
+    Newer,
 }
 
 pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Result<(), Failure> {
@@ -72,6 +81,7 @@ pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Res
 async fn write(lock: &Lock, asked: &Import, manifest: &Manifest) -> Result<(), Failure> {
     let account = &lock.account;
     asked.refuse_data(lock).await?;
+    asked.refuse_unknown_age(lock, manifest).await?;
     let paused = asked.is_like_restore();
     let check = Pass { lock, dir: &asked.dir, manifest, keeps: &|_, _| true, dry_run: true, paused };
     let Imported { taken, timers } = check.all().await?;
@@ -234,9 +244,37 @@ impl Import {
         Err(Failure::Run(format!("account {:?} has rows in {} already: {advice}", lock.account, first.service)))
     }
 
+    fn goes_back(&self, lock: &Lock, manifest: &Manifest) -> bool {
+        self.is_like_restore() && lock.account == manifest.account && self.export_is != Some(Age::Newer)
+    }
+
+    /// An account that moves back has users whom the replaced data lacks. They look like users who were deleted since
+    /// the export, so only the operator can tell the two cases apart.
+    async fn refuse_unknown_age(&self, lock: &Lock, manifest: &Manifest) -> Result<(), Failure> {
+        let (client, account) = (&lock.client, &lock.account);
+        if self.export_is.is_some()
+            || !self.goes_back(lock, manifest)
+            || manifest.cluster == Some(super::cluster_id(client).await?)
+        {
+            return Ok(());
+        }
+        let unfinished = client.call(RestoresRequest::default()).await?.unfinished;
+        let replaces_data = match unfinished.iter().any(|it| it.account == *account && it.erased) {
+            true => Notes::load(lock).await?.present.is_some(),
+            false => !lock.call(StoredRequest { account: account.clone() }).await?.services.is_empty(),
+        };
+        if !replaces_data {
+            return Ok(());
+        }
+        Err(Failure::Run(format!(
+            "the export may come from another cluster, and be newer than the data of account {account}: add \
+             `--export-is newer` to move the account back, or `--export-is older` to go back in time"
+        )))
+    }
+
     /// Returns the summary of the replaced data, if that counts as a later state of the exported account.
     async fn later_state(&self, lock: &Lock, manifest: &Manifest) -> Result<Option<Present>, Failure> {
-        if !self.is_like_restore() || lock.account != manifest.account {
+        if !self.goes_back(lock, manifest) {
             return Ok(None);
         }
         let notes = Notes::load(lock).await?;

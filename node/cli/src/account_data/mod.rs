@@ -64,6 +64,11 @@ pub async fn cluster_time(client: &Client) -> Result<Rfc3339, Failure> {
     Ok(time.unwrap_or_else(|| Rfc3339(SystemEnv.wall_ns())))
 }
 
+async fn cluster_id(client: &Client) -> Result<String, Failure> {
+    let status = client.call_json("_", "Status", &json!({})).await?;
+    Ok(calls::text(&status["cluster_id"]).into())
+}
+
 /// Waits for the jobs that erase installations, because the rows that are written next may belong to one of them.
 pub async fn wait_for_erasures(lock: &Lock) -> Result<(), Failure> {
     let wait = node_server::deadline::DEADLINE_MAX;

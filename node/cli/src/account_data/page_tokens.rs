@@ -1,14 +1,13 @@
 //! The publishable tokens of an account's pages, from which a copy of the account gets tokens of its own.
 
 use super::Lock;
-use super::calls::{find_account, found, text};
+use super::calls::{find_account, found};
 use crate::failure::Failure;
 use client::Client;
 use node_server::accounts::api::{
     CreatePublishableTokenRequest, ListTokensRequest, RevokeTokenRequest, TOO_MANY_TOKENS, Token,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use wire::Rfc3339;
 
 /// The description of such a token ends with this text and the name of its app.
@@ -25,12 +24,12 @@ pub struct PageTokens {
 
 impl PageTokens {
     pub async fn read(client: &Client, account: &str) -> Result<PageTokens, Failure> {
-        let status = client.call_json("_", "Status", &json!({})).await?;
+        let cluster = super::cluster_id(client).await?;
         let account_created = find_account(client, account).await?.and_then(|found| found.created);
         let listed = found(client.call(ListTokensRequest { account: account.into() }).await)?;
         let is_of_pages = |token: &Token| token.description.contains(PURPOSE);
         let tokens = listed.map(|listed| listed.tokens.into_iter().filter(is_of_pages).collect());
-        Ok(PageTokens { cluster: text(&status["cluster_id"]).into(), account_created, tokens })
+        Ok(PageTokens { cluster, account_created, tokens })
     }
 
     /// Names the cluster that has issued the tokens, if they were read from a scratch node.

@@ -58,3 +58,23 @@ async fn an_import_under_the_edition_is_paused_and_revives_nothing_even_if_it_is
     ensure!(pay(shop).await? == "unknown" && balance(shop).await? == "0");
     site.node.check_no_panic()
 }
+
+#[tokio::test]
+async fn an_account_that_moves_back_keeps_its_newer_users() -> Result<()> {
+    let (home, away) = (Site::start().await?, Site::start().await?);
+    credit(&home.shop, 7).await?;
+    call(&away.shop, "user/Create", json!({"username": "ann", "email": "ann@example.com", "password_hash": HASH}))
+        .await?;
+    let login = call(&away.shop, "user/Login", json!({"username": "ann", "password": "U*U"})).await?;
+    let export = away.node.path("export").display().to_string();
+    away.run(&["export", "--account", "shop", &export])?;
+
+    let mut import = vec!["import", &export, "--account", "shop", "--replace", "--edition", "2027"];
+    let refused = run_cli(&home.node, &import)?;
+    ensure!(refused.code == Some(1) && refused.err.contains("--export-is newer"), "{refused:?}");
+    ensure!(balance(&home.shop).await? == "7");
+    import.extend(["--export-is", "newer"]);
+    home.run(&import)?;
+    call(&home.shop, "user/ReadSession", json!({"session_id": login["session"]["id"]})).await?;
+    home.node.check_no_panic()
+}
