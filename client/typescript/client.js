@@ -2,7 +2,7 @@
 
 import { actorProxy } from "./actor.js";
 import { Auth } from "./auth.js";
-import { keepUndefinedId } from "./ids.js";
+import { keepUndefined } from "./ids.js";
 import { Streams } from "./streams.js";
 import { runTransaction } from "./transaction.js";
 import { Transport } from "./transport.js";
@@ -28,6 +28,7 @@ export class Client {
   #auth;
   #streams;
   #services;
+  #edition;
 
   /**
    * @param {Record<string, Record<string, Kind>>} services
@@ -38,6 +39,7 @@ export class Client {
     this.#auth = this.auth = new Auth(this.#transport, options);
     this.#streams = new Streams(this.#transport, options);
     this.#services = services;
+    this.#edition = options.edition;
     for (const [service, endpoints] of Object.entries(services)) {
       const object = this.#methods(service, endpoints);
       // These two services are also functions, which return one actor or one run.
@@ -83,7 +85,7 @@ export class Client {
     const call = async (request, given) => {
       // `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
       const options = { ...given, ...this.#auth.caller, isPaid: service === "ai" };
-      request = keepUndefinedId(service, name, request);
+      request = keepUndefined(service, name, request, () => this.#edition);
       if (kind === "stream") return this.#streams.open(`${service}/${name}`, request ?? {}, options);
       const hasBlobs = Object.values(request ?? {}).some(isBinary);
       if (request && hasBlobs) request = await encodeBlobs(request);

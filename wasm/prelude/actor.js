@@ -1,8 +1,9 @@
 // Runs the classes of the `actor` service. A request is one turn: an actor's state and its waiting messages. The
 // response is the new state and the outcome of each message. Nothing here has an effect until the service commits it.
 
+import { keepUndefined } from "../../client/typescript/ids.js";
 import { describe } from "./console.js";
-import { afterJobs, host, reportTimers, unhandled } from "./host.js";
+import { afterJobs, edition, host, reportTimers, unhandled } from "./host.js";
 import { changedPrivateFields, isRecord, notice, store, toJson, watchFields } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
@@ -108,6 +109,7 @@ class Actor {
    */
   call(service, endpoint, request = {}, { reply, context } = {}) {
     const names = { service: text(service, "a service"), endpoint: text(endpoint, "an endpoint") };
+    request = keepUndefined(service, endpoint, request, edition);
     const call = { ...names, request, reply: reply === undefined ? "" : ownMethod(this, reply), context };
     scopeOf(this).effects.calls.push(toJson(call, "a call"));
   }

@@ -18,7 +18,7 @@ import { ServerResponse, makeRequest } from "./express.js";
 import { Response, abortRequest, prepareRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTimers, host } from "./host.js";
-import { endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
+import { EDITION_VARIABLE, endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
@@ -45,7 +45,11 @@ const blankDelivery = new Delivery();
 /** @type {Record<string, string> | undefined} */
 let env;
 /** @type {() => Record<string, string>} */
-const environment = () => (env ??= JSON.parse(host("env")));
+const environment = () => {
+  const variables = (env ??= JSON.parse(host("env")));
+  if (variables) delete variables[EDITION_VARIABLE];
+  return variables;
+};
 /** @type {() => [string, string][]} */
 const requestHeaders = () => JSON.parse(host("headers"));
 const receivedRequest = prepareRequest(requestHeaders);

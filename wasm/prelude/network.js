@@ -1,11 +1,11 @@
 // `fetch`, and `commons.call` and `commons.stream`, which reach the catalogue.
 
-import { keepUndefinedId } from "../../client/typescript/ids.js";
+import { keepUndefined } from "../../client/typescript/ids.js";
 import { WHOLE_BYTES_MAX, Writer, isWhole, readable } from "./bodies.js";
 import { dataResponse } from "./data-url.js";
 import { decode, encode, wellFormed } from "./encoding.js";
 import { Request, contentOf, headersOf, receivedResponse } from "./fetch.js";
-import { Permits, host, inTurn, pending, request, send } from "./host.js";
+import { Permits, edition, host, inTurn, pending, request, send } from "./host.js";
 
 /** The host allows this many fetches and streams to be open. */
 const openStreams = new Permits(16);
@@ -196,7 +196,7 @@ function parseReply(service, endpoint, reply) {
 /** @param {string} service @param {string} endpoint @param {unknown} body @param {{ key?: string }} options */
 export async function call(service, endpoint, body = {}, options = {}) {
   const failure = failureOf(service, endpoint);
-  const json = jsonOf(keepUndefinedId(service, endpoint, body));
+  const json = jsonOf(keepUndefined(service, endpoint, body, edition));
   const reply = await request("call", [wellFormed(service), wellFormed(endpoint), wellFormed(options.key ?? "")], json);
   if (reply.error) throw failure(reply.error);
   return parseReply(service, endpoint, reply);
@@ -208,7 +208,7 @@ export async function call(service, endpoint, body = {}, options = {}) {
  */
 export function stream(service, endpoint, body = {}, options = {}) {
   const opening = (async () => {
-    const [json, names] = [jsonOf(keepUndefinedId(service, endpoint, body)), [service, endpoint].map(wellFormed)];
+    const [json, names] = [jsonOf(keepUndefined(service, endpoint, body, edition)), [service, endpoint].map(wellFormed)];
     const opened = new HostStream(options.signal, failureOf(service, endpoint));
     await opened.open(() => send("open", [opened.id, ...names], json));
     /** @param {ReadableStreamDefaultController<unknown>} controller */

@@ -189,3 +189,16 @@ fn a_grantable_endpoint_with_a_url_says_that_it_fetches_it() {
     let unchecked = endpoints().into_iter().filter(|it| it.has(Grantable) && has_url(it) && !it.has(FetchesUrl("url")));
     assert_eq!(unchecked.map(|it| it.id()).collect::<Vec<_>>(), never_fetch);
 }
+
+#[test]
+fn the_javascript_client_knows_the_fields_that_are_never_empty() {
+    let line = |endpoint: &Endpoint| {
+        let field = |property| if let NeverEmpty(field) = property { Some(field) } else { None };
+        let fields: Vec<&str> = endpoint.properties().filter_map(field).collect();
+        let name = format!("{}.{}", endpoint.service, endpoint.name).to_lowercase();
+        (!fields.is_empty()).then(|| format!("  {name:?}: {fields:?},"))
+    };
+    let declared: BTreeSet<String> = endpoints().iter().filter(|it| it.extends.is_none()).filter_map(line).collect();
+    let listed = include_str!("../../../client/typescript/ids.js").lines().filter(|line| line.starts_with("  \""));
+    assert_eq!(listed.map(String::from).collect::<BTreeSet<_>>(), declared);
+}

@@ -26,6 +26,8 @@ pub use crate::released_text::FAILED_WITH_STATUS;
 
 /// The longest allowed chain of guests that call one another.
 pub const DEPTH_MAX: u32 = 8;
+/// Tells the runtime of scripts the code's edition. The runtime hides this variable from the code.
+const EDITION_VARIABLE: &str = "commons:edition";
 /// How often an attempt starts again because a concurrent one has appended to the journal.
 const RESTARTS_MAX: u32 = 100;
 /// The part of the caller's time limit that is reserved for storing the log and replying.
@@ -286,15 +288,17 @@ impl<'code> Guest<'code> {
             limits.body_bytes += REPORT_BYTES;
         }
         let env = try_join_all(self.settings.env.iter().map(|(name, value)| host.variable(name, value))).await?;
+        let language = language(&self.settings.runtime).unwrap_or(Language::Wasm);
+        let edition = (self.settings.edition != 0 && !matches!(language, Language::Wasm))
+            .then(|| (EDITION_VARIABLE.to_string(), self.settings.edition.to_string()));
         let invocation = Invocation {
             request,
             entrypoint: self.settings.entrypoint.clone(),
-            env: env.into_iter().collect(),
+            env: env.into_iter().chain(edition).collect(),
             limits,
             shared_memory_bytes: WorkMemory::of(cx).work_bytes(),
             time: cx.node_context().now().until(until),
         };
-        let language = language(&self.settings.runtime).unwrap_or(Language::Wasm);
         let program = Program { account: cx.account().to_string(), language, digest: self.digest.into() };
         let mut report = engine.run(&program, invocation, confined.unwrap_or(host)).await;
         if let Err(Failure::Time(why)) = &mut report.result {

@@ -156,6 +156,22 @@ async fn a_pinned_run_of_an_older_release_fails_and_continues_after_its_upgrade(
 }
 
 #[tokio::test]
+async fn an_undefined_id_reaches_the_default_wallet_only_without_the_edition() -> Result<()> {
+    const SOURCE: &str = "export default async () => {
+        const { reason } = await commons.wallet.credit({ id: undefined, amount: 1, reference: 'r' }).catch(e => e);
+        return { reason: reason ?? null, variables: Object.keys(process.env) };
+    }";
+    let node = node().await?;
+    let http = node.caller();
+    for (name, edition, reason) in [("new", 2027, Some("bad_field")), ("old", 2026, None)] {
+        http.deploy(name, SOURCE, json!({"edition": edition})).await?;
+        assert_eq!(http.invoke(name, json!({})).await?, json!({"reason": reason, "variables": []}));
+    }
+    assert_eq!(must(&http, "wallet/Balance", json!({})).await?["balance"], "1");
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn an_empty_value_that_widens_a_call_is_reported_or_under_the_edition_refused() -> Result<()> {
     let node = node().await?;
     let http = node.caller();
