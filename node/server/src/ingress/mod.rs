@@ -9,6 +9,7 @@ mod declared;
 mod failed_at;
 pub(crate) mod gateway;
 pub mod http;
+mod integer_ids;
 pub mod json;
 mod never_empty;
 mod operation;

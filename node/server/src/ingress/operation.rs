@@ -1,8 +1,8 @@
 //! An *operation* is a released endpoint together with its *extensions*, which are newer versions of it with more
 //! fields. JSON callers reach all versions under one name.
 
-use super::ResolvedEndpoint;
 use super::declared::Declared;
+use super::{ResolvedEndpoint, integer_ids};
 use bytes::Bytes;
 use sdk::screen::Screen;
 use serde_json::Value;
@@ -19,8 +19,9 @@ pub(crate) struct Operation {
     /// The extensions, from the oldest to the newest.
     extensions: Vec<Arc<ResolvedEndpoint>>,
     screen: Option<&'static Screen>,
-    /// If the extensions need an edition, they are not in `extensions` but in this operation.
+    /// The operation for data that has an edition. It alone has the extensions that need one.
     with_edition: Option<Arc<Operation>>,
+    takes_integer_ids: bool,
 }
 
 /// What reads the requests of an operation.
@@ -33,10 +34,12 @@ impl Operation {
     /// Compiles `released` and those endpoints of its service's `table` that extend it.
     pub fn new(released: &Endpoint, table: &[Endpoint], screen: Option<&'static Screen>) -> Operation {
         let all = Operation::compile(released, table);
-        if !released.has(Property::NeedsEdition) {
-            return Operation { screen, ..all };
+        let needs_edition = released.has(Property::NeedsEdition);
+        if screen.is_none() && !needs_edition {
+            return all;
         }
-        Operation { screen, with_edition: Some(Arc::new(all)), ..Operation::compile(released, &[]) }
+        let with_edition = Some(Arc::new(Operation { takes_integer_ids: true, ..all }));
+        Operation { screen, with_edition, ..Operation::compile(released, if needs_edition { &[] } else { table }) }
     }
 
     fn compile(released: &Endpoint, table: &[Endpoint]) -> Operation {
@@ -50,6 +53,7 @@ impl Operation {
             extensions,
             screen: None,
             with_edition: None,
+            takes_integer_ids: false,
         }
     }
 
@@ -61,6 +65,7 @@ impl Operation {
             extensions: vec![],
             screen: None,
             with_edition: None,
+            takes_integer_ids: false,
         }
     }
 
@@ -74,7 +79,8 @@ impl Operation {
 
     /// Returns the service's screen, if the meaning of this request depends on an edition.
     pub fn screen_for(&self, request: &Value) -> Option<&'static Screen> {
-        self.screen.filter(|screen| self.versions().is_some_and(|versions| !screen.is_plain(versions, request)))
+        let versions = self.versions()?;
+        self.screen.filter(|screen| !screen.is_plain(versions, request) || integer_ids::are_in(versions, request))
     }
 
     /// Returns the operation that also has the extensions which need an edition.
@@ -97,8 +103,12 @@ impl Operation {
     }
 
     /// Rounds the integers beyond 64 bits that cannot be kept exactly: those in typed fields and, before format 4, all
-    /// of them. Call this before any other processing of the request.
+    /// of them. Under an edition, it also turns [integer ids](integer_ids) into text. Call this before any other
+    /// processing of the request.
     pub fn restrict_integers(&self, request: &mut Value, active: Format) {
+        if let Some(versions) = self.versions().filter(|_| self.takes_integer_ids) {
+            integer_ids::to_text(versions, request);
+        }
         wire::exact::restrict(request, &self.newest().request, active);
     }
 

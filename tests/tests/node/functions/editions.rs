@@ -59,6 +59,12 @@ async fn the_edition_of_a_database_governs_every_json_caller() -> Result<()> {
     let page = must(&http, "db/Read", json!({"table": "old/t", "id": ""})).await?;
     assert_eq!(page["warnings"], json!(["id: it is null or empty, so the call runs without it"]));
     assert_eq!(http.get("/v1/db/Read?table=new/t&id=").await?.json()?["reason"], "bad_id");
+    for (endpoint, request) in
+        [("Create", json!({"table": "", "record": {"n": 1}})), ("Truncate", json!({"table": null}))]
+    {
+        let reply = http.call(&format!("/v1/db/{endpoint}"), &request).await?;
+        assert_eq!((reply.code, reply.header("commons-ignored-fields")), (200, Some("table")));
+    }
     // A condition that is given as a flag is never dropped.
     let delete = |table| cli::call(&node, ["db", "Delete", "--table", table, "--id", "a", "--where", "n == 1"]);
     assert!(delete("old/t")?.err.contains("need a database of edition 2027"));

@@ -21,7 +21,7 @@ const RELEASES_KEPT: Duration = Duration::from_secs(1);
 const NAME_BYTES_MAX: usize = 62;
 
 pub static SCREEN: Screen = Screen {
-    never_empty: &[("id", BAD_ID), ("if_version", BAD_FIELD), ("where", BAD_QUERY)],
+    never_empty: &[("id", BAD_ID), ("if_version", BAD_FIELD), ("where", BAD_QUERY), ("table", BAD_TABLE)],
     is_exact: |ingress, endpoint, request| Box::pin(is_exact(ingress, endpoint, request)),
     admit: |ingress, sender, endpoint, body| Box::pin(admit(ingress, sender, endpoint, body)),
 };

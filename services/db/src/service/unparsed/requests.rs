@@ -29,21 +29,21 @@ macro_rules! read_struct {
 
 pub fn read(text: &str) -> Option<Vec<u8>> {
     let request = read_struct!(text, ReadV3Request {
-        table: plain, id: not_empty, query: plain, offset: plain, limit: plain, order_by or "orderBy": plain, order: plain,
-        cursor: plain, fields: plain, params: object, expand: plain,
+        table: not_empty, id: not_empty, query: plain, offset: plain, limit: plain, order_by or "orderBy": plain,
+        order: plain, cursor: plain, fields: plain, params: object, expand: plain,
     });
     encode(&request).ok()
 }
 
 pub fn create(text: &str) -> Option<Vec<u8>> {
-    let request = read_struct!(text, Create { table: plain, record: printed, id: not_empty });
+    let request = read_struct!(text, Create { table: not_empty, record: printed, id: not_empty });
     encode(&request).ok()
 }
 
 pub fn update(text: &str) -> Option<Vec<u8>> {
     let request = read_struct!(
         text,
-        Update { table: plain, id: not_empty, record: printed, unset: plain, upsert: plain, if_version: version }
+        Update { table: not_empty, id: not_empty, record: printed, unset: plain, upsert: plain, if_version: version }
     );
     encode(&request).ok()
 }
@@ -56,7 +56,7 @@ pub fn batch(text: &str) -> Option<Vec<u8>> {
         ))
     }
     let writes_of = |text| list(text, write);
-    let request = read_struct!(text, Batch { table: plain, writes: writes_of });
+    let request = read_struct!(text, Batch { table: not_empty, writes: writes_of });
     encode(&request).ok()
 }
 
@@ -66,7 +66,7 @@ pub fn transact(text: &str) -> Option<Vec<u8>> {
             text,
             TableWrite {
                 op: operation,
-                table: plain,
+                table: not_empty,
                 id: not_empty,
                 record: printed,
                 unset: plain,
@@ -90,9 +90,9 @@ fn plain<T: DeserializeOwned>(text: &str) -> Option<T> {
     serde_json::from_str(text).ok()
 }
 
-/// The edition decides what an empty id means.
+/// The edition decides what an empty id or table means.
 fn not_empty(text: &str) -> Option<String> {
-    plain(text).filter(|id: &String| !id.is_empty())
+    plain(text).filter(|name: &String| !name.is_empty())
 }
 
 /// Callers send a version back as they received it, which is as a string.
