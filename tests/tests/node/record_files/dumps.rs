@@ -21,6 +21,7 @@ async fn a_dump_is_refused_with_its_recipe_before_anything_is_written() -> Resul
     for row in ["Set name;Use;\na;b;", r#"{"size": {"width": 1}, "owner": {"name": "Kim"}}"#] {
         assert_eq!(site.import("t", "row", row, &[])?.json()?["imported"], 1);
     }
+    assert_eq!(site.import("t", "rates.csv", "Drop type code,Rate\na,1\n", &[])?.json()?["imported"], 1);
     site.node.check_no_panic()
 }
 

@@ -91,7 +91,7 @@ async fn values_win_over_declarations_and_all_that_is_left_out_is_listed() -> Re
         create virtual table words using fts5 (body); insert into words values ('hello');
         create table times (at datetime unique);
         insert into times values ('2024-01-31'), ('2024-01-31 00:00'), ('2024-01-31T00:00:00.000'), (1706659200),
-            (1706659200000), (2460340.5), ('2024-01-31 01:00:00.000 +01:00'), ('2024-01-31 00:00:00 +0000 UTC');"#,
+            ('2024-01-31T00:00:00Z'), (2460340.5), ('2024-01-31 01:00:00.000 +01:00'), ('2024-01-31 00:00:00 +0000 UTC');"#,
     )?;
     let output = site.run("db import d data.db", 0)?;
     mentions(
@@ -113,6 +113,22 @@ async fn values_win_over_declarations_and_all_that_is_left_out_is_listed() -> Re
     assert_eq!(indexes[0], json!({"fields": ["lower(code)"], "unique": true}));
     assert_eq!(indexes[1]["where"], "flag != false and day != null");
     assert_eq!(site.run("db import d data.db --update", 0)?.json()?["existing"], 11);
+    site.node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_column_of_times_has_one_unit_and_a_key_stays_unique() -> Result<()> {
+    let site = Site::start().await?;
+    site.sqlite(
+        "create table person (id integer primary key, born datetime, seen datetime);
+        insert into person values (1, 5097600000, 1706659200000), (2, 631152000000, null);
+        create table profile (person integer primary key references person);
+        insert into profile values (1);",
+    )?;
+    mentions(&site.run("db import d data.db", 0)?, &["others like milliseconds"]);
+    let first = json!({"id": "1", "born": 5_097_600_000_i64, "seen": "2024-01-31T00:00:00.000Z"});
+    assert_eq!(site.records("d/person")?[0], first);
+    assert_eq!(site.tables("d").await?["profile"]["indexes"], json!([{"fields": ["person"], "unique": true}]));
     site.node.check_no_panic()
 }
 

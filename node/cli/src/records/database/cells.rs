@@ -8,11 +8,15 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 use service_support_sql::file::Cell;
+use std::ops::Range;
 
 /// `db` refuses a value with this many levels.
 const DEPTH_LIMIT: usize = 32;
 const JULIAN_DAY_OF_1970: f64 = 2_440_587.5;
 const DAY_MS: f64 = 86_400_000.0;
+/// The numbers that are taken for seconds and for milliseconds since 1970.
+pub const SECONDS: Range<f64> = 1e8..1e10;
+pub const MILLISECONDS: Range<f64> = 1e11..9e12;
 
 pub struct Converter {
     pub notation: Notation,
@@ -126,8 +130,8 @@ fn without_spaces(text: &str) -> Option<String> {
 fn time_of_number(number: f64) -> Result<Value, String> {
     let microseconds = match number {
         2.3e6..2.6e6 => ((number - JULIAN_DAY_OF_1970) * DAY_MS).round() * 1e3,
-        1e8..1e10 => number * 1e6,
-        1e11..9e12 => number * 1e3,
+        _ if SECONDS.contains(&number) => number * 1e6,
+        _ if MILLISECONDS.contains(&number) => number * 1e3,
         _ => return Err("is a number whose unit is not evident".into()),
     };
     let time = Timestamp::from_microsecond(microseconds.round() as i64).map_err(|why| why.to_string())?;

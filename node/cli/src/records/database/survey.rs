@@ -1,9 +1,9 @@
 //! Reads all rows of a table to find its ids, and a type for each column. SQLite does not enforce declared types, so a
 //! column gets its declared type only if every value fits it.
 
-use super::cells::{Converter, shown};
+use super::cells::{Converter, MILLISECONDS, SECONDS, shown};
 use super::keys::Ids;
-use super::model::{Column, Reading, Table};
+use super::model::{Column, Index, Reading, Table};
 use super::reader::Reader;
 use serde_json::Value;
 use service_support_query::field_types::{Kind, TableTypes};
@@ -25,6 +25,8 @@ struct Findings {
     misfit: Option<String>,
     types: BTreeSet<&'static str>,
     has_null: bool,
+    has_seconds: bool,
+    has_milliseconds: bool,
     has_other_choice: bool,
     /// The remarks that apply if the values are read plainly.
     remarks: BTreeSet<&'static str>,
@@ -95,6 +97,9 @@ fn settle_key(table: &mut Table, ids: Ids, declared: Option<&TableTypes>) {
         if !(is_foreign || is_declared || has_other_type || column.is_mapped) {
             column.name = "id".into();
             column.readings = vec![Reading::Id];
+        } else {
+            // SQLite lists no index for an `INTEGER PRIMARY KEY`.
+            table.indexes.push(Index { is_unique: true, ..Index::of(std::slice::from_ref(&column.source)) });
         }
     }
     table.rows = ids.rows;
@@ -117,10 +122,26 @@ impl Findings {
         self.remarks.extend(remark);
         self.examples[usize::from(kind != "string")].get_or_insert_with(|| cell.clone());
         self.readings.retain(|reading| converter.read(*reading, cell).map_err(|why| self.misfit = Some(why)).is_ok());
+        self.check_unit(cell);
         if !column.choices.is_empty() {
             let value = converter.value(column, cell).unwrap_or_default();
             let items = value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice);
             self.has_other_choice |= items.iter().any(|item| !column.choices.contains(item));
+        }
+    }
+
+    /// Among milliseconds, a number that looks like seconds can also be a time early in 1970, such as a date of birth.
+    fn check_unit(&mut self, cell: &Cell) {
+        let number = match cell {
+            Cell::Integer(number) => *number as f64,
+            Cell::Real(number) => *number,
+            _ => return,
+        };
+        self.has_seconds |= SECONDS.contains(&number);
+        self.has_milliseconds |= MILLISECONDS.contains(&number);
+        if self.has_seconds && self.has_milliseconds && self.readings.contains(&Reading::Time) {
+            self.readings.clear();
+            self.misfit = Some("some numbers look like seconds, and others like milliseconds".into());
         }
     }
 

@@ -1,5 +1,6 @@
 //! Recognises the dumps of other databases, which are not lists of rows, and says how to import them.
 
+use super::FileFormat;
 use super::fields::Fields;
 use super::parsed::Record;
 use serde_json::Value;
@@ -60,19 +61,23 @@ pub fn recipe(path: &Path) -> Option<String> {
         _ if is_binary && name.ends_with(".bson") => MONGODB,
         _ if is_binary && (is_metadata(&name) || (name.starts_with("output-") && !name.contains('.'))) => FIRESTORE,
         _ if entries.any(|entry| is_metadata(&entry.file_name().to_string_lossy())) => FIRESTORE,
-        _ => return script_recipe(&encoding_rs::UTF_8.decode(&head).0.to_lowercase()),
+        _ => return script_recipe(&encoding_rs::UTF_8.decode(&head).0.to_lowercase(), path),
     };
     Some(recipe.into())
 }
 
 /// `head` is in lower case.
-fn script_recipe(head: &str) -> Option<String> {
+fn script_recipe(head: &str, path: &Path) -> Option<String> {
     let has_banner = |name: &str| head.lines().take(5).any(|line| line.starts_with("-- ") && line.contains(name));
     if has_banner("postgresql database") {
         return Some(format!("this is a dump of PostgreSQL. Load it with `psql DATABASE -f FILE`, {EACH_TABLE}"));
     }
     if ["mysql dump", "mariadb dump", "phpmyadmin sql dump"].into_iter().any(has_banner) {
         return Some(MYSQL.into());
+    }
+    // A header such as `Drop type code,Rate` begins like a statement.
+    if FileFormat::of(path) == Some(FileFormat::Csv) {
+        return None;
     }
     let mut rest = head.trim_start();
     while let Some((_, end)) = [("--", "\n"), ("/*", "*/")].into_iter().find(|(start, _)| rest.starts_with(start)) {
