@@ -24,7 +24,7 @@ const NOT_SET_UP: [(&str, &str); 13] = [
     (
         "db",
         "Create Update Delete Truncate RenameTable DropTable Batch Transact DeleteWhere DropDatabase Convert \
-         RecordMigration",
+         RecordMigration Import",
     ),
     ("event", "Publish PublishBatch Consume Ack Nack Extend Delete ReplayDeadLetters DeleteDeadLetters ReserveTrigger"),
     ("function", "Call Reserve Rollback"),
