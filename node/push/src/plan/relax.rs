@@ -8,9 +8,11 @@ use crate::document::to_json;
 use crate::model::database::{Database, Rules, Table, without_rule};
 use crate::model::json_schema::{self, Additions};
 use crate::model::json_schema::{covers, property};
+use crate::model::kind::normal;
 use crate::model::spec::FileRules;
 use crate::model::step::Entry;
 use crate::model::{declared, edition, indexes};
+use serde_json::Value;
 
 /// The longest rule that `db` accepts.
 const RULE_BYTES_MAX: usize = 4096;
@@ -67,7 +69,9 @@ fn prepare(old: &Database, new: &Database, migrates: bool) -> Database {
             indexes::keep(table, &earlier);
         }
     }
-    if migrates || !*new.strict {
+    keep_ids(&mut stage, old, new);
+    // The new tables may have declarations that are mistakes under the old edition.
+    if migrates || !*new.strict || *stage.edition != *new.edition {
         stage.strict.unset();
     }
     stage
@@ -104,6 +108,7 @@ fn switch(old: &Database, new: &Database) -> Database {
     let mut stage = with_closed_tables(new, old);
     declared::before_switch(&mut stage, old, new);
     widen_all(&mut stage, old);
+    keep_ids(&mut stage, new, old);
     hide_dropped_fields(&mut stage, old, new);
     if stage != *new && !*old.strict {
         stage.strict.unset();
@@ -142,6 +147,7 @@ pub fn abandoned(old: &Database, live: &Database) -> Database {
     merged(old, live, |old, live| {
         let mut stage = with_closed_tables(old, live);
         widen_all(&mut stage, live);
+        keep_ids(&mut stage, old, live);
         stage
     })
 }
@@ -208,6 +214,38 @@ fn widen_all(stage: &mut Database, other: &Database) {
             widen(table, other, Additions::Ignore);
         }
     }
+}
+
+/// Gives a table the ids of `base` if only one release has integers. Ids cannot be relaxed, because their type decides
+/// which ones are generated, and no migration can change them.
+fn keep_ids(stage: &mut Database, base: &Database, other: &Database) {
+    let [in_base, in_other] = [base, other].map(tables_with_integer_ids);
+    let of_type = |name: &str| Value::from_iter([("type", name)]);
+    let keeps_text =
+        |table: &String| base.tables.contains_key(table) && !in_base.contains(table) && in_other.contains(table);
+    for (name, table) in stage.tables_mut().filter(|(_, table)| table.schema.is_object()) {
+        let Some(own) = base.tables.get(name) else {
+            // The references of the other release's tables must admit the ids that stay text.
+            for (field, to) in &table.references.cloned() {
+                if keeps_text(&normal(to.split_whitespace().next().unwrap_or_default()))
+                    && let Some(declared) = table.schema.edit().get_mut("properties").and_then(|all| all.get_mut(field))
+                {
+                    *declared = json_schema::union(declared, &of_type("string"), Additions::Ignore);
+                }
+            }
+            continue;
+        };
+        if other.tables.contains_key(name) && in_base.contains(name) != in_other.contains(name) {
+            let declared = json_schema::normalised(&own.schema, own)["properties"].get("id").cloned();
+            let implied = of_type(if in_base.contains(name) { "integer" } else { "string" });
+            table.schema.edit()["properties"]["id"] = declared.unwrap_or(implied);
+        }
+    }
+}
+
+fn tables_with_integer_ids(database: &Database) -> Vec<String> {
+    let tables = database.field_types().into_iter().filter(|_| database.policy().has_integer_ids);
+    tables.filter(|(_, types)| types.has_integer_ids()).map(|(name, _)| name).collect()
 }
 
 /// Makes a table admit the records of `other` too.

@@ -77,3 +77,24 @@ fn a_stage_admits_the_fields_of_both_releases_and_no_others() {
         }
     }
 }
+
+#[test]
+fn a_stage_generates_the_ids_of_its_base() {
+    let numbered = json!({"schema": {"properties": {"id": {"type": "integer"}, "a": {}}}});
+    let referring = json!({"schema": {"properties": {"up": {"type": "integer"}}}, "references": {"up": "t"}});
+    let new = Database::parse(json!({"edition": 2027, "strict": true, "tables": {"t": numbered, "n": referring}}));
+    for (edition, is_open) in [(2026, true), (2026, false), (2027, true), (2027, false)] {
+        let table = json!({"schema": {"properties": {"a": {}}, "additionalProperties": is_open}});
+        let old = Database::parse(json!({"edition": edition, "strict": true, "tables": {"t": table}}));
+        let prepared = relax::prepared(&old, &new, false);
+        let switched = relax::switched(&prepared, &new);
+        let abandoned = relax::abandoned(&old, &switched);
+        for (stage, is_integer) in [(prepared, false), (switched, true), (abandoned, false)] {
+            let (api, _) = account(&[]);
+            api.write(db::SET_SCHEMA, Both("app".into(), stage.clone())).unwrap();
+            let request = json!({"table": "app/t", "record": {"a": 1}});
+            let created = api.write(command::<_, Value>("db.Create"), request).unwrap();
+            assert_eq!(created["id"].as_str().unwrap().parse::<i64>().is_ok(), is_integer, "{}", to_json(&stage));
+        }
+    }
+}
