@@ -8,7 +8,7 @@ use crate::fetch::stored;
 use crate::model::generation;
 use crate::model::migration::{Address, Progress};
 use crate::model::spec::Spec;
-use crate::model::step::{Entry, Step};
+use crate::model::step::Step;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -38,8 +38,10 @@ pub fn refuse_older(api: &Writer, project: &str, current: u64) -> Result<()> {
 
 /// Lets the code write that the steps take back to an earlier generation.
 pub fn admit_returning(api: &Writer, project: &str, steps: &[&Step]) -> Result<()> {
-    let lowered = |it: &Entry| of_code(project, &it.spec).filter(|new| Some(*new) < of_code(project, it.old()));
-    let Some(oldest) = steps.iter().filter_map(|step| lowered(&step.entry)).min() else { return Ok(()) };
+    // The code that returns may have another name than the code that it replaces.
+    let newest_live = steps.iter().filter_map(|step| of_code(project, step.entry.old())).max();
+    let oldest = steps.iter().filter_map(|step| of_code(project, &step.entry.spec)).min();
+    let Some(oldest) = oldest.filter(|oldest| Some(*oldest) < newest_live) else { return Ok(()) };
     let mut tables = Vec::from_iter(converted(api, project, u64::MAX)?.into_keys());
     // The generation also falls if a migration is deleted together with its note.
     for Step { entry, .. } in steps {
