@@ -36,7 +36,7 @@ pub struct Push {
     /// It also repeats the conversions that the restore of a database has undone.
     #[arg(long)]
     rerun: bool,
-    /// Push despite an old checkout, another environment, a dropped field that may still be needed, code that may get outdated records, or pinned runs of older code
+    /// Push despite an old checkout, another environment, a dropped field that may still be needed, code that may get outdated records, pinned runs of older code, or values that a new edition refuses
     #[arg(long)]
     force: bool,
     /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]

@@ -102,6 +102,7 @@ impl Pusher<'_> {
             prune: self.asked.prune,
             breaking: self.asked.breaking,
             rerun: self.asked.rerun,
+            force: self.asked.force,
             urls: self.asked.urls.clone(),
             has_migrated: false,
             is_simulation: self.api.is_simulation(),

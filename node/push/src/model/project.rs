@@ -79,6 +79,7 @@ pub(crate) struct Options {
     pub prune: bool,
     pub breaking: bool,
     pub rerun: bool,
+    pub force: bool,
     /// The addresses at which browsers reach the nodes.
     pub urls: Vec<String>,
     /// Whether an earlier plan of this release has dealt with the project's migrations.

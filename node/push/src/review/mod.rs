@@ -1,6 +1,7 @@
 //! Holds a plan against the account's records and waiting work. Those can be too large for a snapshot, and only the
 //! plan tells which of them matter, so they are fetched here as they are needed. Nothing is written.
 
+pub mod adoption;
 pub mod backlog;
 mod drops;
 mod outdated;

@@ -1,6 +1,6 @@
 //! The risks of a push, and what its dry run shows.
 
-use super::{drops, outdated, pinned, survey};
+use super::{adoption, drops, outdated, pinned, survey};
 use crate::api::calls::Reader;
 use crate::error::Result;
 use crate::model::kind::Kind;
@@ -12,7 +12,10 @@ use std::collections::BTreeMap;
 /// Returns how the push could lose values, or give new code records that it would misread.
 pub fn risks(api: &Reader, report: &Report, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
     let of_step = |Step { entry, inner, migrations: own, .. }: &Step| match entry.kind {
-        Kind::Database => drops::objections(api, entry, migrations),
+        Kind::Database => drops::objections(api, entry, migrations)
+            .into_iter()
+            .chain(adoption::objection(api, entry, migrations))
+            .collect(),
         Kind::Installation => risks(&api.inside(&entry.name[0]), report, inner, own),
         _ => vec![],
     };

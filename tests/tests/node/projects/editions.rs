@@ -51,8 +51,9 @@ async fn the_edition_is_previewed_adopted_pulled_lowered_and_rolled_back() -> Re
     let preview = project.run("push --dry-run")?;
     assert_has(&preview.out, &["items admits only the fields id, price, sold", "items.sold is validated", "renew"]);
     assert_has(&preview.err, &["would not fit, such as jam (sold", "colour"]);
+    assert_has(&project.refused("push")?, &["such as jam (sold", "Nothing was changed"]);
     assert_eq!(project.have_edition(&node).await?, [false; 3]);
-    project.done("push")?;
+    project.done("push --force")?;
     assert_eq!(project.have_edition(&node).await?, [true; 3]);
     let copy = project.with_folder("copy");
     copy.done("pull")?;
@@ -68,6 +69,38 @@ async fn the_edition_is_previewed_adopted_pulled_lowered_and_rolled_back() -> Re
         project.done("rollback")?;
         assert_eq!(project.have_edition(&node).await?, [has_edition; 3]);
     }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn an_adoption_switches_only_if_its_migrations_have_repaired_the_values() -> Result<()> {
+    let node = node().await?;
+    let project = Project::shop(&node, 2026).await?;
+    project.call("db.Update", json!({"table": "shop/items", "id": "tea", "record": {"sold": "yesterday"}})).await?;
+    project.write_shop(2027, "")?;
+    project.write("migrations/1-nothing.js", "export function migrate() {}")?;
+    assert_has(&project.refused("push")?, &["such as tea (sold", "stopped at the stage check"]);
+    assert_eq!(project.have_edition(&node).await?, [false; 3]);
+    let repair = "export const table = 'shop/items', convert = () => ({ sold: '2030-03-01T12:00:00Z' })";
+    project.write("migrations/2-repair.js", repair)?;
+    project.done("push")?;
+    assert_eq!(project.have_edition(&node).await?, [true; 3]);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_rollback_admits_the_code_that_a_conversion_has_replaced_under_another_name() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "shop").await?;
+    let file = "edition = 2027\nfunctions.euros = { file = 'a.js', scopes = ['db'] }\n[databases.shop.tables.items]";
+    project.write("a.js", "export default () => commons.db.create({ table: 'shop/items', record: { price: 1 } })")?;
+    project.write("commons.toml", file)?;
+    project.done("push")?;
+    project.write("commons.toml", file.replace("euros", "cents"))?;
+    project.write("migrations/1-cents.js", CENTS)?;
+    project.done("push --prune")?;
+    project.done("rollback --force")?;
+    project.call("function.Call", json!({"name": "euros"})).await?;
     node.check_no_panic()
 }
 

@@ -5,7 +5,7 @@
 //! | prepare | WebAssembly is compiled. Tables, defaults and indexes are added, and validation is [relaxed](relax). | old |
 //! | install | The [`installations`] get their new versions. | old |
 //! | migrate | Records | old |
-//! | check | Nothing. Unique indexes must be ready, and apps must pass their [`trial`]. | old |
+//! | check | Nothing. Unique indexes must be ready, values must fit a new edition, and apps must pass their [`trial`]. | old |
 //! | switch | Rules, settings and then code, one entry at a time | either |
 //! | tighten | Validation becomes that of the new release, and fields and entries are removed. | new |
 //!
@@ -32,6 +32,7 @@ use crate::model::spec::Spec;
 use crate::model::step::{Action, Entry, Step};
 use crate::plan::{access, relax, triggers};
 use crate::report::Report;
+use crate::review::adoption;
 use installations::{callers_first, callers_last};
 
 const DUPLICATES: &str = "Remove the duplicates, by hand or in a migration. To give the index up, remove it from the \
@@ -143,6 +144,9 @@ impl<'a> Rollout<'a> {
         self.runner.catch_up()?;
         self.check_indexes(&mut data, migrates)?;
         self.try_code(tried, Kind::App)?;
+        if !is_rollback && !self.options.force {
+            self.check_adoption(&data)?;
+        }
         self.runner.catch_up()?;
 
         self.enter("switch");
@@ -278,6 +282,13 @@ impl<'a> Rollout<'a> {
             found.extend(failures(&step.entry));
         }
         if found.is_empty() { Ok(()) } else { Err(Error::Run(format!("{}\n{DUPLICATES}", found.join("\n")))) }
+    }
+
+    fn check_adoption(&self, steps: &[Step]) -> Result<()> {
+        match steps.iter().find_map(|step| adoption::objection(self.api, &step.entry, &[])) {
+            Some(why) => Err(Error::Run(format!("{why}. To push anyway, pass --force"))),
+            None => Ok(()),
+        }
     }
 
     fn close_affected_rules(&self, steps: Vec<&Step>) -> Result<()> {
