@@ -21,6 +21,7 @@ const NEVER_EMPTY = {
   "actor.deletedeadletters": ["id"],
   "chat.list": ["user_id"],
   "comments.list": ["topic"],
+  "db.get": ["query"],
   "comments.events": ["id"],
   "email.outbox": ["to"],
   "file.delete": ["upload"],

@@ -91,7 +91,7 @@ endpoints! { db [BuiltIn, InPackages, HasTables, RepeatsReplies]:
     extends(AggregateRequest) since(Format::V7) reads Handler AggregateV4(AggregateV4Request) -> AggregateV4Response;
 
     since(Format::V7) {
-        [Grantable, AlsoAllowedBy("Read")] reads Handler Get(GetRequest) -> GetResponse;
+        [Grantable, AlsoAllowedBy("Read"), NeverEmpty("query")] reads Handler Get(GetRequest) -> GetResponse;
     }
 
     [RestoreStep] internal Command Open(OpenRequest) -> Found, key(directory, "the caller's tables");

@@ -12,8 +12,16 @@ const WARNINGS_MAX: usize = 10;
 
 /// Returns the warnings about the parameters of a valid query, or the first as an error if the database refuses them.
 pub fn check(schema: &Schema, query: &str, params: &Params) -> Result<Vec<String>> {
+    let problems = problems(query, params);
+    match problems.first() {
+        Some(first) if schema.policy.refuses_null_params => Err(BAD_QUERY.because(first.clone())),
+        _ => Ok(problems),
+    }
+}
+
+pub fn problems(query: &str, params: &Params) -> Vec<String> {
     if params.is_empty() {
-        return Ok(vec![]);
+        return vec![];
     }
     let uses = Uses::of(query);
     let problem = |(name, value): (&String, &Value)| {
@@ -28,9 +36,5 @@ pub fn check(schema: &Schema, query: &str, params: &Params) -> Result<Vec<String
         };
         Some(format!("params.{name}: {why}"))
     };
-    let problems: Vec<_> = params.iter().filter_map(problem).take(WARNINGS_MAX).collect();
-    match problems.first() {
-        Some(first) if schema.policy.refuses_null_params => Err(BAD_QUERY.because(first.clone())),
-        _ => Ok(problems),
-    }
+    params.iter().filter_map(problem).take(WARNINGS_MAX).collect()
 }

@@ -2,7 +2,7 @@
 
 use super::reads;
 use crate::api::{inner::Bindings, *};
-use crate::service::database::{by_id, expand};
+use crate::service::database::{by_id, expand, parameters};
 use crate::service::unparsed::{Get, OneRecord};
 use sdk::EndUser;
 use sdk::prelude::*;
@@ -18,9 +18,14 @@ pub async fn user_get(cx: Cx, user: EndUser, req: Get) -> Result<OneRecord> {
 
 async fn get_as(cx: &Cx, user: Option<&EndUser>, req: GetRequest) -> Result<OneRecord> {
     let GetRequest { table, id, query, params, fields, expand } = req;
+    // The query is often an access check. No released program calls `Get`, so this refusal needs no edition.
+    let problem = parameters::problems(&query, &params.0).into_iter().next();
     let expands = !expand.is_empty();
     let read = ReadV3Request { table, id, query, params, fields, expand, limit: 1, ..Default::default() };
     let found = reads::page(cx, user, read, Bindings::default().joins_id_and_query(true)).await?;
+    if let Some(problem) = problem {
+        return Err(BAD_QUERY.because(problem));
+    }
     let mut page = found.shown("", Direction::Ascending);
     if expands {
         page.warnings.extend(expand::warnings(&page.records));
