@@ -10,14 +10,24 @@ async fn a_dump_is_refused_with_its_recipe_before_anything_is_written() -> Resul
         ("PGDMP\u{1}\u{e}\0", "pg_restore"),
         ("-- MySQL dump 10.13\n/*!40101 SET NAMES utf8 */;\n", "json_object"),
         ("\u{feff}/* Mine */\r\nPRAGMA foreign_keys=OFF;\r\nCREATE TABLE t (a);", "sqlite3 data.db < FILE"),
-        (r#"{"a": {"n": 1}, "b": {"n": 2}}"#, "jq -c 'to_entries[]"),
-        (r#"{"posts": {"a": {"n": 1}}}"#, r#"jq -c '."posts" | to_entries[]"#),
         (r#"{"__collections__": {"posts": {"a": {"__collections__": {}}}}}"#, r#"'."__collections__"."posts" | to"#),
     ] {
         let output = site.import("t", "dump", content, &[])?;
         assert!(output.code == Some(2) && output.err.replace("\\\"", "\"").contains(recipe), "{output:?}");
     }
     assert_eq!(site.call("db/Count", json!({"table": "t"})).await?["count"], 0);
+    site.call("db/SetSchema", json!({"database": "d", "edition": 2027, "tables": {"t": {}}})).await?;
+    for (content, recipe) in [
+        (r#"{"a": {"n": 1}, "b": {"n": 2}}"#, "jq -c 'to_entries[]"),
+        (r#"{"posts": {"a": {"n": 1}}}"#, r#"jq -c '."posts" | to_entries[]"#),
+    ] {
+        // Without the edition, an object that may be one record is still imported as one.
+        for (table, code) in [("d/t", 2), ("t", 0)] {
+            let output = site.import(table, "objects", content, &[])?;
+            assert!(output.code == Some(code) && output.err.replace("\\\"", "\"").contains(recipe), "{output:?}");
+        }
+    }
+    assert_eq!(site.call("db/Count", json!({"table": "d/t"})).await?["count"], 0);
     for row in ["Set name;Use;\na;b;", r#"{"size": {"width": 1}, "owner": {"name": "Kim"}}"#] {
         assert_eq!(site.import("t", "row", row, &[])?.json()?["imported"], 1);
     }

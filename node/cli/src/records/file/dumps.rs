@@ -94,24 +94,33 @@ fn script_recipe(head: &str, path: &Path) -> Option<String> {
     is_statement.then(|| SQL.into())
 }
 
+/// The way to get the rows out of a file's only object.
+pub struct Recipe {
+    pub text: String,
+    /// Without this, the object is imported as one record, and the text is a warning.
+    pub refuses: bool,
+}
+
 /// Returns the way to get the rows out of a file's only object, unless that object is a record.
-pub fn object_recipe(object: &Record, fields: &Fields, edition: Edition) -> Option<String> {
+pub fn object_recipe(object: &Record, fields: &Fields, edition: Edition) -> Option<Recipe> {
     if let Some((name, _)) = object.iter().find(|(_, value)| value[0].is_object()) {
-        return Some(format!("the file is one object, not a list: take its rows out with `jq .{name}`"));
+        let text = format!("the file is one object, not a list: take its rows out with `jq .{name}`");
+        return Some(Recipe { text, refuses: true });
     }
     if object.keys().any(|name| fields.find(name).is_some() || fields.renamed(name).is_some()) {
         return None;
     }
     let (path, documents) = collection(object)?;
-    // A record can consist of objects too. Edition 2026 takes it for one, unless they look alike.
-    if edition < Edition::E2027 && path.is_empty() && !share_a_field(documents) {
-        return None;
-    }
+    // A record can consist of objects too. Edition 2026 takes it for one, unless it has Firestore's own keys.
+    let refuses = edition >= Edition::E2027
+        || object.contains_key(COLLECTIONS)
+        || documents.values().filter_map(Value::as_object).any(is_document);
     let path = if path.is_empty() { path } else { format!("{path} | ") };
-    Some(format!(
+    let text = format!(
         "the file has documents keyed by their ids, as Firestore's exports do. Save each collection as rows, with \
          `jq -c '{path}{TO_ROWS}' FILE > TABLE.jsonl`. If it is one record, put it in [ ]"
-    ))
+    );
+    Some(Recipe { text, refuses })
 }
 
 /// Finds the first object of documents, and returns it with its path for `jq`.
@@ -127,9 +136,4 @@ fn collection(object: &Record) -> Option<(String, &Record)> {
 
 fn is_document(object: &Record) -> bool {
     object.contains_key(COLLECTIONS) || object.values().any(|value| super::firebase::timestamp(value).is_some())
-}
-
-fn share_a_field(documents: &Record) -> bool {
-    let mut seen = std::collections::BTreeSet::new();
-    documents.values().filter_map(Value::as_object).flat_map(Record::keys).any(|name| !seen.insert(name))
 }

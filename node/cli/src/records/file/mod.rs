@@ -28,6 +28,7 @@ use serde_json::Value;
 use sheet::Sheet;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Once;
 use text::Text;
 use wire::Edition;
 
@@ -121,6 +122,7 @@ pub struct Source {
     /// The columns, if the file is CSV.
     sheet: Option<Sheet>,
     bar: ProgressBar,
+    warning: Once,
 }
 
 impl Source {
@@ -151,7 +153,7 @@ impl Source {
             notation.is_order_inferred = notation.order.is_some();
         }
         args.format = Some(format);
-        Ok(Source { args, fields, notation, sheet, bar })
+        Ok(Source { args, fields, notation, sheet, bar, warning: Once::new() })
     }
 
     /// Describes how the file is interpreted, so that the user can notice a wrong guess.
@@ -183,7 +185,13 @@ impl Source {
             recipe = only.and_then(|object| dumps::object_recipe(&object.fields, &self.fields, edition));
             visit(line, item.and_then(|object| self.record(object)))
         })?;
-        recipe.map_or(Ok(()), Err)
+        let Some(dumps::Recipe { text, refuses }) = recipe else { return Ok(()) };
+        if refuses {
+            return Err(text);
+        }
+        self.warning
+            .call_once(|| self.bar.suspend(|| eprintln!("warning: this is imported as one record, but {text}")));
+        Ok(())
     }
 
     fn record(&self, json::Object { fields: mut object, fractions }: json::Object) -> Item {
