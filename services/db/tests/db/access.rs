@@ -71,6 +71,7 @@ fn only_the_record_endpoints_are_open_to_end_users() {
             "Watch",
             "Search",
             "WatchPage",
+            "Get",
             "Transact"
         ]
     );

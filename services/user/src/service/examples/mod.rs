@@ -187,6 +187,5 @@ fn changes(service: Service) -> Service {
             UpdateRequest { id: ID.into(), email: "joe+2@example.com".into(), ..Default::default() },
             Done {},
         )
-        .example("Suspend a user", SuspendRequest { user_id: ID.into(), lift: false }, Done {})
         .example("Delete a user", DeleteRequest { id: ID.into() }, Done {})
 }

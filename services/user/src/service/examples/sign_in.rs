@@ -98,4 +98,5 @@ fn import(service: Service) -> Service {
             SetPasswordRequest { user_id: "kim".into(), password: "a long password".into() },
             Done {},
         )
+        .example("Suspend a user", SuspendRequest { user_id: "kim".into(), lift: false }, Done {})
 }
