@@ -121,7 +121,10 @@ async function theSchemaIsEdited() {
   await follow("Schema");
   await press("Edit title");
   await control("Default").fill("Untitled");
-  await confirm("Save");
+  await press("Save", modal());
+  await see("stored records do not get the default of title", modal());
+  await page.keyboard.press("Escape");
+  await modal().waitFor({ state: "detached" });
   await row("Untitled").waitFor();
   await press("Add a field");
   await control("Name").fill("due");

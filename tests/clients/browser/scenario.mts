@@ -55,7 +55,7 @@ async function warnings(url: string, token: string) {
   const { db } = new Commons({ url, token, onWarning: () => {}, onIgnoredFields: (fields) => ignored.push(...fields) });
   const { id } = await db.create({ table: "typos/posts", record: { title: "first" } });
   equal((await db.get<{ title: string }>({ table: "typos/posts", id })).record.title, "first");
-  equal((await db.read({ table: "typos/posts", id: undefined })).records.length, 1);
+  equal((await db.read({ table: "typos/posts", id: undefined, limit: 1 })).records.length, 1);
   equal(ignored, ["id"]);
 }
 
