@@ -27,6 +27,24 @@ impl Endpoint {
     fn id(&self) -> String {
         format!("{}.{}", self.service, self.name.to_lowercase())
     }
+
+    /// Returns a request that sets one field. A field that needs the edition goes to the database of [`add_database`].
+    fn request(&self, field: &str, value: &Value) -> Value {
+        let is_new =
+            ["where", "params", "on", "returning", "increment", "add", "remove", "keep_stamps"].contains(&field);
+        match self.id().as_str() {
+            "db.create" | "db.update" | "db.delete" | "db.batch" if is_new => json!({"table": "exact/t", field: value}),
+            "db.transact" if is_new => json!({"database": "exact", field: value}),
+            _ => json!({field: value}),
+        }
+    }
+}
+
+async fn add_database(node: &Node) -> Result<()> {
+    let schema = json!({"database": "exact", "edition": 2027, "tables": {"t": {}}});
+    let reply = node.caller().call("/v1/db/SetSchema", &schema).await?;
+    ensure!(reply.code == 200, "{}", reply.text());
+    Ok(())
 }
 
 async fn endpoints(node: &Node) -> Result<Vec<Endpoint>> {
@@ -177,6 +195,7 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
 #[tokio::test]
 async fn invalid_fields_are_rejected_over_http() -> Result<()> {
     let node = node_with_started_shards().await?;
+    add_database(&node).await?;
     let before = state(&node).await?;
     let http = node.caller();
     for endpoint in endpoints(&node).await? {
@@ -185,7 +204,7 @@ async fn invalid_fields_are_rejected_over_http() -> Result<()> {
             let wrong = wrong_values(kind);
             ensure!(!wrong.is_empty(), "{path}: no wrong value is known for {field} of type {kind}: add a row");
             for (value, word) in wrong {
-                let reply = http.call(&path, &json!({field: value})).await?;
+                let reply = http.call(&path, &endpoint.request(field, &value)).await?;
                 let error = assert_rejected(&reply, &format!("{path} {field} = {value}"), 400, "bad_body")?;
                 check_detail_contains(&error, &[field, word])?;
                 assert_eq!(error["id"], json!(endpoint.id()));
@@ -324,6 +343,7 @@ async fn empty_bodies_and_unknown_fields_cause_no_unintended_write() -> Result<(
 #[tokio::test]
 async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
     let node = node_with_started_shards().await?;
+    add_database(&node).await?;
     let before = state(&node).await?;
     let client = node.client().await?;
     let answered = |error: client::Error, what: &str| {
@@ -336,8 +356,11 @@ async fn invalid_fields_are_rejected_over_rpc() -> Result<()> {
         for (field, kind) in fields {
             for (value, word) in wrong_values(kind) {
                 let what = format!("{service} {name} {field} = {value}");
-                let error =
-                    client.call_json(service, name, &json!({field: value})).await.err().context(what.clone())?;
+                let error = client
+                    .call_json(service, name, &endpoint.request(field, &value))
+                    .await
+                    .err()
+                    .context(what.clone())?;
                 let answer = answered(error, &what)?;
                 ensure!(answer.code == 400 && answer.reason == "bad_body", "{what}: {answer:?}");
                 ensure!(answer.detail.contains(field.as_str()) && answer.detail.contains(word), "{what}: {answer:?}");
