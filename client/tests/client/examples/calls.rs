@@ -3277,9 +3277,9 @@ example!(user_list_1, "user", "List", r#"{"offset":0,"limit":0,"cursor":"","emai
     let reply = client.call(user::ListRequest::default()).await?;
 });
 
-example!(user_suspend_1, "user", "Suspend", r#"{"user_id":"user-1","lift":false}"#, |client| {
+example!(user_suspend_1, "user", "Suspend", r#"{"user_id":"kim","lift":false}"#, |client| {
     let reply = client.call(user::SuspendRequest {
-        user_id: "user-1".into(),
+        user_id: "kim".into(),
         ..Default::default()
     }).await?;
 });
