@@ -27,6 +27,8 @@ METHODS = dict(command="write", handler="write", query="read", gather="read", lo
 SCALARS = {"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"}
 # Without an id these endpoints list the table, so they must tell `id=None` from no argument.
 LISTING = ("/v1/db/Read", "/v1/db/WatchPage")
+# The totals of these types can be None only under edition 2027, and earlier programs use them as numbers.
+WITH_TOTALS = ("db.AggregateV4Response", "db.GroupV2")
 # Methods and fields can have names such as `list` and `bytes`, so the generated code qualifies those.
 IMPORTS = """from __future__ import annotations
 
@@ -188,9 +190,21 @@ def aliases(names: list[str]) -> list[str]:
     return [f"{old}: _t.TypeAlias = {new}" for old, new in newest.items() if old not in names]
 
 
+def with_lenient_totals(schema: Json) -> Json:
+    """Types the totals as `float | Any`, for which a type checker accepts both arithmetic and a test for None."""
+    fields = dict(schema["properties"])
+    for total in ("avg", "min", "max"):
+        fields[total] = {"description": description(fields[total]), "anyOf": [{"type": "number"}, True]}
+    return {**schema, "properties": fields}
+
+
 def service_module(tag: Json, paths: Json, schemas: Json) -> str:
     prefix = f"{tag['name']}."
-    own = {name.removeprefix(prefix): schema for name, schema in schemas.items() if name.startswith(prefix)}
+    own = {
+        name.removeprefix(prefix): with_lenient_totals(schema) if name in WITH_TOTALS else schema
+        for name, schema in schemas.items()
+        if name.startswith(prefix)
+    }
     shapes = {
         name: {field: shape(part) for field, part in schema.get("properties", {}).items() if shape(part)}
         for name, schema in own.items()
