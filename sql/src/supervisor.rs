@@ -20,36 +20,25 @@ use wire::error::reasons::OVERLOADED;
 
 /// The most memory that one query gets, however large the node's budget is.
 const QUERY_BYTES_MAX: u64 = 1 << 30;
-/// How many queries one account may run at once on a node.
+/// How many queries a node runs at once. Each gets an equal share of the budget.
+const QUERIES_MAX: usize = 4;
+/// How many of them may belong to one account.
 const ACCOUNT_QUERIES_MAX: usize = 2;
-/// How many queries the smallest node runs at once. One account cannot take all its turns.
-const QUERIES_MIN: u64 = ACCOUNT_QUERIES_MAX as u64 + 1;
-const QUERIES_MAX: u64 = 4;
 
-#[derive(Default)]
 pub struct Supervisor {
-    limits: OnceLock<Limits>,
+    query_bytes: OnceLock<u64>,
+    turns: Arc<Semaphore>,
     account_turns: Mutex<BTreeMap<Arc<str>, Arc<Semaphore>>>,
 }
 
-struct Limits {
-    query_bytes: u64,
-    turns: Arc<Semaphore>,
-}
-
-impl Limits {
-    /// Gives each query up to a quarter of the budget, and adds a turn if all queries then fit into half of it.
-    fn of(budget_bytes: u64) -> Limits {
-        let queries = (budget_bytes / 2 / QUERY_BYTES_MAX).clamp(QUERIES_MIN, QUERIES_MAX);
-        Limits { query_bytes: QUERY_BYTES_MAX.min(budget_bytes / 4), turns: Arc::new(Semaphore::new(queries as usize)) }
+impl Default for Supervisor {
+    fn default() -> Supervisor {
+        let turns = Arc::new(Semaphore::new(QUERIES_MAX));
+        Supervisor { query_bytes: OnceLock::new(), turns, account_turns: Mutex::default() }
     }
 }
 
 impl Supervisor {
-    fn limits(&self) -> &Limits {
-        self.limits.get_or_init(|| Limits::of(u64::MAX))
-    }
-
     fn turns_of(&self, account: Arc<str>) -> Arc<Semaphore> {
         let mut accounts = self.account_turns.lock().unwrap_or_else(PoisonError::into_inner);
         accounts.retain(|_, turns| Arc::strong_count(turns) > 1);
@@ -61,13 +50,13 @@ impl Supervisor {
 
     async fn take_turn(&self, account: Arc<str>) -> Option<[OwnedSemaphorePermit; 2]> {
         let of_account = self.turns_of(account).acquire_owned().await.ok()?;
-        Some([of_account, self.limits().turns.clone().acquire_owned().await.ok()?])
+        Some([of_account, self.turns.clone().acquire_owned().await.ok()?])
     }
 }
 
 impl Engine for Supervisor {
     fn set_memory_budget(&self, bytes: u64) {
-        self.limits.get_or_init(|| Limits::of(bytes));
+        self.query_bytes.get_or_init(|| QUERY_BYTES_MAX.min(bytes / QUERIES_MAX as u64));
     }
 
     fn start(&self, account: Arc<str>, time: Duration) -> BoxFuture<'_, Result<Box<dyn Session>, Error>> {
@@ -79,7 +68,8 @@ impl Engine for Supervisor {
             let _turn = turn.ok_or_else(busy)?;
             let child = confine::child(ROLE).and_then(|mut command| command.spawn());
             let child = child.map_err(|why| SQL_FAILED.because(format!("cannot start the process for SQL: {why}")))?;
-            let (comparisons, memory_bytes) = (Comparisons::default(), self.limits().query_bytes);
+            let comparisons = Comparisons::default();
+            let memory_bytes = self.query_bytes.get().copied().unwrap_or(QUERY_BYTES_MAX);
             Ok(Box::new(Process { child, comparisons, memory_bytes, time, due, _turn }) as Box<dyn Session>)
         })
     }
