@@ -21,7 +21,8 @@ mod built_in;
 pub mod code;
 pub mod deployments;
 pub mod directory;
-mod edition;
+#[doc(hidden)]
+pub mod edition;
 pub mod effects;
 #[doc(hidden)]
 pub mod endpoint;

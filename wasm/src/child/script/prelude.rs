@@ -24,6 +24,7 @@ const MODULES: &[(&str, &str)] = modules![
     "dates.js",
     "decimals.js",
     "der.js",
+    "edition.js",
     "encoding.js",
     "endpoints.js",
     "events.js",
