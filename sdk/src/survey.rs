@@ -24,6 +24,8 @@ pub enum Measure {
     ClosedTables,
     /// The events that were deleted before a trigger or a configured group had handled them. It exists since format 7.
     LostEvents,
+    /// The runs with a step that keeps failing and is still retried. It exists since format 7.
+    RetryingRuns,
 }
 
 /// A number of items.
