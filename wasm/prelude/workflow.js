@@ -8,16 +8,14 @@
 // such a copy, and has only the rows that have changed since. A step runs in a copy from when it was asked for, so it
 // sees what it would see after a replay from the top, and what it assigns reaches no other request.
 
-import { hasReads } from "./bodies.js";
 import { Changes } from "./changes.js";
-import { encode } from "./encoding.js";
-import { StepError, StepMistake, chainOf, failureOf, textOf } from "./failures.js";
-import { Response } from "./fetch.js";
+import { StepError, StepMistake, chainOf, textOf } from "./failures.js";
+import { DAY, inputOf, known, nameOf, resultOf, secondsOf, timeoutOf } from "./flow-options.js";
+import { runStep } from "./flow-step.js";
 import { History, hasEffects, keyOf } from "./history.js";
-import { hasCalls, hasRequests, host, unhandled } from "./host.js";
+import { host, unhandled } from "./host.js";
 import { LostSignals, follow } from "./races.js";
 import { confine } from "./replay.js";
-import { store, toJson } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
 export const WORKFLOW_ENTRYPOINT = "commons:workflow";
@@ -37,23 +35,10 @@ const UNREPEATABLE =
   "Each replay gets other values, so steps can run twice if their names or conditions depend on them. If so, move that code into a step";
 const RETRIES_MAX = 20;
 const CONCURRENCY_MAX = 1000;
-const TIMEOUT_SECONDS_MAX = 900;
-/** The service checks sizes exactly. These keep the response below the engine's limit, so that it gets that far. */
-const CHARS_MAX = { name: 128, result: 56 << 10, stepResult: 1 << 20 };
-const DAY = 86_400;
-/** The units of a duration in seconds. @type {[RegExp, number][]} */
-const UNITS = [
-  [/^(ms|milliseconds?)$/, 0.001],
-  [/^(s|secs?|seconds?)$/, 1],
-  [/^(m|mins?|minutes?)$/, 60],
-  [/^(h|hours?)$/, 3600],
-  [/^(d|days?)$/, DAY],
-  [/^(w|weeks?)$/, 7 * DAY],
-];
 
 /** @typedef {import("./history.js").Kind} Kind */
 /** @typedef {import("./history.js").Row} Row */
-/** @typedef {{ name: string, key: string, attempt: number, once: boolean }} Attempt */
+/** @typedef {import("./flow-step.js").Attempt} Attempt */
 /**
  * @typedef {object} RunRequest
  * @property {string} name
@@ -88,47 +73,6 @@ class Workflow {
 /** @type {(body: Function, options?: object) => Workflow} */
 const workflow = (body, options) => new Workflow(body, options);
 Object.assign(globalThis, { workflow, StepError });
-
-/**
- * Refuses a misspelt option, because a step that was meant to run once would otherwise be repeated.
- * @param {any} options @param {string[]} names @param {string} what
- */
-function known(options, names, what) {
-  if (typeof options !== "object" || !options) throw new TypeError(`${what}: the options must be an object`);
-  const unknown = Object.keys(options).find((name) => !names.includes(name));
-  if (unknown) throw new TypeError(`${what}: there is no option ${unknown}. Use ${names.join(", ")}`);
-  return options;
-}
-
-/** @param {unknown} duration A number of seconds, or a text such as `1h30m`. @param {string} what */
-function secondsOf(duration, what) {
-  let seconds = typeof duration === "number" ? duration : NaN;
-  if (typeof duration === "string" && /^(\s*\d+(\.\d+)?\s*[a-z]+)+\s*$/.test(duration)) {
-    const parts = [...duration.matchAll(/([\d.]+)\s*([a-z]+)/g)];
-    /** @param {string} unit */
-    const size = (unit) => UNITS.find(([pattern]) => pattern.test(unit))?.[1] ?? NaN;
-    seconds = parts.reduce((sum, [, count, unit]) => sum + Number(count) * size(unit), 0);
-  }
-  if (Number.isNaN(seconds)) {
-    throw new TypeError(`${what}: ${duration} is not a duration. Use seconds, or a text such as "500ms", "1h30m" or "3d"`);
-  }
-  if (seconds > 3650 * DAY) throw new RangeError(`${what}: a duration is at most 3650 days`);
-  return Math.max(seconds, 0);
-}
-
-/** @param {unknown} timeout @param {string} what @returns {number | undefined} Whole seconds. */
-function timeoutOf(timeout, what) {
-  if (timeout === undefined) return undefined;
-  const seconds = secondsOf(timeout, `${what}: timeout`);
-  if (seconds < 1 || seconds > TIMEOUT_SECONDS_MAX) throw new RangeError(`${what}: timeout is "1s" to "15m"`);
-  return Math.ceil(seconds);
-}
-
-/** @param {unknown} name @param {string} what */
-function nameOf(name, what) {
-  if (typeof name === "string" && name && name.length <= CHARS_MAX.name && !/\p{Surrogate}/u.test(name)) return name;
-  throw new TypeError(`${what}: the name must be a string of 1 to ${CHARS_MAX.name} characters`);
-}
 
 /** @type {{ isDue: () => boolean, resolve: (value: void) => void } | undefined} */
 let waiting;
@@ -387,21 +331,6 @@ class Replay {
   }
 }
 
-/** @param {unknown} result @param {string} [step] The step that has returned it. @returns {string} JSON text. */
-function resultOf(result, step = undefined, mayBeLarge = false) {
-  const value = result instanceof Response ? { ok: result.ok, status: result.status } : result;
-  const json = step ? store(value, "the result", `the result of the step "${step}"`) : toJson(value, "the result");
-  if (json.length <= CHARS_MAX.result || (mayBeLarge && encode(json).byteLength <= CHARS_MAX.stepResult)) return json;
-  throw new RangeError(`the result is too large: it may have 56 KiB of JSON${step ? ", or 1 MiB with the step's option large" : ""}`);
-}
-
-/** Returns a copy of an input, which later code cannot change. @param {unknown} input @param {string} what */
-function inputOf(input, what) {
-  const json = toJson(input, `the input of ${what}`);
-  if (json.length > CHARS_MAX.result) throw new RangeError(`the input of ${what} is too large: it may have 56 KiB of JSON`);
-  return JSON.parse(json);
-}
-
 /** @param {Replay} replay @returns {string} How the function has ended, as JSON text. */
 function endOf({ mistake, end, history }) {
   try {
@@ -416,27 +345,6 @@ function endOf({ mistake, end, history }) {
     const isReal = chainOf(error).some((cause) => cause instanceof Error && cause.stack !== AFTER_PRETENCE);
     return JSON.stringify({ error: textOf(error) || "the workflow threw an empty error", step, is_real_error: isReal });
   }
-}
-
-/**
- * @param {{ work: Function, large: boolean }} step @param {Attempt} attempt
- * @returns {Promise<string>} The attempt's report, as JSON text.
- */
-async function runStep({ work, large }, { name, key, attempt }) {
-  let hasReturned = false;
-  let outcome, thrown;
-  try {
-    const result = await work({ key, attempt });
-    hasReturned = true;
-    outcome = `"result":${resultOf(result, name, large)}`;
-  } catch (error) {
-    const described = failureOf(error, hasReturned);
-    [outcome, thrown] = [`"error":${JSON.stringify(described.failure)}`, JSON.stringify(described.thrown)];
-  }
-  // A call that the step has not awaited may still fail.
-  await idle(() => !hasCalls() && !(hasReads() && hasRequests()));
-  const [unawaited] = [...unhandled.values()].slice(0, 1).map(textOf);
-  return `{${outcome},"details":${JSON.stringify({ thrown, unawaited })}}`;
 }
 
 /**
@@ -473,5 +381,5 @@ export async function answerWorkflowRequest(exports, body) {
   if (replay.mistake || !step) return host("missed");
   replay.isInStep = true;
   replay.environment.release();
-  return runStep(step, request.step);
+  return runStep(step, request.step, idle);
 }

@@ -31,6 +31,8 @@ const MODULES: &[(&str, &str)] = modules![
     "express.js",
     "failures.js",
     "fetch.js",
+    "flow-options.js",
+    "flow-step.js",
     "form.js",
     "globals.js",
     "headers.js",
