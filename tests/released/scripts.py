@@ -5,7 +5,7 @@
 
 `COMMIT/scripts` holds the scripts that a release added to its own tests, and `cases.py` there has the results that it
 expected. These folders never change. `corrections.toml` lists each result that a later release changed on purpose.
-Standard library only.
+It needs only the standard library, and Node.js for the scripts whose results must equal those of Node.
 """
 
 import json

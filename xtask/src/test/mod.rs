@@ -68,7 +68,7 @@ const STEPS: &[Step] = &[
     ("ci-tests", Tier::Ci, BLACK_BOX, steps::ci_tests),
     ("changed-apis", Tier::Ci, &[], steps::changed_apis),
     ("doc-tests", Tier::Ci, &[], steps::doc_tests),
-    ("released", Tier::Ci, &[apt::CC], steps::released),
+    ("released", Tier::Ci, &[apt::CC, apt::NODE], steps::released),
     ("chaos", Tier::Ci, NETWORK_CUTS, steps::chaos),
     ("life", Tier::Ci, &[apt::CC], || steps::life(20, &["sample"])),
     ("simulator", Tier::Ci, &[], steps::simulator),

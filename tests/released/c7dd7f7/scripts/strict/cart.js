@@ -1,0 +1,39 @@
+export class Cart {
+  state = { coupon: "WELCOME" };
+  count = 0;
+  limits = { items: 3 };
+  #visits = 0;
+  #currency;
+
+  constructor() {
+    this.#currency = "EUR";
+  }
+
+  redeem() {
+    const { coupon } = this.state;
+    delete this.state.coupon;
+    return coupon;
+  }
+
+  touch() {
+    this.state.ends = new Date(0);
+    return [++this.count, ++this.#visits, this.#currency];
+  }
+
+  misspell() {
+    this.send("ExactCart", "other", "redem");
+  }
+}
+
+export class ExactCart {
+  static mergeState = false;
+  state = { coupon: "WELCOME" };
+
+  redeem() {
+    return Cart.prototype.redeem.call(this);
+  }
+
+  misspell() {
+    Cart.prototype.misspell.call(this);
+  }
+}

@@ -1,0 +1,53 @@
+const results = {
+  lostInTime: "yes",
+  lostTooLate: null,
+  allAgain: ["yes"],
+  lostWait: "yes",
+  lostAll: "yes",
+  lostRace: "yes",
+  failedInTime: "yes",
+  failedTooLate: null,
+  failedRace: "slept",
+  takenByAnother: ["yes", null],
+  handlersInAll: ["yes"],
+  handlerOfLostWait: "opened",
+  manyLayers: "yes",
+  hoursWaited: 2,
+};
+
+export async function aSignalAfterTwoHours(t) {
+  const [{ workflow }, name, ids] = [t.owner, "waits", Object.keys(results)];
+  for (const id of ids) await workflow(name, id).start();
+  await t.advance("2h");
+  for (const id of ids) await workflow(name, id).signal("a", "yes");
+  await t.advance("1h");
+  for (const id of ids.filter((id) => id.startsWith("failed"))) await workflow.retry({ name, id });
+  await t.advance("6h");
+  for (const id of ids) {
+    const { status, result, warnings } = await workflow.status({ name, id });
+    t.equal([status, result, warnings], ["completed", results[id], []], id);
+  }
+}
+
+export async function aStepReadsTheRealClock(t) {
+  const run = t.owner.workflow("waits", "takenClock");
+  await run.start();
+  await t.advance("3h");
+  t.equal(await run.result(), true);
+}
+
+export async function theRealClockOutsideAStepGetsAWarning(t) {
+  for (const [name, top, inside] of [["top", "Date.now()", "0"], ["inside", "0", "performance.now()"]]) {
+    await t.owner.workflow.deploy({ source: `const a = ${top}; export const ${name} = workflow(() => a + ${inside})` });
+    await t.owner.workflow(name, "1").start();
+    const { warnings } = await t.owner.workflow.status({ name, id: "1" });
+    t.ok(warnings[0]?.includes("Each replay gets other values"), name);
+  }
+}
+
+export async function timersFireInOrder(t) {
+  const bell = t.owner.actor("Bell", "1");
+  await bell.set();
+  await t.advance("1h");
+  t.equal(await bell.read(), [...Array(12).keys()]);
+}
