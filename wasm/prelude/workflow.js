@@ -9,6 +9,7 @@
 // sees what it would see after a replay from the top, and what it assigns reaches no other request.
 
 import { Changes } from "./changes.js";
+import { useEditionOfRun } from "./edition.js";
 import { StepError, StepMistake, chainOf, textOf } from "./failures.js";
 import { DAY, inputOf, known, nameOf, resultOf, secondsOf, timeoutOf } from "./flow-options.js";
 import { runStep } from "./flow-step.js";
@@ -46,6 +47,7 @@ const CONCURRENCY_MAX = 1000;
  * @property {unknown} input
  * @property {number} time When the run started.
  * @property {string} seed
+ * @property {number} edition The edition of the run, or 0 for the default.
  * @property {Row[]} history The rows that have finished.
  * @property {Row[]} unfinished
  * @property {number[]} removed The orders of the rows that are known to be gone from this code.
@@ -362,6 +364,7 @@ export async function answerWorkflowRequest(exports, body) {
   }
   /** @type {RunRequest} */
   const request = JSON.parse(body);
+  useEditionOfRun(request.edition);
   const definition = workflows.get(request.name);
   if (!definition) throw new Error(`the script no longer exports the workflow ${request.name}`);
   if (request.checkpoint && !current) return request.step ? host("missed") : '{"lacks_checkpoint":true}';

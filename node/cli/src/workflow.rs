@@ -61,6 +61,15 @@ pub enum Verb {
         /// Move a pinned run to the version in use
         #[arg(long)]
         upgrade: bool,
+        /// Run the failed steps without what their earlier attempts read and wrote
+        #[arg(long)]
+        afresh: bool,
+        /// Run this step although the code requested it after a cancellation; may be repeated
+        #[arg(long, value_name = "STEP")]
+        allow: Vec<String>,
+        /// Do not run such a step; may be repeated
+        #[arg(long, value_name = "STEP")]
+        skip: Vec<String>,
     },
     /// Retry the failed runs of a workflow
     RetryAll {
@@ -188,8 +197,9 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
                 run.state(reply) + if reply["status"] == "running" { " until it has undone its steps" } else { "" }
             })
         }
-        Verb::Retry { run, force, upgrade } => {
-            let reply = ask("Retry", run.with(json!({ "force": force, "upgrade": upgrade }))).await?;
+        Verb::Retry { run, force, upgrade, afresh, allow, skip } => {
+            let options = json!({ "force": force, "upgrade": upgrade, "afresh": afresh, "allow": allow, "skip": skip });
+            let reply = ask("Retry", run.with(options)).await?;
             output::show(format, &reply, |reply| run.state(reply))
         }
         Verb::RetryAll { name, failed_with, upgrade } => {

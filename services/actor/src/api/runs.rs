@@ -212,6 +212,20 @@ api_types! {
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
         pub context: Context,
+        /// What a retry does about particular steps. It is set from format 7 on.
+        pub remedies: Remedies,
+    }
+
+    /// What a retry does about steps that it would otherwise not get past.
+    pub struct Remedies {
+        /// Whether the failed steps begin with an empty journal.
+        pub afresh: bool,
+        /// The steps that may run although they were requested after a cancellation.
+        #[schemars(transform = STEPS.on())]
+        pub allow: Vec<String>,
+        /// The steps that get the cancellation instead.
+        #[schemars(transform = STEPS.on())]
+        pub skip: Vec<String>,
     }
 
     /// A run's reply to a message.

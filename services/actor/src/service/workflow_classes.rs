@@ -34,11 +34,11 @@ pub fn delete_class(tx: &mut Tx, _: DeleteWorkflowRequest) -> Result<DeleteRespo
 }
 
 pub async fn call(cx: Cx, req: CallRunRequest) -> Result<RunReply> {
-    let CallRunRequest { name, id, method, signal, value, force, context } = req;
+    let CallRunRequest { name, id, method, signal, value, force, context, remedies } = req;
     let class = format!("{PREFIX}{name}");
     // Only starting a run needs the deployed workflow. An existing run can be cancelled or deleted without it.
     let loaded = if method == messages::START { Some(shared_read::load(&cx, &class).await?) } else { None };
-    let args = Json(json!(messages::Args { signal, value, force, ..Default::default() }));
+    let args = Json(json!(messages::Args { signal, value, force, remedies, ..Default::default() }));
     if is_too_deep(&args.0) {
         let field = if method == messages::START { "input" } else { "value" };
         return Err(BAD_FIELD.refuse(format!("{field}: JSON may be nested at most {NESTING_MAX} levels deep")));

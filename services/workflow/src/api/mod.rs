@@ -1,8 +1,10 @@
 //! The endpoints, errors and limits of the `workflow` service.
 
 mod internal;
+mod recovery;
 
 pub use internal::*;
+pub use recovery::*;
 pub use service_actor::INBOX_FULL;
 pub use service_actor::runs::{
     PinnedVersion, Run, StatusResponse, Step, TOO_MANY_SIGNALS, UNSAFE_RETRY, VALUE_BYTES_MAX,
@@ -314,92 +316,6 @@ api_types! {
     pub struct CancelResponse {
         /// The run's status.
         pub status: String,
-    }
-
-    /// Continues a failed run. The steps at which it failed run again, and completed ones do not.
-    pub struct RetryRequest {
-        /// The name of the workflow.
-        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
-        pub name: String,
-        /// The run's id.
-        #[schemars(transform = ID.on())]
-        pub id: String,
-        /// Repeat the failed step even if that is unsafe, because the step is allowed to run only once, is a week old,
-        /// or has had its failure handled by later steps.
-        pub force: bool,
-        /// The caller's scopes, request id and limits. The server fills this in.
-        #[serde(skip_serializing_if = "Context::is_empty")]
-        #[schemars(skip)]
-        pub context: Context,
-        /// Move a pinned run to the version in use.
-        pub upgrade: bool,
-    }
-
-    /// The result of `Retry`.
-    pub struct RetryResponse {
-        /// The run's status. It is `failed` if the run has failed again at once.
-        pub status: String,
-    }
-
-    /// Retries the failed runs of a workflow, a page at a time.
-    ///
-    /// It skips the runs whose `Retry` needs `force`, and child runs, which the retry of their parent continues.
-    /// Repeat the call with its `cursor` until that is empty.
-    pub struct RetryAllRequest {
-        /// The name of the workflow.
-        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
-        pub name: String,
-        /// Retry only the runs that failed with this version of the workflow.
-        #[schemars(transform = VERSION.on())]
-        pub version: i32,
-        /// Move pinned runs to the version in use.
-        pub upgrade: bool,
-        /// The most failed runs to look at. The default is 100.
-        #[schemars(transform = PAGE.on())]
-        pub limit: i64,
-        /// The cursor of the previous page. Leave it empty for the first page.
-        #[schemars(transform = CURSOR.on())]
-        pub cursor: String,
-    }
-
-    /// What `RetryAll` has done with a run.
-    pub struct RetriedRun {
-        /// The run's id.
-        pub id: String,
-        /// The run's status. It is `failed` if the run was skipped, or has failed again at once.
-        pub status: String,
-        /// Why the run was skipped, if it was.
-        pub error: String,
-    }
-
-    /// A page of retried runs.
-    pub struct RetryAllResponse {
-        /// The runs.
-        pub runs: Vec<RetriedRun>,
-        /// The cursor for the next page. It is empty on the last page.
-        pub cursor: String,
-    }
-
-    /// Puts an earlier version of a workflow in use, with its code and settings.
-    ///
-    /// The last five versions are kept. The schedule and the topic stay as they are.
-    pub struct RollbackRequest {
-        /// The name of the workflow.
-        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
-        pub name: String,
-        /// The version, or 0 for the one before the version in use.
-        #[schemars(transform = VERSION.on())]
-        pub version: i32,
-        /// The caller's scopes, request id and limits. The server fills this in.
-        #[serde(skip_serializing_if = "Context::is_empty")]
-        #[schemars(skip)]
-        pub context: Context,
-    }
-
-    /// The result of `Rollback`.
-    pub struct RollbackResponse {
-        /// The version that is now in use.
-        pub version: i32,
     }
 
     /// Deletes a finished run before it expires.

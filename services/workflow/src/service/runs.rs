@@ -4,11 +4,14 @@ use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
 use service_actor::LoadRequest;
-use service_actor::runs::{CallRunRequest, RunReply, RunsRequest, ShowRunRequest, run_entity, workflow_entity};
+use service_actor::runs::{
+    CallRunRequest, Remedies, RunReply, RunsRequest, ShowRunRequest, run_entity, workflow_entity,
+};
 use service_support_common::inner;
 use service_support_guest::code::digest;
 use service_support_guest::directory::normal;
 use service_support_guest::gateway::Context;
+use wire::error::reasons::UPGRADE_PENDING;
 
 const STATUSES: [&str; 4] = ["running", "completed", "failed", "cancelled"];
 /// How many runs `RetryAll` replays at a time.
@@ -58,7 +61,13 @@ fn retry_method(cx: &Cx, upgrade: bool) -> &'static str {
 }
 
 pub async fn retry(cx: Cx, req: RetryRequest) -> Result<RetryResponse> {
-    let message = message(req.name, req.id, retry_method(&cx, req.upgrade), req.context).force(req.force);
+    let remedies = Remedies::default().afresh(req.afresh).allow(req.allow).skip(req.skip);
+    // Gate: remedies of retries.
+    if remedies != Remedies::default() && !cx.is_active(Format::V7) {
+        return Err(UPGRADE_PENDING.refuse("afresh, allow and skip can be used once every node has been upgraded"));
+    }
+    let message = message(req.name, req.id, retry_method(&cx, req.upgrade), req.context);
+    let message = message.force(req.force).remedies(remedies);
     Ok(RetryResponse { status: inner::call(&cx, message).await?.status })
 }
 

@@ -34,7 +34,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
             journal.state.parent = args.parent;
             if journal.state.status != Status::Failed {
                 journal.tell_parent();
-            } else if let Err(error) = journal.retry(args.child.force, false, context) {
+            } else if let Err(error) = journal.retry(args.child.force, false, &Remedies::default(), context) {
                 return Ok(Some(failure(&journal.state.parent, journal.error_for_parent(&error.detail))));
             }
         }
@@ -53,7 +53,7 @@ fn create(run: &mut Option<Journal>, args: Args, context: &TurnContext) -> Optio
     }
     // A restored parent that starts the child again gives its steps the same keys.
     let seed = format!("{}-{}", parent.row, parent.number);
-    let state = State { seed, input, parent, created: now, updated: now, ..State::default() };
+    let state = State { seed, input, parent, created: now, updated: now, edition: context.edition, ..State::default() };
     *run = Some(Journal { state, ..Journal::default() });
     None
 }

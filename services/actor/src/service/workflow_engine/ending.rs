@@ -40,13 +40,13 @@ impl Journal {
 
     /// Forgets the history. A cancellation that has not been thrown yet is thrown at the first step after the restart.
     fn restart(&mut self, input: Json) {
-        let State { seed, created, updated, keep_seconds, signals, parent, restarts, undo, version, .. } =
+        let State { seed, created, updated, keep_seconds, signals, parent, restarts, undo, version, edition, .. } =
             std::mem::take(&mut self.state);
         let (restarts, restarted) = (restarts + 1, Some(updated));
         // The new seed gives the steps new keys and request ids. `commons restore` knows the run by its first part.
         let seed = format!("{}~{restarts}", seed.split('~').next().unwrap_or_default());
         let undo = if undo == Undo::None { undo } else { Undo::Requested };
-        let kept = State { created, updated, keep_seconds, signals, parent, version, ..State::default() };
+        let kept = State { created, updated, keep_seconds, signals, parent, version, edition, ..State::default() };
         self.state = State { seed, input, restarts, restarted, undo, ..kept };
         self.steps.clear();
     }

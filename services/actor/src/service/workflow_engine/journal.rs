@@ -7,6 +7,7 @@ use sdk::prelude::*;
 use sdk::runtime::JOB_CALLS_KEPT;
 use serde::de::DeserializeOwned;
 use serde_json::json;
+use service_support_guest::edition::Rules;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -117,6 +118,9 @@ pub struct State {
     /// The orders of the rows that this code no longer asks for, but whose times it needs.
     #[serde(skip_serializing_if = "is_default")]
     pub removed: Vec<u32>,
+    /// The edition of the version with which the run started or restarted, or 0 for the default.
+    #[serde(skip_serializing_if = "is_default")]
+    pub edition: i32,
 }
 
 /// How far a cancellation with `undo` has come. It is written from format 6 on.
@@ -331,6 +335,10 @@ pub fn cut(mut text: String) -> String {
 }
 
 impl State {
+    pub fn rules(&self) -> Rules {
+        Rules::of(self.edition)
+    }
+
     /// Returns whether a row must neither begin nor fail, because it is about to get the cancellation.
     pub fn holds_back(&self, step: &StoredStep) -> bool {
         // A step that a deploy has added comes before the code that knows what to undo.

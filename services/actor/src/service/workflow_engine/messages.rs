@@ -32,6 +32,8 @@ pub struct Args {
     pub report: Report,
     #[serde(skip_serializing_if = "is_default")]
     pub details: Details,
+    #[serde(skip_serializing_if = "is_default")]
+    pub remedies: Remedies,
 }
 
 /// How an attempt ended.
@@ -53,8 +55,9 @@ pub struct TurnContext<'a> {
     pub entity: &'a str,
     /// The revision of the class, which is empty if it is not deployed.
     pub code: &'a str,
-    /// The version in use.
+    /// The version in use, and its edition.
     pub version: i32,
+    pub edition: i32,
     pub now: Time,
     pub is_format_6: bool,
 }
@@ -65,7 +68,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     let Some(journal) = run.as_mut() else {
         if method == START {
             let (seed, input, now) = (message.id.clone(), args.value, context.now);
-            let state = State { seed, input, created: now, updated: now, ..State::default() };
+            let state = State { seed, input, created: now, updated: now, edition: context.edition, ..State::default() };
             *run = Some(Journal { state, ..Journal::default() });
         } else if ![ALARM, REPORT].contains(&method) {
             return Err(not_found(context.entity));
@@ -83,7 +86,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
             journal.state.updated = now;
             if method == "undo" { journal.request_undo() } else { journal.cancel() }
         }
-        "retry" | "upgrade" => journal.retry(args.force, method == "upgrade", context)?,
+        "retry" | "upgrade" => journal.retry(args.force, method == "upgrade", &args.remedies, context)?,
         "delete" if journal.is_running() || journal.in_flight() > 0 => {
             return Err(RUN_NOT_FINISHED.because("the run or one of its steps is still running"));
         }
@@ -145,50 +148,5 @@ impl Journal {
         }
         step.due = Some(state.updated.plus(backoff(step, state.updated)));
         (step.status, step.error) = (StepStatus::Retrying, Some(error));
-    }
-
-    /// Continues a failed run. The failed steps that ended the run are run again, and such children are retried.
-    pub fn retry(&mut self, force: bool, upgrade: bool, context: &TurnContext) -> Result<()> {
-        if self.state.status != Status::Failed {
-            return Err(RUN_NOT_FAILED.because(format!("the run has the status {}", word(self.state.status))));
-        }
-        // A run does not stay on a version that has been rolled back.
-        let pin = self.state.pin.filter(|pin| !upgrade && pin.version <= context.version);
-        let is_unchanged =
-            context.code == self.state.code && self.state.pin.is_none_or(|old| old.version == context.version);
-        let (is_same_code, now) = (pin.is_some() || is_unchanged, context.now.max(self.state.updated));
-        let can_repeat = |step: &StoredStep| {
-            matches!(step.kind, Kind::Step | Kind::Child) && step.has_failed() && !step.is_cancelled(&self.state)
-        };
-        let mut repeated = vec![];
-        for (key, step) in self.steps.iter().filter(|(_, step)| can_repeat(step)) {
-            let (is_cause, is_handled) = (step.name == self.state.failed_step, self.has_reacted_to(step));
-            let risks = [
-                (is_handled, "later steps have reacted to its failure"),
-                (step.policy.once, "it may run only once"),
-                (
-                    step.kind == Kind::Step && step.is_too_old(now),
-                    "its calls are too old to be recognised, and would take effect again",
-                ),
-            ];
-            match risks.into_iter().find(|(applies, _)| *applies) {
-                None => repeated.push(key.clone()),
-                Some(_) if force && (is_cause || !is_handled) => repeated.push(key.clone()),
-                // New code may deal with the failure, but the same code would only fail again.
-                Some((_, risk)) if is_cause && is_same_code => {
-                    return Err(UNSAFE_RETRY.because(format!("the step {:?} is not repeated: {risk}", step.name)));
-                }
-                Some(_) => {}
-            }
-        }
-        for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
-            step.started = step.started.filter(|_| !step.is_too_old(now));
-            (step.status, step.order, step.finished, step.readings) = (StepStatus::Pending, 0, None, None);
-            (step.failures, step.misses, step.child.force) = (0, 0, force && step.kind == Kind::Child);
-        }
-        let state = &mut self.state;
-        (state.status, state.expires, state.crashes, state.pin) = (Status::Running, None, 0, pin);
-        (state.error, state.failed_step) = Default::default();
-        Ok(())
     }
 }

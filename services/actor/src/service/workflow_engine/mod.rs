@@ -25,6 +25,7 @@ mod rehearsal;
 mod replay;
 pub mod restored;
 pub(super) mod results;
+mod retry;
 mod signals;
 mod status;
 pub mod step;

@@ -138,7 +138,7 @@ impl Journal {
         let request = json!({
             "name": name, "id": id, "input": checkpoint.is_empty().then_some(&state.input), "time": ms(began),
             "history": history, "unfinished": unfinished, "checkpoint": checkpoint, "removed": state.removed,
-            "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step,
+            "seed": digest(state.seed.as_bytes()), "replayed": state.replayed, "step": step, "edition": state.edition,
         });
         wire::exact::print(request.to_string())
     }

@@ -38,7 +38,8 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
     let (mut old, mut run) = cache::take(cx, entity, &turn.state).await?;
     let code = loaded.map_or("", |loaded| &loaded.revision);
     let version = loaded.map_or(0, |loaded| loaded.class.version);
-    let context = &TurnContext { entity, code, version, now, is_format_6: cx.is_active(Format::V6) };
+    let edition = loaded.map_or(0, |loaded| loaded.settings.edition);
+    let context = &TurnContext { entity, code, version, edition, now, is_format_6: cx.is_active(Format::V6) };
     let (mut handled, mut outbox, pin) = (vec![], vec![], versions::needed(&old.state));
     for message in &turn.messages {
         // An earlier message of this turn may have made a wait lose its race, which only a replay can tell.
@@ -130,7 +131,7 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         journal.state.checkpoint.clear();
     }
     journal.state.code = code;
-    let chosen = versions::choose(cx, loaded, &mut journal.state).await?;
+    let chosen = versions::choose(cx, loaded, journal).await?;
     let loaded = chosen.as_ref();
     if journal.state.undo == Undo::Requested {
         let cleanup = find_cleanup(cx, loaded, entity, journal).await?;

@@ -3,7 +3,7 @@
 //! Such a run tells its class when it begins and ceases to need a version, and a deploy deletes no version that is
 //! needed.
 
-use super::journal::{Pin, State, Status};
+use super::journal::{Journal, Pin, State, Status};
 use crate::api::*;
 use crate::service::classes;
 use sdk::Format;
@@ -15,13 +15,17 @@ pub async fn find(cx: &Cx, class: &str, state: &State) -> Result<Option<Loaded>>
     Ok(Some(pinned(cx, &in_use, state).await?.unwrap_or(in_use)))
 }
 
-/// Returns the version with which a run continues, and records it in `state`.
-pub async fn choose(cx: &Cx, in_use: Option<&Loaded>, state: &mut State) -> Result<Option<Loaded>> {
+/// Returns the version with which a run continues, and records it in its state.
+pub async fn choose(cx: &Cx, in_use: Option<&Loaded>, journal: &mut Journal) -> Result<Option<Loaded>> {
+    let state = &mut journal.state;
     let Some(in_use) = in_use else { return Ok(None) };
     let (pinned, Class { version, created, .. }) = (pinned(cx, in_use, state).await?, &in_use.class);
     if pinned.is_none() {
         state.pin = in_use.is_pinned.then_some(Pin { version: *version, created: *created });
         state.version = if cx.is_active(Format::V6) { *version } else { 0 };
+        if journal.steps.is_empty() {
+            state.edition = in_use.settings.edition;
+        }
     }
     Ok(pinned.or_else(|| Some(in_use.clone())))
 }

@@ -1,0 +1,59 @@
+//! Continues a failed run.
+
+use super::journal::*;
+use super::messages::TurnContext;
+use crate::api::runs::*;
+use sdk::prelude::*;
+
+impl Journal {
+    /// Continues a failed run. The failed steps that ended the run are run again, and such children are retried.
+    pub fn retry(&mut self, force: bool, upgrade: bool, remedies: &Remedies, context: &TurnContext) -> Result<()> {
+        if self.state.status != Status::Failed {
+            return Err(RUN_NOT_FAILED.because(format!("the run has the status {}", word(self.state.status))));
+        }
+        // A run does not stay on a version that has been rolled back.
+        let pin = self.state.pin.filter(|pin| !upgrade && pin.version <= context.version);
+        let is_unchanged =
+            context.code == self.state.code && self.state.pin.is_none_or(|old| old.version == context.version);
+        self.reopen(force, remedies, pin.is_some() || is_unchanged, context.now.max(self.state.updated))?;
+        self.state.pin = pin;
+        Ok(())
+    }
+
+    /// Sets the run and the steps to repeat going again. A refusal changes nothing.
+    fn reopen(&mut self, force: bool, _remedies: &Remedies, is_same_code: bool, now: Time) -> Result<()> {
+        let can_repeat = |step: &StoredStep| {
+            matches!(step.kind, Kind::Step | Kind::Child) && step.has_failed() && !step.is_cancelled(&self.state)
+        };
+        let mut repeated = vec![];
+        for (key, step) in self.steps.iter().filter(|(_, step)| can_repeat(step)) {
+            let (is_cause, is_handled) = (step.name == self.state.failed_step, self.has_reacted_to(step));
+            let risks = [
+                (is_handled, "later steps have reacted to its failure"),
+                (step.policy.once, "it may run only once"),
+                (
+                    step.kind == Kind::Step && step.is_too_old(now),
+                    "its calls are too old to be recognised, and would take effect again",
+                ),
+            ];
+            match risks.into_iter().find(|(applies, _)| *applies) {
+                None => repeated.push(key.clone()),
+                Some(_) if force && (is_cause || !is_handled) => repeated.push(key.clone()),
+                // New code may deal with the failure, but the same code would only fail again.
+                Some((_, risk)) if is_cause && is_same_code => {
+                    return Err(UNSAFE_RETRY.because(format!("the step {:?} is not repeated: {risk}", step.name)));
+                }
+                Some(_) => {}
+            }
+        }
+        for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
+            step.started = step.started.filter(|_| !step.is_too_old(now));
+            (step.status, step.order, step.finished, step.readings) = (StepStatus::Pending, 0, None, None);
+            (step.failures, step.misses, step.child.force) = (0, 0, force && step.kind == Kind::Child);
+        }
+        let state = &mut self.state;
+        (state.status, state.expires, state.crashes) = (Status::Running, None, 0);
+        (state.error, state.failed_step) = Default::default();
+        Ok(())
+    }
+}
