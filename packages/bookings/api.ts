@@ -205,7 +205,7 @@ async function offerVacancy(span: Span): Promise<boolean> {
   // The newest comes first, because an older one may have passed over a booking that fits now.
   const [vacancy] = (await read<MainVacancies>("vacancies", { ...during(span), order: "desc", limit: 1 })).records;
   if (!vacancy) return false;
-  const [resource] = (await read<Resource>("resources", { id: vacancy.resource })).records;
+  const resource = await get<Resource>("resources", vacancy.resource);
   const line = await read<Booking>("bookings", { ...during(vacancy, "status == 'waiting'"), cursor: vacancy.cursor, limit: BATCH });
   const next = resource && (await firstThatFits(resource, line.records));
   await transaction(async (tx) => {
@@ -413,7 +413,7 @@ export async function work({ body }: { body: Work }) {
 async function announce(booking: Booking, old?: Booking) {
   const { id, expires: at } = booking;
   // The user may have been forgotten since the change.
-  if (!(await read("bookings", { id })).records.length) return;
+  if (!(await get("bookings", id))) return;
   // An event can be delayed by up to a year. `sweep` ends the longer waits.
   if (at && at <= iso(Date.now() + 364 * DAY)) await enqueue({ task: "expire", id, at }, at);
   await commons.service("host.event").publish({ topic: "changed", key: id, message: { booking: view(booking), previous: old?.status ?? null } });

@@ -104,7 +104,7 @@ async function compose({ id, kind }: Mail, user: User) {
   const exceptions = Object.entries(user.categories ?? {}).flatMap(([category, mode]) => ((mode === "off") === isOff ? [] : [category]));
   const wanted = `mail == $id and ${isOff ? "" : "not "}(category in $exceptions)`;
   const query = { essential: "mail == $id", immediate: wanted, digest: `${wanted} and read == false` }[kind];
-  const filter = { table: "main/notifications", query, params: { id, exceptions } } as const;
+  const filter = { table: "main/notifications", query, params: kind === "essential" ? { id } : { id, exceptions } } as const;
   const { records, cursor } = await commons.db.read({ ...filter, orderBy: "created", limit: DIGEST_ITEMS_MAX });
   if (records.length === 0) return null;
 
