@@ -42,3 +42,17 @@ export async function anOrderThatNobodyApprovesIsRefunded(t) {
   t.equal(await balances(t), [1000, 0]);
   t.equal(parcels, []);
 }
+
+export async function aCancelledOrderIsRefunded(t) {
+  const parcels = await open(t);
+  const run = t.owner.workflow("checkout", "order-1");
+
+  await run.start({ user: "ada", total: 300, address: "12 Elm Street" });
+  await t.advance("1d");
+  await t.owner.workflow.cancel({ name: "checkout", id: "order-1", undo: true });
+  await t.advance("1d");
+
+  t.equal((await run.status()).status, "cancelled");
+  t.equal(await balances(t), [1000, 0]);
+  t.equal(parcels, []);
+}

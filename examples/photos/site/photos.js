@@ -16,7 +16,7 @@ const { nodes, token } = await (await fetch("commons.json")).json();
 // With one address, this is `import { Commons } from "http://localhost:8080/client.js"`.
 const { Commons } = await Promise.any(nodes.map((node) => import(`${node}/client.js`)));
 const commons = new Commons({ url: nodes, token });
-const table = "photos";
+const table = "gallery/photos";
 
 /** @type {(selector: string, within?: ParentNode) => any} */
 const $ = (selector, within = document) => within.querySelector(selector);

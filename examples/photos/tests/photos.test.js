@@ -1,6 +1,6 @@
 // Run these with `commons test` in the project's folder.
 
-const table = "photos";
+const table = "gallery/photos";
 /** A picture of one pixel, as PNG. */
 const PIXEL = Buffer.from("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==", "base64");
 

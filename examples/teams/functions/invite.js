@@ -15,7 +15,7 @@ export default {
       subject: `Join the team ${record.team_name.replace(/\s+/g, " ")}`,
       text_body: `You are invited to a team as ${record.role}. To accept, sign up or sign in with this address:\n\n${env.SITE}\n`,
     };
-    // A failed event is retried, and holds up the later ones. That is of no use for a mail that was refused, or that
+    // A failed event is retried for hours. That is of no use for a mail that was refused, or that
     // may have been sent, because `email` never sends one twice.
     await commons.email.send(mail).catch((error) => {
       if (error.code !== 400 && error.reason !== "delivery_unknown") throw error;

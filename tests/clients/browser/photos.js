@@ -80,7 +80,7 @@ async function statusOf(path) {
 
 /** Asks for the owner's private photos directly, as a user who does not go through the page would. */
 async function checkPrivacy(owner, bearer) {
-  const table = "photos";
+  const table = "gallery/photos";
   const { records } = await post(owner.access_token, "db/Read", { table, query: "public == false" });
   assert.ok(records.length);
   const theirs = { table, query: `public == false and owner == "${owner.user.id}"` };
@@ -94,7 +94,7 @@ async function checkPrivacy(owner, bearer) {
     const attempts = [
       ["db/Update", { table, id, record: { public: true } }],
       ["db/Delete", { table, id }],
-      ["db/Create", { table, record: { owner: owner.user.id, title: "Forged" } }],
+      ["db/Create", { table, record: { owner: owner.user.id, title: "Forged", public: true } }],
       ["image/Link", { name: picture }],
       ["image/Delete", { url }],
     ];

@@ -135,7 +135,8 @@ impl Shop {
         let source = read(root.join("src/checkout/gates.js"))? + &read(example.join("checkout.js"))?;
 
         let scopes = ["wallet:Transfer", "db:Create"];
-        let deploy = json!({ "source": source, "scopes": scopes, "env_vars": { "CARRIER": carrier.url } });
+        let env_vars = json!({ "CARRIER": carrier.url });
+        let deploy = json!({ "source": source, "scopes": scopes, "env_vars": env_vars, "edition": 2027 });
         for node in cluster.http_clients(0) {
             node.call_compiled("/v1/workflow/Deploy", deploy.clone()).await?.done()?;
         }
