@@ -22,6 +22,7 @@ import { EDITION_VARIABLE, endIdleWait, reportTimers, scriptTimers, unhandled } 
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
+import { rejectionOfEvent } from "./trigger.js";
 import { Delivery, departure, requestBody } from "./visitor.js";
 import { WORKFLOW_ENTRYPOINT, answerWorkflowRequest, resumeReplay } from "./workflow.js";
 
@@ -66,6 +67,8 @@ let received;
 let response;
 /** @type {Delivery | undefined} */
 let delivery;
+/** A response that ends the invocation at once, as an exception does. @type {Response | undefined} */
+let rejection;
 let isHandling = true;
 /** Whether the host must be asked, before the first wait, to report that the visitor has left. */
 let needsWatch = false;
@@ -165,7 +168,8 @@ async function invoke(entrypoint, flags, body) {
   } catch (error) {
     // The callbacks that are already due may begin writes, so they run first.
     await undefined;
-    fail(error);
+    rejection = visitor ? undefined : rejectionOfEvent(error, requestHeaders);
+    if (!rejection) fail(error);
   } finally {
     isHandling = false;
   }
@@ -217,6 +221,7 @@ export function rejected(promise, ...reason) {
 }
 
 export function step() {
+  if (rejection) return new Delivery().begin(rejection, null, fail, abortUnlessDone).respond();
   if (resumeReplay() || endIdleWait()) return;
   if (response && !delivery) {
     delivery = blankDelivery.begin(response, visitor, fail, abortUnlessDone);

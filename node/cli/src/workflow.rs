@@ -213,7 +213,9 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         Verb::List { name, status, cursor } => {
             let page = ask("List", json!({ "name": name, "status": status, "cursor": cursor })).await?;
             output::show(format, &page, |page| {
-                brief_rows(&page["runs"], &["name", "id", "status", "updated", "error"])
+                let mut columns = vec!["name", "id", "status", "updated", "error"];
+                columns.extend(items(&page["runs"]).any(|run| !text(run, "failing").is_empty()).then_some("failing"));
+                brief_rows(&page["runs"], &columns)
             })?;
             if let Some(cursor) = page["cursor"].as_str().filter(|cursor| !cursor.is_empty()) {
                 output::remark(&format!("for more, add --cursor={cursor}"));

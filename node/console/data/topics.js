@@ -127,7 +127,7 @@ function groupGrid(signal, topic, changed) {
       return { rows, note: Number(delayed) > 0 ? `Delayed events that are not due yet: ${count(delayed)}` : "" };
     },
     columns: [
-      ["Group", (row) => cell(row.name)],
+      ["Group", (row) => [cell(row.name), row.failing && h("div", h("small", cell(row.failing.split("\n")[0])))]],
       ["Lag", (row) => count(row.lag), "number"],
       ["In progress", (row) => count(row.given), "number"],
       ["Retrying", (row) => count(row.retrying), "number"],

@@ -71,7 +71,7 @@ const runGrid = (signal, name) => grid(signal, {
   },
   columns: [
     ["Run", (row) => link(name ? row.id : `${row.name}/${row.id}`, "workflows", row.name, row.id)],
-    ["Status", (row) => [h("div", statusBadge(row.status)), row.error && firstLine(row.error)], "wrap"],
+    ["Status", (row) => [h("div", statusBadge(row.status)), (row.error || row.failing) && firstLine(row.error || row.failing)], "wrap"],
     ["Started", (row) => moment(row.created)],
     ["Updated", (row) => moment(row.updated)],
   ],
@@ -136,7 +136,7 @@ const RUN_COLUMNS = [
   ["Status", (run) => statusBadge(run.cancelling ? "cancelling" : run.status)],
   ["Started", (run) => [moment(run.created), run.parent && h("div", "by ", runLink(run.parent))]],
   ["Updated", (run) => moment(run.updated)],
-  ["Kept until", (run) => moment(run.expires)],
+  ["Kept until", (run) => (run.status === "failed" && !run.expires ? "It is resolved" : moment(run.expires))],
   ["Unused signals", (run) => cell(run.signals.join(", ") || undefined)],
   ["Version", (run) => cell(run.version || undefined), "number"],
   ["Restarts", (run) => count(run.restarts ?? 0), "number"],

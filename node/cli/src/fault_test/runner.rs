@@ -5,7 +5,7 @@ use super::client::Client;
 use super::executor::{Role, Stall, lock};
 use super::findings::Violation;
 use super::session::{self, Script};
-use super::survey::add_warnings_of_runs;
+use super::survey::survey_at_end;
 use super::world::{Program, Snapshot, World};
 use crate::failure::Failure;
 use crate::output::Format;
@@ -105,7 +105,7 @@ impl Runner {
         let ran = client.world.executor.run(time, session::run(client.clone(), script.clone(), input, self.timeout));
         if ran.is_ok() {
             client.world.chance().calm_down();
-            let (executor, warnings) = (client.world.executor.clone(), add_warnings_of_runs(client.clone()));
+            let (executor, warnings) = (client.world.executor.clone(), survey_at_end(client.clone()));
             let _ = client.world.executor.run(time, async move {
                 executor.timeout(AFTERMATH, executor.idle()).await;
                 executor.spawn(Role::Observer, "", warnings).await

@@ -8,6 +8,7 @@ use super::world::World;
 use crate::function::text;
 use sdk::Result;
 use serde_json::{Value, json};
+use service_support_guest::edition::Rules;
 
 const PAGE: u32 = 1000;
 
@@ -28,9 +29,11 @@ pub fn survey(world: &World) {
     }
 }
 
-/// Adds the warnings of the newest runs, such as failures that nothing has awaited.
-pub async fn add_warnings_of_runs(client: Client) -> Result<()> {
+/// Adds the work that keeps failing when a test ends, and the warnings of the newest runs, such as failures that nothing
+/// has awaited.
+pub async fn survey_at_end(client: Client) -> Result<()> {
     for prefix in client.world.prefixes() {
+        Survey(client.clone(), prefix.clone()).failing_work().await?;
         for run in
             client.ask(&format!("{prefix}workflow.List"), json!({})).await?["runs"].as_array().into_iter().flatten()
         {
@@ -96,6 +99,32 @@ impl Survey {
         Ok(())
     }
 
+    /// Finds the work that has used up its short retries. A bug in it would otherwise show only after a virtual day.
+    async fn failing_work(&self) -> Result<()> {
+        for run in self.news("workflow.List", json!({ "status": "running" }), "runs", &["name", "id"]).await? {
+            let [name, id, why] = ["name", "id", "failing"].map(|field| text(&run, field));
+            if !why.is_empty() {
+                self.add(format!("the run {id} of {name} keeps failing: {why}"), &name, &why);
+            }
+        }
+        for topic in self.news("event.Topics", json!({}), "topics", &["name"]).await? {
+            let reply = self.ask("event.Groups", json!({ "topic": topic["name"], "triggers": true })).await?;
+            for group in reply["groups"].as_array().into_iter().flatten() {
+                let [name, why] = ["consumer", "failing"].map(|field| text(group, field));
+                if !why.is_empty() {
+                    self.add(format!("the trigger {name} keeps failing: {why}"), &name, &why);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a failed call of a class counts as a failure. Released tests pass despite such calls.
+    async fn reports_calls(&self, class: &str) -> bool {
+        let described = self.ask("actor.Describe", json!({ "class": class })).await.unwrap_or_default();
+        Rules::of(described["class"]["edition"].as_i64().unwrap_or(0) as i32).refuses_losses
+    }
+
     async fn actors(&self) -> Result<()> {
         let identity = ["class", "key", "dead_letters", "updated"];
         for actor in self.news("actor.List", json!({ "dead_letters": true }), "actors", &identity).await? {
@@ -104,7 +133,15 @@ impl Survey {
             for letter in self.news("actor.DeadLetters", request, "dead_letters", &["id", "time"]).await? {
                 let error = ["reason", "detail"].map(|field| text(&letter["error"], field)).join(": ");
                 let method = text(&letter["message"], "method");
-                self.add(format!("the message {method} to {class} {key} is a dead letter: {error}"), &class, &error);
+                if letter["call"] != true {
+                    self.add(
+                        format!("the message {method} to {class} {key} is a dead letter: {error}"),
+                        &class,
+                        &error,
+                    );
+                } else if self.reports_calls(&class).await {
+                    self.add(format!("the call {method} of {class} {key} is a dead letter: {error}"), &class, &error);
+                }
             }
         }
         Ok(())

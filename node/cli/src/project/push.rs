@@ -7,7 +7,7 @@ use crate::failure::Failure;
 use crate::output::Format;
 use clap::Args;
 use node_push::commands::account::Account;
-use node_push::commands::push::PushFlags;
+use node_push::commands::push::{PushFlags, WaitingEvents};
 use node_push::model::file::File;
 use std::path::PathBuf;
 
@@ -39,6 +39,9 @@ pub struct Push {
     /// Push despite an old checkout, another environment, a dropped field that may still be needed, code that may get outdated records, pinned runs of older code, or values that a new edition refuses
     #[arg(long)]
     force: bool,
+    /// What a returning trigger does with the events that have waited for it since a rollback or a failed push
+    #[arg(long, value_name = "CHOICE", value_parser = ["deliver", "discard"])]
+    waiting_events: Option<String>,
     /// An address at which the apps' pages reach a node; may be repeated [default: the cluster's public URL]
     #[arg(long = "url", value_name = "URL", value_parser = url)]
     urls: Vec<String>,
@@ -77,6 +80,8 @@ fn push(account: &Account, file: &File, asked: &Push, format: Format) -> Result<
     let me = account.identity()?;
     build::run(file, if asked.watch { build::Apps::Missing } else { build::Apps::All })?;
     let Push { dry_run, watch, prune, breaking, rerun, force, .. } = *asked;
-    let flags = PushFlags { dry_run, watch, prune, breaking, rerun, force, urls: asked.urls.clone() };
+    let choice = |word| if word == "discard" { WaitingEvents::Discard } else { WaitingEvents::Deliver };
+    let waiting_events = asked.waiting_events.as_deref().map(choice);
+    let flags = PushFlags { dry_run, watch, prune, breaking, rerun, force, waiting_events, urls: asked.urls.clone() };
     Ok(account.push(&me, file, &flags, &Terminal(format))?)
 }

@@ -83,6 +83,8 @@ pub struct Reserve {
     pub cancel: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub resume: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub discard: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replaces: Option<String>,
 }

@@ -25,18 +25,22 @@ pub fn cancel(api: &Writer, reservations: &[Reservation], wanted: &[Reservation]
     Ok(())
 }
 
-/// Tells the topics where their new consumers start.
-pub fn reserve(api: &Writer, report: &Report, steps: &[&Step]) -> Result<()> {
+/// Tells the topics where their new consumers start. With `discard`, those skip the events that have waited for them.
+pub fn reserve(api: &Writer, report: &Report, steps: &[&Step], discard: bool) -> Result<()> {
     for new in steps {
         let Some(topic) = gained(new) else { continue };
         let mut request = Reserve::default();
         match predecessor(steps, new).map(old_group) {
             Some(old) if old == new_group(new) => continue,
             Some(old) => request.replaces = Some(old),
+            None if discard => request.discard = true,
             None => request.resume = resumes(new),
         }
-        if let Some(why) = try_reserve(api, topic, &new_group(new), request)? {
+        if let Some(why) = try_reserve(api, topic, &new_group(new), request.clone())? {
             let path = dotted(&new.entry.path);
+            if request.discard {
+                return Err(Error::Run(format!("{path}: its waiting events cannot be discarded: {why}")));
+            }
             report.warn(&format!("{path} can miss events of the topic {topic}, which cannot be reserved: {why}"));
         }
     }
@@ -47,7 +51,7 @@ pub fn reserve(api: &Writer, report: &Report, steps: &[&Step]) -> Result<()> {
 pub fn keep_positions(api: &Writer, report: &Report, steps: &[&Step]) -> Result<()> {
     for old in steps {
         let Some(topic) = lost(old) else { continue };
-        let request = Reserve { cancel: true, resume: true, replaces: None };
+        let request = Reserve { cancel: true, resume: true, ..Reserve::default() };
         if let Some(why) = try_reserve(api, topic, &old_group(old), request)? {
             report.warn(&format!("{} loses its position in the topic {topic}: {why}", dotted(&old.entry.path)));
         } else {

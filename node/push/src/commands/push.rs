@@ -12,7 +12,7 @@ use crate::fetch::snapshot::Fetcher;
 use crate::fetch::stored;
 use crate::model::edition::Policy;
 use crate::model::file::File;
-use crate::model::history::{History, Release};
+use crate::model::history::{History, Release, Status};
 use crate::model::kind::Kind;
 use crate::model::migration::{Migration, MigrationCode};
 use crate::model::project::Options;
@@ -32,7 +32,15 @@ pub struct PushFlags {
     pub breaking: bool,
     pub rerun: bool,
     pub force: bool,
+    pub waiting_events: Option<WaitingEvents>,
     pub urls: Vec<String>,
+}
+
+/// What becomes of the events that have waited for a returning trigger.
+#[derive(Clone, Copy, PartialEq)]
+pub enum WaitingEvents {
+    Deliver,
+    Discard,
 }
 
 impl Account {
@@ -78,6 +86,7 @@ impl Pusher<'_> {
         let has_changes = !plan.pending.migrations.is_empty() || plan.steps.iter().any(Step::is_change);
         let age = if has_changes { self.old_checkout(&plan, &history) } else { None };
         plan.objections.splice(..0, environment.into_iter().chain(age));
+        self.review_waiting_events(&plan.steps, &history)?;
         self.review(&plan)?;
         if asked.dry_run {
             return review::push::preview(api, report, plan.steps, &plan.pending.migrations);
@@ -103,6 +112,7 @@ impl Pusher<'_> {
             breaking: self.asked.breaking,
             rerun: self.asked.rerun,
             force: self.asked.force,
+            discards_waiting_events: self.asked.waiting_events == Some(WaitingEvents::Discard),
             urls: self.asked.urls.clone(),
             has_migrated: false,
             is_simulation: self.api.is_simulation(),
@@ -145,7 +155,6 @@ impl Pusher<'_> {
     /// Refuses a plan with objections or risks, unless they are overridden.
     fn review(&self, plan: &Plan) -> Result<()> {
         let Pusher { api, asked, report, .. } = *self;
-        review::backlog::warn_of_waiting_events(api, report, &plan.steps);
         let risks = review::push::risks(api, report, &plan.steps, &plan.pending.migrations);
         // One flag overrides all objections, so a refusal must list them all.
         let objections = plan.objections.iter().chain(&risks);
@@ -158,6 +167,35 @@ impl Pusher<'_> {
         if !risks.is_empty() && !asked.force {
             report.warn("this push would need --force");
         }
+        Ok(())
+    }
+
+    /// Asks for a choice that `--force` cannot make, because either answer can be the harmful one.
+    fn review_waiting_events(&self, steps: &[Step], history: &History) -> Result<()> {
+        let has_undone_release = history.0.iter().any(|release| release.status != Status::Done);
+        let mut undecided = vec![];
+        for backlog in review::backlog::find(self.api, steps) {
+            match self.asked.waiting_events {
+                Some(WaitingEvents::Deliver) => self.report.remark(&backlog.start("with")),
+                Some(WaitingEvents::Discard) => self.report.remark(&backlog.start("without")),
+                None if backlog.needs_choice && (backlog.is_known || has_undone_release) => {
+                    undecided.push(backlog.start("with"))
+                }
+                None => self.report.warn(&backlog.warning()),
+            }
+        }
+        if undecided.is_empty() {
+            return Ok(());
+        }
+        let question = format!(
+            "{}. If other code has done their work meanwhile, pass `--waiting-events discard`, and otherwise \
+             `--waiting-events deliver`",
+            undecided.join(", and ")
+        );
+        if !self.asked.dry_run {
+            return Err(Error::Run(format!("{question}. Nothing was changed")));
+        }
+        self.report.warn(&question);
         Ok(())
     }
 

@@ -26,6 +26,8 @@ pub struct Policy {
     /// Code and pages say which conversions they know, and converted tables refuse older ones.
     pub sends_release: bool,
     pub checks_pinned_runs: bool,
+    /// A returning trigger gets the events that have waited for it only if the push says so.
+    pub asks_about_waiting_events: bool,
     /// A checkout that brings earlier access back must show that it has the newest release's commit.
     pub needs_git_history: bool,
     /// The updates of a migration's script need a version or a condition.
@@ -49,6 +51,7 @@ impl Policy {
             closes_unlisted: since_2027,
             sends_release: since_2027,
             checks_pinned_runs: since_2027,
+            asks_about_waiting_events: since_2027,
             needs_git_history: since_2027,
             scripts_need_versions: since_2027,
             refuses_cancelled_conversions: since_2027,

@@ -80,6 +80,8 @@ pub(crate) struct Options {
     pub breaking: bool,
     pub rerun: bool,
     pub force: bool,
+    /// Whether returning triggers start without the events that have waited for them.
+    pub discards_waiting_events: bool,
     /// The addresses at which browsers reach the nodes.
     pub urls: Vec<String>,
     /// Whether an earlier plan of this release has dealt with the project's migrations.

@@ -3,35 +3,67 @@
 
 use crate::api::calls::Reader;
 use crate::fetch::work;
+use crate::model::edition::Policy;
 use crate::model::file::dotted;
 use crate::model::step::{Action, Step};
 use crate::plan::triggers::{gained, has_successor, lost, new_group, old_group, predecessor, resumes};
 use crate::report::{Report, count};
 
-/// Warns of each returning trigger that starts with events from before the release.
-pub fn warn_of_waiting_events(api: &Reader, report: &Report, steps: &[Step]) {
-    let all = Vec::from_iter(steps);
+/// The events from before the release with which a returning trigger would start.
+pub struct Backlog {
+    path: String,
+    topic: String,
+    events: String,
+    advice: String,
+    /// Whether a push must be told what to do with them.
+    pub needs_choice: bool,
+    /// Whether the group could be read. Otherwise the trigger may simply be new.
+    pub is_known: bool,
+}
+
+impl Backlog {
+    /// Says that the trigger starts `with` or `without` these events.
+    pub fn start(&self, preposition: &str) -> String {
+        format!("{} starts in the topic {} {preposition} {}", self.path, self.topic, self.events)
+    }
+
+    pub fn warning(&self) -> String {
+        format!("{}. {}", self.start("with"), self.advice)
+    }
+}
+
+pub fn find(api: &Reader, steps: &[Step]) -> Vec<Backlog> {
+    let (all, mut found) = (Vec::from_iter(steps), vec![]);
     for step in steps {
         if step.entry.is_installation() && step.action != Action::Leave {
-            warn_of_waiting_events(&api.inside(&step.entry.name[0]), report, &step.inner);
+            found.extend(find(&api.inside(&step.entry.name[0]), &step.inner));
         }
         let Some(topic) = gained(step).filter(|_| predecessor(&all, step).is_none()) else { continue };
         let name = new_group(step);
-        let events = match work::unread_group(api, topic, &name) {
+        let group = work::unread_group(api, topic, &name);
+        let events = match &group {
             Ok(Some(group)) if group.reserved && group.lag.0 > 0 => count(group.lag.0 as usize, "waiting event"),
             Ok(Some(group)) if !group.reserved && resumes(step) => "any events since it was removed".into(),
             Ok(_) => continue,
             Err(why) => format!("any events since a rollback removed it (they cannot be counted: {})", why.detail()),
         };
+        let needs_choice = Policy::of(step.entry.spec.edition()).asks_about_waiting_events;
         let (path, advice) = (dotted(&step.entry.path), advice(api, topic, &name));
-        report.warn(&format!("{path} starts in the topic {topic} with {events}. {advice}"));
+        found.push(Backlog { path, topic: topic.into(), events, advice, needs_choice, is_known: group.is_ok() });
     }
+    found
 }
 
 /// Warns if the events of a trigger that a rollback or a failed push removes are going to wait for it.
 pub fn warn_of_collection(api: &Reader, report: &Report, steps: &[&Step], old: &Step) {
     let Some(topic) = lost(old).filter(|_| !has_successor(steps, old)) else { return };
     let (path, advice) = (dotted(&old.entry.path), advice(api, topic, &old_group(old)));
+    if Policy::of(old.entry.old().edition()).asks_about_waiting_events {
+        return report.warn(&format!(
+            "the events that reach the topic {topic} wait for {path}. A push that brings it back within 30 days asks \
+             whether to deliver them"
+        ));
+    }
     report.warn(&format!(
         "if {path} is pushed again within 30 days, it gets the events that reach the topic {topic} meanwhile. {advice}"
     ));

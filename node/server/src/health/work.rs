@@ -9,11 +9,17 @@ use std::time::Duration;
 const TRIGGER_DELAY_MAX: Duration = Duration::from_mins(15);
 
 /// For each measure, what the doctor calls it and what to do about it.
-const FAILURES: [(Measure, &str, &str); 5] = [
+const FAILURES: [(Measure, &str, &str); 6] = [
     (
         Measure::FailedRuns,
         "failed runs of workflows",
         "in that account, commons workflow list --status failed shows them; retry or delete them",
+    ),
+    (
+        Measure::RetryingRuns,
+        "runs with a step that keeps failing and is retried for a day",
+        "in that account, commons workflow list --status running shows why; if it is a bug, deploy the fix and run \
+         commons workflow upgrade",
     ),
     (
         Measure::ActorDeadLetters,

@@ -246,7 +246,7 @@ api_types! {
     /// The empty reply of a deletion.
     pub struct DeleteResponse {}
 
-    /// A message that failed and had no effect.
+    /// A message that failed and had no effect, or a failed call without `reply`.
     pub struct DeadLetter {
         /// The dead letter's id.
         pub id: i64,
@@ -256,6 +256,8 @@ api_types! {
         pub error: Problem,
         /// When it failed.
         pub time: Rfc3339,
+        /// Whether it is a call to a service. The message then has `SERVICE.ENDPOINT` and the request.
+        pub call: bool,
     }
 
     /// Lists the dead letters of an actor.

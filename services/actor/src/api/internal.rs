@@ -411,6 +411,8 @@ api_types! {
         pub edition: i32,
         /// The release of that code.
         pub release: String,
+        /// Whether it comes from a dead letter.
+        pub is_replayed: bool,
     }
 
     /// Ends a call to a service, and posts its reply.
@@ -427,6 +429,8 @@ api_types! {
         /// The last error, if the call was abandoned and has no `answer`.
         #[schemars(transform = TEXT.on())]
         pub why: String,
+        /// Whether the call has had no effect, and its request id has a stored refusal.
+        pub is_refused: bool,
     }
 
     /// Reads the next events of an actor.

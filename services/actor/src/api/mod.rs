@@ -3,6 +3,7 @@
 mod actors;
 mod classes;
 mod internal;
+pub(crate) mod protection;
 #[doc(hidden)]
 pub mod runs;
 #[doc(hidden)]
@@ -18,6 +19,7 @@ pub use service_support_guest::reasons::{
 };
 pub use turns::*;
 
+use protection::*;
 use runs::*;
 use service_support_guest::code::Piece;
 use service_support_guest::logs::LogLines;
@@ -99,6 +101,9 @@ endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, 
     internal since(Format::V7) Query ReadPins(ReadPinsRequest) -> Pins, key entity;
     [RestoreStep] internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
     internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
+    internal since(Format::V7) Command Protect(ProtectRequest) -> Done, key entity;
+    internal since(Format::V7) Handler ExtendCall(ExtendCallRequest) -> Done;
+    internal since(Format::V7) Handler ExtendSteps(ExtendStepsRequest) -> Done;
 }
 
 /// No class with this name is deployed.

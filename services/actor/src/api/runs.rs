@@ -70,7 +70,7 @@ api_types! {
         pub created: Rfc3339,
         /// When it last changed.
         pub updated: Rfc3339,
-        /// When it will be deleted. It is null while it is running.
+        /// When it will be deleted. It is null while it is running, and for a failed run of edition 2027.
         pub expires: Option<Rfc3339>,
         /// The version of the workflow with which it last ran, or 0 if that was not recorded.
         #[schemars(transform = VERSION.on())]
@@ -78,6 +78,9 @@ api_types! {
         /// The run that started it as a child, as `NAME/ID`, if one did.
         #[schemars(transform = ENTITY.on())]
         pub parent: String,
+        /// Describes a step that keeps failing, and that edition 2027 retries for a day.
+        #[schemars(transform = TEXT.on())]
+        pub failing: String,
     }
 
     /// A step, a sleep, a wait for a signal or a child run.
@@ -122,7 +125,7 @@ api_types! {
         pub created: Rfc3339,
         /// When it last changed.
         pub updated: Rfc3339,
-        /// When it will be deleted. It is null while it is running.
+        /// When it will be deleted. It is null while it is running, and for a failed run of edition 2027.
         pub expires: Option<Rfc3339>,
         /// Its steps, in the order in which the code reached them.
         pub steps: Vec<Step>,

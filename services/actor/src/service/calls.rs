@@ -1,18 +1,20 @@
 //! An actor's calls to services. A job makes each call under a fixed request id, and the actor gets the reply as a
-//! message (P34).
+//! message (P34). A call that fails with no method to get its reply becomes a dead letter.
 
-use super::classes::append_log;
-use super::inbox;
+use super::classes::{self, WORKER, append_log};
 use super::load::{self, Work};
 use super::mutants::Mutant;
 use super::rows::*;
+use super::{inbox, protection};
 use crate::api::*;
 use sdk::prelude::*;
-use sdk::{Retry, is_account_blocked};
+use sdk::{Format, Retry, is_account_blocked};
 use serde_json::{Value, json};
+use service_support_guest::edition::Rules;
 use service_support_guest::gateway::{GuestCall, Invoker, ignored_warning};
 use std::time::Duration;
 use wire::Outcome as CallOutcome;
+use wire::failed_at::FailedAt;
 
 const JOB: &str = "call";
 const CALL_TIME: Duration = Duration::from_secs(30);
@@ -50,7 +52,7 @@ pub fn read(view: &View, req: ReadCallRequest) -> Result<PendingCall> {
 
 pub fn answer(tx: &mut Tx, req: AnswerRequest) -> Result<Done> {
     keep_reply_briefly(tx);
-    let Some((mut record, PendingCall { call, chain, .. })) = current(tx, &req.id)? else { return Ok(Done {}) };
+    let Some((mut record, pending)) = current(tx, &req.id)? else { return Ok(Done {}) };
     tx.delete_at(&CALLS, &record.calls.first)?;
     record.calls.first += 1;
     match tx.get_at(&CALLS, &record.calls.first)? {
@@ -61,17 +63,62 @@ pub fn answer(tx: &mut Tx, req: AnswerRequest) -> Result<Done> {
     if !args.is_object() {
         args = failure(&sdk::JOB_UNKNOWN.because(req.why).with_outcome(CallOutcome::Unknown));
     }
-    if !call.reply.is_empty() {
+    if !pending.call.reply.is_empty() {
+        let PendingCall { call, chain, .. } = pending;
         args["context"] = call.context.0;
         let message = Message::default().id(req.id).method(call.reply).args(Json(args));
         inbox::push(tx, &mut record, Queued::default().message(message).chain(chain))?;
     } else if !args["error"].is_null() {
         let (class, key) = split(tx.key());
-        let text = format!("the call to {}.{} failed: {}", call.service, call.endpoint, args["error"]);
+        let text = format!("the call to {}.{} failed: {}", pending.call.service, pending.call.endpoint, args["error"]);
         let append = append_log(class, key, vec![("error".into(), text)]);
         tx.send(append)?.or_parked();
+        let error = Problem::deserialize(&args["error"]).unwrap_or_default();
+        keep_failed(tx, &mut record, pending, error, req.is_refused)?;
     }
     record.save(tx).map(|()| Done {})
+}
+
+fn keep_failed(
+    tx: &mut Tx,
+    record: &mut Record,
+    mut failed: PendingCall,
+    error: Problem,
+    is_refused: bool,
+) -> Result<()> {
+    // Code of edition 2026 may leave out `reply` in order to ignore refusals, which must not pile up.
+    let is_ignored = is_refused && error.code < 500 && !failed.is_replayed && !Rules::of(failed.edition).refuses_losses;
+    // Gate: dead letters for the calls of actors.
+    if is_ignored || !tx.is_active(Format::V7) {
+        return Ok(());
+    }
+    let ServiceCall { service, endpoint, request, .. } = &failed.call;
+    let message =
+        Message::default().id(failed.id.clone()).method(format!("{service}.{endpoint}")).args(request.clone());
+    inbox::store_dead_letter(tx, record, DeadLetter::default().message(message).error(error).call(true))?;
+    if is_refused {
+        // The old id would only return the refusal again.
+        failed.id = tx.new_id();
+    } else {
+        protection::begin(tx, record.last_dead_letter, Duration::ZERO)?;
+    }
+    tx.put_at(&FAILED_CALLS, &record.last_dead_letter, &failed)
+}
+
+/// Removes and returns the call that a dead letter stands for, if there is one.
+pub fn take_failed(tx: &mut Tx, letter: &DeadLetter) -> Result<Option<PendingCall>> {
+    let id = letter.id.unsigned_abs();
+    let Some(failed) = tx.get_at(&FAILED_CALLS, &id)? else { return Ok(None) };
+    protection::end(tx, id)?;
+    tx.delete_at(&FAILED_CALLS, &id).map(|()| Some(failed))
+}
+
+/// Returns the scopes of a call. A replay has those that the class's script has now, because a deploy may have added or
+/// withdrawn one. The calls of a worker have the scopes of its token.
+async fn scopes_of(job: &Job, class: &str, pending: &PendingCall) -> Result<Vec<String>> {
+    let loaded = if pending.is_replayed { classes::find(&fresh(job), class).await? } else { None };
+    let script = loaded.filter(|loaded| loaded.class.runtime != WORKER);
+    Ok(script.map_or_else(|| pending.scopes.clone(), |loaded| loaded.settings.scopes))
 }
 
 /// The job that makes the actor's oldest unfinished call.
@@ -81,11 +128,12 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
     if pending.id != id {
         return Ok(());
     }
+    let scopes = scopes_of(&job, split(&entity).0, &pending).await?;
     let ServiceCall { service, endpoint, request, .. } = pending.call;
     let attempt = if Mutant::CallAgain.is_on() { job.attempt().to_string() } else { String::new() };
     let name = format!("{service}.{endpoint}");
     let call = GuestCall {
-        scopes: pending.scopes,
+        scopes,
         service,
         endpoint,
         json: if request.0.is_null() { "{}".into() } else { wire::exact::print(request.0.to_string()) },
@@ -95,7 +143,8 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
     };
     let sender = sdk::screen::Sender::parse(pending.edition, &pending.release)?;
     let (reply, ignored) = load::gateway(&job)?.call_as(sender, call).await;
-    let answer = match reply.map_err(wire::failed_at::FailedAt::strip) {
+    let is_refused = reply.as_ref().is_err_and(has_had_no_effect);
+    let answer = match reply.map_err(FailedAt::strip) {
         Ok(reply) => success(&reply),
         // The call may still take effect, or may succeed later.
         Err(error) if is_temporary(&error) => {
@@ -114,7 +163,13 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
         // The call has run, so its answer is stored even if the warning cannot be.
         let _ = fresh(&job).call(append_log(class, key, vec![("warn".into(), warning)])).await;
     }
-    fresh(&job).call(AnswerRequest { entity, id, answer: Json(answer), why: String::new() }).await.map(drop)
+    fresh(&job).call(AnswerRequest { entity, id, answer: Json(answer), why: String::new(), is_refused }).await.map(drop)
+}
+
+/// Returns whether an error is a stored refusal that follows no effect. The exception of an actor is one, but that of a
+/// function is not. The endpoint of a package adds a status to a refusal that follows an effect.
+fn has_had_no_effect(error: &Error) -> bool {
+    error.is_refusal() && (error.code < 500 || error.is(&FAILED)) && FailedAt::detach(error.clone()).1.status.is_none()
 }
 
 fn is_temporary(error: &Error) -> bool {

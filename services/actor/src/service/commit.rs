@@ -187,6 +187,7 @@ fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outc
             release: req.release.clone(),
             chain: other.clone(),
             trace: trace::save(&*tx),
+            is_replayed: false,
         };
         calls::push(tx, record, call)?;
     }

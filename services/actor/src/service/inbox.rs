@@ -77,11 +77,16 @@ pub fn push(tx: &mut Tx, record: &mut Record, mut queued: Queued) -> Result<u64>
 }
 
 pub fn add_dead_letter(tx: &mut Tx, record: &mut Record, message: Message, error: Problem) -> Result<()> {
+    store_dead_letter(tx, record, DeadLetter::default().message(message).error(error))
+}
+
+/// Gives a dead letter its id and time, and stores it. The caller must save the record.
+pub fn store_dead_letter(tx: &mut Tx, record: &mut Record, letter: DeadLetter) -> Result<()> {
     // Callers see these ids, so a restore must not cause one to be reused. `history()` exceeds all ids from before the
     // last restore.
     record.last_dead_letter = record.last_dead_letter.max(tx.history()?.unsigned_abs()) + 1;
     record.dead_letters += 1;
-    let letter = DeadLetter { id: record.last_dead_letter as i64, message, error, time: tx.now() };
+    let letter = DeadLetter { id: record.last_dead_letter as i64, time: tx.now(), ..letter };
     tx.put_at(&DEAD_LETTERS, &record.last_dead_letter, &letter)
 }
 

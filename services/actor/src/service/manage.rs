@@ -91,6 +91,7 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
     tx.delete_table(&INBOX);
     tx.delete_table(&ROWS);
     tx.delete_table(&DEAD_LETTERS);
+    tx.delete_table(&FAILED_CALLS);
     tx.delete(&STATE)?;
     tx.delete(&ACTOR).map(|()| DeleteResponse {})
 }
@@ -110,6 +111,10 @@ pub fn replay_dead_letters(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result
     let letters = remove_dead_letters(tx, &mut record, req.id)?;
     let counts = DeadLetterCounts { count: letters.len() as u32, remaining: record.dead_letters };
     for letter in letters {
+        if let Some(call) = calls::take_failed(tx, &letter)? {
+            calls::push(tx, &mut record, call.is_replayed(true))?;
+            continue;
+        }
         inbox::push(tx, &mut record, Queued::default().message(letter.message).chain(inbox::new_chain()))?;
     }
     record.save(tx).map(|()| counts)
@@ -117,7 +122,9 @@ pub fn replay_dead_letters(tx: &mut Tx, req: ReplayDeadLettersRequest) -> Result
 
 pub fn delete_dead_letters(tx: &mut Tx, req: DeleteDeadLettersRequest) -> Result<DeadLetterCounts> {
     let mut record = Record::open(tx)?;
-    let count = remove_dead_letters(tx, &mut record, req.id)?.len() as u32;
+    let letters = remove_dead_letters(tx, &mut record, req.id)?;
+    letters.iter().try_for_each(|letter| calls::take_failed(tx, letter).map(drop))?;
+    let count = letters.len() as u32;
     record.save(tx).map(|()| DeadLetterCounts { count, remaining: record.dead_letters })
 }
 

@@ -17,6 +17,7 @@ pub(crate) mod mutants;
 mod notices;
 mod post;
 pub mod presence;
+mod protection;
 mod ready;
 mod remote;
 pub mod rows;
@@ -54,6 +55,7 @@ pub fn service() -> Service {
         .table(&rows::EVENTS)
         .row(&rows::LAST_EVENT)
         .table(&rows::DEAD_LETTERS)
+        .table(&rows::FAILED_CALLS)
         .row(&classes::CLASS)
         .table(&classes::VERSIONS)
         .table(&classes::PINS)
@@ -71,7 +73,7 @@ pub fn service() -> Service {
         .table(&workflow_engine::results::LARGE)
         .row(&workflow_engine::RUN)
         .row(&workflow_engine::restored::RESTORED)
-        .surveyed(workflow_engine::RUN.name(), survey::failed_run)
+        .surveyed(workflow_engine::RUN.name(), survey::run)
         .surveyed(rows::DEAD_LETTERS.name(), survey::dead_letters)
         .handler(deploy::deploy)
         .handler(runner::call)
@@ -141,6 +143,9 @@ pub fn service() -> Service {
         .restore_keeps_effects::<workflow_engine::restored::Begun>()
         .command(workflow_engine::restored::mark)
         .query(workflow_engine::restored::check)
+        .command(protection::protect)
+        .job(protection::extend_call)
+        .job(workflow_engine::protection::extend)
         .user_handler(Audience::SignedIn, end_users::call)
         .user_handler(Audience::SignedIn, presence::signal_as_user)
         .user_stream(Audience::SignedIn, watch::watch_as_user)

@@ -1,13 +1,16 @@
-//! Counts failed runs and dead letters for the node's metrics.
+//! Counts failed and failing runs, and dead letters, for the node's metrics.
 
 use super::rows::{ACTOR, DEAD_LETTERS};
 use super::workflow_engine::RUN;
 use sdk::prelude::*;
 use sdk::survey::{Measure, Observation};
 
-pub fn failed_run(view: &View) -> Result<Option<Observation>> {
-    let Some(run) = view.get(&RUN)?.filter(|run| run.status == "failed") else { return Ok(None) };
-    Ok(Some(Measure::FailedRuns.counted(format!("the workflow {:?}", run.name), 1, run.updated)))
+pub fn run(view: &View) -> Result<Option<Observation>> {
+    let Some(run) = view.get(&RUN)?.filter(|run| run.status == "failed" || !run.failing.is_empty()) else {
+        return Ok(None);
+    };
+    let measure = if run.failing.is_empty() { Measure::FailedRuns } else { Measure::RetryingRuns };
+    Ok(Some(measure.counted(format!("the workflow {:?}", run.name), 1, run.updated)))
 }
 
 pub fn dead_letters(view: &View) -> Result<Option<Observation>> {

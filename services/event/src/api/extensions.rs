@@ -105,6 +105,8 @@ wire::api_types! {
         pub lost: i64,
         /// Whether it collects events for a trigger that is about to be deployed.
         pub reserved: bool,
+        /// Describes a trigger's oldest event that keeps failing, and that edition 2027 retries for a day.
+        pub failing: String,
     }
 
     /// The groups of a topic.

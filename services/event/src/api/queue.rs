@@ -57,6 +57,8 @@ wire::api_types! {
         /// The group of the trigger that it replaces. That one handles the events until then, so none are collected.
         #[schemars(transform = NAME.on())]
         pub replaces: String,
+        /// Whether to drop the events that the group has collected so far. Its dead letters stay.
+        pub discard: bool,
     }
 
     /// The reservation is made or has ended.

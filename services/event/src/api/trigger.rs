@@ -56,6 +56,11 @@ wire::api_types! {
         pub failures: u32,
         /// Whether it may be handling an event.
         pub is_busy: bool,
+        /// Whether its events are retried for a day by default, and block only their own keys meanwhile.
+        pub outlasts_outages: bool,
+        /// The version of its code.
+        #[schemars(transform = OFFSET.on())]
+        pub version: u32,
     }
 
     /// Removes a consumer from its group.
@@ -134,6 +139,10 @@ wire::api_types! {
         pub error: Option<String>,
         /// Whether the attempt has no result yet, and may have to wait for a long time.
         pub is_interrupted: bool,
+        /// Whether the error is a refusal, which by default is retried only briefly.
+        pub is_refusal: bool,
+        /// Whether another attempt would be pointless or harmful.
+        pub is_final: bool,
     }
 
     /// The result of an attempt is stored.
@@ -175,11 +184,13 @@ pub async fn peek(cx: &Cx, topic: &str, consumer: &str) -> Result<Option<Deliver
 }
 
 impl Delivery {
-    /// Records that the attempt has succeeded, or has failed with `error`. Returns lines for the consumer's log.
-    pub async fn settle(&self, cx: &Cx, error: Option<&str>) -> Result<Vec<String>> {
+    /// Records that the attempt has succeeded, or has failed as `result` says. Returns lines for the consumer's log.
+    pub async fn settle(&self, cx: &Cx, mut result: SettleRequest) -> Result<Vec<String>> {
         let Delivery { event: ConsumeResponse { topic, id, gap, timestamp, .. }, group, attempt, .. } = self;
-        let error = error.map(|error| error[..error.floor_char_boundary(DETAIL_BYTES_MAX)].to_string());
-        let settled = self.report(cx, SettleRequest::default().error(error)).await?;
+        if let Some(error) = &mut result.error {
+            error.truncate(error.floor_char_boundary(DETAIL_BYTES_MAX));
+        }
+        let settled = self.report(cx, result).await?;
         let mut lines = vec![];
         if *gap {
             lines.push(format!(

@@ -13,8 +13,8 @@
 //! range until the storage engine has compacted them.
 
 use super::log::{Event, Log, TOPIC};
-use super::names;
 use super::settings::{QUEUES, Queue};
+use super::{lines, names};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::{Stored, TableKey};
@@ -180,6 +180,10 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.clear(&AWAITED);
         self.clear(&KEYS);
         self.clear(&WAITING);
+        if names::is_trigger(&self.group) {
+            self.clear(&lines::LINES);
+            self.clear(&lines::READY);
+        }
         self.held.clear();
         (self.progress.free, self.progress.given, self.queue.waiting) = (0, 0, 0);
     }
@@ -256,6 +260,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         if open.ack_wait > 0 {
             self.tx.delete_at(&AWAITED, &(self.group.clone(), open.id))?;
         }
+        lines::leave(self.tx, &self.group, &open.key, open.seq)?;
         if member.is_empty() {
             self.progress.free -= 1;
             return self.tx.delete_at(&FREE, &(self.group.clone(), open.seq));
@@ -313,6 +318,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
     pub fn store_free(&mut self, open: Open) -> Result<()> {
         self.await_ack("", &open)?;
         self.progress.free += 1;
+        lines::enter(self.tx, &self.group, &open.key, open.seq, true)?;
         self.tx.put_at(&FREE, &(self.group.clone(), open.seq), &open)
     }
 

@@ -6,6 +6,7 @@ mod dead;
 mod delayed;
 mod examples;
 pub mod groups;
+mod lines;
 pub mod log;
 mod names;
 pub mod offers;
@@ -139,6 +140,8 @@ pub fn without_endpoints() -> Service {
         .table(&delayed::DELAYED)
         .table(&settings::QUEUES)
         .table(&groups::WAITING)
+        .table(&lines::LINES)
+        .table(&lines::READY)
         .table(&retry::COPIES)
         .table(&protection::PROTECTIONS)
         .table(&protection::PROTECTION_QUEUE)

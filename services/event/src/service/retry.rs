@@ -8,8 +8,8 @@
 
 use super::groups::{GroupTx, NOBODY, Open, WAITING, Waiting};
 use super::log::{EVENTS, Event};
-use super::names;
 use super::settings::Queue;
+use super::{lines, names};
 use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
@@ -93,6 +93,7 @@ impl GroupTx<'_, '_> {
         self.release(member, &open)?;
         self.assign(NOBODY, &open)?;
         self.queue.waiting += 1;
+        lines::enter(self.tx, &self.group, &open.key, open.seq, false)?;
         let (topic, group, seq, due) = (self.topic.clone(), self.group.clone(), open.seq, self.tx.now().plus(delay));
         self.tx.put_at(&WAITING, &(group.clone(), seq), &Waiting { open, due })?;
         self.tx.set_timer(&retry_timer(&group, seq), due, RetryRequest { topic, group, seq })

@@ -8,6 +8,9 @@ use std::time::Duration;
 /// Each group's retry policy, webhook and failure counts. Format 4 added this table beside `GROUPS`.
 pub static QUEUES: Table<String, Queue> = Table::new("queues");
 
+/// With the default back-off of a trigger, this many attempts take a little more than a day.
+const ATTEMPTS_IN_A_DAY: u32 = 31;
+
 /// How often and how soon a group tries an event again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Policy {
@@ -25,10 +28,14 @@ impl Default for Policy {
 impl Policy {
     /// Completes the settings of a trigger. A workflow fails only on an event that can start no run, so by default it
     /// does not try again.
-    pub fn of_trigger(SubscribeRequest { consumer, settings, .. }: &SubscribeRequest) -> Policy {
+    pub fn of_trigger(SubscribeRequest { consumer, settings, outlasts_outages, .. }: &SubscribeRequest) -> Policy {
         let or = |value: i32, default: u32| if value == 0 { default } else { value.unsigned_abs() };
         let usual = Policy::default();
-        let attempts = if consumer.starts_with(WORKFLOW_WATCHER) { 1 } else { usual.max_attempts };
+        let attempts = match outlasts_outages {
+            _ if consumer.starts_with(WORKFLOW_WATCHER) => 1,
+            true => ATTEMPTS_IN_A_DAY,
+            false => usual.max_attempts,
+        };
         let backoff_ms = or(settings.backoff_ms, usual.backoff_ms);
         let max_backoff_ms = or(settings.max_backoff_ms, usual.max_backoff_ms.max(backoff_ms));
         Policy { max_attempts: or(settings.max_attempts, attempts), backoff_ms, max_backoff_ms }

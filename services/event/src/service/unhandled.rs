@@ -102,7 +102,7 @@ impl GroupTx<'_, '_> {
             if budget.is_spent() {
                 return Ok(Stop::BudgetSpent);
             }
-            // A trigger has copies of its free events already, so they need no more room.
+            // The group has read past these events, so they cannot stay in the topic until there is room.
             self.save_free(open, Cause::Abandoned, u64::MAX, &mut budget)?;
         }
         self.save_unread(end, Cause::Abandoned, BYTES_MAX.get(), &mut budget)

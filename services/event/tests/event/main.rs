@@ -3,6 +3,7 @@ mod delayed;
 mod groups;
 mod model;
 mod offers;
+mod outages;
 mod protection;
 mod releases;
 mod retries;

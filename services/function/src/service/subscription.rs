@@ -9,6 +9,7 @@ use crate::api::*;
 use sdk::Format;
 use sdk::prelude::*;
 use service_event::trigger::{SubscribeRequest, TriggerSettings, UnsubscribeRequest};
+use service_support_guest::edition::Rules;
 use service_support_guest::triggers::{EVENTS, is_running};
 
 impl Func {
@@ -20,6 +21,10 @@ impl Func {
     pub(super) fn set_trigger_settings(&mut self, new: TriggerSettings) {
         (self.group, self.max_attempts) = (new.group, new.max_attempts);
         (self.backoff_ms, self.max_backoff_ms) = (new.backoff_ms, new.max_backoff_ms);
+    }
+
+    pub(super) fn outlasts_outages(&self) -> bool {
+        Rules::of(self.edition).outlasts_outages
     }
 
     pub(super) fn is_in_group(&self) -> bool {
@@ -63,5 +68,7 @@ pub fn end(tx: &mut Tx, record: &mut Record) -> Result<()> {
 
 fn request(tx: &Tx, record: &Record) -> Result<SubscribeRequest> {
     let request = SubscribeRequest::default().topic(record.shown.topic.clone()).consumer(label(tx.key()));
+    let request =
+        request.version(record.shown.version.unsigned_abs()).outlasts_outages(record.shown.outlasts_outages());
     Ok(request.settings(record.shown.trigger_settings()).after(record.position).is_busy(is_running(tx, EVENTS)?))
 }

@@ -14,7 +14,7 @@ use sdk::survey::{Measure, Observation};
 use sdk::trace::Subject;
 use sdk::{Format, JobState, Retry, is_account_blocked};
 use serde_json::json;
-use service_event::trigger::{EarlierForm, TriggerSettings, peek};
+use service_event::trigger::{EarlierForm, SettleRequest, TriggerSettings, peek};
 use service_event::{
     AfterRequest, CausesRequest, ConsumeResponse, LagRequest, PublishRequest, TRIES_MAX, WatchRequest,
 };
@@ -23,14 +23,17 @@ use service_support_guest::deployments::{Deployed, LOG};
 use service_support_guest::directory::normal;
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::http::{Header, HttpRequest};
-use service_support_guest::logs;
 use service_support_guest::triggers::*;
+use service_support_guest::{logs, retries};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Outcome;
 
 /// A job begins no further event after this time, so that a slow function finishes within the job's own time limit.
 const BATCH_TIME: Duration = Duration::from_secs(600);
+
+/// The header with which the runtime of scripts reports an exception that must not be retried.
+const FINAL_HEADER: &str = "commons-final";
 
 /// Makes `new` the function's triggers. An unchanged schedule keeps its timing, and an unchanged topic keeps its
 /// position.
@@ -87,7 +90,9 @@ pub async fn fire(job: Job, req: FireRequest) -> Result<()> {
     let loaded = job.call(LoadRequest::default().name(req.name)).await?;
     let body = JsonObject(serde_json::Map::from_iter([("time".into(), json!(req.time))]));
     let request = with(invoke::post(&job, body), [("trigger", "schedule")]);
-    match trigger(&job, &loaded, &loaded.function.name, job.id().into(), request, vec![]).await {
+    match trigger(&job, &loaded, &loaded.function.name, job.id().into(), request, vec![], &mut SettleRequest::default())
+        .await
+    {
         Err(error) if error.outcome == Outcome::NotRun => Err(error),
         _ => Ok(()),
     }
@@ -133,22 +138,21 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
             break;
         }
         let origin = delivery.origin.strip_prefix("function:").unwrap_or(&delivery.origin);
-        let error =
-            match handle(&job, &loaded, origin, &delivery.event, &delivery.earlier, Some(delivery.cause.clone())).await
-            {
-                // The job waits for the account.
-                Err(error) if is_account_blocked(&error) => {
-                    delivery.interrupt(&job).await;
-                    return Err(error);
-                }
-                Err(error) if error.outcome == Outcome::NotRun => {
-                    delivery.interrupt(&job).await;
-                    is_blocked = true;
-                    break;
-                }
-                result => result.err().map(|error| error.detail),
-            };
-        for line in delivery.settle(&job, error.as_deref()).await? {
+        let (cause, mut report) = (Some(delivery.cause.clone()), SettleRequest::default());
+        let error = match handle(&job, &loaded, origin, &delivery.event, &delivery.earlier, cause, &mut report).await {
+            // The job waits for the account.
+            Err(error) if is_account_blocked(&error) => {
+                delivery.interrupt(&job).await;
+                return Err(error);
+            }
+            Err(error) if error.outcome == Outcome::NotRun => {
+                delivery.interrupt(&job).await;
+                is_blocked = true;
+                break;
+            }
+            result => result.err().map(|error| error.detail),
+        };
+        for line in delivery.settle(&job, report.error(error)).await? {
             cx.call(AppendRequest { name: name.clone(), lines: logs::lines(vec![("warn".into(), line)]) }).await?;
         }
     }
@@ -164,6 +168,7 @@ async fn handle(
     event: &ConsumeResponse,
     earlier: &[EarlierForm],
     cause: Option<String>,
+    report: &mut SettleRequest,
 ) -> Result<()> {
     let post = |message: &JsonObject| {
         with(invoke::post(job, message.clone()), [("trigger", "event"), ("event-id", &event.id)])
@@ -178,7 +183,7 @@ async fn handle(
         job,
         cause,
         subject,
-        Box::pin(trigger(job, loaded, origin, format!("event {}", event.id), request, fallbacks)),
+        Box::pin(trigger(job, loaded, origin, format!("event {}", event.id), request, fallbacks, report)),
     )
     .await
 }
@@ -204,7 +209,7 @@ async fn consume_without_group(job: Job, ConsumeRequest { name, topic, after, ..
         {
             break;
         }
-        match handle(&job, &loaded, &progress.name, &event, &[], causes.next()).await {
+        match handle(&job, &loaded, &progress.name, &event, &[], causes.next(), &mut SettleRequest::default()).await {
             Ok(()) => progress.to += 1,
             // The job waits for the account. If it has made progress, it stores that, and the next job waits.
             Err(error) if is_account_blocked(&error) && progress.to == after => return Err(error),
@@ -248,7 +253,8 @@ pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
 }
 
 /// Runs the function, and treats an error status as a failure. If the code does not repeat the writes of an earlier
-/// attempt, it gets the next of the `fallbacks`, from which that attempt may have built them.
+/// attempt, it gets the next of the `fallbacks`, from which that attempt may have built them. The kind of a failure is
+/// noted in `report`.
 async fn trigger(
     job: &Job,
     loaded: &Loaded,
@@ -256,6 +262,7 @@ async fn trigger(
     id: String,
     mut request: HttpRequest,
     fallbacks: Vec<HttpRequest>,
+    report: &mut SettleRequest,
 ) -> Result<()> {
     let cx: &Cx = job;
     if loaded.settings.is_slow() {
@@ -270,9 +277,13 @@ async fn trigger(
         let has_failed = !result.as_ref().is_ok_and(|response| response.status < 400);
         match fallbacks.next() {
             Some(fallback) if has_failed && made.is_some_and(|effects| effects.has_diverged()) => request = fallback,
-            _ => break result?,
+            _ => break result.inspect_err(|error| report.is_final = retries::is_final(error))?,
         }
     };
+    if loaded.settings.rules().outlasts_outages {
+        report.is_refusal = retries::is_refusal(response.status);
+        report.is_final = response.headers.iter().any(|header| header.name == FINAL_HEADER);
+    }
     let Err(error) = invoke::succeeded(response) else { return Ok(()) };
     let lines = logs::lines(vec![("error".into(), error.detail.clone())]);
     invoke::append(cx, &context, &loaded.function.name, lines).await;

@@ -73,7 +73,7 @@ pub fn finish(tx: &mut Tx, req: FinishRequest) -> Result<Done> {
         tx.put_at(&VERSIONS, &req.version.unsigned_abs(), &version)?;
         triggers::set(tx, &mut record, triggers)?;
         record.shown.url = if record.shown.private { String::new() } else { ids::url(tx, &record.shown.id) };
-        record.activate(tx, req.version, &version)?;
+        activate(tx, &mut record, req.version, &version)?;
     } else {
         record.fail(tx, req.why)?;
     }
@@ -87,8 +87,18 @@ pub fn switch(tx: &mut Tx, req: SwitchRequest) -> Result<RollbackResponse> {
     if !version.is_usable {
         return Err(NOT_DEPLOYED.because(format!("version {} did not compile", req.version)));
     }
-    record.activate(tx, req.version, &version)?;
+    activate(tx, &mut record, req.version, &version)?;
     record.write_changed(tx).map(|()| RollbackResponse { version: req.version })
+}
+
+/// Switches to a version, and tells the trigger's group if that can affect its retries.
+fn activate(tx: &mut Tx, record: &mut Record, number: i32, version: &StoredVersion) -> Result<()> {
+    let outlasted_outages = record.shown.outlasts_outages();
+    record.activate(tx, number, version)?;
+    if record.shown.is_in_group() && (outlasted_outages || record.shown.outlasts_outages()) {
+        subscription::renew(tx, record)?;
+    }
+    Ok(())
 }
 
 pub fn set_id(tx: &mut Tx, req: SetIdRequest) -> Result<Done> {

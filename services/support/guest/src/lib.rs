@@ -39,6 +39,8 @@ pub mod reasons;
 mod released_text;
 pub mod replies;
 mod resources;
+#[doc(hidden)]
+pub mod retries;
 mod returned;
 pub mod run;
 mod secrets;

@@ -13,7 +13,7 @@ use sdk::trace::Subject;
 use serde_json::json;
 use service_actor::AppendRequest;
 use service_actor::runs::workflow_entity;
-use service_event::trigger::{Delivery, TriggerSettings, peek};
+use service_event::trigger::{Delivery, SettleRequest, TriggerSettings, peek};
 use service_event::{AfterRequest, CausesRequest, ConsumeResponse, PublishRequest, WORKFLOW_WATCHER, WatchRequest};
 use service_support_guest::gateway::{Context, Invoker};
 use service_support_guest::logs;
@@ -117,7 +117,7 @@ pub async fn consume(job: Job, req: ConsumeRequest) -> Result<()> {
         if let Some(why) = &refusal {
             cx.call(log(&name, "error", format!("[{}] {why}", run_id(&delivery.event)))).await?;
         }
-        for line in delivery.settle(&job, refusal.as_deref()).await? {
+        for line in delivery.settle(&job, SettleRequest::default().error(refusal)).await? {
             cx.call(log(&name, "warn", line)).await?;
         }
     }

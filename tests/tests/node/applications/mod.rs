@@ -2,6 +2,7 @@
 //! that it passes to each test. The `full` tests run the correct applications under many more seeds.
 
 mod contract;
+mod outage;
 mod strict;
 
 use anyhow::{Context, Result, ensure};

@@ -188,3 +188,25 @@ async fn a_failed_push_ends_the_reservation_of_code_that_waited_for_the_address_
     assert_eq!(reply["groups"], json!([]));
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn under_edition_2027_a_push_asks_what_to_do_with_the_events_since_a_rollback() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "asked").await?;
+    project.write("f.js", CODE)?;
+    let file = "edition = 2027\n[functions.pay]\nfile = 'f.js'\nscopes = ['wallet']\nprivate = true\n";
+    project.write("commons.toml", file)?;
+    project.done("push")?;
+    project.write("commons.toml", format!("{file}topic = 'orders'"))?;
+    project.done("push")?;
+    for (choice, balance) in [("discard", "10"), ("deliver", "21")] {
+        project.done("rollback")?;
+        project.order(1).await?;
+        assert_has(&project.refused("push --force")?, &["with 1 waiting event", "--waiting-events discard"]);
+        project.done("push --dry-run")?;
+        project.done(&format!("push --waiting-events {choice}"))?;
+        project.order(10).await?;
+        project.reaches(balance, 0).await?;
+    }
+    node.check_no_panic()
+}

@@ -65,6 +65,7 @@ const MODULES: &[(&str, &str)] = modules![
     "symmetric.js",
     "test.js",
     "transforms.js",
+    "trigger.js",
     "url.js",
     "visitor.js",
     "webidl.js",

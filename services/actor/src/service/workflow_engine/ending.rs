@@ -54,7 +54,8 @@ impl Journal {
     pub fn end(&mut self, status: Status) {
         let state = &mut self.state;
         let kept = state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
-        (state.status, state.expires) = (status, Some(state.updated.plus(kept)));
+        let stays = status == Status::Failed && state.rules().outlasts_outages;
+        (state.status, state.expires) = (status, (!stays).then(|| state.updated.plus(kept)));
         state.checkpoint.clear();
         self.tell_parent();
     }

@@ -282,6 +282,9 @@ pub struct Policy {
     /// Whether the result may have 1 MiB.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub large: bool,
+    /// Whether `retries` limits only refusals, and other failures are retried for a day.
+    #[serde(skip_serializing_if = "is_default")]
+    pub outlasts_outages: bool,
 }
 
 /// Why an attempt failed.

@@ -1,6 +1,6 @@
 //! How each message changes a run's journal. A message that is refused changes nothing.
 
-use super::backoff::{RETRIES_MAX, backoff};
+use super::backoff::backoff;
 use super::journal::*;
 use super::not_found;
 use crate::api::runs::*;
@@ -12,6 +12,8 @@ pub const START: &str = "start";
 pub const ALARM: &str = "alarm";
 /// The message that reports the result of an attempt.
 pub const REPORT: &str = "report";
+/// The message that lists the attempts whose request ids now last until its `due`.
+pub const PROTECTED: &str = "protected";
 
 /// A step fails after this many attempts whose replay did not reach it. One such miss is normal after a deploy.
 const MISSES_MAX: u32 = 10;
@@ -70,7 +72,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
             let (seed, input, now) = (message.id.clone(), args.value, context.now);
             let state = State { seed, input, created: now, updated: now, edition: context.edition, ..State::default() };
             *run = Some(Journal { state, ..Journal::default() });
-        } else if ![ALARM, REPORT].contains(&method) {
+        } else if ![ALARM, REPORT, PROTECTED].contains(&method) {
             return Err(not_found(context.entity));
         }
         return Ok(method == START);
@@ -79,6 +81,10 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     let now = context.now.max(journal.state.updated).max(args.due);
     match method {
         START => return Ok(false),
+        PROTECTED => {
+            journal.record_protection(decode(args.value)?, args.due);
+            return Ok(false);
+        }
         "signal" => journal.add_signal(args.signal, args.value, now, context.is_format_6)?,
         "cancel" | "undo" if journal.state.status == Status::Cancelled => return Ok(false),
         "cancel" | "undo" => {
@@ -143,7 +149,7 @@ impl Journal {
             (step.status, step.error) = (StepStatus::Pending, Some(error));
             return;
         }
-        if !is_running || error.is_final || step.policy.once || step.failures > step.policy.retries.min(RETRIES_MAX) {
+        if !is_running || error.is_final || step.policy.once || step.failures > step.policy.retries_after(&error) {
             return step.fail(state, error);
         }
         step.due = Some(state.updated.plus(backoff(step, state.updated)));

@@ -21,6 +21,7 @@ pub(super) mod concurrency;
 mod ending;
 pub mod journal;
 pub mod messages;
+pub(super) mod protection;
 mod rehearsal;
 mod replay;
 pub mod restored;
@@ -95,6 +96,7 @@ pub fn commit(tx: &mut Tx, record: &mut Record, changes: RunChanges) -> Result<(
     if let Some(pin) = changes.pin {
         tx.send(pin)?.or_parked();
     }
+    protection::follow(tx, changes.summary.as_ref())?;
     let Some(summary) = changes.summary else {
         // The turn has deleted the run's rows and timer. A record without a state is deleted once its inbox is empty.
         record.state_version = 0;

@@ -192,6 +192,6 @@ impl Journal {
     /// Returns the next time at which the run expires, or a sleep, timeout or retry is due.
     pub fn next_due(&self) -> Option<Time> {
         let due = self.steps.values().filter_map(|step| step.alarm(&self.state));
-        self.state.expires.or_else(|| due.min())
+        if self.is_running() { due.min() } else { self.state.expires }
     }
 }

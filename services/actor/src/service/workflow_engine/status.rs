@@ -14,11 +14,11 @@ impl Journal {
         let ((name, id), State { status, error, created, updated, expires, .. }) = (name_and_id(entity), &self.state);
         let run = Run::default().name(name.into()).id(id.into()).status(word(status)).error(error.clone());
         let run = run.version(self.state.version).parent(run_name(&self.state.parent.entity));
-        run.created(*created).updated(*updated).expires(*expires)
+        run.created(*created).updated(*updated).expires(*expires).failing(self.failing())
     }
 
     pub fn show(self, entity: &str) -> StatusResponse {
-        let (Run { name, id, status, error, created, updated, expires, version, parent }, is_running) =
+        let (Run { name, id, status, error, created, updated, expires, version, parent, .. }, is_running) =
             (self.summary(entity), self.is_running());
         let warnings = self.warnings();
         let mut steps: Vec<StoredStep> = self.steps.into_values().collect();

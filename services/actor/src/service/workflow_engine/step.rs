@@ -181,12 +181,14 @@ fn invocation_id(journal: &Journal, req: &RunStepRequest) -> String {
 
 /// Extends the request ids of a failed attempt for as long as its run would be kept, and for the time that the run may
 /// take to fail. Returns until when the step can be repeated.
-async fn retain(cx: &Cx, journal: &Journal, step: &StoredStep, req: &RunStepRequest) -> Option<Time> {
+pub(super) async fn retain(cx: &Cx, journal: &Journal, step: &StoredStep, req: &RunStepRequest) -> Option<Time> {
     let now = cx.node_context().now();
     if step.is_too_old(now) {
         return None;
     }
-    let kept = journal.state.keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
+    // The ids of a failed run that stays are extended again and again, whatever its `keep` is.
+    let keep_seconds = journal.state.keep_seconds.filter(|_| !journal.state.rules().outlasts_outages);
+    let kept = keep_seconds.map_or(KEPT_BY_DEFAULT, |seconds| Duration::from_secs(seconds.into()));
     let context =
         Context { request_id: Invoker::Trigger.request_id(&invocation_id(journal, req)), ..Context::default() };
     let invocation = Retriable::<Steps>::new(cx, &load::label(split(&req.entity).0), &context);

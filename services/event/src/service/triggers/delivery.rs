@@ -2,27 +2,42 @@
 
 use super::{SUBSCRIBERS, Trigger};
 use crate::api::*;
-use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING};
+use crate::service::groups::{FREE, GROUPS, GroupTx, NOBODY, Open, Progress, WAITING, Waiting};
+use crate::service::lines::{self, READY};
 use crate::service::log::{EVENTS, Event, Log, TOPIC, id_of, to_response};
 use crate::service::retry::{Failure, LAST_ERRORS, NextAttempt, origin_of, read_event};
 use crate::service::settings::QUEUES;
-use crate::service::unhandled::BATCH_EVENTS;
+use crate::service::unhandled::{BATCH_EVENTS, Budget};
 use crate::service::{causes, names, upgrades};
 use crate::trigger::{Delivery, PeekRequest, PeekResponse, SettleRequest, SettleResponse};
 use sdk::prelude::*;
 use sdk::survey::Tally;
+use service_support_common::numbered::show_id;
 use std::time::Duration;
 
 /// Only the node's router retries `Settle`, so its stored reply can expire sooner than usual.
 const REPLY_KEPT: Duration = Duration::from_secs(60);
 
-/// Returns the group's oldest free event, or else its first unread one.
+/// Returns the group's oldest ready event.
+fn first_ready(rows: &impl Read, group: &String, progress: &Progress) -> Result<Option<Open>> {
+    let first = if progress.free > 0 { rows.scan(&READY).only(group).first()? } else { None };
+    first.map_or(Ok(None), |(key, ())| rows.get_at(&FREE, &key))
+}
+
+/// Returns the group's oldest ready event, or else its first unread one.
 pub fn head(rows: &impl Read, group: &String, progress: &Progress, log: &Log) -> Result<Option<(Open, Event)>> {
-    if progress.free > 0
-        && let Some((_, open)) = rows.scan(&FREE).only(group).first()?
-    {
-        return Ok(read_event(rows, group, open.seq)?.map(|event| (open, event)));
+    match first_ready(rows, group, progress)? {
+        Some(open) => Ok(read_event(rows, group, open.seq)?.map(|event| (open, event))),
+        None => first_unread(rows, progress, log),
     }
+}
+
+/// Returns whether an earlier event with the same key is unfinished.
+fn is_blocked(rows: &impl Read, group: &str, open: &Open) -> Result<bool> {
+    Ok(lines::first(rows, group, &open.key)?.is_some_and(|(first, _)| first < open.seq))
+}
+
+fn first_unread(rows: &impl Read, progress: &Progress, log: &Log) -> Result<Option<(Open, Event)>> {
     let seq = progress.next.max(log.first);
     Ok(rows.get_at(&EVENTS, &seq)?.filter(|_| seq < log.next).map(|event| (Open::new(seq, &event), event)))
 }
@@ -30,11 +45,16 @@ pub fn head(rows: &impl Read, group: &String, progress: &Progress, log: &Log) ->
 pub fn peek(view: &View, req: PeekRequest) -> Result<PeekResponse> {
     let Some(group) = view.get_at(&SUBSCRIBERS, &req.consumer)? else { return Ok(PeekResponse::default()) };
     let trigger = Trigger::read(view, &group)?;
-    if !trigger.delivers_to(&req.consumer) || view.get_at(&QUEUES, &group)?.is_some_and(|queue| queue.waiting > 0) {
+    let has_waiting = view.get_at(&QUEUES, &group)?.is_some_and(|queue| queue.waiting > 0);
+    if !trigger.delivers_to(&req.consumer) || has_waiting && !trigger.orders_by_key() {
         return Ok(PeekResponse::default());
     }
     let (progress, log) = (view.get_at(&GROUPS, &group)?.unwrap_or_default(), view.get_or_default(&TOPIC)?);
     let Some((open, event)) = head(view, &group, &progress, &log)? else { return Ok(PeekResponse::default()) };
+    // The consumer's next `Subscribe` reads past this event.
+    if has_waiting && is_blocked(view, &group, &open)? {
+        return Ok(PeekResponse::default());
+    }
     let origin = origin_of(view, &group, open.seq)?;
     let handover = if origin == group { trigger.handover } else { Trigger::read(view, &origin)?.handover };
     let earlier = upgrades::earlier_forms(view, event.at, &event.message)?;
@@ -74,8 +94,12 @@ pub fn settle(tx: &mut Tx, req: SettleRequest) -> Result<SettleResponse> {
         Some(detail) => {
             unread.map(|(open, _)| work.store_free(open)).transpose()?;
             if let Some(open) = work.find("", req.seq)?.filter(|open| open.attempt() == req.attempt) {
+                let has_had_short_retries =
+                    req.attempt >= TRIES_MAX && Trigger::read(work.tx, &group)?.has_long_default();
+                let is_last = req.is_final || req.is_refusal && has_had_short_retries;
+                let next = if is_last { NextAttempt::Never } else { NextAttempt::BackOff };
                 work.tx.put_at(&LAST_ERRORS, &(group, req.seq), detail)?;
-                work.failed("", open, Failure { reason: FailureReason::Rejected, detail, next: NextAttempt::BackOff })?;
+                work.failed("", open, Failure { reason: FailureReason::Rejected, detail, next })?;
             }
         }
     }
@@ -90,16 +114,48 @@ pub fn lag(view: &View, consumer: &String) -> Result<Option<Tally>> {
         return Ok(Some(Tally::default()));
     }
     let (progress, log) = (view.get_at(&GROUPS, &group)?.unwrap_or_default(), view.get_or_default(&TOPIC)?);
-    let mut count = log.next.saturating_sub(progress.next.max(log.first)) + progress.free;
+    let waiting = view.get_at(&QUEUES, &group)?.map_or(0, |queue| queue.waiting);
+    let count = log.next.saturating_sub(progress.next.max(log.first)) + progress.free + waiting;
     let mut times = Vec::from_iter(head(view, &group, &progress, &log)?.map(|(_, event)| event.at));
-    for ((_, seq), _) in view.scan(&WAITING).only(&group).take(usize::MAX)? {
-        count += 1;
+    if let Some(((_, seq), _)) = view.scan(&WAITING).only(&group).first()? {
         times.extend(read_event(view, &group, seq)?.map(|event| event.at));
     }
     Ok(Some(times.into_iter().min().map(|time| Tally { count, time }).unwrap_or_default()))
 }
 
+/// Describes the oldest waiting event of a trigger, if it has failed so often that only the long default retries it.
+pub fn failing(view: &View, group: &String, trigger: &Trigger) -> Result<String> {
+    let oldest = if trigger.has_long_default() { view.scan(&WAITING).only(group).first()? } else { None };
+    let Some((key, Waiting { open, .. })) = oldest.filter(|(_, waiting)| waiting.open.tries >= TRIES_MAX) else {
+        return Ok(String::new());
+    };
+    let error = view.get_at(&LAST_ERRORS, &key)?.unwrap_or_default();
+    Ok(format!("the event {} has failed {} times: {error}", show_id(open.id), open.tries))
+}
+
 impl GroupTx<'_, '_> {
+    /// Reads a batch of events into their lines, up to the first one that nothing blocks.
+    pub fn read_past_blocked(&mut self) -> Result<()> {
+        let mut budget = Budget::default();
+        while self.queue.waiting > 0
+            && !budget.is_spent()
+            && let Some((open, event)) = first_unread(self.tx, &self.progress, &self.log)?
+            && is_blocked(self.tx, &self.group, &open)?
+        {
+            budget.spend(&event);
+            self.read_next()?;
+            self.store_free(open)?;
+        }
+        Ok(())
+    }
+
+    /// Frees a batch of waiting events, and returns whether more may remain.
+    pub fn end_back_offs(&mut self) -> Result<bool> {
+        let batch = self.tx.scan(&WAITING).only(&self.group).take(BATCH_EVENTS)?;
+        let is_full = batch.len() == BATCH_EVENTS;
+        batch.into_iter().try_for_each(|(_, waiting)| self.free(NOBODY, waiting.open)).map(|()| is_full)
+    }
+
     /// Finishes an event, even if it has expired or has been abandoned during its attempt.
     fn finish_anywhere(&mut self, seq: u64) -> Result<()> {
         if let Some(open) = self.find(NOBODY, seq)? {
@@ -112,9 +168,10 @@ impl GroupTx<'_, '_> {
         self.drop_copy(seq)
     }
 
-    /// Removes the first free events if their copies have expired, which happens if no timer fires for over a month.
+    /// Removes the first ready events if their copies have expired, which happens if no timer fires for over a month.
     pub fn drop_missing(&mut self) -> Result<()> {
-        for open in self.unheld(BATCH_EVENTS)? {
+        for _ in 0..BATCH_EVENTS {
+            let Some(open) = first_ready(self.tx, &self.group, &self.progress)? else { break };
             if read_event(self.tx, &self.group, open.seq)?.is_some() {
                 break;
             }

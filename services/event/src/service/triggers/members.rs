@@ -14,7 +14,7 @@
 use super::delivery::head;
 use super::{Handover, Pending, Reservation, SUBSCRIBERS, TRIGGERS, Trigger};
 use crate::api::*;
-use crate::service::groups::{GROUPS, GroupTx, NOBODY, Open, WAITING};
+use crate::service::groups::{GROUPS, GroupTx, Open};
 use crate::service::positions::JUMPS;
 use crate::service::retry::{DEAD_KEPT_FOR, origin_of};
 use crate::service::settings::Policy;
@@ -55,7 +55,8 @@ pub fn subscribe(tx: &mut Tx, mut req: SubscribeRequest) -> Result<LeaveResponse
     change.join(&req, start)?;
     change.work.drop_missing()?;
     let (trigger, work) = (&change.trigger, &mut change.work);
-    if trigger.delivers_to(&req.consumer) && work.queue.waiting == 0 {
+    if trigger.delivers_to(&req.consumer) && (work.queue.waiting == 0 || trigger.orders_by_key()) {
+        work.read_past_blocked()?;
         let has_events = head(work.tx, &group, &work.progress, &work.log)?.is_some();
         watch::wake_or_register(work.tx, watch::watcher_of(&req.consumer), has_events)?;
     }
@@ -155,6 +156,7 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             (false, true) if place.is_none() => self.begin_handover()?,
             _ => {}
         }
+        let has_new_code = place.is_none_or(|place| self.trigger.consumers[place].version != req.version);
         let member = SubscribeRequest { after: 0, is_conversion: false, failures: 0, ..req.clone() };
         match place {
             Some(place) => self.trigger.consumers[place] = member,
@@ -164,6 +166,15 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         }
         if place.is_none() {
             (self.trigger.reservation, self.trigger.is_rolled_back, self.trigger.successor) = (None, false, None);
+        }
+        // The fix of a bug should not wait for an hour that nobody has chosen.
+        let has_default_waits = self.trigger.has_long_default() && req.settings.backoff_ms == 0;
+        if has_new_code
+            && has_default_waits
+            && self.trigger.active() == Some(&req.consumer)
+            && self.work.queue.waiting > 0
+        {
+            self.trigger.pending.get_or_insert(Pending::EndBackOffs);
         }
         Ok(())
     }
@@ -248,7 +259,7 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
         work.progress.freed += 1;
         let consumer = self.trigger.active().unwrap_or_default().to_string();
         if self.trigger.delivers_to(&consumer)
-            && work.queue.waiting == 0
+            && (work.queue.waiting == 0 || self.trigger.orders_by_key())
             && let Some((open, _)) = head(work.tx, &work.group, &work.progress, &work.log)?
         {
             watch::wake(work.tx, watch::watcher_of(&consumer))?;
@@ -269,8 +280,8 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
 
     /// Abandons a batch of events, and returns whether another can follow at once.
     fn abandon(&mut self, end: u64) -> Result<bool> {
-        for (_, waiting) in self.work.tx.scan(&WAITING).only(&self.work.group).take(usize::MAX)? {
-            self.work.free(NOBODY, waiting.open)?;
+        if self.work.end_back_offs()? {
+            return Ok(true);
         }
         match self.work.save_abandoned(end)? {
             Stop::BudgetSpent => return Ok(true),
@@ -309,6 +320,10 @@ impl<'t, 'a> TriggerTx<'t, 'a> {
             let has_more = match pending {
                 Pending::AbandonBefore(end) => self.abandon(end)?,
                 Pending::ResumeFrom(from) => self.resume(from)?,
+                Pending::EndBackOffs => {
+                    self.trigger.pending = self.work.end_back_offs()?.then_some(pending);
+                    self.trigger.pending.is_some()
+                }
             };
             due = has_more.then(|| self.work.tx.now()).or(due);
             self.work.progress.freed += u64::from(self.trigger.pending.is_none());

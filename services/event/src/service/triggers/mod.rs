@@ -1,7 +1,8 @@
 //! The groups of triggers, whose consumer is a function or a workflow. [`crate::trigger`] describes the protocol.
 //!
 //! Back-off, dead letters and replay work as in any group. A trigger handles one event at a time, and an event that
-//! waits for a retry blocks all others. No event is *held*, because the consumer's job already has a lease.
+//! waits for a retry blocks all others or, since edition 2027, only its [line](super::lines). No event is *held*, because
+//! the consumer's job already has a lease.
 
 pub mod delivery;
 pub mod members;
@@ -49,6 +50,8 @@ enum Pending {
     AbandonBefore(u64),
     /// The dead letters that were made in that way return to the group, from this sequence number on.
     ResumeFrom(u64),
+    /// The waiting events become free, because new code may handle them.
+    EndBackOffs,
 }
 
 /// A consumer that lost the group while it may have been handling the event `seq`.
@@ -68,6 +71,16 @@ impl Trigger {
     /// Returns the consumer that gets the events.
     pub fn active(&self) -> Option<&str> {
         self.consumers.last().map(|member| member.consumer.as_str())
+    }
+
+    /// Returns whether events may overtake those of other keys that wait for a retry.
+    fn orders_by_key(&self) -> bool {
+        self.consumers.last().is_some_and(|member| member.outlasts_outages)
+    }
+
+    /// Returns whether events are retried for a day although the consumer has not asked for it.
+    pub fn has_long_default(&self) -> bool {
+        self.consumers.last().is_some_and(|member| member.outlasts_outages && member.settings.max_attempts == 0)
     }
 
     fn delivers_to(&self, consumer: &str) -> bool {

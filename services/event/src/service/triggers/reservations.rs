@@ -12,7 +12,7 @@ pub fn reserve(tx: &mut Tx, req: ReserveTriggerRequest) -> Result<ReserveTrigger
     if req.cancel {
         cancel(tx, &req.topic, &group, req.resume)?;
     } else if req.replaces.is_empty() {
-        collect(tx, &req.topic, &group, req.resume)?;
+        collect(tx, &req, &group)?;
     } else if req.replaces != req.group {
         names::check_trigger(&req.replaces)?;
         replace(tx, &req.topic, &names::of_trigger(&req.replaces), &group)?;
@@ -20,15 +20,18 @@ pub fn reserve(tx: &mut Tx, req: ReserveTriggerRequest) -> Result<ReserveTrigger
     Ok(ReserveTriggerResponse {})
 }
 
-fn collect(tx: &mut Tx, topic: &str, group: &String, resume: bool) -> Result<()> {
+fn collect(tx: &mut Tx, req: &ReserveTriggerRequest, group: &String) -> Result<()> {
     log::create(tx)?;
-    let mut change = TriggerTx::on(tx, topic, group)?;
+    let mut change = TriggerTx::on(tx, &req.topic, group)?;
+    if req.discard {
+        change.end_reservation();
+    }
     let trigger = &change.trigger;
     // The first reservation stays, so that a push which is repeated keeps the events since its first attempt.
     if trigger.active().is_some() || trigger.reservation.is_some() {
         return Ok(());
     }
-    if (resume || trigger.is_rolled_back) && trigger.successor.is_none() && !change.is_unused() {
+    if !req.discard && (req.resume || trigger.is_rolled_back) && trigger.successor.is_none() && !change.is_unused() {
         change.trigger.reservation = Some(Reservation::Resumes);
     } else {
         change.skip_to(change.work.log.next);

@@ -1,0 +1,8 @@
+/** @param {{ body: { item: string, price: number } }} request */
+export async function sell({ body: { item, price } }) {
+  if (price < 0) throw new Refusal("bad_price");
+  await commons.wallet.debit({ amount: price, reference: item });
+  const { ok } = await fetch("https://depot.example/", { method: "POST", body: item });
+  if (!ok) throw new Error("the depot is down");
+  return {};
+}
