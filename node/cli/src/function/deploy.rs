@@ -50,7 +50,7 @@ pub struct Deploy {
     /// Turn its public URL off
     #[arg(long, conflicts_with = "public")]
     private: bool,
-    /// Turn its public URL on again
+    /// Turn its public URL on; under edition 2027, a function with a topic or a schedule has none without this
     #[arg(long)]
     public: bool,
     /// Let end users who are signed in call it through the API
@@ -176,7 +176,12 @@ impl Prepared {
             self.request.insert("upload".into(), upload.into());
         }
         let request = Value::Object(self.request);
-        match ask(client, "Deploy", request.clone()).await {
+        let mut creation = request.clone();
+        // `Deploy` cannot tell `private: false` from a field that is left out. Nodes without editions lack `public`.
+        if request["private"] == false && !request["edition"].is_null() {
+            creation["public"] = true.into();
+        }
+        match ask(client, "Deploy", creation).await {
             Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask(client, "Update", request).await?,
             deployed => deployed?,
         };

@@ -100,11 +100,14 @@ pub struct Deploy {
     /// The id of the upload that has the code.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upload: Option<String>,
+    /// Asks for the URL of a new function that would be private by default.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub public: bool,
 }
 
 impl From<Code> for Deploy {
     fn from(mut code: Code) -> Deploy {
-        Deploy { env_vars: code.env.unset().cloned(), code, upload: None }
+        Deploy { env_vars: code.env.unset().cloned(), code, upload: None, public: false }
     }
 }
 

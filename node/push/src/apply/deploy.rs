@@ -64,7 +64,9 @@ pub fn run(api: &Writer, kind: Kind, name: &str, code: &Code, upload: Option<&[u
             api.write(endpoints().upload, Piece { name: name.into(), upload: id.clone(), at, content })?;
         }
     }
-    match api.write(endpoints().create, Both(name.into(), request.clone())) {
+    let mut creation = request.clone();
+    creation.public = code.is_private_by_default(*code.edition) && !*code.private;
+    match api.write(endpoints().create, Both(name.into(), creation)) {
         Err(error) if error.has_reason("already_exists") => {
             api.write(endpoints().update, Both(name.into(), request))?
         }
@@ -106,7 +108,12 @@ fn switch(api: &Writer, entry: &Entry, version: u64) -> Result<()> {
     add_change(&mut changes.schedule, &old.schedule, &new.schedule);
     add_change(&mut changes.topic, &old.topic, &new.topic);
     add_trigger_settings(&mut changes, old, new);
-    if changes == Code::default() { Ok(()) } else { update(api, entry, changes) }
+    if changes == Code::default() {
+        return Ok(());
+    }
+    // A trigger that comes back would otherwise make the function private.
+    changes.private.or_set(*new.private);
+    update(api, entry, changes)
 }
 
 fn update(api: &Writer, entry: &Entry, changes: Code) -> Result<()> {

@@ -66,6 +66,11 @@ fn take_edition(entries: &mut Vec<Entry>, warnings: &mut Vec<String>) -> String 
         if own != chosen {
             entry.warnings.push(format!("it has edition {own}, but a push of this file gives it {chosen}"));
         }
+        if let (Kind::Function, Spec::Code(code)) = (entry.kind, &mut entry.spec)
+            && code.is_private_by_default(chosen)
+        {
+            code.private.or_set(false);
+        }
         let mut keys = entry.spec.to_object();
         keys.retain(|key, _| !edition::KEYS.contains(&key.as_str()));
         entry.spec = Spec::new(entry.kind, keys);

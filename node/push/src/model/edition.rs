@@ -28,6 +28,8 @@ pub struct Policy {
     pub checks_pinned_runs: bool,
     /// A returning trigger gets the events that have waited for it only if the push says so.
     pub asks_about_waiting_events: bool,
+    /// A function with a topic or a schedule has no public URL without `private = false`.
+    pub triggers_are_private: bool,
     /// A checkout that brings earlier access back must show that it has the newest release's commit.
     pub needs_git_history: bool,
     /// The updates of a migration's script need a version or a condition.
@@ -52,6 +54,7 @@ impl Policy {
             sends_release: since_2027,
             checks_pinned_runs: since_2027,
             asks_about_waiting_events: since_2027,
+            triggers_are_private: since_2027,
             needs_git_history: since_2027,
             scripts_need_versions: since_2027,
             refuses_cancelled_conversions: since_2027,
@@ -96,6 +99,11 @@ impl Database {
 }
 
 impl Code {
+    /// Returns whether a function with these settings must ask for a public URL under an edition.
+    pub(crate) fn is_private_by_default(&self, edition: Edition) -> bool {
+        Policy::of(edition).triggers_are_private && !(self.schedule.trim().is_empty() && self.topic.is_empty())
+    }
+
     /// Returns the code without the [`KEYS`].
     pub(crate) fn without_edition(&self) -> Code {
         Code { edition: Field::default(), release: Field::default(), ..self.clone() }

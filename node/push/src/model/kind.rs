@@ -153,9 +153,18 @@ impl Kind {
             Kind::Provider => without(&["name"]),
             Kind::Spam => without(&[]),
             Kind::Installation => Keys::Listed(&["source", "commit", "grants", "env"]),
-            Kind::Function => {
-                of_code(&["name", "source", "upload", "runtime", "repo", "branch", "subfolder", "region", "env_vars"])
-            }
+            Kind::Function => of_code(&[
+                "name",
+                "source",
+                "upload",
+                "runtime",
+                "repo",
+                "branch",
+                "subfolder",
+                "region",
+                "env_vars",
+                "public",
+            ]),
             Kind::Actor => of_code(&["class", "source", "runtime", "open", "env_vars"]),
             Kind::Workflow => of_code(&["name", "source", "runtime", "env_vars"]),
             Kind::App => Keys::Listed(&["folder", "build", "scopes", "env", "publishable", "repo", "branch", "path"]),

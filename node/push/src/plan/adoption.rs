@@ -3,6 +3,7 @@
 use crate::error::{Result, invalid};
 use crate::model::database::Database;
 use crate::model::declared;
+use crate::model::kind::Kind as EntryKind;
 use crate::model::step::{Action, Step};
 use service_support_query::field_types::{Kind, Openness};
 use std::cmp::Ordering;
@@ -39,13 +40,28 @@ pub fn describe(Step { action, entry, details, .. }: &mut Step) {
         )),
         Ordering::Greater if *action == Action::Update => {
             let effects = match entry.kind.has_code() {
-                true => vec![CODE.into()],
+                true => effects_on_code(entry.kind),
                 false => effects(entry.old().database(), entry.canonical.database()),
             };
             details.extend(effects.iter().map(|effect| format!("edition {new}: {effect}")));
         }
         _ => {}
     }
+}
+
+fn effects_on_code(kind: EntryKind) -> Vec<String> {
+    let own: &[&str] = match kind {
+        EntryKind::Actor => &[
+            "a message fails if it stores a value that JSON changes, such as a Date, or leaves a setTimeout pending",
+            "a message fails if it deletes a field of the initial state, or changes a field outside the state",
+        ],
+        EntryKind::Workflow => &["in new runs, a step fails if it returns a value that JSON changes, such as a Date"],
+        _ => &[
+            "a call fails if it leaves a timer pending or a rejected promise unhandled",
+            "a visitor who sends a cookie or a token is refused for an Idempotency-Key without a UUID",
+        ],
+    };
+    [CODE].iter().chain(own).map(|effect| effect.to_string()).collect()
 }
 
 fn effects(old: &Database, new: &Database) -> Vec<String> {

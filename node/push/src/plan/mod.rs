@@ -11,6 +11,7 @@ mod installation;
 mod kinds;
 mod migrations;
 pub mod planner;
+mod public_url;
 pub mod push;
 mod recorded;
 pub mod relax;

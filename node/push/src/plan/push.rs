@@ -1,7 +1,7 @@
 //! Plans a push.
 
 use super::planner::{Checker, Planner};
-use super::{adoption, entry, installation, migrations};
+use super::{adoption, entry, installation, migrations, public_url};
 use crate::error::{Error, Result};
 use crate::model::kind::{Kind, Name};
 use crate::model::package::not_installed;
@@ -79,6 +79,7 @@ fn listed(planner: &mut Planner, project: &Project, definition: &Definition) -> 
     if let Spec::Database(database) = &mut step.entry.spec {
         database.edition = edition::key(project.edition());
     }
+    public_url::decide(&mut step.entry, project.edition())?;
     entry::compare(planner, &mut step, &definition.content)?;
     adoption::check(&step)?;
     adoption::describe(&mut step);

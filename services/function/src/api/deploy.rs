@@ -86,6 +86,8 @@ api_types! {
         /// The release that its writes carry, such as `shop/3`. `commons push` sets it together with `edition`.
         #[schemars(transform = RELEASE.on())]
         pub release: String,
+        /// Under edition 2027, a function with a topic or a schedule is private unless this is set. `private` overrides it.
+        pub public: bool,
     }
 
     /// The new function.
@@ -125,7 +127,8 @@ api_types! {
         /// The new topic. An empty text removes it.
         #[schemars(transform = TOPIC.on())]
         pub topic: Option<String>,
-        /// Whether the function has no public URL.
+        /// Whether the function has no public URL. Without it, a function becomes private when it first has both
+        /// edition 2027 and a topic or a schedule.
         pub private: Option<bool>,
         /// The new time limit in seconds.
         #[schemars(transform = LONG_TIMEOUT.on())]

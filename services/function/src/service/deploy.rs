@@ -50,6 +50,7 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         .end_users(req.end_users)
         .respond_early(req.respond_early);
     settings.set_edition(cx, req.edition, &req.release)?;
+    let private = req.private || !req.public && is_private_by_default(&settings, &req.schedule, &req.topic);
     let change = StoreRequest {
         name: name.into(),
         upload: req.upload,
@@ -59,7 +60,7 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
             schedule: req.schedule,
             topic: req.topic,
             after: 0,
-            private: req.private,
+            private,
             settings: TriggerSettings::default()
                 .group(req.group)
                 .max_attempts(req.max_attempts)
@@ -87,11 +88,14 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
         *setting = if new == 0 { *setting } else { new.unsigned_abs() };
     }
     let Func { name, id, repo, branch, subfolder, region, schedule, topic, private, .. } = function;
+    let had_default = is_private_by_default(&old.settings, &schedule, &topic);
+    let (schedule, topic) = (req.schedule.unwrap_or(schedule), req.topic.unwrap_or(topic));
+    let becomes_private = !had_default && is_private_by_default(&settings, &schedule, &topic);
     let triggers = Triggers {
-        schedule: req.schedule.unwrap_or(schedule),
-        topic: req.topic.unwrap_or(topic),
+        schedule,
+        topic,
         after: 0,
-        private: req.private.unwrap_or(private),
+        private: req.private.unwrap_or(private || becomes_private),
         settings: TriggerSettings::default()
             .group(req.group.unwrap_or(function.group))
             .max_attempts(req.max_attempts.unwrap_or(function.max_attempts))
@@ -102,6 +106,11 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     let change =
         StoreRequest { name, id, revision, upload: req.upload, settings, origin, triggers, ..Default::default() };
     apply(&cx, &req.context, change, &req.source, Some(&old)).await.map(|()| UpdateResponse {})
+}
+
+/// Returns whether a function must ask for a public URL, at which anybody could imitate its trigger.
+fn is_private_by_default(settings: &Settings, schedule: &str, topic: &str) -> bool {
+    settings.rules().triggers_are_private && !(schedule.trim().is_empty() && topic.is_empty())
 }
 
 /// Checks and stores a version. The code comes from `source`, or from the upload or repository that `change` names. If

@@ -323,3 +323,25 @@ fn the_edition_needs_format_7_and_is_stored_per_version() {
     sandbox.call(RollbackRequest::default().name("hello".into()).context(holding(&["admin"]))).unwrap();
     assert_eq!(shown(), (2027, "shop/3".into()));
 }
+
+#[test]
+fn under_the_edition_a_function_with_a_trigger_must_ask_for_its_url() {
+    let hourly = || script("a").schedule("@every 1h".into());
+    let schedule = |text: &str| change("b").schedule(Some(text.into()));
+    // The last column says whether it is public after the deploy, and after the update.
+    for (deploy, update, expected) in [
+        (hourly(), change("b"), [true, true]),
+        (hourly(), change("b").edition(2027), [true, false]),
+        (hourly(), change("b").edition(2027).private(Some(false)), [true, true]),
+        (hourly().edition(2027), schedule(""), [false, false]),
+        (hourly().edition(2027).public(true), schedule("@every 2h"), [true, true]),
+        (hourly().edition(2027).public(true).private(true), change("b").edition(2026), [false, false]),
+        (script("a").edition(2027), schedule("@every 1h"), [true, false]),
+    ] {
+        let (sandbox, case) = (sandbox().0, format!("{deploy:?} {update:?}"));
+        sandbox.call(deploy).unwrap();
+        let was_public = visit(&sandbox, "{}").is_ok();
+        sandbox.call(update).unwrap();
+        assert_eq!([was_public, visit(&sandbox, "{}").is_ok()], expected, "{case}");
+    }
+}

@@ -206,3 +206,46 @@ async fn a_rollback_closes_a_new_table_whose_records_refer_to_others() -> Result
     assert_eq!(project.done("push --prune")?, "");
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn a_function_with_a_trigger_has_a_public_url_only_if_it_asks() -> Result<()> {
+    let node = node().await?;
+    let project = Project::new(&node, "shop").await?;
+    project.write("job.js", "export default () => ({})")?;
+    let write = |edition: i32, keys: &str| {
+        project.write("commons.toml", format!("edition = {edition}\n[functions.job]\nfile = 'job.js'\n{keys}"))
+    };
+    let status = async |name: &str| anyhow::Ok(node.caller().get(&format!("/fn/{name}")).await?.code);
+    write(2026, "topic = 'orders'")?;
+    project.done("push")?;
+    write(2027, "topic = 'orders'")?;
+    let preview = project.run("push --dry-run")?;
+    assert_has(&preview.out, &["private: false -> true", "leaves a timer pending"]);
+    assert_has(&preview.err, &["loses its public URL"]);
+    project.done("push")?;
+    assert_eq!(status("job").await?, 404);
+    assert_eq!(project.done("push")?, "");
+    write(2027, "")?;
+    assert_has(&project.refused("push")?, &["would get a public URL"]);
+    write(2026, "topic = 'orders'")?;
+    assert_has(&project.run("push --dry-run")?.err, &["gets a public URL"]);
+    project.done("rollback")?;
+    assert_eq!(status("job").await?, 200);
+
+    for keys in ["topic = 'orders'\nprivate = false", ""] {
+        write(2027, keys)?;
+        project.done("push")?;
+        assert_eq!(status("job").await?, 200);
+    }
+    project.done("rollback")?;
+    let copy = project.with_folder("copy");
+    copy.done("pull")?;
+    assert_eq!(copy.done("push")?, "");
+    assert_eq!(status("job").await?, 200);
+
+    for (name, flag, expected) in [("closed", "", 404), ("open", " --public", 200)] {
+        project.done(&format!("function deploy job.js --name {name} --topic orders --edition 2027{flag}"))?;
+        assert_eq!(status(name).await?, expected);
+    }
+    node.check_no_panic()
+}
