@@ -44,6 +44,9 @@ impl ProgramEngine {
         let Some(request) = invocation.request else { return Ok(HttpResponse::default()) };
         let request: Value = serde_json::from_slice(&request.body.0).unwrap_or_default();
         let code = host.code().await.map_err(|error| Failure::Unavailable(error.detail))?;
+        if code == crate::till_class::CLASS.as_bytes() {
+            return Ok(crate::till_class::answer(&self.0, request).await);
+        }
         if invocation.entrypoint == "commons:actor" {
             return crate::bank_class::answer(&self.0, &code, request).await;
         }

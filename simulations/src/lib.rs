@@ -25,6 +25,7 @@ mod probe;
 pub mod run;
 pub mod scale;
 mod simulation;
+mod till_class;
 mod traffic;
 mod trip;
 pub mod workload;

@@ -33,6 +33,7 @@ pub(super) struct Effects {
     pub timers: Vec<Value>,
     pub calls: Vec<Value>,
     pub events: Vec<Value>,
+    pub clears_actor: bool,
 }
 
 /// An end user. The node has verified every field.
@@ -154,6 +155,12 @@ impl<A: Class> Context<A> {
     pub fn emit(&mut self, name: &str, data: impl Serialize) {
         let data = self.encode(data);
         self.effects.events.push(json!({"name": name, "data": data}));
+    }
+
+    /// Ends the actor. The commit of this message deletes its state, rows, timers and events, including what the method
+    /// writes after this call. Its messages and calls are still made, but emitting an event fails the message.
+    pub fn clear(&mut self) {
+        self.effects.clears_actor = true;
     }
 
     fn encode_message<C: Class, M: Message<C> + Serialize>(&mut self, message: M) -> (&'static str, Value) {

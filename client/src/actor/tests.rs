@@ -68,6 +68,7 @@ impl Handle<Step> for Tally {
             "panic" => panic!("the test asked for this panic"),
             "nan" => self.count = f64::NAN,
             "wide" => cx.emit("wide", u128::MAX),
+            "clear" => cx.clear(),
             "delete" => cx.rows().delete("a"),
             "read" => drop(cx.rows().get::<f64>("unreachable").await),
             _ => {}
@@ -212,4 +213,15 @@ async fn a_single_message_that_exceeds_a_limit_fails_instead_of_being_retried() 
     assert!(turn::after_refusal(several, &too_long)["crash"].is_string());
     let unauthorized = Error::Answered(wire::error::reasons::UNAUTHORIZED.refuse("the token has expired"));
     assert!(turn::after_refusal(one, &unauthorized)["crash"].is_string());
+}
+
+#[tokio::test]
+async fn clearing_ends_the_turn_and_fails_on_a_cluster_that_would_ignore_it() {
+    assert_eq!(run(Value::Null, 0, &[step("clear")]).await["outcomes"][0]["error"]["code"], 500);
+
+    let message = json!({"method": "step", "args": {"then": "clear"}});
+    let turn = serde_json::from_value(json!({"can_clear": true, "messages": [message, message]})).unwrap();
+    let reader: Reader = Arc::new(|request| Box::pin(std::future::ready(stored_rows(&request))));
+    let commit = turn::run(&Tally::methods(), turn, reader).await;
+    assert_eq!((&commit["outcomes"][0]["clears_actor"], &commit["outcomes"][1]), (&json!(true), &Value::Null));
 }

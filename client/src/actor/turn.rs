@@ -28,18 +28,23 @@ pub(super) struct Turn {
     state: Value,
     state_version: u32,
     messages: Vec<Envelope>,
+    can_clear: bool,
 }
 
 /// Runs the turn, and returns fields for `actor.Commit`: the new state and each message's outcome, or `crash` if the
 /// whole turn failed.
 pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Reader) -> Value {
-    let Turn { key, mut state, mut state_version, messages, .. } = turn;
+    let Turn { key, mut state, mut state_version, messages, can_clear, .. } = turn;
     let mut cx = Context::<A>::new(Rows::new(reader, A::NAME, key));
     let (began, mut outcomes, mut effects, mut bytes) = (Instant::now(), Vec::new(), 0, 0);
     for envelope in messages {
         cx.envelope = envelope;
         let handled = catch_panic(handle(methods, &state, state_version, &mut cx)).await;
-        let (Effects { sends, timers, calls, events }, written) = (take(&mut cx.effects), take(&mut cx.rows.written));
+        let Effects { sends, timers, calls, events, clears_actor } = take(&mut cx.effects);
+        let written = take(&mut cx.rows.written);
+        if clears_actor && !can_clear {
+            cx.failure = Some(Failure::exception("an actor can be cleared once every node has been upgraded"));
+        }
         match cx.rows.interruption.take() {
             Some(error) if outcomes.is_empty() => return crash(format_args!("cannot read a row: {error}")),
             Some(_) => break,
@@ -60,6 +65,9 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
                     effects += list.len();
                     outcome[name] = list.into();
                 }
+                if clears_actor {
+                    outcome["clears_actor"] = true.into();
+                }
             }
             Err(failure) => {
                 if failure.is_exception() {
@@ -70,7 +78,7 @@ pub(super) async fn run<A: Actor>(methods: &Methods<A>, turn: Turn, reader: Read
         }
         bytes += outcome.to_string().len();
         outcomes.push(outcome);
-        if effects >= TURN_EFFECTS || bytes >= TURN_BYTES || began.elapsed() >= TURN_TIME {
+        if clears_actor || effects >= TURN_EFFECTS || bytes >= TURN_BYTES || began.elapsed() >= TURN_TIME {
             break;
         }
     }

@@ -1,4 +1,4 @@
-//! Mutants of the `actor` service, one for each of its guarantees. The bank or checkout workload must detect each.
+//! Mutants of the `actor` service, one for each of its guarantees. One of its workloads must detect each.
 
 use crate::cluster::{Plan, Services, run_with};
 use crate::consensus::Trace;
@@ -7,7 +7,9 @@ use crate::workload::Workload;
 use service_actor::Mutant;
 
 fn assert_detected(mutant: Mutant) {
-    assert_detected_in(super::actors(), mutant);
+    let (services, mut workloads) = super::actors();
+    workloads.retain(|workload| workload.name != "till");
+    assert_detected_in((services, workloads), mutant);
 }
 
 /// Also checks that the seed passes without the mutant.
@@ -60,6 +62,13 @@ fn detects_a_runner_that_keeps_old_code() {
 #[test]
 fn detects_a_lost_runner_that_is_not_replaced() {
     assert_detected(Mutant::NeverWake);
+}
+
+#[test]
+fn detects_a_cleared_actor_that_forgets_its_calls() {
+    let (services, mut workloads) = super::actors();
+    workloads.retain(|workload| workload.name == "till");
+    assert_detected_in((services, workloads), Mutant::ForgetCallsOfCleared);
 }
 
 fn scripts() -> (Services, Vec<Workload>) {

@@ -4,6 +4,7 @@ mod accounts;
 mod actor_bank;
 #[cfg(all(test, feature = "mutants"))]
 mod actor_mutants;
+mod actor_till;
 mod bank;
 #[cfg(test)]
 pub(crate) mod bank_after_loss;
@@ -101,7 +102,8 @@ pub(crate) fn actors() -> (Services, Vec<Workload>) {
     let services = || vec![services::actor::service(), services::wallet::service()];
     // The time limit is long, because an actor that repeatedly loses its runner is woken less and less often.
     let bank = |name, has_workers| Workload::new(name, move |run| actor_bank::run(run, has_workers)).within_ms(180_000);
-    (Arc::new(services), vec![bank("scripts", false), bank("workers", true)])
+    let till = Workload::new("till", actor_till::run).within_ms(180_000);
+    (Arc::new(services), vec![bank("scripts", false), bank("workers", true), till])
 }
 
 /// Returns the services and the workload of the world `workflows`.

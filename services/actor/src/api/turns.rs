@@ -79,6 +79,8 @@ api_types! {
         pub attempt: u32,
         /// The messages, in order.
         pub messages: Vec<Message>,
+        /// Whether an outcome may set `clears_actor`. It may once every node has been upgraded.
+        pub can_clear: bool,
     }
 
     /// What handling one message produced.
@@ -106,6 +108,9 @@ api_types! {
         /// The rows to write or delete.
         #[schemars(transform = EFFECTS.on())]
         pub rows: Vec<Entry>,
+        /// Whether the actor's state, rows, timers and events are then deleted. Such an outcome must be the last of its
+        /// turn, and have no events.
+        pub clears_actor: bool,
     }
 
     /// A message from one actor to another.

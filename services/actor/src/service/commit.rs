@@ -6,7 +6,7 @@
 use super::inbox::{self, new_chain};
 use super::mutants::Mutant;
 use super::rows::*;
-use super::{calls, events, workflow_engine};
+use super::{calls, clear, events, workflow_engine};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::trace;
@@ -15,7 +15,6 @@ use std::time::Duration;
 /// A message becomes a dead letter after it has crashed this many turns in which it was the only message.
 const CRASHES_MAX: u32 = 3;
 pub const CHAIN_DEPTH_MAX: u32 = 1000;
-pub const TIMERS_MAX: u32 = 1000;
 const CALLS_MAX: u32 = 1000;
 const ROWS_MAX: u32 = 1_000_000;
 /// A timer with at least this delay starts a new [`Chain`] of messages, with fresh limits. An actor can therefore
@@ -195,18 +194,13 @@ fn apply_effects(tx: &mut Tx, record: &mut Record, chain: &Chain, outcome: &Outc
         record.rows = record.rows + u32::from(!value.0.is_null()) - u32::from(tx.get_at(&ROWS, key)?.is_some());
         if value.0.is_null() { tx.delete_at(&ROWS, key)? } else { tx.put_at(&ROWS, key, value)? }
     }
-    events::append(tx, &outcome.events)
+    if outcome.clears_actor { clear::apply(tx, record) } else { events::append(tx, &outcome.events) }
 }
 
 fn send(tx: &mut Tx, Outgoing { class, key, method, args }: Outgoing, chain: Chain) -> Result<()> {
     let message = Message::default().method(method).args(args).sender(tx.key().into());
     tx.send(DeliverRequest { entity: actor_id(&class, &key), message, chain })?.or_parked();
     Ok(())
-}
-
-/// Returns the name of the SDK timer that implements the actor's timer `name`.
-pub fn timer_name(name: &str) -> String {
-    format!("timer/{name}")
 }
 
 fn set_timer(tx: &mut Tx, record: &mut Record, timer: &Timer, chain: Chain) -> Result<()> {
@@ -298,5 +292,5 @@ fn broken_limit(tx: &Tx, record: &Record, req: &ApplyRequest, messages: &[Queued
     if values.into_iter().any(|value| is_too_deep(&value.0)) {
         return exceeded(format!("JSON may be nested at most {NESTING_MAX} levels deep"));
     }
-    Ok(None)
+    Ok(clear::check(&req.outcomes))
 }

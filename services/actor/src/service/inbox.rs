@@ -4,6 +4,7 @@
 //! runner, and otherwise a job is. If the actor's class has workers, the actor is queued for them instead. While the
 //! inbox is not empty, a timer is set that starts a job if the runner is lost (P36).
 
+use super::clear;
 use super::mutants::Mutant;
 use super::rows::*;
 use crate::api::*;
@@ -201,6 +202,7 @@ pub fn read_turn(view: &View, req: ReadTurnRequest) -> Result<NextTurn> {
         state: view.get_or_default(&STATE)?,
         state_version: record.state_version,
         attempt: record.crashes + 1,
+        can_clear: clear::is_available(|format| view.is_active(format)),
     };
     Ok(NextTurn { turn, code: record.code, traces, now: None })
 }

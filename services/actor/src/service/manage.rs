@@ -1,9 +1,8 @@
 //! Lists, inspects and deletes actors and their dead letters. None of this runs users' code.
 
 use super::classes::is_workflow;
-use super::commit::{TIMERS_MAX, timer_name};
 use super::rows::*;
-use super::{calls, events, inbox};
+use super::{calls, clear, inbox};
 use crate::api::*;
 use sdk::Limit;
 use sdk::prelude::*;
@@ -74,25 +73,19 @@ fn end_of(prefix: &str) -> Option<String> {
 
 /// Deletes the actor. The stored results of its calls are kept, so that a retried call still gets the same reply.
 pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
-    let Some(record) = tx.get(&ACTOR)? else { return Ok(DeleteResponse {}) };
+    let Some(mut record) = tx.get(&ACTOR)? else { return Ok(DeleteResponse {}) };
     let (waiting, unfinished) = (record.inbox.len(), record.calls.len());
     if waiting + unfinished > 0 && !req.force {
         return Err(
             ACTOR_BUSY.because(format!("the actor has {waiting} waiting messages and {unfinished} unfinished calls"))
         );
     }
-    for (name, _) in tx.scan(&TIMERS).take(TIMERS_MAX as usize)? {
-        tx.cancel_timer(&timer_name(&name))?;
-    }
+    clear::apply(tx, &mut record)?;
     inbox::stop(tx)?;
     calls::delete(tx)?;
-    events::delete(tx)?;
-    tx.delete_table(&TIMERS);
     tx.delete_table(&INBOX);
-    tx.delete_table(&ROWS);
     tx.delete_table(&DEAD_LETTERS);
     tx.delete_table(&FAILED_CALLS);
-    tx.delete(&STATE)?;
     tx.delete(&ACTOR).map(|()| DeleteResponse {})
 }
 

@@ -4,6 +4,7 @@ mod ahead;
 mod callers;
 mod calls;
 mod classes;
+mod clear;
 pub mod commit;
 mod deploy;
 mod end_users;

@@ -43,6 +43,8 @@ pub enum Mutant {
     ReserveAheadOfInbox,
     /// Every node with workers offers a turn that was passed to one of them (P42).
     OfferOnEveryNode,
+    /// An actor that has cleared itself is deleted before its calls have been made (P33).
+    ForgetCallsOfCleared,
 }
 
 #[cfg(feature = "mutants")]

@@ -1,5 +1,6 @@
 //! The stored rows of an actor.
 
+use super::mutants::Mutant;
 use crate::api::*;
 use futures::future::{Either, select};
 use sdk::prelude::*;
@@ -25,6 +26,7 @@ pub static DEAD_LETTERS: Table<u64, DeadLetter> = Table::new("dead_letters").lar
 /// The calls that dead letters stand for, by the ids of those. The table exists since format 7.
 pub static FAILED_CALLS: Table<u64, PendingCall> = Table::new("failed_calls").large();
 
+pub const TIMERS_MAX: u32 = 1000;
 /// How deeply JSON may be nested. It is well below the limits of the parsers that read messages and exports.
 pub const NESTING_MAX: usize = 64;
 /// How long the router may keep retrying an internal command.
@@ -41,7 +43,7 @@ api_types! {
         pub revision: String,
         pub created: Time,
         pub updated: Time,
-        /// The version of the state, which is 0 until a message has succeeded.
+        /// The version of the state, which is 0 until a message has succeeded, and after one has cleared the actor.
         pub state_version: u32,
         /// The revision of the class that ran the last turn.
         pub code: String,
@@ -116,10 +118,11 @@ impl Record {
         })
     }
 
-    /// Writes the record, or deletes it if the actor has no state, no waiting messages and no dead letters. That is the
-    /// case if all its messages have been refused.
+    /// Writes the record, or deletes it if the actor has no state, waiting messages, calls or dead letters. That is
+    /// the case if all its messages have been refused, or if it has cleared itself.
     pub fn save(&self, tx: &mut Tx) -> Result<()> {
-        let is_empty = self.state_version == 0 && self.inbox.is_empty() && self.dead_letters == 0;
+        let has_calls = !self.calls.is_empty() && !Mutant::ForgetCallsOfCleared.is_on();
+        let is_empty = self.state_version == 0 && self.inbox.is_empty() && !has_calls && self.dead_letters == 0;
         if is_empty { tx.delete(&ACTOR) } else { tx.put(&ACTOR, self) }
     }
 
@@ -142,6 +145,11 @@ impl Record {
 /// Splits an actor's entity into its class and key.
 pub fn split(entity: &str) -> (&str, &str) {
     entity.split_once('/').unwrap_or((entity, ""))
+}
+
+/// Returns the name of the SDK timer that implements the actor's timer `name`.
+pub fn timer_name(name: &str) -> String {
+    format!("timer/{name}")
 }
 
 pub fn is_too_deep(value: &Value) -> bool {

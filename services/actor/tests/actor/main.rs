@@ -1,6 +1,7 @@
 //! Tests in the sandbox, with a fake script engine. The JavaScript side (the prelude) is tested on real nodes.
 
 mod ahead;
+mod clear;
 mod end_users;
 mod failures;
 mod journal;

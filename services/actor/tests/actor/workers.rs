@@ -128,3 +128,18 @@ fn a_commit_reserves_the_next_turn_whose_loss_counts_as_a_crash() {
     assert_eq!((next.attempt, &next.messages), (2, &lost.messages));
     assert!(!sandbox.call(commit_of(&lost)).unwrap().committed);
 }
+
+#[test]
+fn a_worker_can_clear_an_actor_once_format_7_is_active() {
+    for (format, refusal, actors) in [(Format::V6, Some(503), 1), (Format::V7, None, 0)] {
+        let sandbox = workers().0;
+        sandbox.set_format(format);
+        send(&sandbox, "a", json!({}));
+        let turn = take(&sandbox, 1).remove(0);
+        assert_eq!(turn.can_clear, refusal.is_none());
+        let mut commit = commit_of(&turn);
+        commit.outcomes[0].clears_actor = true;
+        assert_eq!(sandbox.call(commit).err().map(|error| error.code), refusal);
+        assert_eq!(sandbox.call(ListRequest::default()).unwrap().actors.len(), actors);
+    }
+}
