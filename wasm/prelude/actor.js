@@ -2,9 +2,11 @@
 // response is the new state and the outcome of each message. Nothing here has an effect until the service commits it.
 
 import { keepUndefined } from "../../client/typescript/ids.js";
+import { endTimers, noticePrivateField, reportLostChanges } from "./actor-losses.js";
 import { describe } from "./console.js";
-import { afterJobs, edition, host, reportTimers, unhandled } from "./host.js";
-import { changedPrivateFields, isRecord, notice, store, toJson, watchFields } from "./stored.js";
+import { rules } from "./edition.js";
+import { afterJobs, edition, host, unhandled } from "./host.js";
+import { LossError, changedPrivateFields, isRecord, reportLoss, store, storeArgument, toJson, watchFields } from "./stored.js";
 
 /** The entrypoint with which the service runs a script. */
 export const ACTOR_ENTRYPOINT = "commons:actor";
@@ -18,10 +20,13 @@ const DETAIL_CHARS_MAX = 1000;
 const LIST_MAX = 1000;
 
 /** @typedef {{ id: string, method: string, args: unknown, user: object | null, sender: string }} Message */
-/** @typedef {{ class: string, key: string, state: any, state_version: number, messages: Message[] }} Turn */
+/** @typedef {{ class: string, key: string, state: any, state_version: number, messages: Message[], can_clear: boolean }} Turn */
 /** @typedef {Record<"sends" | "timers" | "calls" | "events", string[]>} Effects Each effect is JSON text. */
 /** @typedef {Map<string, string>} Writes The JSON text of changed rows by key. `null` is a deleted row. */
-/** @typedef {{ turn: Turn, message: Message, env: object, effects: Effects, writes: Writes, earlier: Writes }} Scope */
+/**
+ * @typedef {{ turn: Turn, message: Message, env: object, effects: Effects, writes: Writes, earlier: Writes, cleared?: string }} Scope
+ * `cleared` is the JSON text of the state at the time when the message has called `clear`.
+ */
 /** @typedef {{ Class: any, root: unknown, methods: string[], privateFields: string[] }} Prepared */
 
 /** The script's classes by name. @type {Map<string, Prepared>} */
@@ -39,6 +44,9 @@ function scopeOf(actor) {
   if (!scope) throw new Error("the message has been handled already: await this work before the method returns");
   return scope;
 }
+
+/** @param {string} what */
+const afterClear = (what) => new Error(`${what} after this.clear(), which deletes it when the method ends. Do that in a later message`);
 
 /** An error that rejects a message. The caller gets it as a 4xx error with this reason. */
 export class Refusal extends Error {
@@ -84,17 +92,18 @@ class Actor {
   send(target, key, method, args) {
     const name = typeof target === "function" ? target.name : target;
     const send = { class: text(name, "a class"), key: text(key, "a key"), method: text(method, "a method"), args };
-    scopeOf(this).effects.sends.push(toJson(send, "a message"));
+    scopeOf(this).effects.sends.push(storeArgument(send, "a message"));
   }
 
   /** @param {number} seconds @param {string} method @param {unknown} [args] @param {{ name?: string }} [options] */
   after(seconds, method, args, { name } = {}) {
-    const { message, effects } = scopeOf(this);
+    const { message, effects, cleared } = scopeOf(this);
+    if (cleared) throw afterClear("a timer is set");
     if (!Number.isFinite(seconds)) throw new TypeError("after: the delay must be a number of seconds");
     // Timers that are due together fire in the order of their names.
     name = text(name ?? `${message.id}-${String(effects.timers.length).padStart(4, "0")}`, "a timer's name");
     const timer = { name, seconds: Math.max(seconds, 0), method: ownMethod(this, method), args };
-    effects.timers.push(toJson(timer, "a timer"));
+    effects.timers.push(storeArgument(timer, "a timer"));
     return name;
   }
 
@@ -110,6 +119,7 @@ class Actor {
   call(service, endpoint, request = {}, { reply, context } = {}) {
     const names = { service: text(service, "a service"), endpoint: text(endpoint, "an endpoint") };
     request = keepUndefined(service, endpoint, request, edition);
+    if (context !== undefined && rules().refusesLosses) store(context, "a call's context");
     const call = { ...names, request, reply: reply === undefined ? "" : ownMethod(this, reply), context };
     scopeOf(this).effects.calls.push(toJson(call, "a call"));
   }
@@ -117,6 +127,13 @@ class Actor {
   /** @param {string} name @param {unknown} [data] */
   emit(name, data) {
     scopeOf(this).effects.events.push(toJson({ name: text(name, "an event's name"), data }, "an event"));
+  }
+
+  /** Deletes the actor's state, rows, timers and events when this message is committed. */
+  clear() {
+    const scope = scopeOf(this);
+    if (!scope.turn.can_clear) throw new Error("this.clear() can be used once every node has been upgraded");
+    scope.cleared = toJson(Reflect.get(this, "state"), "the state");
   }
 }
 
@@ -139,7 +156,9 @@ class Rows {
 
   /** @param {string} key @param {unknown} value */
   put(key, value) {
-    scopeOf(this.#actor).writes.set(text(key, "a row's key"), store(value, "a row"));
+    const { writes, cleared } = scopeOf(this.#actor);
+    if (cleared && value !== null) throw afterClear("a row is written");
+    writes.set(text(key, "a row's key"), store(value, "a row"));
   }
 
   /** @param {string} key */
@@ -264,24 +283,22 @@ function describeClass([name, Class]) {
 }
 
 /**
- * Logs what a message has changed in vain.
- * @param {any} actor @param {string[]} fields Its changed instance fields. @param {string[] | undefined} defaults The
- * fields of the initial state, if that is merged into the stored one.
+ * Refuses a deploy whose class is certain to lose something.
+ * @param {any} Class @param {string} name
  */
-function noticeLosses({ state }, fields, defaults) {
-  const remedy = 'or declare "static mergeState = false"';
-  if (fields.length) fields.forEach(noticeField);
-  if (!defaults) return;
-  if (state === null || state === undefined) notice(`the state was cleared, but the initial state comes back. Keep a value in it, ${remedy}`);
-  if (!isRecord(state)) return;
-  for (let at = 0; at < defaults.length; at++) {
-    if (state[defaults[at]] !== undefined) continue;
-    notice(`the field ${defaults[at]} of the state was deleted, but its initial value comes back. Set it to null, ${remedy}`);
+function refuseLosses(Class, name) {
+  if (Class.version > 1 && !Class.prototype.upgrade && !hasField(Class, "upgrade")) {
+    const remedy = 'If older states need no change, write "upgrade(state) { return state; }"';
+    throw new TypeError(`${name} has version ${Class.version}, so it needs an upgrade method. ${remedy}`);
+  }
+  Object.setPrototypeOf(ownPrototypes(Class.prototype).at(-1), Actor.prototype);
+  try {
+    store(new Class().state, `the initial state of ${name}`);
+  } catch (error) {
+    // Any other error may only mean that the constructor needs a message.
+    if (error instanceof LossError) throw error;
   }
 }
-
-/** @param {string} name */
-const noticeField = (name) => notice(`this.${name} is changed, but every message gets a new instance. Keep it in this.state`);
 
 /**
  * Handles one message in a new instance, and returns its result and the new state as JSON text.
@@ -307,12 +324,12 @@ async function handle(Class, scope, stored, from) {
     const defaults = merges && initial !== null ? Object.keys(isRecord(initial) ? initial : {}) : undefined;
     let state = JSON.parse(stored);
     if (from > 0 && from < version && actor.upgrade) state = (await actor.upgrade(state, from)) ?? state;
-    else if (from > 0 && from < version) notice(`a state of version ${from} is marked as version ${version} as it is, because the class has no upgrade method`);
+    else if (from > 0 && from < version) reportLoss(`a state of version ${from} is marked as version ${version} as it is, because the class has no upgrade method`);
     if (merges && isRecord(state) && isRecord(actor.state)) actor.state = { ...actor.state, ...state };
     else if (state !== null || (!merges && from > 0)) actor.state = state;
     const changedFields = watchFields(actor);
     const { method, args } = scope.message;
-    let result;
+    let result, lostTimers;
     try {
       result = await Class.prototype[method].call(actor, args ?? undefined);
     } finally {
@@ -321,13 +338,15 @@ async function handle(Class, scope, stored, from) {
         if (reads.size) await Promise.allSettled(reads);
         await afterJobs();
       } while (reads.size);
-      reportTimers(`the method ${method}`, "await them, or use this.after");
+      lostTimers = endTimers(method);
     }
     if (unhandled.size) throw [...unhandled.values()][0];
+    if (lostTimers) throw lostTimers;
+    if (scope.cleared && scope.cleared !== toJson(actor.state, "the state")) throw afterClear("the state is changed");
     // A predicate that returns `undefined` for an unknown user must refuse that user.
     if (method === "watch") result = Boolean(result);
-    else noticeLosses(actor, changedFields(), defaults);
-    return { result: toJson(result, "the result"), state: store(actor.state, "the state") };
+    else if (!scope.cleared) reportLostChanges(actor, changedFields(), defaults);
+    return { result: toJson(result, "the result"), state: scope.cleared ? "null" : store(actor.state, "the state") };
   } finally {
     handling = undefined;
   }
@@ -374,7 +393,7 @@ function printEffects({ effects, writes }) {
  */
 async function runTurn({ Class, root, methods, privateFields }, turn, env) {
   Object.setPrototypeOf(root, Actor.prototype);
-  privateFields.forEach(noticeField);
+  privateFields.forEach(noticePrivateField);
   const started = turn.messages.length > 1 ? Date.now() : 0;
   /** @type {Writes} */
   const earlier = new Map();
@@ -400,6 +419,7 @@ async function runTurn({ Class, root, methods, privateFields }, turn, env) {
         const { sends, timers, calls, events } = effects;
         const added = sends.length + timers.length + calls.length + events.length + scope.writes.size;
         if (added) fields += printEffects(scope);
+        if (scope.cleared) fields += ',"clears_actor":true';
         if (handled.state.length > CHARS_MAX.state) throw new LimitError("state: must be up to 256 KiB");
         if (fields.length > CHARS_MAX.outcome) throw new LimitError("a message's result and effects may have 512 KiB");
         state = handled.state;
@@ -411,6 +431,8 @@ async function runTurn({ Class, root, methods, privateFields }, turn, env) {
       fields = `"error":${JSON.stringify(problemOf(error))}`;
     }
     outcomes += `${at ? "," : ""}{"id":${JSON.stringify(message.id)},${fields}}`;
+    // The next message must not read the rows that the commit is about to delete.
+    if (scope.cleared) break;
   }
   return `{"state":${state},"state_version":${version},"outcomes":[${outcomes}]}`;
 }
@@ -420,7 +442,11 @@ async function runTurn({ Class, root, methods, privateFields }, turn, env) {
  * @param {unknown} exports @param {string} body @param {object} env @returns {Promise<string>}
  */
 export function answerActorRequest(exports, body, env) {
-  if (!body) return Promise.resolve(JSON.stringify([...classesOf(exports)].map(describeClass)));
+  if (!body) {
+    const described = [...classesOf(exports)].map(describeClass);
+    if (rules().refusesLosses) classesOf(exports).forEach(refuseLosses);
+    return Promise.resolve(JSON.stringify(described));
+  }
   /** @type {Turn} */
   const turn = JSON.parse(body);
   return runTurn(prepared.get(turn.class) ?? prepare(classesOf(exports).get(turn.class)), turn, env);

@@ -2,7 +2,7 @@
 
 import { encode } from "./encoding.js";
 import { Response } from "./fetch.js";
-import { store, toJson } from "./stored.js";
+import { store, storeArgument, toJson } from "./stored.js";
 
 const TIMEOUT_SECONDS_MAX = 900;
 /** The service checks sizes exactly. These keep the response below the engine's limit, so that it gets that far. */
@@ -69,7 +69,7 @@ export function resultOf(result, step = undefined, mayBeLarge = false) {
 
 /** Returns a copy of an input, which later code cannot change. @param {unknown} input @param {string} what */
 export function inputOf(input, what) {
-  const json = toJson(input, `the input of ${what}`);
+  const json = storeArgument(input, `the input of ${what}`);
   if (json.length > CHARS_MAX.result) throw new RangeError(`the input of ${what} is too large: it may have 56 KiB of JSON`);
   return JSON.parse(json);
 }

@@ -170,6 +170,16 @@ export function reportTimers(what, advice) {
 }
 
 /**
+ * Cancels the timers that the script has left set, and returns an error about them if there were any.
+ * @param {string} what The work that has ended. @param {string} advice
+ */
+export function cancelLostTimers(what, advice) {
+  const lost = [...timers].filter(([, one]) => one.isOfScript);
+  for (const [id] of lost) timers.delete(id);
+  return lost.length ? new Error(`${what} ended before ${lost.length} of its timers, whose work would be lost: ${advice}`) : undefined;
+}
+
+/**
  * Resolves after all promise callbacks and the timers that are due, like a timer of 0 ms.
  * @returns {Promise<void>}
  */

@@ -2,8 +2,9 @@
 //
 // The host calls `load` for the top level, after which it may take a snapshot, and then `start`. It then runs all promise
 // callbacks and calls `step`, until `step` has responded. An invocation ends when its response is complete, the promises
-// of the handler and of `waitUntil` have settled, and no host call is in flight. Timers that are still set are dropped
-// and logged. A visitor who leaves only aborts the request's signal and cancels the response's stream.
+// of the handler and of `waitUntil` have settled, and no host call is in flight. Timers that are still set fail it, or
+// are only logged if the edition allows that. A visitor who leaves only aborts the request's signal and cancels the
+// response's stream.
 
 import "./builtins.js";
 import { actorProxy } from "../../client/typescript/actor.js";
@@ -12,13 +13,14 @@ import { ACTOR_ENTRYPOINT, answerActorRequest, prepareActors } from "./actor.js"
 import { hasReads } from "./bodies.js";
 import { addServices } from "./client.js";
 import { console, describe } from "./console.js";
+import { rules } from "./edition.js";
 import { decode, wellFormed } from "./encoding.js";
 import { ENDPOINTS_ENTRYPOINT, answerEndpoint, checkEndpoints } from "./endpoints.js";
 import { ServerResponse, makeRequest } from "./express.js";
 import { Response, abortRequest, prepareRequest } from "./fetch.js";
 import { rejectionIsHandled } from "./globals.js";
 import { advance, clearTimeout, hasCalls, hasRequests, hasScriptTimeouts, hasTimers, host } from "./host.js";
-import { EDITION_VARIABLE, endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
+import { EDITION_VARIABLE, cancelLostTimers, endIdleWait, reportTimers, scriptTimers, unhandled } from "./host.js";
 import { CommonsError, call, fetch, freeStream, stream } from "./network.js";
 import { require } from "./require.js";
 import { TEST_ENTRYPOINT, TEST_HANGS, runTest } from "./test.js";
@@ -73,6 +75,8 @@ let isHandling = true;
 /** Whether the host must be asked, before the first wait, to report that the visitor has left. */
 let needsWatch = false;
 let reportsTimers = false;
+/** Whether a function, an app or a package is answering a request. Actors and steps check their unfinished work themselves. */
+let isCall = false;
 /** Whether the script is a test file of `commons test`. */
 let isTestFile = false;
 /** How many promises of `waitUntil` have not settled. */
@@ -145,13 +149,24 @@ const abortUnlessDone = (reason) => received && !delivery?.isDone && abortReques
 /** @type {(text: string | null) => void} */
 const answer = (text) => void (delivery = blankDelivery.ofText(wellFormed(text ?? "")));
 
+/** Refuses the deploy of a workflow whose top level would give each replay other values. */
+function checkTopLevel() {
+  if (!rules().refusesLosses || !host("is_unrepeatable")) return;
+  throw new Error(
+    "the script's top level uses the time, random values or a timer, so each replay would see other values. " +
+      "Move that code into the workflow. If it is a library's, load that inside a step with import()",
+  );
+}
+
 /** @param {string} entrypoint @param {number} flags @param {ArrayBuffer} body */
 async function invoke(entrypoint, flags, body) {
   try {
     const module = loaded ?? (await exported);
+    if (entrypoint === WORKFLOW_ENTRYPOINT && !body.byteLength) checkTopLevel();
     if (entrypoint === WORKFLOW_ENTRYPOINT) return answer(await answerWorkflowRequest(module.exports, decode(body)));
     if (entrypoint === ACTOR_ENTRYPOINT) return answer(await answerActorRequest(module.exports, decode(body), environment()));
     if (isTestFile) return answer(await runTest(module.exports, decode(body)));
+    isCall = (flags & HAS_REQUEST) !== 0;
     if (entrypoint === ENDPOINTS_ENTRYPOINT) {
       if (!(flags & HAS_REQUEST)) return void (response = checkEndpoints(module.exports, environment().COMMONS_ENDPOINTS));
       return void (response = await answerEndpoint(module.exports, decode(body)));
@@ -249,9 +264,21 @@ function reportRejection(reason, promise) {
   if (!rejectionIsHandled(promise, reason)) console.error("Unhandled rejection:", reason);
 }
 
+/** @returns {Error | undefined} The error for work that has failed unnoticed, or that would never be done. */
+function findLostWork() {
+  for (const [promise, reason] of unhandled) {
+    if (!rejectionIsHandled(promise, reason)) return new Error(`a promise was rejected, so await or catch it: ${describe(reason)}`);
+  }
+  return cancelLostTimers("the call", "await them, or clear them");
+}
+
 /** @param {Delivery} finished */
 function finish(finished) {
-  if (unhandled.size) unhandled.forEach(reportRejection);
+  // A visitor who leaves interrupts correct code too.
+  if ((unhandled.size || hasTimers()) && isCall && !finished.hasLeft && rules().refusesLosses) {
+    const lost = findLostWork();
+    if (lost) return fail(lost);
+  } else if (unhandled.size) unhandled.forEach(reportRejection);
   if (reportsTimers) reportTimers("the call", "await them, or clear them");
   finished.respond();
 }

@@ -8,6 +8,7 @@ use sdk::prelude::*;
 use service_support_common::inner;
 use service_support_guest::deployments::{Deployed, is_retry, or};
 use service_support_guest::directory::normal;
+use service_support_guest::edition::Rules;
 use service_support_guest::settings::{Settings, scopes_for};
 
 /// Every actor can send messages to all others, so whoever deploys or runs an actor needs this scope.
@@ -67,6 +68,10 @@ pub async fn prepare(cx: &Cx, req: &DeployRequest, kind: Kind) -> Result<Vec<Sto
         let class = kind.class(&name);
         let old = classes::find(cx, &class).await?;
         let settings = settings(cx, req, runtime, kind, old.as_ref())?;
+        if req.class.is_empty() && settings.rules() != Rules::of(req.edition) {
+            // The script was checked before its classes were known, and this one keeps a stricter edition.
+            script::describe(cx, &req.context, &settings, &req.source).await?;
+        }
         let revision = old.map(|old| old.revision).unwrap_or_default();
         changes.push(StoreRequest { entity: class_id(&class), revision, source: String::new(), settings, shape });
     }

@@ -22,6 +22,8 @@ pub const BUSY: Reason = Reason::conflict("busy");
 pub const BAD_CODE: Reason = Reason::bad_request("bad_code");
 /// An environment variable has a bad name, or refers to a secret that cannot be read.
 pub const BAD_ENV: Reason = Reason::bad_request("bad_env");
+/// A visitor has sent a credential together with an `Idempotency-Key` that contains no UUID.
+pub const GUESSABLE_KEY: Reason = Reason::bad_request("guessable_key");
 /// The guest threw an exception, trapped or returned no response.
 pub const FAILED: Reason = Reason::internal("function_failed");
 /// The guest went over its limit of memory, stack, log or response size, or calls.

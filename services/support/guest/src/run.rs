@@ -86,6 +86,10 @@ impl<'code> Guest<'code> {
         visitor: Option<&Visitor>,
     ) -> Ran {
         let (mut logged, has_weak_key) = (vec![], visitors::depends_on_credentials(&request));
+        // A call that has written before the code got its edition must be able to finish under the same key.
+        if has_weak_key && self.settings.rules().refuses_guessable_keys && !effects.lock().pass.is_retry() {
+            return Ran { result: Err(visitors::refuse_key()), logs: vec![] };
+        }
         let span = crate::spans::of_code(cx, &self.label);
         let inside = span.as_ref().map_or_else(trace::current, trace::Span::context);
         let result =

@@ -4,7 +4,8 @@
 
 use crate::http::{ADDRESS_HEADER, Header, HttpRequest, HttpResponse, USER_HEADER};
 use crate::journal::entry::digest;
-use sdk::{Bytes, Cx, Time, hex};
+use crate::reasons::GUESSABLE_KEY;
+use sdk::{Bytes, Cx, Error, Time, hex};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -64,6 +65,14 @@ pub fn depends_on_credentials(request: &HttpRequest) -> bool {
     let is_weak_key = |header: &Header| header.name == "idempotency-key" && !is_unguessable(&header.value);
     let is_renewable = |header: &Header| RENEWABLE.iter().any(|word| header.name.contains(word));
     request.headers.iter().any(is_weak_key) && request.headers.iter().any(is_renewable)
+}
+
+/// Returns the refusal of a request for which [`depends_on_credentials`] holds.
+pub fn refuse_key() -> Error {
+    GUESSABLE_KEY.refuse(
+        "Idempotency-Key: beside a cookie or a token it must contain a UUID, or a retry with a renewed one would run \
+         again. Send a key such as crypto.randomUUID()",
+    )
 }
 
 /// For each account and guest, when it may be warned of guessable keys again.

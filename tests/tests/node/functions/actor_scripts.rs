@@ -82,3 +82,41 @@ async fn a_turn_goes_on_when_its_caller_hangs_up() -> Result<()> {
     );
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn an_actor_ends_itself_and_a_class_keeps_its_own_method_clear() -> Result<()> {
+    let source = "export class Cart {
+      state = { items: [] };
+      add(item) { this.state.items.push(item); this.rows.put(item, 1); this.after(3600, 'end') }
+      async read() { return [this.state.items, (await this.rows.list()).map((row) => row.key)] }
+      end() { this.clear(); return this.state.items }
+      renew() { for (const method of ['end', 'add']) this.send('Cart', this.key, method, 'jam') }
+      change() { this.clear(); this.state.items = [] }
+      write() { this.clear(); this.rows.put('r', 1) }
+      wait() { this.clear(); this.after(1, 'end') }
+    }
+    export class Own extends Cart { clear() { this.state.items = [] } }";
+    let node = node().await?;
+    let http = node.caller();
+    http.call_compiled("/v1/actor/Deploy", json!({"source": source})).await?.done()?;
+    let call = async |class: &str, method: &str| {
+        let request = json!({"class": class, "key": "a", "method": method, "args": "tea"});
+        http.call_compiled("/v1/actor/Call", request).await?.json()
+    };
+    for method in ["add", "end", "clear"] {
+        assert_eq!(call("Own", method).await?["reason"], Value::Null);
+    }
+    assert_eq!(call("Own", "read").await?["result"], json!([[], ["tea"]]));
+
+    call("Cart", "add").await?;
+    assert_eq!(call("Cart", "clear").await?["reason"], "method_not_found");
+    for method in ["change", "write", "wait"] {
+        assert_error(&call("Cart", method).await?, "actor_failed", "after this.clear()");
+    }
+    call("Cart", "renew").await?;
+    let is_renewed = async || Ok((call("Cart", "read").await?["result"] == json!([["jam"], ["jam"]])).then_some(()));
+    wait::until("the new cart", TIMEOUT, is_renewed).await?;
+    assert_eq!(call("Cart", "end").await?["result"], json!(["jam"]));
+    assert_eq!(http.call("/v1/actor/Inspect", &json!({"class": "Cart", "key": "a"})).await?.code, 404);
+    node.check_no_panic()
+}

@@ -11,6 +11,7 @@ mod interruptions;
 mod isolation;
 mod journal;
 mod late;
+mod losses;
 mod monitoring;
 mod nodejs;
 mod platform;

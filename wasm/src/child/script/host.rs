@@ -10,12 +10,13 @@ use serde_json::{from_slice, to_string};
 use service_support_guest::engine::{Failure, STEP_MISSED};
 use wasmtime::{AsContextMut, Caller, Linker, Result, bail, format_err};
 
-/// The operations whose result depends only on their arguments or on the environment variables. If a script's top-level
-/// code logs or uses any other operation, it gets no snapshot and runs again for each call.
-const REPEATABLE: [&str; 9] = ["env", "log", "encode", "decode", "encoding", "url", "crypto", "zone", "locale"];
+/// The operations whose result depends only on their arguments, earlier operations or the environment variables. If a
+/// script's top-level code logs or uses any other operation, it gets no snapshot and runs again for each call.
+const REPEATABLE: [&str; 10] =
+    ["env", "log", "encode", "decode", "encoding", "url", "crypto", "zone", "locale", "is_unrepeatable"];
 /// The further operations that a workflow's replay may use. After any other it gets no checkpoint, because a replay
 /// from the top could reach a different state.
-const REPLAYABLE: [&str; 3] = ["map_trace", "checkpoint", "is_unrepeatable"];
+const REPLAYABLE: [&str; 2] = ["map_trace", "checkpoint"];
 /// The maximum number of random bytes in one call, as in the Web Crypto standard.
 const RANDOM_BYTES_MAX: usize = 65_536;
 
@@ -131,7 +132,7 @@ fn operate(state: &mut State, operation: &str, json: &[u8], data: Vec<u8>) -> Re
             }
         }
         "is_unrepeatable" => {
-            if session.is_replay && !state.is_repeatable {
+            if !state.is_repeatable {
                 return Ok(Returned::Text("true".into()));
             }
         }

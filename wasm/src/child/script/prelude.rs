@@ -7,6 +7,7 @@ macro_rules! modules {
 }
 
 const MODULES: &[(&str, &str)] = modules![
+    "actor-losses.js",
     "actor.js",
     "blob.js",
     "bodies.js",

@@ -1,0 +1,163 @@
+//! Tests that code of edition 2027 fails where that of edition 2026 loses a value or work.
+
+use super::{TIMEOUT, assert_error, node};
+use anyhow::Result;
+use serde_json::{Value, json};
+use tests::wait;
+
+/// The bodies of methods, each with a part of its error under the edition.
+const METHODS: &[(&str, Option<&str>)] = &[
+    ("this.state.until = new Date()", Some("the field until of the state holds a Date")),
+    ("this.state.all = [new URL('http://localhost')]", Some("an instance of URL")),
+    ("this.state.run = () => 1", Some("a function")),
+    ("this.rows.put('r', Buffer.from('a'))", Some("a row holds a Buffer")),
+    ("this.send('Box', 'other', 'count', { at: new Date() })", Some("a message holds a Date")),
+    ("this.after(60, 'count', new Date())", Some("a timer holds a Date")),
+    ("this.call('cache', 'Get', { key: 'k' }, { context: new Date() })", Some("context holds a Date")),
+    ("delete this.state.coupon", Some("its initial value comes back")),
+    ("this.total = 1", Some("Keep it in this.state")),
+    ("setTimeout(() => this.state.count++, 60_000)", Some("use this.after")),
+    ("clearTimeout(setTimeout(() => {}, 60_000)); await new Promise((go) => setTimeout(go, 2))", None),
+    ("this.emit('seen', new Date()); return new Date()", None),
+    ("this.state.coupon = null; this.state.text = '\\u{1F600}'.slice(0, 1)", None),
+];
+
+/// The same for the bodies of functions.
+const HANDLERS: &[(&str, Option<&str>)] = &[
+    ("setTimeout(() => {}, 60_000)", Some("await them, or clear them")),
+    ("setInterval(() => {}, 60_000)", Some("await them, or clear them")),
+    ("commons.wallet.debit({ amount: 1000, reference: 'r' })", Some("await or catch it")),
+    ("context.waitUntil(new Promise((_, fail) => setTimeout(fail, 2)))", None),
+    ("AbortSignal.timeout(60_000); clearTimeout(setTimeout(() => {}, 60_000))", None),
+];
+
+fn switch(cases: &[(&str, Option<&str>)]) -> String {
+    let cases = cases.iter().enumerate().map(|(number, (body, _))| format!("case {number}: {body}; break;"));
+    format!("switch (number) {{ {} }}", Vec::from_iter(cases).join("\n"))
+}
+
+#[tokio::test]
+async fn a_message_that_would_lose_something_fails_only_under_the_edition() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    let source = "export class Box {
+      state = { count: 0, coupon: 'WELCOME' };
+      count() { return this.state.count }
+      async run(number) { this.state.count++; SWITCH }
+    }";
+    for edition in [2026, 2027] {
+        let request = json!({"source": source.replace("SWITCH", &switch(METHODS)), "edition": edition});
+        http.call_compiled("/v1/actor/Deploy", request).await?.done()?;
+        for (number, (body, error)) in METHODS.iter().enumerate() {
+            let call = async |method: &str| {
+                let request =
+                    json!({"class": "Box", "key": format!("{edition}-{number}"), "method": method, "args": number});
+                http.call_compiled("/v1/actor/Call", request).await?.json()
+            };
+            let (reply, error) = (call("run").await?, error.filter(|_| edition == 2027));
+            if let Some(error) = error {
+                assert_error(&reply, "actor_failed", error);
+            }
+            assert_eq!(call("count").await?["result"], i32::from(error.is_none()), "{body}: {reply}");
+        }
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_deploy_under_the_edition_refuses_the_losses_that_it_can_see() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    let class = "export class A { static version = 2; state = { n: Number(this.key) }; upgrade() {} }";
+    let workflow = "console.log(process.env.A); export const a = workflow(() => Date.now())";
+    for (service, good, bad, error) in [
+        ("actor", class, "export class A { static version = 2 }", "needs an upgrade method"),
+        ("actor", class, "export class A { state = { at: new Date() } }", "initial state of A holds a Date"),
+        ("workflow", workflow, "const now = Date.now(); export const a = workflow(() => now)", "top level"),
+    ] {
+        let deploy = async |source: &str, edition: i32| {
+            http.call_compiled(&format!("/v1/{service}/Deploy"), json!({"source": source, "edition": edition})).await
+        };
+        deploy(bad, 2026).await?.done()?;
+        assert_error(&deploy(bad, 2027).await?.json()?, "bad_code", error);
+        deploy(good, 2027).await?.done()?;
+        assert_error(&deploy(bad, 0).await?.json()?, "bad_code", error);
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_date_fails_a_run_only_under_the_edition() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    let source = "export const dated = workflow((flow, input) => {
+      if (input === 'step') return flow.step('now', () => new Date());
+      if (input === 'restart') return flow.restart(new Date());
+    })";
+    for (edition, expected) in [(2026, "completed"), (2027, "failed")] {
+        http.call_compiled("/v1/workflow/Deploy", json!({"source": source, "edition": edition})).await?.done()?;
+        for input in ["step", "restart"] {
+            let id = format!("{input}-{edition}");
+            http.call("/v1/workflow/Start", &json!({"name": "dated", "id": id, "input": input})).await?.done()?;
+            let ended = async || {
+                let run = http.call("/v1/workflow/Status", &json!({"name": "dated", "id": id})).await?.done()?;
+                Ok(Some(run).filter(|run| run["status"] != "running"))
+            };
+            let run: Value = wait::until("the run's end", TIMEOUT, ended).await?;
+            assert_eq!(run["status"], expected, "{run}");
+            assert_eq!(run["error"].to_string().contains("holds a Date"), edition == 2027, "{run}");
+        }
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn lost_work_and_guessable_keys_fail_a_function_only_under_the_edition() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    let source = "export default { async fetch(request, env, context) {
+      const { number } = await request.json();
+      SWITCH
+      return Response.json({ done: true });
+    } }";
+    for (name, edition) in [("old", 2026), ("new", 2027)] {
+        http.deploy(name, &source.replace("SWITCH", &switch(HANDLERS)), json!({"edition": edition})).await?;
+        for (number, (body, error)) in HANDLERS.iter().enumerate() {
+            let reply = http.invoke(name, json!({"number": number})).await?;
+            match error.filter(|_| edition == 2027) {
+                Some(error) => assert_error(&reply, "function_failed", error),
+                None => assert_eq!(reply["done"], true, "{body}: {reply}"),
+            }
+        }
+        let visitor = tests::http::Http::new(http.at, None);
+        for (key, header, is_unsafe) in [
+            ("order-17", "Authorization", true),
+            ("order-17", "X-Note", false),
+            ("order-6f1c1a52-3d0e-4b8f-9c57-0d4e2b7a9f13", "Authorization", false),
+        ] {
+            let headers = [("Idempotency-Key", key), (header, "Bearer one")];
+            let reply = visitor.send("POST", &format!("/fn/{name}"), &headers, b"{}").await?;
+            let expected = if is_unsafe && edition == 2027 { (400, Some("guessable_key")) } else { (200, None) };
+            assert_eq!((reply.code, reply.json()?["reason"].as_str()), expected, "{key} {header}");
+        }
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_call_that_paid_before_the_edition_finishes_under_its_guessable_key() -> Result<()> {
+    let node = node().await?;
+    let http = node.caller();
+    let source = "export default async () => {
+      const credited = await commons.wallet.credit({ amount: 1, reference: 'r' });
+      if (!process.env.FIXED) throw new Error('broken');
+      return credited;
+    }";
+    http.deploy("pay", source, json!({})).await?;
+    let headers = [("Idempotency-Key", "order-17"), ("X-Session", "one")];
+    assert_eq!(http.send("POST", "/fn/pay", &headers, b"{}").await?.code, 500);
+    let update = json!({"name": "pay", "edition": 2027, "env_vars": {"FIXED": "yes"}});
+    http.call("/v1/function/Update", &update).await?.done()?;
+    assert_eq!(http.send("POST", "/fn/pay", &headers, b"{}").await?.done()?["balance"], "1");
+    node.check_no_panic()
+}
