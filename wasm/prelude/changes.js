@@ -154,7 +154,7 @@ export class Changes {
   #noteDraw() {
     this.#swapper ??= this.#late;
     for (const entry of this.#history.mayBeAdded) {
-      if (entry.uses.isRequired() && (this.#paths.get(entry) ?? "") < this.#nextPath()) this.#overtaken.add(entry);
+      if (entry.uses?.isRequired() && (this.#paths.get(entry) ?? "") < this.#nextPath()) this.#overtaken.add(entry);
     }
   }
 

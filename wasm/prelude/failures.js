@@ -1,7 +1,7 @@
 // Turns what a workflow's step throws into JSON, and that JSON into the error that the workflow's function gets.
 
 import { describe } from "./console.js";
-import { host } from "./host.js";
+import { host, unhandled } from "./host.js";
 
 const TEXT_CHARS_MAX = 1000;
 /** The room for the fields of an error and its causes. The service drops them if they are much larger. */
@@ -50,6 +50,19 @@ export function chainOf(error) {
   const chain = [];
   for (let cause = error; cause && chain.length < 8; cause = cause.cause) chain.push(cause);
   return chain;
+}
+
+/** @type {(error: unknown) => StepError | undefined} */
+export const stepErrorOf = (error) => chainOf(error).find((cause) => cause instanceof StepError);
+/** @type {(error: unknown) => boolean} */
+export const isCancellation = (error) => stepErrorOf(error)?.reason === "run_cancelled";
+
+/** Describes the first rejection that nothing has handled, if there is one. A cancellation hides no other failure. */
+export function unawaitedFailure() {
+  if (!unhandled.size) return null;
+  const errors = [...unhandled.values()];
+  const error = errors.find((one) => !isCancellation(one)) ?? errors[0];
+  return { error: `nothing has awaited this failure: ${textOf(error)}`, step: stepErrorOf(error)?.step ?? "" };
 }
 
 /** @param {Thrown["chain"]} chain @returns {any} */

@@ -5,6 +5,7 @@ import { Response } from "./fetch.js";
 import { store, storeArgument, toJson } from "./stored.js";
 
 const TIMEOUT_SECONDS_MAX = 900;
+const SIGNALS_MAX = 16;
 /** The service checks sizes exactly. These keep the response below the engine's limit, so that it gets that far. */
 const CHARS_MAX = { name: 128, result: 56 << 10, stepResult: 1 << 20 };
 export const DAY = 86_400;
@@ -57,6 +58,16 @@ export function timeoutOf(timeout, what) {
 export function nameOf(name, what) {
   if (typeof name === "string" && name && name.length <= CHARS_MAX.name && !/\p{Surrogate}/u.test(name)) return name;
   throw new TypeError(`${what}: the name must be a string of 1 to ${CHARS_MAX.name} characters`);
+}
+
+/** Returns the signals of a wait, and the name of its row. @param {unknown} given A signal, or a list of them. */
+export function signalsOf(given) {
+  const signals = Array.from(Array.isArray(given) ? given : [given], (name) => nameOf(name, "flow.waitFor"));
+  if (!signals.length || signals.length > SIGNALS_MAX) throw new RangeError(`flow.waitFor: a list has 1 to ${SIGNALS_MAX} signals`);
+  const name = signals.join(" or ");
+  const fits = signals.length === 1 || encode(name).byteLength <= CHARS_MAX.name;
+  // The limit is in bytes, of which a character has up to four.
+  return { signals, name: fits ? name : `${[...name].slice(0, CHARS_MAX.name / 4 - 1).join("")}…` };
 }
 
 /** @param {unknown} result @param {string} [step] The step that has returned it. @returns {string} JSON text. */

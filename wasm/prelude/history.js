@@ -17,6 +17,7 @@
  * @property {number} time
  * @property {boolean} has_begun
  * @property {boolean} is_added
+ * @property {boolean} is_protected Whether it goes on during a cancellation.
  * @property {number | null} draws How many random numbers the function had used when it first got the result.
  * @property {number | null} readings See `changes.js`.
  * @property {boolean} is_pretended Whether the service has made the result up, to see how the function would go on.
@@ -28,8 +29,8 @@
  * @typedef {object} Entry A step, sleep or wait that the function has asked for.
  * @property {Kind} kind
  * @property {string} name
- * @property {{ signal?: string }} fields What the service needs to begin it.
- * @property {import("./races.js").Uses} uses
+ * @property {{ signal?: string, any_of?: string[], is_protected?: boolean }} fields What the service needs to begin it.
+ * @property {import("./races.js").Uses} [uses] Only edition 2026 follows how a promise is used.
  * @property {(row: Row) => void} settle
  * @property {number} [after]
  * @property {Row} [row]
@@ -51,7 +52,7 @@ const orderOf = (entry) => entry.row?.order ?? 0;
  * A replay always pauses for such an added entry. Any other may never end, or may be meant to lose a race.
  * @type {(entry: Entry) => boolean}
  */
-const isPlainStep = (entry) => entry.kind === "step" && !entry.uses.hasRaced();
+const isPlainStep = (entry) => entry.kind === "step" && !entry.uses?.hasRaced();
 
 export class History {
   /** The entries whose results the function has not got. @type {Map<string, Entry>} */
@@ -178,7 +179,7 @@ export class History {
     const [entry] = candidates.filter(orderOf).sort((a, b) => orderOf(a) - orderOf(b));
     if (!entry?.row) return undefined;
     this.#added.splice(this.#added.indexOf(entry), 1);
-    if (!hasEffects(entry.row) && entry.uses.isWanted()) this.#addedWaits++;
+    if (!hasEffects(entry.row) && entry.uses?.isWanted()) this.#addedWaits++;
     // New code that keeps waiting may be a loop that watches the clock, and would never end if that stood still.
     if (this.#addedWaits > 1) this.now = Math.max(this.now, entry.row.time);
     return entry;
@@ -243,7 +244,7 @@ export class History {
 
   /** Returns whether added entries keep the function from something that it once did at this place. */
   #isBlocked() {
-    const first = this.#added.find((entry) => entry.uses.isWanted());
+    const first = this.#added.find((entry) => entry.uses?.isWanted());
     if (!first || this.#hasSkipped) return false;
     /** @param {Row} row */
     const isOlder = (row) => !row.is_added && row.position < (first.row?.position ?? Infinity);

@@ -9,9 +9,9 @@
 // sees what it would see after a replay from the top, and what it assigns reaches no other request.
 
 import { Changes } from "./changes.js";
-import { useEditionOfRun } from "./edition.js";
-import { StepError, StepMistake, chainOf, textOf } from "./failures.js";
-import { DAY, inputOf, known, nameOf, resultOf, secondsOf, timeoutOf } from "./flow-options.js";
+import { rules, useEditionOfRun } from "./edition.js";
+import { StepError, StepMistake, chainOf, isCancellation, stepErrorOf, textOf, unawaitedFailure } from "./failures.js";
+import { DAY, inputOf, known, nameOf, resultOf, secondsOf, signalsOf, timeoutOf } from "./flow-options.js";
 import { runStep } from "./flow-step.js";
 import { History, hasEffects, keyOf } from "./history.js";
 import { host, unhandled } from "./host.js";
@@ -96,6 +96,11 @@ export function resumeReplay() {
 class Replay {
   /** How the function has ended. @type {{ result: unknown } | { restart: unknown } | { error: unknown } | undefined} */
   end;
+  /**
+   * That end as JSON text, and its place, once the replay has gone past it to settle the remaining promises.
+   * @type {{ json: string, after: number } | undefined}
+   */
+  passedEnd;
   /** The first misuse of `flow` or of the host. It fails the run even if the function catches it. @type {unknown} */
   mistake;
   isInStep = false;
@@ -109,7 +114,7 @@ class Replay {
   #draws = [];
   /** Their `readings`. @type {[string, number][]} */
   #readings = [];
-  #lostSignals = new LostSignals();
+  #lostSignals = rules().waitsStayOpen ? undefined : new LostSignals();
 
   /** @param {RunRequest} request */
   constructor(request) {
@@ -125,7 +130,7 @@ class Replay {
     /** @type {(method: (...args: any[]) => Promise<unknown>) => (...args: unknown[]) => unknown} */
     const checked = (method) => (...args) => {
       if (this.isInStep) throw new StepMistake("flow cannot be used inside a step");
-      if (this.end && "restart" in this.end) return new Promise(() => {});
+      if (this.end && "restart" in this.end && !this.passedEnd) return new Promise(() => {});
       try {
         return method.apply(this, args);
       } catch (error) {
@@ -149,7 +154,8 @@ class Replay {
       this.#checkpoint = undefined;
       this.mistake ??= this.changes.swap();
       if (this.mistake || (request.step && this.stepOf(request.step))) return;
-      const next = this.end ? undefined : this.history.next();
+      if (this.#goesPastEnd()) this.passedEnd ??= { json: endOf(this), after: this.history.place };
+      const next = this.end && !this.passedEnd ? undefined : this.history.next();
       const unfinished = this.#latest.splice(0).filter((name) => {
         const entry = this.history.open.get(`step/${name}`);
         return entry && !entry.row?.order;
@@ -171,6 +177,12 @@ class Replay {
     }
   }
 
+  /** Returns whether the function has ended, but its other branches may still fail or have something to undo. */
+  #goesPastEnd() {
+    if (!this.end) return false;
+    return "error" in this.end ? rules().cancellationPersists && isCancellation(this.end.error) : rules().refusesLosses;
+  }
+
   /** @param {import("./history.js").Entry} entry @param {Row} row */
   #give(entry, row) {
     // New code that draws more or fewer numbers does not shift those after this result.
@@ -179,7 +191,7 @@ class Replay {
     if (row.is_pretended) Reflect.set(Error, "prepareStackTrace", () => AFTER_PRETENCE);
     this.environment.now = this.history.now;
     this.changes.noteResult(entry);
-    this.#lostSignals.noteResult(row.result === null ? undefined : entry.fields.signal);
+    this.#lostSignals?.noteResult(row.result === null ? undefined : entry.fields.signal);
     entry.settle(row);
   }
 
@@ -230,26 +242,27 @@ class Replay {
   progress() {
     const open = [];
     const errors = [...unhandled.values()];
-    let [pending, children] = [0, 0];
+    // Rows that a cancellation holds back must not use up the places of protected ones.
+    const counts = { protected: { pending: 0, children: 0 }, others: { pending: 0, children: 0 } };
     for (const { kind, name, after, fields, uses, row, isAdded } of this.history.open.values()) {
-      if (this.end && row?.error && uses.isWanted()) errors.push(new StepError(name, row.error));
+      if (this.end && row?.error && uses?.isWanted()) errors.push(new StepError(name, row.error));
       if (row?.order) continue;
       if (kind === "child" && row && row.status !== "pending") continue;
+      const count = fields.is_protected || row?.is_protected ? counts.protected : counts.others;
       // Only as many children as a turn starts need their inputs.
-      const omitted = kind === "child" && ++children > PARALLEL_STEPS_MAX ? { child: undefined } : {};
+      const omitted = kind === "child" && ++count.children > PARALLEL_STEPS_MAX ? { child: undefined } : {};
       const isKnownStep = row && kind === "step" && !this.end;
-      if (isKnownStep && (row.status !== "pending" || ++pending > PARALLEL_STEPS_MAX)) continue;
+      if (isKnownStep && (row.status !== "pending" || ++count.pending > PARALLEL_STEPS_MAX)) continue;
       const checkpoint = kind === "step" ? this.#steps.get(name)?.checkpoint : undefined;
-      const loss = kind === "signal" && !uses.isWanted() ? { is_lost: true, has_handler: uses.derived.length > 0 } : {};
+      const loss = kind === "signal" && uses && !uses.isWanted() ? { is_lost: true, has_handler: uses.derived.length > 0 } : {};
       open.push({ kind, name, after, ...fields, ...omitted, ...loss, is_added: Boolean(isAdded), checkpoint });
     }
-    const isCancellation = (/** @type {unknown} */ error) => error instanceof StepError && error.reason === "run_cancelled";
     const unawaited = errors.filter((error) => !isCancellation(error)).slice(0, WARNINGS_MAX).map(textOf);
     const needed = new Set([this.#checkpoint, ...[...this.#steps.values()].map((step) => step.checkpoint)]);
     const unrepeatable = host("is_unrepeatable") ? [UNREPEATABLE] : [];
     host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
     const { isPaused } = this.history;
-    const warnings = isPaused ? [] : [...this.#lostSignals.warnings(), ...this.changes.doubts(), ...unrepeatable].slice(0, WARNINGS_MAX);
+    const warnings = isPaused ? [] : [...(this.#lostSignals?.warnings() ?? []), ...this.changes.doubts(), ...unrepeatable].slice(0, WARNINGS_MAX);
     return { open, unawaited, warnings, draws: this.#draws, readings: this.#readings, is_paused: isPaused, checkpoint: this.#checkpoint };
   }
 
@@ -293,22 +306,40 @@ class Replay {
     return new Promise(() => {});
   }
 
-  /** @param {unknown[]} args The duration or the date, after an optional name. */
+  /** @param {unknown[]} args The duration or the date, between an optional name and optional options. */
   #sleep(...args) {
+    const hasOptions = args.length > 1 && typeof args.at(-1) === "object" && !(args.at(-1) instanceof Date);
+    const { cancellable } = known(hasOptions ? args.pop() : {}, ["cancellable"], "flow.sleep");
     const [duration, name] = args.reverse();
     const isDate = duration instanceof Date;
     const end = isDate ? { until: duration.getTime() } : { seconds: secondsOf(duration, "flow.sleep") };
     if (isDate && Number.isNaN(duration.getTime())) throw new RangeError("flow.sleep: the date is invalid");
+    const fields = { ...end, is_protected: cancellable === false };
     const shown = isDate ? "until" : typeof duration === "number" ? `${duration}s` : duration;
-    if (name === undefined || name === null) return this.#ask("sleep", nameOf(shown, "flow.sleep"), end, "askUnnamed");
-    return this.#ask("sleep", this.history.numbered("sleep", nameOf(name, "flow.sleep")), end);
+    if (name === undefined || name === null) return this.#ask("sleep", nameOf(shown, "flow.sleep"), fields, "askUnnamed");
+    return this.#ask("sleep", this.history.numbered("sleep", nameOf(name, "flow.sleep")), fields);
   }
 
-  /** @param {unknown} name @param {object} options */
-  #waitFor(name, options = {}) {
-    const [signal, { timeout }] = [nameOf(name, "flow.waitFor"), known(options, ["timeout"], "flow.waitFor")];
+  /** @param {unknown} given A signal, or a list of them. @param {object} options */
+  #waitFor(given, options = {}) {
+    const { name, signals } = signalsOf(given);
+    const { timeout, cancellable } = known(options, ["timeout", "cancellable"], "flow.waitFor");
     const seconds = timeout === undefined ? null : secondsOf(timeout, "flow.waitFor: timeout");
-    return this.#ask("signal", this.history.numbered("signal", signal), { signal, seconds });
+    if (rules().waitsStayOpen && !this.passedEnd) this.#refuseOpenWait(signals);
+    const named = Array.isArray(given) ? { any_of: signals } : { signal: name };
+    return this.#ask("signal", this.history.numbered("signal", name), { ...named, seconds, is_protected: cancellable === false });
+  }
+
+  /** Throws if a wait from before the last result would take one of these signals. @param {string[]} signals */
+  #refuseOpenWait(signals) {
+    for (const { fields, after, row } of this.history.open.values()) {
+      // A cancellation closes all waits at once, although the function gets their errors one at a time.
+      if (after === this.history.place || row?.error) continue;
+      const signal = signals.find((name) => name === fields.signal || fields.any_of?.includes(name));
+      if (!signal) continue;
+      const advice = 'Await that promise again, or replace a race with flow.waitFor(["a", "b"], { timeout })';
+      throw new Error(`flow.waitFor: the signal "${signal}" still has an open wait, which would take it. ${advice}`);
+    }
   }
 
   /**
@@ -325,25 +356,26 @@ class Replay {
       settle = (row) => (row.error ? reject(new StepError(row.name, row.error, row.thrown)) : resolve(row.result));
     });
     /** @type {import("./history.js").Entry} */
-    const entry = { kind, name, fields, uses: follow(promise), settle };
+    const entry = { kind, name, fields, uses: rules().waitsStayOpen ? undefined : follow(promise), settle };
     this.changes.noteAsked(entry);
-    this.#lostSignals.noteAsked(entry.fields.signal);
+    this.#lostSignals?.noteAsked(entry.fields.signal);
     this.history[match](entry);
     return promise;
   }
 }
 
 /** @param {Replay} replay @returns {string} How the function has ended, as JSON text. */
-function endOf({ mistake, end, history }) {
+function endOf({ mistake, end, passedEnd, history }) {
   try {
     if (mistake) throw mistake;
+    if (passedEnd) return `{"after":${passedEnd.after},"unawaited":${JSON.stringify(unawaitedFailure())},${passedEnd.json.slice(1)}`;
     if (end && "error" in end) throw end.error;
     if (end && "restart" in end) return JSON.stringify({ result: end.restart, is_restart: true });
     if (end) return `{"result":${resultOf(end.result)}}`;
     if (history.open.size) return "null";
     throw new Error("the workflow waits for a promise that is not a step, a sleep or a signal");
   } catch (error) {
-    const step = chainOf(error).find((cause) => cause instanceof StepError)?.step ?? "";
+    const step = stepErrorOf(error)?.step ?? "";
     const isReal = chainOf(error).some((cause) => cause instanceof Error && cause.stack !== AFTER_PRETENCE);
     return JSON.stringify({ error: textOf(error) || "the workflow threw an empty error", step, is_real_error: isReal });
   }

@@ -194,7 +194,12 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
                 return Err(Failure::Run("--undo needs a newer release on the node".into()));
             }
             output::show(format, &ask("Cancel", run.with(json!({ "undo": undo }))).await?, |reply| {
-                run.state(reply) + if reply["status"] == "running" { " until it has undone its steps" } else { "" }
+                let outlook = match reply["status"].as_str() {
+                    Some("running") => " until it has undone its steps",
+                    Some("failed") => ", and undoes its steps when you retry it",
+                    _ => "",
+                };
+                run.state(reply) + outlook
             })
         }
         Verb::Retry { run, force, upgrade, afresh, allow, skip } => {

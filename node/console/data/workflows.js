@@ -173,7 +173,7 @@ function oneRun(signal, address) {
   });
   const undo = () => dialog({
     title: `Cancel and undo ${title}?`, action: "Cancel and undo", danger: true,
-    content: h("p", "An error is thrown into the code, so that its catch and finally blocks can undo the completed steps."),
+    content: h("p", "An error is thrown into the code, so that it can undo the completed steps. A failed run gets the error when you retry it."),
     submit: () => change("Cancel", { undo: true }),
   });
   const sendSignal = () => ask(`Send a signal to ${title}`, "Send", [
@@ -188,7 +188,7 @@ function oneRun(signal, address) {
     if (!run) return h("div.card", empty("This run does not exist, or it has expired."));
     /** @type {[string, () => unknown][]} */
     const actions = run.status === "running" ? [["Send signal", sendSignal], ["Cancel and undo", undo], ["Cancel run", cancel]] : [["Delete run", remove]];
-    if (run.status === "failed") actions.unshift(["Retry", retry], ["Send signal", sendSignal]);
+    if (run.status === "failed") actions.unshift(["Retry", retry], ["Send signal", sendSignal], ["Cancel and undo", undo]);
     // The key keeps a focused button from turning into another when the status changes.
     const buttons = actions.map(([label, onclick]) => h("button", { type: "button", onclick, "data-key": label }, label));
     const summary = table({ label: "Status", rows: [run], columns: RUN_COLUMNS, key: undefined, none: "" });

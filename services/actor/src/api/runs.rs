@@ -139,7 +139,7 @@ api_types! {
         pub parent: String,
         /// How often it has restarted. `input` and `steps` are those since the last restart.
         pub restarts: u32,
-        /// Whether it was cancelled with `undo`, and is still running.
+        /// Whether it was cancelled with `undo`, and is still running or will undo its steps when it is retried.
         pub cancelling: bool,
     }
 

@@ -295,7 +295,7 @@ api_types! {
     /// Cancels a run and its child runs.
     ///
     /// An attempt that is in flight continues, and its result is recorded. Without `undo`, no further step starts, and
-    /// no `catch` or `finally` block runs.
+    /// no `catch` or `finally` block runs. In edition 2027, that also ends a failed run.
     pub struct CancelV2Request {
         /// The name of the workflow.
         #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
@@ -308,7 +308,7 @@ api_types! {
         #[schemars(skip)]
         pub context: Context,
         /// Throw an error into the code, so that `catch` and `finally` can run steps. The run is `running` until they
-        /// have ended.
+        /// have ended. A failed run stays failed, and gets the error when it is retried.
         pub undo: bool,
     }
 

@@ -161,3 +161,44 @@ fn undo_is_refused_before_format_6() {
     assert_eq!(error.reason, "upgrade_pending");
     assert_eq!(test.shown(), "running, go waiting 0");
 }
+
+#[test]
+fn only_a_run_of_2026_rehearses_its_cancellation() {
+    for edition in [2026, 2027] {
+        let test = Test::empty();
+        let refund = with(step("refund", &["Credit"]), "is_protected", true);
+        let stages = json!([[with(wait("go", None), "caught", "rethrown")], [refund]]);
+        let mut request = json!(deploy(stages));
+        request["edition"] = edition.into();
+        test.workflows.call_json("Deploy", request).unwrap();
+        test.start(ID, Value::Null);
+        test.undo();
+        assert_eq!(test.shown(), "cancelled, go cancelled 0, refund completed 1");
+        assert_eq!(test.world.lock().pretended > 0, edition == 2026);
+    }
+}
+
+#[test]
+fn a_second_undo_and_a_list_of_signals_need_format_7() {
+    let test = Test::started(json!([[with(wait("a", None), "caught", true)], [wait("b", None)]]));
+    test.workflows.set_format(Format::V6);
+    test.actors.set_format(Format::V6);
+    (0..2).for_each(|_| assert_eq!(test.undo(), "running"));
+    test.start("list", json!({"stages": [[{"kind": "signal", "name": "a or b", "any_of": ["a", "b"]}]]}));
+    assert!(test.other("list").error.contains("needs format 7"));
+    test.workflows.set_format(Format::V7);
+    test.actors.set_format(Format::V7);
+    assert_eq!(test.undo(), "cancelled");
+}
+
+#[test]
+fn the_undo_of_a_failed_run_reaches_its_failed_child() {
+    let test = Test::parent(json!([[child("c", json!([[step("ship", &["Ship"])]]))]]));
+    test.fail("Ship", refusal(), 3);
+    (0..6).for_each(|_| test.advance(SECOND));
+    assert_eq!(test.undo(), "failed");
+    test.retry(false).unwrap();
+    assert_eq!(test.run().status, "cancelled");
+    test.workflows.call(RetryRequest::default().name(NAME.into()).id("c".into())).unwrap();
+    assert_eq!((test.other("c").status.as_str(), test.effects().as_str()), ("cancelled", ""));
+}

@@ -32,6 +32,8 @@ pub struct State {
     pub meanwhile: Option<Hook>,
     /// The concurrency that the next deploy declares.
     pub concurrency: u32,
+    /// How many made-up results the replays have got.
+    pub pretended: usize,
     replies: BTreeMap<String, Result<String>>,
 }
 
@@ -80,6 +82,7 @@ impl World {
         }
         let history = request["history"].as_array().unwrap().iter();
         let history: BTreeMap<_, _> = history.map(|done| (done["name"].as_str(), done)).collect();
+        self.lock().pretended += history.values().filter(|row| row["is_pretended"] == true).count();
         if code == REVIEW {
             let wait = json!({"open": [{"kind": "signal", "name": "approval", "signal": "approval"}]});
             return if history.is_empty() { wait } else { json!({"end": {"error": "rejected"}}) };

@@ -65,6 +65,11 @@ fn code_that_takes_no_care_of_retries_takes_effect_once() -> Result<()> {
 }
 
 #[test]
+fn cancellations_waits_and_unawaited_steps_follow_their_rules() -> Result<()> {
+    check_passes(&path("tests/tests/node/applications/flow"), 1)
+}
+
+#[test]
 fn signals_timeouts_and_timers_keep_their_order() -> Result<()> {
     check_passes(&path("tests/tests/node/applications/timing"), 2)
 }

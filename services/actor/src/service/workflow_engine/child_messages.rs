@@ -38,8 +38,10 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
                 return Ok(Some(failure(&journal.state.parent, journal.error_for_parent(&error.detail))));
             }
         }
+        UNDO if matches!(journal.state.status, Status::Running | Status::Failed) => {
+            journal.request_undo(context.can_undo_again)
+        }
         _ if !journal.is_running() => {}
-        UNDO => journal.request_undo(),
         _ => journal.cancel(),
     }
     Ok(None)

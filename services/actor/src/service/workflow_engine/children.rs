@@ -125,9 +125,11 @@ impl Journal {
         StepError { is_unknown: self.steps.values().any(is_unknown), ..StepError::of(CHILD_FAILED, message) }
     }
 
-    /// Sends [`CANCEL`] or [`UNDO`] to the children that are running.
+    /// Sends [`CANCEL`] or [`UNDO`] to the children that are running. A failed child that was about to be retried
+    /// gets `UNDO` too, so that a retry of its own does not resume its work.
     pub fn tell_children(&mut self, method: &str) {
-        for step in self.steps.values().filter(|step| step.is_running_child()) {
+        let awaits_retry = |step: &StoredStep| step.status == StepStatus::Pending && step.child.has_run;
+        for step in self.steps.values().filter(|step| step.is_running_child() || method == UNDO && awaits_retry(step)) {
             if method == CANCEL || self.state.holds_back(step) {
                 let parent = Parent { row: step.attempt.clone(), ..Parent::default() };
                 self.outbox.push(message(&step.child.entity, method, Args { parent, ..Args::default() }));

@@ -16,19 +16,22 @@ pub struct End {
     pub is_restart: bool,
     /// Whether the error or one of its causes was made before the first pretended result of a rehearsal.
     pub is_real_error: bool,
+    /// The order of the last result that the function got before it ended. Only edition 2027 has this and `unawaited`.
+    pub after: u32,
+    /// The first rejection that nothing has handled, as an `error` and a `step`.
+    pub unawaited: Option<Box<End>>,
 }
 
 impl Journal {
     /// Ends or restarts the run. No attempt may be in flight.
     pub fn conclude(&mut self, End { result, error, step, is_restart, .. }: End) {
-        let is_cancellation = self.steps.values().any(|row| row.name == step && row.is_cancelled(&self.state));
         let status = match error {
-            Some(_) if is_cancellation => Status::Cancelled,
+            Some(_) if self.has_cancelled(&step) => Status::Cancelled,
             Some(error) => {
                 (self.state.error, self.state.failed_step) = (cut(error), cut(step));
                 Status::Failed
             }
-            None if self.state.undo == Undo::Thrown => Status::Cancelled,
+            None if self.state.has_thrown() => Status::Cancelled,
             None if is_restart => return self.restart(result),
             None => {
                 (self.state.result, self.state.undo) = (result, Undo::None);

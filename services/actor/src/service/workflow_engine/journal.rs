@@ -12,8 +12,6 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-pub(super) const RUN_CANCELLED: Reason = Reason::conflict("run_cancelled");
-
 /// The most steps, sleeps and waits of a run.
 pub const STEPS_MAX: usize = 1000;
 /// The maximum total size of a run's step results and consumed signals.
@@ -110,6 +108,9 @@ pub struct State {
     pub parent: Parent,
     #[serde(skip_serializing_if = "is_default")]
     pub undo: Undo,
+    /// Whether an earlier cancellation than that of `undo` has been thrown. It is written from format 7 on.
+    #[serde(skip_serializing_if = "is_default")]
+    pub was_thrown: bool,
     /// How often the run has restarted, and when it last did.
     #[serde(skip_serializing_if = "is_default")]
     pub restarts: u32,
@@ -129,7 +130,7 @@ pub struct State {
 pub enum Undo {
     #[default]
     None,
-    /// The turn that has received the request has yet to find the cleanup steps.
+    /// The run begins to stop at its next replay. A failed run keeps the request for its retry.
     Requested,
     /// The rows whose keys are in `cleanup` may still run. See [`rehearsal`](super::rehearsal).
     Stopping {
@@ -191,6 +192,9 @@ pub struct StoredStep {
     pub after: u32,
     /// The signal that a wait is for.
     pub signal: String,
+    /// The signals of a wait for the first of several, which has no `signal`. They are written from format 7 on.
+    #[serde(skip_serializing_if = "is_default")]
+    pub any_of: Vec<String>,
     pub policy: Policy,
     /// The id of the last attempt.
     pub attempt: String,
@@ -229,7 +233,7 @@ pub struct StoredStep {
     pub details: Details,
     #[serde(skip)]
     pub memo: Memo,
-    /// Whether the code has set `cancellable: false`.
+    /// Whether the code has set `cancellable: false`, or a retry has allowed the step.
     #[serde(skip_serializing_if = "is_default")]
     pub is_protected: bool,
     #[serde(skip_serializing_if = "is_default")]
@@ -337,20 +341,15 @@ pub fn cut(mut text: String) -> String {
     text
 }
 
+impl Kind {
+    pub fn has_effects(self) -> bool {
+        matches!(self, Kind::Step | Kind::Child)
+    }
+}
+
 impl State {
     pub fn rules(&self) -> Rules {
         Rules::of(self.edition)
-    }
-
-    /// Returns whether a row must neither begin nor fail, because it is about to get the cancellation.
-    pub fn holds_back(&self, step: &StoredStep) -> bool {
-        // A step that a deploy has added comes before the code that knows what to undo.
-        let is_exempt = step.is_protected || step.is_added && step.kind == Kind::Step;
-        match &self.undo {
-            Undo::None | Undo::Thrown => false,
-            Undo::Requested => !is_exempt,
-            Undo::Stopping { cleanup } => !(is_exempt || cleanup.contains(&key(step.kind, &step.name))),
-        }
     }
 }
 
@@ -378,10 +377,6 @@ impl StoredStep {
         matches!(self.status, StepStatus::Failed | StepStatus::Unknown)
     }
 
-    pub fn takes_signal(&self) -> bool {
-        self.kind == Kind::Signal && self.order == 0 && !self.is_lost
-    }
-
     fn result_bytes(&self) -> usize {
         let count = || bytes(&self.result);
         if self.status == StepStatus::Completed { *self.memo.result_bytes.get_or_init(count) } else { count() }
@@ -402,12 +397,6 @@ impl StoredStep {
     pub fn fail(&mut self, state: &mut State, error: StepError) {
         self.finish(state, if error.is_unknown { StepStatus::Unknown } else { StepStatus::Failed });
         self.error = Some(error);
-    }
-
-    /// Returns whether the cancellation of the run was thrown at this row.
-    pub fn is_cancelled(&self, state: &State) -> bool {
-        let has_reason = self.error.as_ref().is_some_and(|error| error.reason == RUN_CANCELLED.word);
-        state.undo == Undo::Thrown && self.has_failed() && has_reason
     }
 }
 

@@ -62,6 +62,8 @@ pub struct TurnContext<'a> {
     pub edition: i32,
     pub now: Time,
     pub is_format_6: bool,
+    /// Whether a run can record that it is cancelled for a second time.
+    pub can_undo_again: bool,
 }
 
 /// Handles a message, and returns whether it started the run.
@@ -87,10 +89,16 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
         }
         "signal" => journal.add_signal(args.signal, args.value, now, context.is_format_6)?,
         "cancel" | "undo" if journal.state.status == Status::Cancelled => return Ok(false),
-        "cancel" | "undo" => {
-            journal.check_running()?;
+        "undo" => {
+            if journal.state.status != Status::Failed {
+                journal.check_running()?;
+            }
+            journal.request_undo(context.can_undo_again);
+        }
+        "cancel" => {
+            journal.check_cancellable()?;
             journal.state.updated = now;
-            if method == "undo" { journal.request_undo() } else { journal.cancel() }
+            journal.cancel();
         }
         "retry" | "upgrade" => journal.retry(args.force, method == "upgrade", &args.remedies, context)?,
         "delete" if journal.is_running() || journal.in_flight() > 0 => {

@@ -1,4 +1,5 @@
 //! Finds the cleanup steps of a run that is [cancelled](super::cancel), by replaying copies of its journal.
+//! Only runs of edition 2026 need this, because later code declares its cleanup.
 
 use super::journal::*;
 use super::replay::Replayed;

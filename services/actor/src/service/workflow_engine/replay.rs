@@ -16,6 +16,8 @@ use std::time::Duration;
 
 /// The maximum length of a step's name, including the number that is appended to distinguish repeated sleeps and waits.
 const NAME_BYTES_MAX: usize = 136;
+/// The most signals that one wait may name.
+const ANY_OF_MAX: usize = 16;
 const WAIT_MAX: Duration = Duration::from_secs(3650 * 86_400);
 const KEEP_SECONDS_MAX: u32 = 365 * 86_400;
 
@@ -48,16 +50,17 @@ pub struct Replayed {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Wanted {
-    kind: Kind,
-    name: String,
-    after: u32,
+    pub kind: Kind,
+    pub name: String,
+    pub after: u32,
     signal: String,
+    pub any_of: Vec<String>,
     policy: Policy,
     /// When a sleep ends or a wait times out, as a delay or in milliseconds since 1970.
     seconds: Option<f64>,
     until: Option<f64>,
     is_added: bool,
-    is_lost: bool,
+    pub is_lost: bool,
     has_handler: bool,
     checkpoint: String,
     is_protected: bool,
@@ -127,6 +130,7 @@ impl Journal {
                 "thrown": step.details.thrown, "status": step.status, "position": step.position, "after": step.after,
                 "has_begun": step.status != StepStatus::Pending || may_have_run, "is_added": step.is_added,
                 "draws": step.draws, "readings": step.readings, "is_pretended": step.memo.is_pretended,
+                "is_protected": step.is_protected,
             })
         };
         let own = step["name"].as_str().and_then(|name| self.steps.get(&key(Kind::Step, name)));
@@ -164,7 +168,8 @@ impl Journal {
             if step.kind == Kind::Signal && (step.is_added || !replayed.is_paused) {
                 (step.is_lost, step.has_handler) = (is_lost || restarts, is_lost && has_handler);
             }
-            step.is_protected = is_protected;
+            // A step that a retry has allowed stays protected.
+            step.is_protected = is_protected || step.is_protected && state.is_cleaning_up();
             // If the function has returned without awaiting a step, that step still gets one attempt.
             let is_wanted = step.status == StepStatus::Pending && (replayed.end.is_none() || step.attempts == 0);
             if !is_wanted || state.holds_back(step) {
@@ -222,10 +227,15 @@ impl Journal {
         true
     }
 
-    fn check(&self, replayed: &Replayed) -> Result<(), String> {
-        let is_too_long = |wanted: &Wanted| wanted.name.len().max(wanted.signal.len()) > NAME_BYTES_MAX;
+    pub(super) fn check(&self, replayed: &Replayed) -> Result<(), String> {
+        let is_too_long = |wanted: &Wanted| {
+            wanted.any_of.iter().chain([&wanted.name, &wanted.signal]).any(|name| name.len() > NAME_BYTES_MAX)
+        };
         if replayed.open.iter().any(is_too_long) {
             return Err("the name of a step or a signal may have 128 bytes".into());
+        }
+        if replayed.open.iter().any(|wanted| wanted.any_of.len() > ANY_OF_MAX) {
+            return Err(format!("flow.waitFor: a list has 1 to {ANY_OF_MAX} signals"));
         }
         let mut checkpoints = replayed.open.iter().map(|wanted| &wanted.checkpoint).chain([&replayed.checkpoint]);
         if checkpoints.any(|id| id.len() > NAME_BYTES_MAX) {
@@ -248,8 +258,8 @@ impl Journal {
 
 impl Wanted {
     fn into_step(self, position: u32, now: Time) -> StoredStep {
-        let Wanted { kind, name, after, signal, seconds, until, is_added, .. } = self;
-        let step = StoredStep { kind, name, position, after, signal, is_added, ..StoredStep::default() };
+        let Wanted { kind, name, after, signal, any_of, seconds, until, is_added, .. } = self;
+        let step = StoredStep { kind, name, position, after, signal, any_of, is_added, ..StoredStep::default() };
         if matches!(kind, Kind::Step | Kind::Child) {
             return step;
         }

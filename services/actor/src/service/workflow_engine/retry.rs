@@ -21,9 +21,10 @@ impl Journal {
     }
 
     /// Sets the run and the steps to repeat going again. A refusal changes nothing.
-    fn reopen(&mut self, force: bool, _remedies: &Remedies, is_same_code: bool, now: Time) -> Result<()> {
+    fn reopen(&mut self, force: bool, remedies: &Remedies, is_same_code: bool, now: Time) -> Result<()> {
         let can_repeat = |step: &StoredStep| {
-            matches!(step.kind, Kind::Step | Kind::Child) && step.has_failed() && !step.is_cancelled(&self.state)
+            let is_cancelled = step.is_cancelled(&self.state) || self.state.is_cleaning_up() && !step.is_protected;
+            step.kind.has_effects() && step.has_failed() && !is_cancelled
         };
         let mut repeated = vec![];
         for (key, step) in self.steps.iter().filter(|(_, step)| can_repeat(step)) {
@@ -46,6 +47,7 @@ impl Journal {
                 Some(_) => {}
             }
         }
+        self.decide(remedies)?;
         for (_, step) in self.steps.iter_mut().filter(|(key, _)| repeated.contains(key)) {
             step.started = step.started.filter(|_| !step.is_too_old(now));
             (step.status, step.order, step.finished, step.readings) = (StepStatus::Pending, 0, None, None);

@@ -21,6 +21,7 @@ impl Journal {
         let (Run { name, id, status, error, created, updated, expires, version, parent, .. }, is_running) =
             (self.summary(entity), self.is_running());
         let warnings = self.warnings();
+        let is_undo_stored = self.state.status == Status::Failed && self.state.undo == Undo::Requested;
         let mut steps: Vec<StoredStep> = self.steps.into_values().collect();
         steps.sort_by_key(|step| step.position);
         let shown = |step: StoredStep| {
@@ -44,7 +45,8 @@ impl Journal {
         };
         let steps = steps.into_iter().map(shown).collect();
         let State { input, result, signals, undo, restarts, .. } = self.state;
-        let (signals, cancelling) = (signals.into_iter().map(|one| one.0).collect(), is_running && undo != Undo::None);
+        let (signals, cancelling) =
+            (signals.into_iter().map(|one| one.0).collect(), undo != Undo::None && is_running || is_undo_stored);
         StatusResponse {
             name,
             id,

@@ -39,7 +39,10 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
     let code = loaded.map_or("", |loaded| &loaded.revision);
     let version = loaded.map_or(0, |loaded| loaded.class.version);
     let edition = loaded.map_or(0, |loaded| loaded.settings.edition);
-    let context = &TurnContext { entity, code, version, edition, now, is_format_6: cx.is_active(Format::V6) };
+    // Gate: a second undo.
+    let can_undo_again = cx.is_active(Format::V7);
+    let context =
+        &TurnContext { can_undo_again, entity, code, version, edition, now, is_format_6: cx.is_active(Format::V6) };
     let (mut handled, mut outbox, pin) = (vec![], vec![], versions::needed(&old.state));
     for message in &turn.messages {
         // An earlier message of this turn may have made a wait lose its race, which only a replay can tell.
@@ -134,7 +137,8 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
     let chosen = versions::choose(cx, loaded, journal).await?;
     let loaded = chosen.as_ref();
     if journal.state.undo == Undo::Requested {
-        let cleanup = find_cleanup(cx, loaded, entity, journal).await?;
+        let is_declared = journal.state.rules().cancellation_persists;
+        let cleanup = if is_declared { vec![] } else { find_cleanup(cx, loaded, entity, journal).await? };
         journal.stop(cleanup);
     }
     for _ in 0..REPLAYS_MAX {
@@ -163,13 +167,24 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         if !is_format_6 {
             replayed.limit_to_format_5();
         }
+        // Gate: waits for several signals.
+        if !cx.is_active(Format::V7) && replayed.open.iter().any(|wanted| !wanted.any_of.is_empty()) {
+            replayed = Replayed::failed("flow.waitFor: a list needs format 7: upgrade every node, then retry");
+        }
         if replayed.wants_children() && !may_start_children(cx, loaded)? {
             replayed = Replayed::failed(format!("flow.child: the workflow needs the scope {}", children::SCOPE));
         }
         let (finished, is_paused, unawaited) =
             (journal.state.finished, replayed.is_paused, std::mem::take(&mut replayed.unawaited));
-        let warnings = std::mem::take(&mut replayed.warnings);
-        let needs_turn = journal.advance(replayed, entity, &mut progress.attempts);
+        let mut warnings = std::mem::take(&mut replayed.warnings);
+        journal.close_replaced_waits(&replayed);
+        let needs_turn = if journal.state.is_cleaning_up() {
+            journal.advance_cleanup(replayed, entity, &mut progress.attempts)
+        } else if journal.state.rules().refuses_losses {
+            journal.advance_without_losses(replayed, entity, &mut progress.attempts, &mut warnings)
+        } else {
+            journal.advance(replayed, entity, &mut progress.attempts)
+        };
         if is_format_6 && !is_paused && journal.state.status != Status::Failed {
             progress
                 .logs

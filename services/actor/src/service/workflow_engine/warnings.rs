@@ -1,8 +1,9 @@
 //! Problems that do not fail a run, such as failures that nothing awaits. They are logged, and shown in its status.
 
-use super::journal::{Details, Journal, Kind, StepStatus};
+use super::journal::{Details, Journal, Kind, Status, StepStatus};
 use sdk::prelude::*;
 use service_support_guest::http::HttpResponse;
+use std::collections::BTreeSet;
 
 /// These limits fit the room that is left in a run's state, and in a row beside its result.
 const WARNINGS_MAX: usize = 5;
@@ -56,7 +57,7 @@ impl Journal {
             failures.extend(errors.map(|(name, message)| format!("the step {name:?} failed: {message}")));
         }
         let failures = failures.iter().map(|failure| format!("nothing has awaited this failure: {failure}"));
-        let warnings = self.stopped_work().into_iter().chain(failures).chain(others);
+        let warnings = self.stopped_work().into_iter().chain(failures).chain(others).chain(self.unused_signals());
         let warnings = warnings.take(WARNINGS_MAX).map(shortened).collect();
         let before = std::mem::replace(&mut self.state.warnings, warnings);
         self.state.warnings.iter().filter(|warning| !before.contains(warning)).cloned().collect()
@@ -69,6 +70,14 @@ impl Journal {
             work.filter(|row| row.is_cancelled(&self.state)).map(|row| format!("{:?}", row.name)).collect();
         let advice = "If that was cleanup, such as a refund, do it by hand and give it the option cancellable: false";
         (!names.is_empty()).then(|| format!("the cancellation stopped {}. {advice}", names.join(", ")))
+    }
+
+    fn unused_signals(&self) -> Option<String> {
+        if self.state.status != Status::Completed || self.state.signals.is_empty() {
+            return None;
+        }
+        let names: BTreeSet<_> = self.state.signals.iter().map(|signal| format!("{:?}", signal.0)).collect();
+        Some(format!("the run ended without using these signals: {}", Vec::from_iter(names).join(", ")))
     }
 
     pub fn warnings(&self) -> Vec<String> {
