@@ -1,4 +1,4 @@
-// Code that takes no care of retries. Each task can run as a function, for an event, or as a step.
+// Code whose writes have no keys. Each task can run as a function, for an event, or as a step.
 /* global commons, workflow */
 
 async function notify(url, body) {
