@@ -66,11 +66,21 @@ pub fn check_packages_pass(seeds: u32) -> Result<()> {
 
 /// Compares workflows with ordinary promises. `tests/workflows/README.md` describes the model and its arguments.
 pub fn check_model_of_workflows(args: &[&str]) -> Result<()> {
+    check_with_script("tests/workflows/run.py", args)
+}
+
+/// Retries the bodies of steps against a server that fails. `tests/steps/README.md` describes the arguments.
+pub fn check_step_bodies(args: &[&str]) -> Result<()> {
+    check_with_script("tests/steps/run.py", args)
+}
+
+fn check_with_script(script: &str, args: &[&str]) -> Result<()> {
     let mut command = Command::new("python3");
-    command.arg(path("tests/workflows/run.py")).arg(binary::commons()?).args(args).stdin(Stdio::null());
+    command.arg(path(script)).arg(binary::commons()?).args(args).stdin(Stdio::null());
     command.env("COMMONS_WASM_CACHE", binary::wasm_cache()?).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
     let output: CommandOutput = command.env("COMMONS_CONFIG", "/dev/null").output()?.into();
     ensure!(output.code == Some(0), "{}{}", output.out, output.err);
+    print!("{}", output.out);
     Ok(())
 }
 

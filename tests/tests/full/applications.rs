@@ -22,7 +22,12 @@ fn the_packages_pass_many_seeds() -> Result<()> {
 }
 
 #[test]
-fn code_that_takes_no_care_of_retries_takes_effect_once() -> Result<()> {
+fn many_generated_step_bodies_end_correctly_or_name_a_remedy() -> Result<()> {
+    tests::applications::check_step_bodies(&["--full"])
+}
+
+#[test]
+fn a_checkout_and_a_loop_of_payments_write_once_without_keys() -> Result<()> {
     check_passes(&tests::applications::path("tests/applications/shop"), SEEDS)
 }
 

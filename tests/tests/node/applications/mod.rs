@@ -60,7 +60,17 @@ fn a_step_that_is_not_safe_to_repeat_is_found() -> Result<()> {
 }
 
 #[test]
-fn code_that_takes_no_care_of_retries_takes_effect_once() -> Result<()> {
+fn generated_step_bodies_end_correctly_or_name_a_remedy() -> Result<()> {
+    tests::applications::check_step_bodies(&[])
+}
+
+#[test]
+fn common_step_bodies_have_their_expected_endings() -> Result<()> {
+    tests::applications::check_step_bodies(&["--named"])
+}
+
+#[test]
+fn a_checkout_and_a_loop_of_payments_write_once_without_keys() -> Result<()> {
     check_passes(&path("tests/applications/shop"), SEEDS)
 }
 
