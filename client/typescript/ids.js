@@ -45,6 +45,7 @@ const NEVER_EMPTY = {
   "wallet.holds": ["id"],
   "wallet.statement": ["id"],
   "wordle.delete": ["player"],
+  "workflow.upgrade": ["id"],
 };
 
 /**

@@ -61,6 +61,10 @@ pub async fn answer(run: &RunState, code: &[u8], request: Value, host: &dyn Host
         };
         break;
     }
+    if is_trip {
+        // All versions of this workflow ask for the same rows.
+        response["differences"] = json!({});
+    }
     // Sometimes delay the response. This leaves time for the node to crash after a step has taken effect, or for
     // another node to execute the same workflow run concurrently.
     let ms = if run.is_faulty() && run.between(0, 2) == 0 { run.between(0, 2000) } else { run.between(0, 20) };

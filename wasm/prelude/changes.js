@@ -5,7 +5,8 @@
 // before some of them. Which it is shows only later, so the service records the removed rows and replays again. The
 // surplus readings then get the time of the removed row. What cannot be repaired like this fails the run.
 
-import { hasEffects, keyOf } from "./history.js";
+import { keyOf } from "./exact-history.js";
+import { hasEffects } from "./history.js";
 
 /** @typedef {import("./history.js").Row} Row */
 /** @typedef {import("./history.js").Entry} Entry */

@@ -3,7 +3,9 @@
 // Results come in the order in which they finished. The *place* of a replay is the order of its last result, and each
 // row records the place at which it was asked for. An entry is *added* if new code asks for it at a place that the run
 // had already acted on. The replay pauses for it, and its result moves neither the place nor the clock, so the code
-// after it sees what it saw before.
+// after it sees what it saw before. Only runs of edition 2026 are matched like this.
+
+import { Entries, keyOf, orderOf } from "./exact-history.js";
 
 /** @typedef {"step" | "sleep" | "signal" | "child"} Kind */
 /**
@@ -38,47 +40,30 @@
  * @property {boolean} [isGuess] Whether it is a sleep whose row has another duration or place.
  */
 
-/** @type {(one: { kind: Kind, name: string }) => string} */
-export const keyOf = ({ kind, name }) => `${kind}/${name}`;
 /** @type {(row: Row) => string} */
 const withoutNumber = (row) => row.name.replace(/ #\d+$/, "");
 /** @type {(row: Row) => boolean} */
 const isUnnamedSleep = (row) => row.kind === "sleep" && /^(until|(\s*-?[\d.]+\s*[a-z]+)+\s*)$/.test(withoutNumber(row));
 /** @type {(row: { kind: Kind }) => boolean} */
 export const hasEffects = (row) => row.kind !== "sleep" && row.kind !== "signal";
-/** @type {(entry: Entry) => number} */
-const orderOf = (entry) => entry.row?.order ?? 0;
 /**
  * A replay always pauses for such an added entry. Any other may never end, or may be meant to lose a race.
  * @type {(entry: Entry) => boolean}
  */
 const isPlainStep = (entry) => entry.kind === "step" && !entry.uses?.hasRaced();
 
-export class History {
-  /** The entries whose results the function has not got. @type {Map<string, Entry>} */
-  open = new Map();
-  /** The keys of all entries. @type {Set<string>} */
-  asked = new Set();
-  /** Whether recorded results are held back until an added entry has finished. */
-  isPaused = false;
+export class History extends Entries {
   #place = 0;
   /** The time of the place. */
   #time;
-  /** The rows that the function has not asked for. @type {Map<string, Row>} */
-  #unasked = new Map();
-  /** The same rows by their place. @type {Map<number, Map<string, Row>>} */
+  /** The unasked rows by their place. @type {Map<number, Map<string, Row>>} */
   #byPlace = new Map();
-  /** @type {Map<string, number>} */
-  #counts = new Map();
   /** The entries since the last result that have no row. @type {Entry[]} */
   #new = [];
   /** The unnamed sleeps that are matched once all else at this place has been asked for. @type {Entry[]} */
   #unmatched = [];
   /** The open added entries of this place. @type {Entry[]} */
   #added = [];
-  /** The other open entries that have finished. @type {Entry[]} */
-  #ready = [];
-  #isSorted = true;
   /** Whether the function has asked for a row of a later place, which shows that code was removed here. */
   #hasSkipped = false;
   /** How many added sleeps and waits have ended at this place. */
@@ -88,9 +73,8 @@ export class History {
 
   /** @param {number} time When the run started. */
   constructor(time) {
+    super(time);
     this.#time = time;
-    /** The time that the function sees. */
-    this.now = time;
   }
 
   get place() {
@@ -99,7 +83,7 @@ export class History {
 
   /** The open entries of this place that are added, or may turn out to be. */
   get mayBeAdded() {
-    return this.#unasked.size ? this.#added : [];
+    return this.unasked.size ? this.#added : [];
   }
 
   /** Gives each unfinished added entry an empty object as its result. */
@@ -117,35 +101,27 @@ export class History {
     if (entry) {
       const hadFinished = orderOf(entry) > 0;
       entry.row = row;
-      if (!hadFinished && !entry.isAdded) this.#queue(entry);
+      if (!hadFinished && !entry.isAdded) this.queue(entry);
     } else if (!this.asked.has(key)) {
-      this.#unasked.set(key, row);
+      this.unasked.set(key, row);
       this.#byPlace.set(row.after, (this.#byPlace.get(row.after) ?? new Map()).set(key, row));
     }
-  }
-
-  /** Tells apart the sleeps or waits that have one name. @param {Kind} kind @param {string} name */
-  numbered(kind, name) {
-    let count = this.#counts.get(`${kind}/${name}`) ?? 1;
-    const numbered = () => (count === 1 ? name : `${name} #${count}`);
-    while (this.asked.has(`${kind}/${numbered()}`)) count++;
-    if (count > 1) this.#counts.set(`${kind}/${name}`, count);
-    return numbered();
   }
 
   /** Matches an entry by its name. @param {Entry} entry */
   ask(entry) {
     const key = keyOf(entry);
-    const row = this.#unasked.get(key);
+    const row = this.unasked.get(key);
     if (row && row.after === this.#guess?.place) this.#undoGuess();
     Object.assign(entry, { row, after: this.#place, isAdded: row?.is_added });
     this.asked.add(key);
     this.open.set(key, entry);
     if (!row || row.is_added) this.#added.push(entry);
-    else this.#queue(entry);
+    else this.queue(entry);
     if (!row) return void this.#new.push(entry);
-    this.#unasked.delete(key);
+    this.unasked.delete(key);
     this.#byPlace.get(row.after)?.delete(key);
+    if (row.after !== this.#place) this.misplaced.add(row.position);
     this.#hasSkipped ||= row.after > this.#place;
   }
 
@@ -155,7 +131,7 @@ export class History {
     const guess = this.#guess;
     if (guess && guess.row.after === guess.place && withoutNumber(guess.row) === entry.name && !same()) this.#undoGuess();
     const name = this.numbered("sleep", entry.name);
-    const named = this.#unasked.get(`sleep/${name}`);
+    const named = this.unasked.get(`sleep/${name}`);
     const row = named && named.after <= this.#place ? named : same();
     if (!row && this.#here().some(isUnnamedSleep)) this.#unmatched.push(entry);
     else this.ask(Object.assign(entry, { name: row?.name ?? name, isGuess: Boolean(!row && named) }));
@@ -186,10 +162,8 @@ export class History {
   }
 
   #nextInOrder() {
-    for (const entry of this.#added.splice(0)) this.#queue(Object.assign(entry, { isAdded: false }));
-    if (!this.#isSorted) this.#ready.sort((a, b) => orderOf(b) - orderOf(a));
-    this.#isSorted = true;
-    const entry = this.#ready.pop();
+    for (const entry of this.#added.splice(0)) this.queue(Object.assign(entry, { isAdded: false }));
+    const entry = this.dequeue();
     if (!entry?.row) return undefined;
     this.#guess = entry.isGuess ? { row: entry.row, place: this.#place, time: this.#time } : undefined;
     this.#moveTo(Math.max(this.#place, entry.row.order), Math.max(this.#time, entry.row.time));
@@ -201,13 +175,6 @@ export class History {
     [this.#place, this.#time, this.now, this.#hasSkipped, this.#addedWaits] = [place, time, time, false, 0];
   }
 
-  /** @param {Entry} entry */
-  #queue(entry) {
-    if (!orderOf(entry)) return;
-    this.#ready.push(entry);
-    this.#isSorted = false;
-  }
-
   /** Returns the rows of a place that the function has not asked for, oldest first. */
   #here(place = this.#place) {
     return [...(this.#byPlace.get(place)?.values() ?? [])].sort((a, b) => a.position - b.position);
@@ -216,7 +183,7 @@ export class History {
   /** Decides which of the new entries are added. Their rows record it for later replays. */
   #findAdded() {
     if (!this.#new.length) return;
-    const ahead = [...this.#unasked.values()].filter((row) => row.has_begun && row.after >= this.#place);
+    const ahead = [...this.unasked.values()].filter((row) => row.has_begun && row.after >= this.#place);
     for (const entry of this.#new.splice(0)) entry.isAdded = isPlainStep(entry) ? ahead.length > 0 : ahead.some(hasEffects);
     this.#added = this.#added.filter((entry) => entry.isAdded);
   }
@@ -227,7 +194,7 @@ export class History {
       const rows = this.#here().filter((row) => !row.is_added);
       const row = rows.every(isUnnamedSleep) ? rows[0] : undefined;
       const name = row?.name ?? this.numbered("sleep", entry.name);
-      this.ask(Object.assign(entry, { name, isGuess: this.#unasked.has(`sleep/${name}`) }));
+      this.ask(Object.assign(entry, { name, isGuess: this.unasked.has(`sleep/${name}`) }));
     }
     this.#findAdded();
   }
@@ -238,6 +205,7 @@ export class History {
     const { row, place, time } = this.#guess;
     this.#guess = undefined;
     this.asked.delete(keyOf(row));
+    this.misplaced.delete(row.position);
     this.update(row);
     this.#moveTo(place, time);
   }

@@ -43,12 +43,13 @@ class Random {
 /**
  * Confines the script until `release` is called. The caller sets the time, and whether log lines are dropped.
  * @param {string} seed @param {(error: Error) => void} onMistake
- * @param {(reading: import("./changes.js").Reading) => void} onReading It is called before the script gets the value.
+ * @param {(reading: import("./changes.js").Reading) => void} [onReading] It is called before the script gets the value.
+ *   Without it, races are not followed.
  */
 export function confine(seed, onMistake, onReading) {
   const real = { Date, setTimeout, setInterval };
   const [realHost, realNow, realRandom] = [host, Date.now, Math.random];
-  const releaseRaces = followRaces(() => onReading("winner"));
+  const releaseRaces = onReading && followRaces(() => onReading("winner"));
   // A step may call a function that the workflow took before, as in `const { now } = Date`.
   let isReleased = false;
   const environment = {
@@ -60,7 +61,7 @@ export function confine(seed, onMistake, onReading) {
       Object.assign(globalThis, real);
       [Date.now, Math.random] = [realNow, realRandom];
       replaceHost(realHost);
-      releaseRaces();
+      releaseRaces?.();
     },
   };
   /** @param {string} message @returns {never} */
@@ -77,11 +78,11 @@ export function confine(seed, onMistake, onReading) {
   const timer = () => refuse("a workflow can use timers only inside a step: use flow.sleep");
   const now = () => {
     if (isReleased) return realNow();
-    onReading("time");
+    onReading?.("time");
     return environment.now;
   };
   const random = () => {
-    onReading("draw");
+    onReading?.("draw");
     return environment.random.next();
   };
   [Date.now, Math.random] = [now, random];

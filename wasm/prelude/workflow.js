@@ -10,10 +10,11 @@
 
 import { Changes } from "./changes.js";
 import { rules, useEditionOfRun } from "./edition.js";
+import { ExactHistory, keyOf } from "./exact-history.js";
 import { StepError, StepMistake, chainOf, isCancellation, stepErrorOf, textOf, unawaitedFailure } from "./failures.js";
 import { DAY, inputOf, known, nameOf, resultOf, secondsOf, signalsOf, timeoutOf } from "./flow-options.js";
 import { runStep } from "./flow-step.js";
-import { History, hasEffects, keyOf } from "./history.js";
+import { History, hasEffects } from "./history.js";
 import { host, unhandled } from "./host.js";
 import { LostSignals, follow } from "./races.js";
 import { confine } from "./replay.js";
@@ -67,6 +68,7 @@ class Workflow {
     this.concurrency = concurrency;
     this.body = body;
     this.isPinned = Boolean(pinned);
+    this.refusesPin = pinned === false;
     this.keepSeconds = Math.ceil(secondsOf(keep, "workflow: keep"));
     if (this.keepSeconds < 1 || this.keepSeconds > 365 * DAY) throw new RangeError('workflow: keep is "1s" to "365d"');
   }
@@ -118,9 +120,10 @@ class Replay {
 
   /** @param {RunRequest} request */
   constructor(request) {
-    this.history = new History(request.time);
-    this.changes = new Changes(this.history, [...request.history, ...request.unfinished], request.removed);
-    this.environment = confine(request.seed, (error) => (this.mistake ??= error), (reading) => this.#read(reading));
+    const changing = rules().pinsRuns ? undefined : new History(request.time);
+    this.history = changing ?? new ExactHistory(request.time);
+    this.changes = changing && new Changes(changing, [...request.history, ...request.unfinished], request.removed);
+    this.environment = confine(request.seed, (error) => (this.mistake ??= error), changing && ((reading) => this.#read(reading)));
     this.environment.now = request.time;
     this.environment.isSilent = request.step !== null || request.replayed !== null;
   }
@@ -152,7 +155,7 @@ class Replay {
     for (;;) {
       await idle();
       this.#checkpoint = undefined;
-      this.mistake ??= this.changes.swap();
+      this.mistake ??= this.changes?.swap();
       if (this.mistake || (request.step && this.stepOf(request.step))) return;
       if (this.#goesPastEnd()) this.passedEnd ??= { json: endOf(this), after: this.history.place };
       const next = this.end && !this.passedEnd ? undefined : this.history.next();
@@ -171,7 +174,7 @@ class Replay {
       const { row } = next;
       const isNew = row.draws === null && row.order > (request.replayed ?? 0);
       if (isNew) this.#draws.push([keyOf(row), this.environment.random.draws]);
-      if (isNew && !next.isAdded) this.#readings.push([keyOf(row), this.changes.readings]);
+      if (isNew && this.changes && !next.isAdded) this.#readings.push([keyOf(row), this.changes.readings]);
       this.environment.isSilent = request.step !== null || !isNew;
       this.#give(next, row);
     }
@@ -190,14 +193,14 @@ class Replay {
     if (row.kind === "step") this.#steps.delete(row.name);
     if (row.is_pretended) Reflect.set(Error, "prepareStackTrace", () => AFTER_PRETENCE);
     this.environment.now = this.history.now;
-    this.changes.noteResult(entry);
+    this.changes?.noteResult(entry);
     this.#lostSignals?.noteResult(row.result === null ? undefined : entry.fields.signal);
     entry.settle(row);
   }
 
   /** @param {import("./changes.js").Reading} reading @returns {void} */
   #read(reading) {
-    const removed = this.changes.noteReading(reading);
+    const removed = this.changes?.noteReading(reading);
     if (!removed) return;
     this.environment.now = this.history.now = Math.max(this.history.now, removed.time);
     if (removed.draws !== null) this.environment.random.seek(removed.draws);
@@ -209,6 +212,7 @@ class Replay {
    */
   async objection() {
     const { changes, history } = this;
+    if (!changes || !(history instanceof History)) return undefined;
     const fresh = [...history.open.values()].filter((entry) => !entry.row && hasEffects(entry));
     const wasPaused = history.isPaused && !this.end;
     this.environment.isSilent = true;
@@ -262,7 +266,7 @@ class Replay {
     const unrepeatable = host("is_unrepeatable") ? [UNREPEATABLE] : [];
     host("retain_checkpoints", JSON.stringify([...needed].filter(Boolean)));
     const { isPaused } = this.history;
-    const warnings = isPaused ? [] : [...(this.#lostSignals?.warnings() ?? []), ...this.changes.doubts(), ...unrepeatable].slice(0, WARNINGS_MAX);
+    const warnings = isPaused ? [] : [...(this.#lostSignals?.warnings() ?? []), ...(this.changes?.doubts() ?? []), ...unrepeatable].slice(0, WARNINGS_MAX);
     return { open, unawaited, warnings, draws: this.#draws, readings: this.#readings, is_paused: isPaused, checkpoint: this.#checkpoint };
   }
 
@@ -357,7 +361,7 @@ class Replay {
     });
     /** @type {import("./history.js").Entry} */
     const entry = { kind, name, fields, uses: rules().waitsStayOpen ? undefined : follow(promise), settle };
-    this.changes.noteAsked(entry);
+    this.changes?.noteAsked(entry);
     this.#lostSignals?.noteAsked(entry.fields.signal);
     this.history[match](entry);
     return promise;
@@ -391,6 +395,9 @@ export async function answerWorkflowRequest(exports, body) {
   const workflows = new Map(/** @type {any[]} */ (entries).filter(([, value]) => value instanceof Workflow));
   if (workflows.has("default")) throw new TypeError("a workflow needs a name: write export const NAME = workflow(...)");
   if (!body) {
+    if (rules().pinsRuns && [...workflows.values()].some((one) => one.refusesPin)) {
+      throw new TypeError("workflow: this edition pins every run. Remove `pinned: false`, and move runs with `commons workflow upgrade`");
+    }
     const shape = { methods: [], open: [], state_version: 1 };
     return JSON.stringify([...workflows].map(([name, { concurrency, isPinned }]) => ({ name, ...shape, concurrency, is_pinned: isPinned })));
   }
@@ -405,7 +412,7 @@ export async function answerWorkflowRequest(exports, body) {
   if (!request.checkpoint) replay.start(definition.body, request);
   await replay.advance(request);
   if (!request.step) {
-    const progress = JSON.stringify({ ...replay.progress(), keep_seconds: definition.keepSeconds });
+    const progress = JSON.stringify({ ...replay.progress(), differences: replay.history.differences(), keep_seconds: definition.keepSeconds });
     const reply = `{"end":${endOf(replay)},${progress.slice(1)}`;
     const objection = await replay.objection();
     unhandled.clear();

@@ -82,6 +82,23 @@ pub enum Verb {
         #[arg(long)]
         upgrade: bool,
     },
+    /// Move running and failed runs to the version in use, if it fits their history
+    Upgrade {
+        /// The workflow's name
+        name: String,
+        /// Only the run with this id
+        #[arg(value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        id: Option<String>,
+        /// Only the runs that are on this version
+        #[arg(long, value_name = "VERSION")]
+        from: Option<u32>,
+        /// Move runs even if a step may then take effect twice
+        #[arg(long)]
+        force: bool,
+        /// Only show which runs would move
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Put an earlier version of a workflow in use
     Rollback {
         /// The workflow's name
@@ -163,6 +180,9 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             crate::edition::check_cluster(&client, request.get("edition")).await?;
             let reply = client.call_json("workflow", "Deploy", &request).await?;
             drop(spinner);
+            for warning in items(&reply["warnings"]).filter_map(Value::as_str) {
+                output::remark(&output::one_line(&format!("warning: {warning}")));
+            }
             output::show(format, &reply, |all| items(&all["workflows"]).map(summary).collect::<Vec<_>>().join("\n"))
         }
         Verb::Start { run, json } => {
@@ -211,9 +231,24 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
             let request = json!({ "name": name, "version": failed_with, "upgrade": upgrade });
             retry_all(&connect().await?, request, format).await
         }
+        Verb::Upgrade { name, id, from, force, dry_run } => {
+            let mut request = json!({ "name": name, "version": from, "force": force, "dry_run": dry_run });
+            if let Some(id) = id {
+                request["id"] = id.into();
+            }
+            upgrade(&connect().await?, request, format).await
+        }
         Verb::Rollback { name, to } => {
             let reply = ask("Rollback", json!({ "name": name, "version": to })).await?;
-            output::show(format, &reply, |reply| format!("{name} now uses version {}", text(reply, "version")))
+            output::show(format, &reply, |reply| format!("{name} now uses version {}", text(reply, "version")))?;
+            for left in items(&reply["left_behind"]) {
+                let runs = words(&left["runs"]) + if left["more"] == true { " and more" } else { "" };
+                output::remark(&output::one_line(&format!(
+                    "warning: runs stay on version {} ({runs}). `commons workflow upgrade {name}` moves them",
+                    left["version"]
+                )));
+            }
+            Ok(())
         }
         Verb::List { name, status, cursor } => {
             let page = ask("List", json!({ "name": name, "status": status, "cursor": cursor })).await?;
@@ -234,13 +269,32 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
     }
 }
 
-async fn retry_all(client: &client::Client, mut request: Value, format: Format) -> Result<(), Failure> {
-    let (mut runs, spinner) = (vec![], Spinner::start("retrying"));
+/// Calls an endpoint for each page of a workflow's runs, and returns what it has done with them.
+async fn all_pages(client: &client::Client, endpoint: &str, mut request: Value) -> Result<Vec<Value>, Failure> {
+    let mut runs = vec![];
     while request["cursor"] != "" {
-        let page = client.call_json("workflow", "RetryAll", &request).await?;
+        let page = client.call_json("workflow", endpoint, &request).await?;
         runs.extend(items(&page["runs"]).cloned());
         request["cursor"] = page["cursor"].as_str().unwrap_or_default().into();
     }
+    Ok(runs)
+}
+
+async fn upgrade(client: &client::Client, request: Value, format: Format) -> Result<(), Failure> {
+    let spinner = Spinner::start("checking the runs");
+    let runs = all_pages(client, "Upgrade", request).await?;
+    drop(spinner);
+    let columns = ["id", "status", "version", "error"];
+    output::show(format, &json!({ "runs": runs }), |all| brief_rows(&all["runs"], &columns))?;
+    match runs.iter().filter(|run| run["error"] != "").count() {
+        0 => Ok(()),
+        left => Err(Failure::Run(format!("{left} of {} runs cannot move", runs.len()))),
+    }
+}
+
+async fn retry_all(client: &client::Client, request: Value, format: Format) -> Result<(), Failure> {
+    let spinner = Spinner::start("retrying");
+    let runs = all_pages(client, "RetryAll", request).await?;
     drop(spinner);
     output::show(format, &json!({ "runs": runs }), |all| brief_rows(&all["runs"], &["id", "status", "error"]))?;
     match runs.iter().filter(|run| run["status"] == "failed").count() {

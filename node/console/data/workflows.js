@@ -32,6 +32,26 @@ const runLink = (run) => link(run, "workflows", run.slice(0, run.indexOf("/")), 
 /** @param {string} hint */
 const versionField = (hint) => field("Version", input({ name: "version", type: "number", min: 1 }), hint);
 const upgradeField = () => field("Move pinned runs to the version in use", input({ name: "upgrade", type: "checkbox" }), "");
+/** @param {string} text One name on each line. */
+const names = (text) => text.split("\n").filter(Boolean);
+
+/**
+ * Asks whether to move one run or all runs of a workflow, and shows those that stay.
+ * @param {string} what @param {{ name: string, id?: string }} address @param {() => void} refresh
+ */
+const askToUpgrade = (what, address, refresh) => ask(`Upgrade ${what}?`, "Upgrade", [
+  h("p", "A running or failed run moves to the version in use if that asks for all the steps that the run has begun."),
+  field("Move even if a step may then take effect twice", input({ name: "force", type: "checkbox" }), ""),
+], async ({ force }) => {
+  const request = { ...address, force: Boolean(force), limit: 25, cursor: "" };
+  const left = [];
+  do {
+    const { runs, cursor } = await call("workflow/Upgrade", request).finally(refresh);
+    for (const { id, error } of runs) if (error) left.push(`${id}: ${error}`);
+    request.cursor = cursor;
+  } while (request.cursor);
+  if (left.length) tell("These runs have not moved", h("div.wide", codeBlock(left.join("\n"))));
+});
 
 /** @param {Context} context */
 export function workflows({ signal, path: [name, id] }) {
@@ -105,9 +125,10 @@ function oneWorkflow(signal, name) {
   const remove = () => askToDelete(`the workflow ${name}`, "Its code, log, schedule and topic are deleted. Its runs stay, and those that are unfinished fail.", () =>
     call("workflow/DeleteWorkflow", { name }).then(() => location.assign(href("workflows"))));
   const rollBack = () => ask(`Roll back ${name}?`, "Roll back", [
-    h("p", "Runs continue with the code and settings of that version, unless they are pinned."),
+    h("p", "Runs continue with the code and settings of that version, unless they are pinned. Upgrade the pinned ones afterwards."),
     versionField("Leave it empty for the one before the version in use."),
   ], ({ version }) => call("workflow/Rollback", { name, version: Number(version) }));
+  const upgradeAll = () => askToUpgrade(`the runs of ${name}`, { name }, runs.refresh);
   const retryAll = () => ask(`Retry the failed runs of ${name}?`, "Retry", [
     h("p", "A run stays failed if one of its steps could take effect twice."),
     versionField("Retry only the runs that failed with this version. Leave it empty for all."),
@@ -120,7 +141,7 @@ function oneWorkflow(signal, name) {
   });
   return [
     itemHeading("workflows", "Workflows", name, button("Delete workflow", remove), button("Roll back", rollBack), button("Code", attempt(showSource))),
-    card("Runs", runs, button("Retry failed runs", retryAll)),
+    card("Runs", runs, [button("Upgrade runs", upgradeAll), button("Retry failed runs", retryAll)]),
     h("div.columns",
       card("Log", log),
       card("Start a run", actionForm("Start", start,
@@ -165,7 +186,11 @@ function oneRun(signal, address) {
     h("p", "The failed steps run again. Completed steps keep their results."),
     field("Retry even if a step may then take effect twice", input({ name: "force", type: "checkbox" }), ""),
     upgradeField(),
-  ], ({ force, upgrade }) => change("Retry", { force: Boolean(force), upgrade: Boolean(upgrade) }));
+    field("Forget what earlier attempts read and wrote", input({ name: "afresh", type: "checkbox" }), ""),
+    field("Steps to allow", editor("allow", 1, ""), "Steps that were requested after a cancellation, one on each line."),
+    field("Steps to skip", editor("skip", 1, ""), "Such steps that must not run."),
+  ], ({ force, upgrade, afresh, allow, skip }) =>
+    change("Retry", { force: Boolean(force), upgrade: Boolean(upgrade), afresh: Boolean(afresh), allow: names(allow), skip: names(skip) }));
   const cancel = () => dialog({
     title: `Cancel ${title}?`, action: "Cancel run", danger: true,
     content: h("p", "No further step starts, and completed steps are not undone. The run cannot be resumed."),
@@ -189,6 +214,7 @@ function oneRun(signal, address) {
     /** @type {[string, () => unknown][]} */
     const actions = run.status === "running" ? [["Send signal", sendSignal], ["Cancel and undo", undo], ["Cancel run", cancel]] : [["Delete run", remove]];
     if (run.status === "failed") actions.unshift(["Retry", retry], ["Send signal", sendSignal], ["Cancel and undo", undo]);
+    if (["running", "failed"].includes(run.status)) actions.push(["Upgrade", () => askToUpgrade(title, address, view.refresh)]);
     // The key keeps a focused button from turning into another when the status changes.
     const buttons = actions.map(([label, onclick]) => h("button", { type: "button", onclick, "data-key": label }, label));
     const summary = table({ label: "Status", rows: [run], columns: RUN_COLUMNS, key: undefined, none: "" });

@@ -40,7 +40,7 @@ const NOT_SET_UP: [(&str, &str); 13] = [
          SignUp SignIn Refresh StartOidc FinishOidc SignInAsGuest SendSignInLink SignInWithLink LinkProvider \
          UnlinkProvider Outbox ExportPasswords SetPassword",
     ),
-    ("workflow", "Start Signal Cancel Retry RetryAll Rollback Delete"),
+    ("workflow", "Start Signal Cancel Retry RetryAll Upgrade Rollback Delete"),
 ];
 
 /// In any other service, an endpoint whose name starts with one of these verbs counts as configuration, unless it is

@@ -1,4 +1,4 @@
-//! Runs that restart, have a child and are cancelled with `undo`, while their workflow is redeployed. No signal is lost,
+//! Runs that restart, have a child and are cancelled with `undo`, during deploys and upgrades. No signal is lost,
 //! every parent learns how its child has ended, and a wallet stays charged only if its run has completed.
 
 use super::workflows::{deploy, unless_finished};
@@ -12,7 +12,7 @@ use serde_json::json;
 use service_support_guest::gateway::Context;
 use services::wallet;
 use services::workflow::{CancelV2Request, RetryAllRequest, SignalRequest, StartRequest};
-use services::workflow::{StatusRequest, StatusResponse};
+use services::workflow::{StatusRequest, StatusResponse, UpgradeRequest};
 
 pub async fn run(run: Run) -> Result<(), String> {
     let client = run.client(run.account());
@@ -21,6 +21,9 @@ pub async fn run(run: Run) -> Result<(), String> {
         for version in (1..u64::MAX).take_while(|_| run.goes_on()) {
             run.pause(3000).await;
             deploy(&client, format!("{NAME} {version}")).await?;
+            if version % 2 == 0 {
+                must_succeed("an upgrade", client.call(UpgradeRequest::default().name(NAME.into())).await)?;
+            }
         }
         Ok(())
     };

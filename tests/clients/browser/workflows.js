@@ -78,6 +78,12 @@ withPage(async (page, refusals) => {
   await confirm("Retry");
   await follow("third");
   await row(/delivered.*Waiting/);
+
+  await post("Deploy", { source: "export const checkout = workflow(async () => {}, { pinned: true })" });
+  await press("Upgrade");
+  await confirm("Upgrade");
+  await see('does not reach the step "charge"');
+  await confirm("Done");
   await press("Cancel and undo");
   await confirm("Cancel and undo");
   await row(/delivered.*the run was cancelled/);

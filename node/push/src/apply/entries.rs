@@ -60,7 +60,11 @@ pub fn set(api: &Writer, entry: &mut Entry) -> Result<()> {
         Kind::Installation => installation::activate(api, entry),
         Kind::Function => deploy::function(api, entry),
         Kind::Actor => api.write(code::DEPLOY_CLASS, Both(entry.id(), deploy::request(entry).into())).map(drop),
-        Kind::Workflow => api.write(code::DEPLOY_WORKFLOW, Both(entry.id(), deploy::request(entry).into())).map(drop),
+        Kind::Workflow => {
+            let deployed = api.write(code::DEPLOY_WORKFLOW, Both(entry.id(), deploy::request(entry).into()))?;
+            entry.warnings.extend(deployed.warnings);
+            Ok(())
+        }
         Kind::App => apps::set(api, entry),
         Kind::Domains => apps::set_domains(api, entry),
         Kind::Schedule => schedule(api, entry),

@@ -167,6 +167,7 @@ impl Pusher<'_> {
         if !risks.is_empty() && !asked.force {
             report.warn("this push would need --force");
         }
+        review::pinned::warn_of_runs(api, report, &plan.steps);
         Ok(())
     }
 

@@ -66,6 +66,7 @@ impl Account {
         objections.iter().for_each(|why| report.warn(why));
         earlier.migrations.iter().for_each(|name| report.warn(&format!("what the migration {name} has written stays")));
         review::backlog::find(api, &plan.steps).iter().for_each(|backlog| report.warn(&backlog.warning()));
+        review::pinned::warn_of_runs(api, &report, &plan.steps);
         if asked.dry_run {
             let all = Vec::from_iter(&plan.steps);
             all.iter().for_each(|step| review::backlog::warn_of_collection(api, &report, &all, step));

@@ -25,7 +25,8 @@ pub struct Policy {
     pub closes_unlisted: bool,
     /// Code and pages say which conversions they know, and converted tables refuse older ones.
     pub sends_release: bool,
-    pub checks_pinned_runs: bool,
+    /// Every run keeps its version, and a push must not take away what that version may use.
+    pub pins_runs: bool,
     /// A returning trigger gets the events that have waited for it only if the push says so.
     pub asks_about_waiting_events: bool,
     /// A function with a topic or a schedule has no public URL without `private = false`.
@@ -52,7 +53,7 @@ impl Policy {
             refuses_standalone_tables: since_2027,
             closes_unlisted: since_2027,
             sends_release: since_2027,
-            checks_pinned_runs: since_2027,
+            pins_runs: since_2027,
             asks_about_waiting_events: since_2027,
             triggers_are_private: since_2027,
             needs_git_history: since_2027,

@@ -5,7 +5,7 @@ pub mod adoption;
 pub mod backlog;
 mod drops;
 mod outdated;
-mod pinned;
+pub mod pinned;
 pub mod push;
 pub mod rollback;
 mod survey;

@@ -1,6 +1,7 @@
 //! Finds new code that could get records in their old form. A release changes the records in a table, but not their
 //! copies in workflow runs and the journals of retries. Published events follow renames and backfills, but no migration.
 
+use super::pinned;
 use super::waiting::{self, may_use};
 use crate::api::calls::Reader;
 use crate::fetch::work;
@@ -94,7 +95,7 @@ impl Change<'_> {
         if let Some(topic) = topic.filter(|topic| work::is_empty(api, topic) != Some(true)) {
             return Some(format!("events that wait in the topic {topic} keep their old form"));
         }
-        let has_runs = code.kind == Kind::Workflow && code.live.as_ref()?.in_use.is_some();
+        let has_runs = code.kind == Kind::Workflow && !pinned::keeps_runs(code) && code.live.as_ref()?.in_use.is_some();
         has_runs.then(|| "records that its unfinished runs have read keep their old form".into())
     }
 }

@@ -1,18 +1,83 @@
-//! Finds the runs that stay on an older version of their workflow, although a push takes away what that version may use.
-//! A version's scopes decide what it may use, and its text is never searched.
+//! Finds the runs that stay on an older version of their workflow, and objects if a push takes away what that version may
+//! use. A version's scopes decide what it may use, and its text is never searched.
 
 use crate::api::calls::Reader;
-use crate::api::code::PinnedVersion;
+use crate::api::code::{PinnedVersion, RunStatus};
 use crate::error::Result;
 use crate::fetch::work;
 use crate::model::edition::Policy;
 use crate::model::file::dotted;
 use crate::model::kind::Kind;
 use crate::model::migration::Migration;
-use crate::model::step::{Action, Step};
+use crate::model::step::{Action, Entry, Step};
+use crate::report::Report;
+use std::collections::BTreeMap;
+
+const RUNS_SHOWN: usize = 20;
+
+/// Returns whether the edition that a workflow will have keeps its runs from the new code.
+pub fn keeps_runs(workflow: &Entry) -> bool {
+    Policy::of(workflow.spec.edition()).pins_runs
+}
+
+/// Says what becomes of the unfinished runs of each workflow that changes.
+pub fn warn_of_runs(api: &Reader, report: &Report, steps: &[Step]) {
+    for step in steps {
+        let entry = &step.entry;
+        if entry.kind == Kind::Installation {
+            warn_of_runs(&api.inside(&entry.name[0]), report, &step.inner);
+        }
+        if entry.kind != Kind::Workflow || step.action != Action::Update {
+            continue;
+        }
+        // An older node cannot list pins.
+        let Ok(pinned) = staying(api, entry) else { continue };
+        let left = |one: &PinnedVersion| {
+            format!("runs stay on version {} ({}). {} moves them", one.version, listed(one), upgrade_command(entry))
+        };
+        let mut warnings: Vec<String> = pinned.iter().map(left).collect();
+        let is_running = entry.live.as_ref().is_some_and(|live| live.in_use.is_some());
+        if is_running && pinned.is_empty() && !keeps_runs(entry) {
+            let risk = "without edition 2027 or the option pinned, its unfinished runs continue with the new code, \
+                        which can repeat their steps or change their decisions";
+            warnings.push(risk.into());
+        }
+        report.warn_of(step, &warnings);
+    }
+}
+
+fn upgrade_command(workflow: &Entry) -> String {
+    format!("`commons workflow upgrade {}`", workflow.name[0])
+}
+
+fn listed(pinned: &PinnedVersion) -> String {
+    pinned.runs.join(", ") + if pinned.more { " and more" } else { "" }
+}
+
+/// Returns the runs that are pinned, and those that the adoption of an edition is about to pin.
+fn staying(api: &Reader, workflow: &Entry) -> Result<Vec<PinnedVersion>> {
+    let mut pinned = work::pinned(api, workflow)?;
+    if !keeps_runs(workflow) || Policy::of(workflow.old().edition()).pins_runs {
+        return Ok(pinned);
+    }
+    let mut adopted: BTreeMap<u64, Vec<String>> = BTreeMap::new();
+    for status in [RunStatus::Running, RunStatus::Failed] {
+        for run in work::runs(api, &workflow.name[0], status)? {
+            adopted.entry(run.version).or_default().push(run.id);
+        }
+    }
+    adopted.retain(|version, _| pinned.iter().all(|one| one.version != *version));
+    for (version, mut runs) in adopted.into_iter().rev() {
+        let more = runs.len() > RUNS_SHOWN;
+        runs.truncate(RUNS_SHOWN);
+        // Only the scopes of the version in use are known.
+        pinned.push(PinnedVersion { version, scopes: workflow.old().code().scopes.to_vec(), runs, more });
+    }
+    Ok(pinned)
+}
 
 pub fn objections(api: &Reader, steps: &[Step], migrations: &[Migration]) -> Vec<String> {
-    if !steps.iter().any(|step| Policy::of(step.entry.spec.edition()).checks_pinned_runs) {
+    if !steps.iter().any(|step| Policy::of(step.entry.spec.edition()).pins_runs) {
         return vec![];
     }
     let changes = changes_of_fields(steps, migrations);
@@ -47,17 +112,19 @@ fn of_workflow(api: &Reader, step: &Step, changes: &[String]) -> Result<Vec<Stri
     let withdraws = entry.old().code().scopes.iter().any(|scope| is_withdrawn(&scope));
     let Some(live) = entry.live.as_ref().filter(|_| withdraws || !changes.is_empty()) else { return Ok(vec![]) };
     let mut found = vec![];
-    for PinnedVersion { version, scopes, runs, more } in work::pinned(api, entry)? {
+    for pinned in staying(api, entry)? {
+        let runs = listed(&pinned);
+        let PinnedVersion { version, scopes, .. } = pinned;
         let reaches_records = scopes.iter().any(|scope| matches!(scope.split(':').next(), Some("*" | "db")));
         let is_older = step.action != Action::Leave || version != live.deployment.version;
         let mut reasons = if reaches_records && is_older { changes.to_vec() } else { vec![] };
         reasons.extend(scopes.iter().filter(is_withdrawn).map(|scope| format!("withdraws the scope {scope}")));
         if !reasons.is_empty() {
-            let runs = runs.join(", ") + if more { " and more" } else { "" };
             found.push(format!(
-                "has runs that are pinned to version {version} ({runs}), and this push {}. Let them finish or \
-                 cancel them first. A failed run can be retried with --upgrade, also after the push",
-                reasons.join(" and ")
+                "has runs that are pinned to version {version} ({runs}), and this push {}. Let them finish, \
+                 cancel them, or move them with {}, which also works after the push",
+                reasons.join(" and "),
+                upgrade_command(entry)
             ));
         }
     }

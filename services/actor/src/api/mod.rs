@@ -99,6 +99,7 @@ endpoints! { actor since(Format::V5) [BuiltIn, HostsCode, InPackages, LongJobs, 
     internal since(Format::V6) body(2 << 20) Command StoreResult(StoreResultRequest) -> Done, key entity;
     internal since(Format::V6) frees Command Pin(PinRequest) -> Done, key entity;
     internal since(Format::V7) Query ReadPins(ReadPinsRequest) -> Pins, key entity;
+    internal since(Format::V7) Handler AdoptPins(AdoptPinsRequest) -> Done;
     [RestoreStep] internal since(Format::V6) Command MarkRestored(MarkRestoredRequest) -> Done, key entity;
     internal since(Format::V6) Query CheckRestored(CheckRestoredRequest) -> CheckRestoredResponse, key entity;
     internal since(Format::V7) Command Protect(ProtectRequest) -> Done, key entity;

@@ -27,6 +27,15 @@ pub const VALUE_BYTES_MAX: usize = 56 << 10;
 /// The most steps of one run that execute at a time.
 pub const PARALLEL_STEPS_MAX: usize = 16;
 
+/// The message that moves a run to the version in use. It and the next two are sent from format 7 on.
+pub const MOVE: &str = "move";
+/// The message that answers as [`MOVE`] would, and changes nothing.
+pub const CHECK_MOVE: &str = "check_move";
+/// The message that makes a run store its pin after a deploy has turned pinning on.
+pub(crate) const ADOPT_PIN: &str = "adopt_pin";
+/// The status that lists both running and failed runs, from format 7 on.
+pub const UNFINISHED: &str = "unfinished";
+
 /// The prefix of a workflow's class name. No public endpoint accepts a class name with a colon.
 pub(crate) const PREFIX: &str = "workflow:";
 
@@ -357,6 +366,13 @@ api_types! {
         pub runs: Vec<String>,
         /// Whether there are further ones.
         pub more: bool,
+    }
+
+    /// Makes the unfinished runs of a workflow store their pins.
+    pub struct AdoptPinsRequest {
+        /// The name of the workflow.
+        #[schemars(transform = CLASS.on())]
+        pub name: String,
     }
 
     /// Records which version of a workflow a pinned run needs.

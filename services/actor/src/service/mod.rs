@@ -1,5 +1,6 @@
 //! The definition of the `actor` service: its rows, endpoints and errors.
 
+mod adoption;
 mod ahead;
 mod callers;
 mod calls;
@@ -141,6 +142,7 @@ pub fn service() -> Service {
         .command(workflow_engine::results::store)
         .command(classes::pin)
         .query(classes::pins)
+        .job(adoption::run)
         .restore_keeps_effects::<workflow_engine::restored::Begun>()
         .command(workflow_engine::restored::mark)
         .query(workflow_engine::restored::check)

@@ -37,6 +37,7 @@ endpoints! { workflow since(Format::V5) [BuiltIn, HostsCode, InPackages, StartsW
     [ChangesDefinitions] since(Format::V6) Handler Rollback(RollbackRequest) -> RollbackResponse;
     [Grantable, RunsWorkflow] since(Format::V6) Handler RetryAll(RetryAllRequest) -> RetryAllResponse;
     [Grantable] since(Format::V6) reads Handler Backlog(BacklogRequest) -> BacklogResponse;
+    [Grantable, RunsWorkflow, NeverEmpty("id")] since(Format::V7) Handler Upgrade(UpgradeRequest) -> UpgradeResponse;
 
     internal Query ReadTriggers(ReadTriggersRequest) -> Triggers, key name;
     internal frees Command SetTriggers(SetTriggersRequest) -> Triggers, key name;
@@ -124,8 +125,8 @@ api_types! {
 
     /// Creates or updates the workflows that a script exports.
     ///
-    /// Settings that are left out stay as they are. Runs that have started continue with the new code, unless they
-    /// are pinned to their version.
+    /// Settings that are left out stay as they are. Under edition 2027 or the option `pinned`, runs that have started
+    /// keep their version until `Upgrade` moves them. Other runs continue with the new code.
     pub struct DeployRequest {
         /// The script.
         #[schemars(transform = SOURCE.on())]
@@ -186,6 +187,9 @@ api_types! {
     pub struct DeployResponse {
         /// The workflows, ordered by name.
         pub workflows: Vec<Workflow>,
+        /// If the deploy has turned pinning on, these name the runs whose versions no longer exist.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub warnings: Vec<String>,
     }
 
     /// Starts a run, unless the workflow already has one with this id.

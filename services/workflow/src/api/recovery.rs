@@ -1,6 +1,6 @@
 //! The requests and responses that retry runs and change their versions.
 
-use super::{CURSOR, ID, NAME, NAME_PATTERN, PAGE, VERSION};
+use super::{ANY_ID, CURSOR, ID, NAME, NAME_PATTERN, PAGE, PinnedVersion, VERSION};
 use service_support_guest::gateway::Context;
 use wire::api_types;
 use wire::limits::Bound;
@@ -18,7 +18,7 @@ api_types! {
         #[schemars(transform = ID.on())]
         pub id: String,
         /// Repeat the failed step even if that is unsafe, because the step is allowed to run only once, is a week old,
-        /// or has had its failure handled by later steps.
+        /// or has had its failure handled by later steps. It also moves the run to a version that does not fit its history.
         pub force: bool,
         /// The caller's scopes, request id and limits. The server fills this in.
         #[serde(skip_serializing_if = "Context::is_empty")]
@@ -102,5 +102,54 @@ api_types! {
     pub struct RollbackResponse {
         /// The version that is now in use.
         pub version: i32,
+        /// The other versions to which runs are still pinned, newest first. `Upgrade` moves those runs.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        pub left_behind: Vec<PinnedVersion>,
+    }
+
+    /// Moves running and failed runs to the version in use, and names those that cannot move.
+    ///
+    /// That version must ask for every step, sleep, wait and child that a run has begun, after the same result as
+    /// before. A failed run stays failed until it is retried. Repeat the call with its `cursor` until that is empty.
+    pub struct UpgradeRequest {
+        /// The name of the workflow.
+        #[schemars(transform = NAME.on(), regex(pattern = NAME_PATTERN))]
+        pub name: String,
+        /// Move only this run.
+        #[schemars(transform = ANY_ID.on())]
+        pub id: String,
+        /// Move only the runs that are on this version.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// Move runs even if the version in use does not fit their history. A renamed step then runs again.
+        pub force: bool,
+        /// Only report which runs would move.
+        pub dry_run: bool,
+        /// The most runs to look at. The default is 100.
+        #[schemars(transform = PAGE.on())]
+        pub limit: i64,
+        /// The cursor of the previous page. Leave it empty for the first page.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+    }
+
+    /// What `Upgrade` has done with a run.
+    pub struct UpgradedRun {
+        /// The run's id.
+        pub id: String,
+        /// The run's status.
+        pub status: String,
+        /// The version that the run is on now, or would be on after a call without `dry_run`.
+        pub version: i32,
+        /// Why the run has not moved, if it has not.
+        pub error: String,
+    }
+
+    /// A page of upgraded runs.
+    pub struct UpgradeResponse {
+        /// The run that `id` names, or else those that were on another version than the one in use.
+        pub runs: Vec<UpgradedRun>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
     }
 }

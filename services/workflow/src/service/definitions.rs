@@ -1,7 +1,7 @@
 //! The handlers that deploy, show and delete workflows. A workflow is a class of actors together with its triggers.
 
 use super::runs::{call_actor, fresh};
-use super::subscription;
+use super::{subscription, versions};
 use crate::api::*;
 use sdk::prelude::*;
 use sdk::schedule::Schedule;
@@ -37,6 +37,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
     }
     // Check every workflow first, so that a refusal leaves all of them unchanged.
     let mut sets = vec![];
+    let mut warnings = vec![];
     for change in &changes {
         let old = inner::call(cx, triggers_of(&change.entity)).await?;
         if !topic.as_ref().unwrap_or(&old.topic).is_empty() {
@@ -48,6 +49,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
             .backoff_ms(req.backoff_ms.unwrap_or(old.settings.backoff_ms))
             .max_backoff_ms(req.max_backoff_ms.unwrap_or(old.settings.max_backoff_ms));
         settings.check(cx)?;
+        warnings.extend(versions::stranded_runs(cx, &triggers_of(&change.entity).name, change).await?);
         sets.push(SetTriggersRequest {
             name: triggers_of(&change.entity).name,
             schedule: schedule.clone(),
@@ -66,7 +68,7 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
         let class = inner::call(cx, change.source(source.clone())).await?;
         workflows.push(shown(class, inner::call(cx, set).await?));
     }
-    Ok(DeployResponse { workflows })
+    Ok(DeployResponse { workflows, warnings })
 }
 
 /// Returns the end of the topic, or the position of the workflow that `group` names if that has not joined its group yet.
@@ -88,8 +90,13 @@ pub async fn rollback(cx: Cx, RollbackRequest { name, version, context }: Rollba
     let load = actor::LoadRequest::default().entity(entity.clone());
     let current = call_actor(cx, &name, load.clone()).await?;
     let in_use = current.class.version;
+    let mut pinned = versions::pinned(cx, &name).await?;
+    let reply = |version: i32| {
+        pinned.retain(|other| other.version != version);
+        RollbackResponse { version, left_behind: pinned }
+    };
     if is_retry(&current.request_id, &context) {
-        return Ok(RollbackResponse { version: in_use });
+        return Ok(reply(in_use));
     }
     let described = call_actor(cx, &name, runs::DescribeWorkflowRequest::default().entity(entity.clone())).await?;
     let kept: Vec<i32> = described.versions.iter().map(|one| one.version).collect();
@@ -101,7 +108,7 @@ pub async fn rollback(cx: Cx, RollbackRequest { name, version, context }: Rollba
     let target = call_actor(cx, &name, load.version(version)).await?;
     target.settings.authorize(cx, &context, has_topic.then_some(TOPIC_SCOPE).as_slice())?;
     let switch = actor::SwitchRequest::default().entity(entity).version(version).revision(current.revision);
-    call_actor(cx, &name, switch.request_id(context.request_id)).await.map(|_| RollbackResponse { version })
+    call_actor(cx, &name, switch.request_id(context.request_id)).await.map(|_| reply(version))
 }
 
 pub async fn list(cx: Cx, req: WorkflowsRequest) -> Result<WorkflowsResponse> {
@@ -114,10 +121,8 @@ pub async fn list(cx: Cx, req: WorkflowsRequest) -> Result<WorkflowsResponse> {
 
 pub async fn describe(cx: Cx, DescribeRequest { name }: DescribeRequest) -> Result<DescribeResponse> {
     let found = call_actor(&cx, &name, runs::DescribeWorkflowRequest::default().entity(workflow_entity(&name))).await?;
-    let pins = runs::ReadPinsRequest::default().entity(workflow_entity(&name));
+    let pinned = versions::pinned(&cx, &name).await?;
     let workflow = shown(found.class, inner::call(&cx, ReadTriggersRequest { name }).await?);
-    // Gate: lists of pinned runs.
-    let pinned = if cx.is_active(sdk::Format::V7) { inner::call(&cx, pins).await?.versions } else { vec![] };
     Ok(DescribeResponse { workflow, source: found.source, env_vars: found.env_vars, pinned })
 }
 

@@ -22,7 +22,7 @@ pub fn add(service: Service) -> Service {
         .example(
             "Deploy a workflow that may call no service",
             DeployRequest::default().source(REVIEW.into()).scopes(vec!["none".into()]),
-            DeployResponse { workflows: vec![workflow.clone()] },
+            DeployResponse::default().workflows(vec![workflow.clone()]),
         )
         .example("Start a run", start(first()), StartResponse { id: first(), started: true, status: running() })
         .example(
@@ -55,6 +55,12 @@ pub fn add(service: Service) -> Service {
             RetryAllRequest::default().name(name()).version(1),
             RetryAllResponse::default().runs(vec![RetriedRun::default().id(first()).status("failed".into())]),
         )
+        .example(
+            "Make sure that a run is on the version in use",
+            UpgradeRequest::default().name(name()).id(first()),
+            UpgradeResponse::default()
+                .runs(vec![UpgradedRun::default().id(first()).status("failed".into()).version(1)]),
+        )
         .example("Delete a finished run", DeleteRequest::default().name(name()).id(first()), DeleteResponse {})
         .example("Start another run", start(second()), StartResponse { id: second(), started: true, status: running() })
         .example(
@@ -81,7 +87,7 @@ pub fn add(service: Service) -> Service {
         .example(
             "Go back to version 1",
             RollbackRequest::default().name(name()).version(1),
-            RollbackResponse { version: 1 },
+            RollbackResponse::default().version(1),
         )
         .example("Delete a workflow", DeleteWorkflowRequest { name: name() }, DeleteResponse {})
 }

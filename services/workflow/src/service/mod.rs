@@ -5,6 +5,7 @@ pub mod examples;
 mod runs;
 mod subscription;
 mod triggers;
+mod versions;
 
 use crate::api::*;
 use sdk::prelude::*;
@@ -36,6 +37,7 @@ pub fn service() -> Service {
         .handler(definitions::rollback)
         .handler(runs::retry_all)
         .handler(definitions::backlog)
+        .handler(versions::upgrade)
         .query(triggers::read)
         .command(triggers::set)
         .command(triggers::tick)
@@ -61,6 +63,7 @@ pub fn service() -> Service {
         .refuses::<CancelV2Request>(&[RUN_NOT_FOUND, RUN_FINISHED])
         .refuses::<RollbackRequest>(&[WORKFLOW_NOT_FOUND, VERSION_NOT_FOUND, BUSY])
         .refuses::<RetryAllRequest>(&[WORKFLOW_NOT_FOUND])
+        .refuses::<UpgradeRequest>(&[WORKFLOW_NOT_FOUND, RUN_NOT_FOUND, RUN_FINISHED])
         .refuses::<RetryRequest>(&[RUN_NOT_FOUND, RUN_NOT_FAILED, UNSAFE_RETRY])
         .refuses::<DeleteRequest>(&[RUN_NOT_FINISHED])
         .refuses::<DescribeRequest>(&[WORKFLOW_NOT_FOUND])

@@ -62,7 +62,7 @@ impl World {
         json!({"result": step.get("result").unwrap_or(&step["name"])})
     }
 
-    async fn answer(&self, code: &str, request: Value, host: &dyn Host) -> Value {
+    async fn answer(&self, code: &str, request: &Value, host: &dyn Host, asked: &mut Vec<Value>) -> Value {
         if request.is_null() {
             let names = if code == REVIEW {
                 vec!["review"]
@@ -95,6 +95,7 @@ impl World {
                 if let Some(input) = step.get("restart") {
                     return json!({"open": open, "end": {"result": input, "is_restart": true}, "is_missed": true});
                 }
+                asked.push(step["name"].clone());
                 if step["name"] == request["step"]["name"] {
                     return self.step(&step, host).await;
                 }
@@ -130,8 +131,16 @@ impl Engine for World {
             }
             let Ok(code) = host.code().await else { return Failure::Unavailable("no code".into()).into() };
             let code = String::from_utf8(code).unwrap();
-            let request = serde_json::from_slice(&invocation.request.unwrap().body.0).unwrap_or_default();
-            responded(&self.answer(&code, request, host).await.to_string())
+            let request: Value = serde_json::from_slice(&invocation.request.unwrap().body.0).unwrap_or_default();
+            let mut asked = vec![];
+            let mut reply = self.answer(&code, &request, host, &mut asked).await;
+            if reply.is_object() {
+                let rows = ["history", "unfinished"].into_iter().filter_map(|list| request[list].as_array()).flatten();
+                let unasked: Vec<_> =
+                    rows.filter(|row| !asked.contains(&row["name"])).map(|row| &row["position"]).collect();
+                reply["differences"] = json!({ "unasked": unasked });
+            }
+            responded(&reply.to_string())
         })
     }
 }

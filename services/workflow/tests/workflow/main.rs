@@ -9,6 +9,7 @@ mod runs;
 mod slow;
 mod steps;
 mod triggers;
+mod upgrades;
 mod versions;
 
 use engine::World;

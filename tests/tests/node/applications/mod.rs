@@ -90,6 +90,12 @@ fn the_edition_applies_to_code_pages_and_databases() -> Result<()> {
 }
 
 #[test]
+fn runs_keep_their_decisions_under_every_kind_of_edit() -> Result<()> {
+    // The first seed injects no faults, which would repeat the requests that the tests count.
+    tests::applications::check_passes(&tests::applications::path("tests/edits"), 1)
+}
+
+#[test]
 fn workflows_act_like_ordinary_promises_in_a_sample_of_orders() -> Result<()> {
     tests::applications::check_model_of_workflows(&[])
 }

@@ -6,10 +6,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
 const read = (name) => readFileSync(new URL(`../../../../wasm/prelude/${name}.js`, import.meta.url), "utf8");
-const modules = ["changes", "failures", "history", "races", "replay", "workflow"].map(read).join("\n");
+const modules = ["changes", "exact-history", "failures", "flow-options", "history", "races", "replay", "workflow"].map(read).join("\n");
 const imports = {
   host: (operation, _, data) => (operation === "map_trace" ? data : undefined),
   replaceHost() {},
+  rules: () => ({}),
+  useEditionOfRun() {},
   unhandled: new Map(),
   describe: String,
   toJson: (value) => JSON.stringify(value ?? null),
@@ -87,7 +89,7 @@ class Run {
    */
   comparable({ open = [], ...reply }) {
     const sleeps = open.filter(({ kind, name }) => kind === "sleep" && this.rows.some((row) => row.name === name));
-    return { ...reply, warnings: [], open: open.filter((entry) => !sleeps.includes(entry)), sleeps: new Set(sleeps) };
+    return { ...reply, differences: reply.differences?.unasked.toSorted(), warnings: [], open: open.filter((entry) => !sleeps.includes(entry)), sleeps: new Set(sleeps) };
   }
 
   unfinished() {

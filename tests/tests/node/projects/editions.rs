@@ -133,7 +133,7 @@ async fn a_conversion_lists_pinned_runs_and_admits_only_code_that_knows_it() -> 
     project.write("migrations/1-cents.js", CENTS)?;
     project.write_shop(2027, &format!("dropped = ['fax']\n{}", workflow.replace(", 'wallet'", "")))?;
     let reasons = ["version 1 (first)", "converts shop/items", "drops fax", "retires the name cost", "scope wallet"];
-    assert_has(&project.refused("push")?, &reasons);
+    assert_has(&project.refused("push")?, &[&reasons[..], &["`commons workflow upgrade wait`"]].concat());
 
     project.write_shop(2027, workflow)?;
     for (command, release, oldest) in [

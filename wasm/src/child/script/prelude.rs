@@ -29,6 +29,7 @@ const MODULES: &[(&str, &str)] = modules![
     "encoding.js",
     "endpoints.js",
     "events.js",
+    "exact-history.js",
     "express.js",
     "failures.js",
     "fetch.js",

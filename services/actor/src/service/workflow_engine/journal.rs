@@ -1,6 +1,7 @@
 //! The journal of a workflow run, which records what the run has done so far. It is stored as JSON in the actor's state
 //! and rows, so no serde name may change.
 
+use super::code_changes::CodeChanges;
 use crate::api::runs::*;
 use crate::api::{DeliverRequest, Entry};
 use sdk::prelude::*;
@@ -122,6 +123,8 @@ pub struct State {
     /// The edition of the version with which the run started or restarted, or 0 for the default.
     #[serde(skip_serializing_if = "is_default")]
     pub edition: i32,
+    #[serde(skip_serializing_if = "is_default")]
+    pub changes: CodeChanges,
 }
 
 /// How far a cancellation with `undo` has come. It is written from format 6 on.

@@ -3,6 +3,7 @@
 use super::backoff::backoff;
 use super::journal::*;
 use super::not_found;
+use super::versions::Move;
 use crate::api::runs::*;
 use crate::api::{METHOD_NOT_FOUND, Message};
 use sdk::prelude::*;
@@ -52,13 +53,14 @@ pub struct Report {
     pub is_repeated: bool,
 }
 
-/// What all messages of a turn share.
+/// What a turn knows when it handles a message.
 pub struct TurnContext<'a> {
     pub entity: &'a str,
     /// The revision of the class, which is empty if it is not deployed.
     pub code: &'a str,
-    /// The version in use, and its edition.
-    pub version: i32,
+    /// The change of version that the message asks for.
+    pub planned: Option<&'a Move<'a>>,
+    /// The edition of the version in use.
     pub edition: i32,
     pub now: Time,
     pub is_format_6: bool,
@@ -82,7 +84,7 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
     // The clock may be behind the timer's due time or the run's last update, and time must not go backwards.
     let now = context.now.max(journal.state.updated).max(args.due);
     match method {
-        START => return Ok(false),
+        START | ADOPT_PIN => return Ok(false),
         PROTECTED => {
             journal.record_protection(decode(args.value)?, args.due);
             return Ok(false);
@@ -100,7 +102,18 @@ pub fn handle(run: &mut Option<Journal>, message: &Message, context: &TurnContex
             journal.state.updated = now;
             journal.cancel();
         }
-        "retry" | "upgrade" => journal.retry(args.force, method == "upgrade", &args.remedies, context)?,
+        "retry" | "upgrade" => journal.retry(args.force, &args.remedies, context)?,
+        MOVE | CHECK_MOVE => {
+            if journal.state.status != Status::Failed {
+                journal.check_running()?;
+            }
+            let Some(planned) = context.planned else { return Ok(false) };
+            planned.admit(args.force)?;
+            if method == CHECK_MOVE {
+                return Ok(false);
+            }
+            journal.upgrade(planned);
+        }
         "delete" if journal.is_running() || journal.in_flight() > 0 => {
             return Err(RUN_NOT_FINISHED.because("the run or one of its steps is still running"));
         }

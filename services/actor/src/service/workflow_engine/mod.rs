@@ -18,11 +18,14 @@ mod child_messages;
 mod children;
 mod cleanup;
 mod closed_tables;
+mod code_changes;
 pub(super) mod concurrency;
+mod differences;
 mod ending;
 pub mod journal;
 mod lost_waits;
 pub mod messages;
+mod moves;
 pub(super) mod protection;
 mod rehearsal;
 mod replay;
@@ -67,8 +70,14 @@ pub fn show(view: &View, _: ShowRunRequest) -> Result<StatusResponse> {
 }
 
 pub fn list() -> Listing<RunsRequest, Run> {
-    let item =
-        |_: &str, run: Run, req: &RunsRequest| (req.status.is_empty() || run.status == req.status).then_some(run);
+    let item = |_: &str, run: Run, req: &RunsRequest| {
+        let is_wanted = match req.status.as_str() {
+            "" => true,
+            UNFINISHED => ["running", "failed"].contains(&run.status.as_str()),
+            status => run.status == status,
+        };
+        is_wanted.then_some(run)
+    };
     Listing::of(&RUN, item).by(&BY_START).prefix(|req| &req.prefix).backwards()
 }
 

@@ -4,14 +4,18 @@
 //! The user's script can tamper with the prelude's reply, so every limit is checked here too.
 
 use super::children::{self, WantedChild};
+use super::code_changes::Differences;
 use super::ending::End;
 use super::journal::*;
 use super::name_and_id;
 use crate::api::runs::*;
+use crate::api::{BAD_ENV, Loaded};
 use crate::service::rows::{NESTING_MAX, is_too_deep};
+use crate::service::script;
 use sdk::prelude::*;
 use serde_json::{Value, json};
 use service_support_guest::code::digest;
+use service_support_guest::engine::{Failure, Report};
 use std::time::Duration;
 
 /// The maximum length of a step's name, including the number that is appended to distinguish repeated sleeps and waits.
@@ -20,6 +24,9 @@ const NAME_BYTES_MAX: usize = 136;
 const ANY_OF_MAX: usize = 16;
 const WAIT_MAX: Duration = Duration::from_secs(3650 * 86_400);
 const KEEP_SECONDS_MAX: u32 = 365 * 86_400;
+/// A run fails when this many replays in a row have crashed or timed out. The first failures are tolerated, because a
+/// busy node can cause them.
+const CRASHES_MAX: u32 = 3;
 
 /// The result of a replay: the steps that the workflow function waits for, and how it ended, if it did.
 #[derive(Debug, Default, Deserialize)]
@@ -44,6 +51,8 @@ pub struct Replayed {
     checkpoint: String,
     /// Whether nothing was replayed, because the engine does not have the request's checkpoint.
     pub lacks_checkpoint: bool,
+    /// It is absent if the function could not be replayed.
+    pub differences: Option<Differences>,
 }
 
 /// A step, a sleep or a wait that the workflow function has requested.
@@ -101,9 +110,47 @@ impl Replayed {
         self.end.as_ref().is_some_and(|end| end.is_restart)
     }
 
+    /// Returns the first line of the error with which the function has ended, if any.
+    pub fn error(&self) -> Option<&str> {
+        self.end.as_ref()?.error.as_ref().map(|error| error.lines().next().unwrap_or_default())
+    }
+
     pub fn failed(why: impl Into<String>) -> Replayed {
         Replayed { end: Some(End { error: Some(why.into()), ..End::default() }), ..Replayed::default() }
     }
+}
+
+/// Replays the workflow function once. Returns `None` if the replay crashed or timed out and should be retried. An
+/// error means that the replay could not be started.
+pub async fn run(
+    cx: &Cx,
+    loaded: Option<&Loaded>,
+    entity: &str,
+    journal: &mut Journal,
+    logs: &mut Vec<(String, String)>,
+) -> Result<Option<Replayed>> {
+    let Some(loaded) = loaded else {
+        return Ok(Some(Replayed::failed(format!("the workflow {} is not deployed", name_and_id(entity).0))));
+    };
+    let result = match script::run_confined(cx, loaded, journal.request(entity, Value::Null), None).await {
+        Ok(Report { result, logs: lines }) => {
+            logs.extend(lines);
+            result
+        }
+        Err(error) if error.is(&BAD_ENV) => Err(Failure::Invalid(error.detail)),
+        Err(error) => return Err(error),
+    };
+    let crashes = std::mem::take(&mut journal.state.crashes) + 1;
+    Ok(Some(match result {
+        Ok(response) => script::parse(&response).unwrap_or_else(Replayed::failed),
+        Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
+        Err(Failure::Crashed(_) | Failure::Time(_)) if crashes < CRASHES_MAX => {
+            journal.state.crashes = crashes;
+            return Ok(None);
+        }
+        Err(Failure::Threw(why)) => Replayed::failed(why),
+        Err(failure) => Replayed::failed(failure.to_string()),
+    }))
 }
 
 /// Fails unless a step's or a run's result can be stored.

@@ -7,16 +7,18 @@ use sdk::prelude::*;
 
 impl Journal {
     /// Continues a failed run. The failed steps that ended the run are run again, and such children are retried.
-    pub fn retry(&mut self, force: bool, upgrade: bool, remedies: &Remedies, context: &TurnContext) -> Result<()> {
+    pub fn retry(&mut self, force: bool, remedies: &Remedies, context: &TurnContext) -> Result<()> {
         if self.state.status != Status::Failed {
             return Err(RUN_NOT_FAILED.because(format!("the run has the status {}", word(self.state.status))));
         }
-        // A run does not stay on a version that has been rolled back.
-        let pin = self.state.pin.filter(|pin| !upgrade && pin.version <= context.version);
-        let is_unchanged =
-            context.code == self.state.code && self.state.pin.is_none_or(|old| old.version == context.version);
-        self.reopen(force, remedies, pin.is_some() || is_unchanged, context.now.max(self.state.updated))?;
-        self.state.pin = pin;
+        context.planned.map_or(Ok(()), |planned| planned.admit(force))?;
+        let State { pin, code, updated, .. } = &self.state;
+        let has_run_its_pin = pin.is_some() && !code.is_empty() && !context.code.is_empty();
+        let is_same_code = context.planned.is_none() && (has_run_its_pin || code == context.code);
+        self.reopen(force, remedies, is_same_code, context.now.max(*updated))?;
+        if let Some(planned) = context.planned {
+            self.upgrade(planned);
+        }
         Ok(())
     }
 

@@ -20,7 +20,7 @@ impl Journal {
     pub fn show(self, entity: &str) -> StatusResponse {
         let (Run { name, id, status, error, created, updated, expires, version, parent, .. }, is_running) =
             (self.summary(entity), self.is_running());
-        let warnings = self.warnings();
+        let warnings = [self.warnings(), self.warnings_of_changes()].concat();
         let is_undo_stored = self.state.status == Status::Failed && self.state.undo == Undo::Requested;
         let mut steps: Vec<StoredStep> = self.steps.into_values().collect();
         steps.sort_by_key(|step| step.position);

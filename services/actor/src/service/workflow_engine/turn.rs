@@ -3,24 +3,21 @@
 
 use super::journal::{Journal, Status, StoredStep, Undo, word};
 use super::messages::{self, ALARM, Args, TurnContext};
+use super::moves::Mover;
 use super::rehearsal::{self, Rehearsal};
-use super::replay::Replayed;
-use super::{cache, child_messages, children, name_and_id, versions};
+use super::replay::{self, Replayed};
+use super::{cache, child_messages, children, code_changes, versions};
 use crate::api::runs::*;
 use crate::api::*;
 use crate::service::load;
-use crate::service::script::{self, Output, Ran};
+use crate::service::script::{Output, Ran};
 use sdk::Format;
 use sdk::prelude::*;
-use serde_json::{Value, json};
-use service_support_guest::engine::{Failure, Report};
+use serde_json::json;
 use std::time::Duration;
 
 /// The most replays in one turn. Each signal that arrived before the workflow called `waitFor` needs another replay.
 const REPLAYS_MAX: usize = 16;
-/// A run fails when this many replays in a row have crashed or timed out. The first failures are tolerated, because a
-/// busy node can cause them.
-const CRASHES_MAX: u32 = 3;
 const AFTER_CRASH: Duration = Duration::from_secs(1);
 
 /// What the replays of a turn produce, beside their changes to the journal.
@@ -37,13 +34,22 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
     let entity = &actor_id(&turn.class, &turn.key);
     let (mut old, mut run) = cache::take(cx, entity, &turn.state).await?;
     let code = loaded.map_or("", |loaded| &loaded.revision);
-    let version = loaded.map_or(0, |loaded| loaded.class.version);
     let edition = loaded.map_or(0, |loaded| loaded.settings.edition);
     // Gate: a second undo.
     let can_undo_again = cx.is_active(Format::V7);
-    let context =
-        &TurnContext { can_undo_again, entity, code, version, edition, now, is_format_6: cx.is_active(Format::V6) };
+    let context = TurnContext {
+        can_undo_again,
+        entity,
+        code,
+        planned: None,
+        edition,
+        now,
+        is_format_6: cx.is_active(Format::V6),
+    };
     let (mut handled, mut outbox, pin) = (vec![], vec![], versions::needed(&old.state));
+    if let (Some(journal), Some(in_use)) = (&mut run, loaded) {
+        journal.state.pin = versions::pin_of(&journal.state, in_use);
+    }
     for message in &turn.messages {
         // An earlier message of this turn may have made a wait lose its race, which only a replay can tell.
         let is_undecided = |journal: &Journal| {
@@ -52,6 +58,11 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
         if message.method == "signal" && run.as_ref().is_some_and(is_undecided) {
             break;
         }
+        let planned = match (&run, loaded) {
+            (Some(journal), Some(in_use)) => Mover { cx, entity, in_use }.plan(journal, &message.method).await?,
+            _ => None,
+        };
+        let context = &TurnContext { planned: planned.as_ref(), ..context };
         let existed = run.is_some();
         handled.push((message.id.clone(), handle(&mut run, message, context, &mut outbox)));
         // The run was deleted. A new run with the same id must wait for the next turn, so that the two runs' rows never
@@ -60,8 +71,10 @@ pub async fn run(cx: &Cx, loaded: Option<&Loaded>, turn: &Turn, now: Time) -> Re
             break;
         }
     }
-    // The turn's row writes and its timer are attached to the outcome of the last message that was not refused.
-    let last = handled.iter().rposition(|(_, started)| started.is_ok());
+    // The turn's row writes and its timer are attached to the outcome of the last message that woke the run.
+    let wakes = |message: &Message| ![ADOPT_PIN, CHECK_MOVE].contains(&message.method.as_str());
+    let last =
+        handled.iter().zip(&turn.messages).rposition(|((_, started), message)| started.is_ok() && wakes(message));
     let mut progress = Progress::default();
     if let Some(journal) = run.as_mut().filter(|journal| journal.is_running() && last.is_some()) {
         progress = advance(cx, loaded, entity, journal).await?;
@@ -134,7 +147,20 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         journal.state.checkpoint.clear();
     }
     journal.state.code = code;
-    let chosen = versions::choose(cx, loaded, journal).await?;
+    let mut chosen = None;
+    if let Some(in_use) = loaded {
+        let mover = Mover { cx, entity, in_use };
+        match mover.choose(journal).await? {
+            Ok(version) => chosen = Some(version),
+            Err(why) => {
+                progress.logs.push(("error".into(), why.clone()));
+                // A retry must check the version in use again.
+                journal.state.code.clear();
+                journal.advance(Replayed::failed(why), entity, &mut progress.attempts);
+                return Ok(progress);
+            }
+        }
+    }
     let loaded = chosen.as_ref();
     if journal.state.undo == Undo::Requested {
         let is_declared = journal.state.rules().cancellation_persists;
@@ -143,7 +169,7 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
     }
     for _ in 0..REPLAYS_MAX {
         let logged = progress.logs.len();
-        let Some(mut replayed) = replay(cx, loaded, entity, journal, &mut progress.logs).await? else {
+        let Some(mut replayed) = replay::run(cx, loaded, entity, journal, &mut progress.logs).await? else {
             return Ok(Progress { again: Some(journal.state.updated.plus(AFTER_CRASH)), ..progress });
         };
         if replayed.lacks_checkpoint && !std::mem::take(&mut journal.state.checkpoint).is_empty() {
@@ -156,7 +182,7 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         if !replayed.is_paused
             && let Some(mut signalled) = journal.with_overdue_signals(&replayed)
         {
-            let other = replay(cx, loaded, entity, &mut signalled, &mut vec![]).await?;
+            let other = replay::run(cx, loaded, entity, &mut signalled, &mut vec![]).await?;
             if other.is_none_or(|other| !other.acts_like(&replayed)) {
                 *journal = signalled;
                 progress.logs.truncate(logged);
@@ -176,6 +202,9 @@ async fn advance(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &mut J
         }
         let (finished, is_paused, unawaited) =
             (journal.state.finished, replayed.is_paused, std::mem::take(&mut replayed.unawaited));
+        if code_changes::are_recorded(cx) {
+            progress.logs.extend(journal.record_differences(&replayed).map(|text| ("warn".into(), text)));
+        }
         let mut warnings = std::mem::take(&mut replayed.warnings);
         journal.close_replaced_waits(&replayed);
         let needs_turn = if journal.state.is_cleaning_up() {
@@ -218,44 +247,11 @@ async fn find_cleanup(cx: &Cx, loaded: Option<&Loaded>, entity: &str, journal: &
     for rehearsal in [&mut undisturbed, &mut thrown] {
         loop {
             rehearsal.journal.state.checkpoint.clear();
-            let replayed = replay(cx, loaded, entity, &mut rehearsal.journal, &mut vec![]).await?;
+            let replayed = replay::run(cx, loaded, entity, &mut rehearsal.journal, &mut vec![]).await?;
             if replayed.is_some_and(|replayed| !rehearsal.advance(replayed, entity)) {
                 break;
             }
         }
     }
     Ok(rehearsal::cleanup(journal, undisturbed, thrown))
-}
-
-/// Replays the workflow function once. Returns `None` if the replay crashed or timed out and should be retried. An
-/// error means that the replay could not be started.
-async fn replay(
-    cx: &Cx,
-    loaded: Option<&Loaded>,
-    entity: &str,
-    journal: &mut Journal,
-    logs: &mut Vec<(String, String)>,
-) -> Result<Option<Replayed>> {
-    let Some(loaded) = loaded else {
-        return Ok(Some(Replayed::failed(format!("the workflow {} is not deployed", name_and_id(entity).0))));
-    };
-    let result = match script::run_confined(cx, loaded, journal.request(entity, Value::Null), None).await {
-        Ok(Report { result, logs: lines }) => {
-            logs.extend(lines);
-            result
-        }
-        Err(error) if error.is(&BAD_ENV) => Err(Failure::Invalid(error.detail)),
-        Err(error) => return Err(error),
-    };
-    let crashes = std::mem::take(&mut journal.state.crashes) + 1;
-    Ok(Some(match result {
-        Ok(response) => script::parse(&response).unwrap_or_else(Replayed::failed),
-        Err(failure @ (Failure::Busy(_) | Failure::Compiling | Failure::Unavailable(_))) => return Err(failure.into()),
-        Err(Failure::Crashed(_) | Failure::Time(_)) if crashes < CRASHES_MAX => {
-            journal.state.crashes = crashes;
-            return Ok(None);
-        }
-        Err(Failure::Threw(why)) => Replayed::failed(why),
-        Err(failure) => Replayed::failed(failure.to_string()),
-    }))
 }
