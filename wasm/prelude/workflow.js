@@ -285,6 +285,7 @@ class Replay {
     }
     const policy = { once: Boolean(once), retries, backoff_seconds: secondsOf(backoff, `${what}: backoff`) };
     Object.assign(policy, { timeout_seconds: timeoutOf(timeout, what), large: Boolean(large) });
+    Object.assign(policy, { outlasts_outages: rules().outlastsOutages && !once && Reflect.get(options, "retries") === undefined });
     this.#steps.set(name, { work, once: policy.once, large: Boolean(large) });
     this.#latest.push(name);
     return this.#ask("step", name, { policy, is_protected: cancellable === false });

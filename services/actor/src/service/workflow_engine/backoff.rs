@@ -56,6 +56,15 @@ impl StoredStep {
 }
 
 impl Journal {
+    /// Lets new code try the failing steps at once, unless their authors have chosen their retries.
+    pub fn end_default_backoffs(&mut self) {
+        for step in self.steps.values_mut() {
+            if step.status == StepStatus::Retrying && step.policy.outlasts_outages {
+                (step.status, step.due) = (StepStatus::Pending, None);
+            }
+        }
+    }
+
     /// Describes the first step of a running run that keeps failing, or returns an empty text.
     pub fn failing(&self) -> String {
         let failing = self.steps.values().filter(|step| self.is_running() && step.keeps_failing());

@@ -37,6 +37,7 @@ impl Journal {
     /// Puts a running or failed run on the version in use, without retrying it.
     pub fn upgrade(&mut self, planned: &Move) {
         self.move_to(planned);
+        self.end_default_backoffs();
         // A later retry must know that this code has not seen the failure.
         self.state.code.clear();
     }
