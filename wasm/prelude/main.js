@@ -109,6 +109,15 @@ function fail(error) {
 }
 
 /**
+ * Fails the invocation now or, if a trigger must learn the kind of the error, in the next `step`.
+ * @param {unknown} error @param {boolean} hasSucceeded Whether the handler has done its work.
+ */
+function reject(error, hasSucceeded) {
+  rejection = visitor ? undefined : rejectionOfEvent(error, hasSucceeded, requestHeaders);
+  if (!rejection) fail(error);
+}
+
+/**
  * Keeps the invocation open until a promise has settled.
  * @param {unknown} promise
  */
@@ -183,8 +192,7 @@ async function invoke(entrypoint, flags, body) {
   } catch (error) {
     // The callbacks that are already due may begin writes, so they run first.
     await undefined;
-    rejection = visitor ? undefined : rejectionOfEvent(error, requestHeaders);
-    if (!rejection) fail(error);
+    reject(error, false);
   } finally {
     isHandling = false;
   }
@@ -235,6 +243,7 @@ export function rejected(promise, ...reason) {
   else unhandled.delete(promise);
 }
 
+/** @returns {void} */
 export function step() {
   if (rejection) return new Delivery().begin(rejection, null, fail, abortUnlessDone).respond();
   if (resumeReplay() || endIdleWait()) return;
@@ -277,7 +286,10 @@ function finish(finished) {
   // A visitor who leaves interrupts correct code too.
   if ((unhandled.size || hasTimers()) && isCall && !finished.hasLeft && rules().refusesLosses) {
     const lost = findLostWork();
-    if (lost) return fail(lost);
+    if (lost) {
+      reject(lost, (response?.status ?? 200) < 400);
+      return step();
+    }
   } else if (unhandled.size) unhandled.forEach(reportRejection);
   if (reportsTimers) reportTimers("the call", "await them, or clear them");
   finished.respond();

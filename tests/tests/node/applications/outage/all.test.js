@@ -49,9 +49,10 @@ export async function refusalsAndChosenRetriesEndSoon(t) {
   await start(t, "tea", { options: { retries: 2 } });
   await publish(t, "", "gold", 1000);
   await publish(t, "", "gift", -1);
+  await publish(t, "", "clock");
   await t.advance("2m");
   t.equal([(await status(t, "gold")).steps[0].attempts, (await status(t, "tea")).steps[0].attempts], [6, 3]);
-  t.equal((await letters(t)).map((letter) => letter.attempts), [5, 1]);
+  t.equal((await letters(t)).map((letter) => letter.attempts), [5, 1, 1]);
   for (const text of ["gold of order failed", "tea of order failed", "is a dead letter"]) t.expectFailure(text);
 }
 
