@@ -81,7 +81,7 @@ withPage(async (page, refusals) => {
 
   await post("Deploy", { source: "export const checkout = workflow(async () => {}, { pinned: true })" });
   await press("Upgrade");
-  await confirm("Upgrade");
+  await press("Upgrade", page.getByRole("dialog"));
   await see('does not reach the step "charge"');
   await confirm("Done");
   await press("Cancel and undo");
