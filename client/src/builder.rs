@@ -7,8 +7,6 @@ use std::time::Duration;
 
 /// The address that a node listens on by default.
 pub const NODE_DEFAULT: &str = "127.0.0.1:7070";
-/// The default time limit of a call.
-pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 
 /// Configures and connects a [`Client`]. Create one with [`Client::builder`].
 #[derive(Clone, Debug, Default)]
@@ -52,7 +50,7 @@ impl Builder {
     }
 
     /// Sets the time limit of each call, including its retries. The default is 10 s, and longer values than 60 s are
-    /// reduced to 60 s. [`Client::with_deadline`] overrides it for individual calls.
+    /// reduced to 60 s, except for functions. [`Client::with_deadline`] overrides it for individual calls.
     pub fn deadline(mut self, deadline: Duration) -> Builder {
         self.deadline = Some(deadline);
         self
@@ -94,6 +92,6 @@ impl Builder {
         let tls = ca.map(|pem| Tls::new(&pem)).transpose()?;
         let pool = Pool::new(nodes, tls, token, agent);
         pool.first().await?;
-        Ok(Client::new(pool, self.deadline.unwrap_or(DEADLINE_DEFAULT)))
+        Ok(Client::new(pool, self.deadline))
     }
 }

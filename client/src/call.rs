@@ -20,8 +20,12 @@ use wire::frame::{Frame, Kind, Trace};
 use wire::rpc::{self, Body, Call, RequestId};
 use wire::{Endpoint, Key, Outcome, Request, Source, codec};
 
-/// The longest deadline that a node honours.
+/// The longest deadline that a node honours, unless the call runs a function.
 const DEADLINE_MAX: Duration = Duration::from_secs(60);
+/// The longest deadline of a call that runs a function.
+const FUNCTION_DEADLINE_MAX: Duration = Duration::from_secs(16 * 60);
+/// The default time limit of a call.
+const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 /// This service stores no replies, so a call that may have run would be paid for again if it were retried.
 const PAID_SERVICE: &str = "ai";
 
@@ -29,7 +33,8 @@ const PAID_SERVICE: &str = "ai";
 #[derive(Clone)]
 pub struct Client {
     pub(crate) inner: Arc<Inner>,
-    deadline: Duration,
+    /// The time limit that the program has set.
+    deadline: Option<Duration>,
     request_id: Option<String>,
     /// The installation whose services the calls address, instead of the account's own.
     installation: Option<Arc<str>>,
@@ -83,13 +88,13 @@ enum IdSource {
 }
 
 impl Client {
-    pub(crate) fn new(pool: Pool, deadline: Duration) -> Client {
+    pub(crate) fn new(pool: Pool, deadline: Option<Duration>) -> Client {
         let (session, budget) = (Session::new(), Budget::new());
         let (pool, direct) = (Arc::new(pool), Arc::new(Direct::new()));
         let inner = Inner { pool, direct, session, budget, warnings: Warnings::default(), hashes: RwLock::default() };
         Client {
             inner: Arc::new(inner),
-            deadline: deadline.min(DEADLINE_MAX),
+            deadline,
             request_id: None,
             installation: None,
             stale_ok: false,
@@ -109,9 +114,10 @@ impl Client {
         Client { trace, ..self.clone() }
     }
 
-    /// Returns a client whose calls have this time limit, including retries. The limit is at most 60 s.
+    /// Returns a client whose calls have this time limit, including retries. The limit is at most 60 s, or 16 minutes
+    /// for a function or a package's endpoint, whose code it also ends.
     pub fn with_deadline(&self, deadline: Duration) -> Client {
-        Client { deadline: deadline.min(DEADLINE_MAX), ..self.clone() }
+        Client { deadline: Some(deadline), ..self.clone() }
     }
 
     /// Returns a client that allows stale reads. The node that receives a read may answer from its own replica, even if
@@ -243,11 +249,16 @@ impl Client {
 
     async fn run(&self, envelope: &Envelope, is_read: bool) -> Result<rpc::Reply, Error> {
         let started = Instant::now();
-        let deadline = started + self.deadline;
+        let time = self.time_for(envelope);
+        let deadline = started + time;
+        // A deadline of minutes is for running a function, not for waiting until the cluster accepts the call.
+        let mut retries_end = deadline.min(started + DEADLINE_MAX);
         // The id is chosen before the first attempt and used for all of them.
         let id_source = match &self.request_id {
             Some(id) => IdSource::Caller(id.clone()),
             None if is_read => IdSource::None,
+            // The ids of a session are kept for only ten minutes.
+            None if time > DEADLINE_MAX => IdSource::Caller(format!("{:032x}", rand::random::<u128>())),
             None => IdSource::Session(self.inner.session.ticket()),
         };
         self.inner.budget.earn();
@@ -266,6 +277,9 @@ impl Client {
                 return Err(error.after_unknown(maybe_ran));
             }
             maybe_ran |= error.outcome() == Outcome::Unknown && !is_read;
+            if error.outcome() == Outcome::Unknown {
+                retries_end = deadline.min(Instant::now() + DEADLINE_MAX);
+            }
             if maybe_ran && envelope.service == PAID_SERVICE {
                 return Err(error);
             }
@@ -279,7 +293,7 @@ impl Client {
             // The first retry after a lost connection is not charged to the retry budget. A node that dies loses all
             // its calls in flight, which may be more than the budget covers.
             let is_free = tries == 0 && matches!(error, Error::Lost { .. });
-            if at >= deadline || !(is_free || self.inner.budget.spend()) {
+            if at >= retries_end || !(is_free || self.inner.budget.spend()) {
                 return Err(error.after_unknown(maybe_ran));
             }
             sleep_until(at).await;
@@ -288,19 +302,23 @@ impl Client {
     }
 
     async fn attempt(&self, envelope: &Envelope, id_source: &IdSource, deadline: Instant) -> Attempt {
-        let link = match self.inner.route(envelope.target.as_ref(), deadline).await {
+        let link = match self.inner.route(envelope.target.as_ref(), deadline.min(self.deadline())).await {
             Ok(link) => link,
             Err(error) => return Attempt::Final(error),
         };
         let as_json = envelope.request.type_id().is_some_and(|kind| link.takes_json(kind));
-        let frame = match envelope.frame(id_source.id(), deadline, as_json) {
+        let mut frame = match envelope.frame(id_source.id(), deadline, as_json) {
             Ok(frame) => Frame { trace: self.trace, ..frame },
             Err(error) => return Attempt::Final(error),
         };
+        // The default limit ends only the wait for a function.
+        if self.deadline.is_none() && envelope.runs_function() {
+            frame.time_left_ms = 0;
+        }
         let is_read = matches!(id_source, IdSource::None);
         let Ok(result) = timeout_at(deadline, link.call(frame)).await else {
             let outcome = if is_read { Outcome::NotRun } else { Outcome::Unknown };
-            return Attempt::Final(Error::TimedOut { after: self.deadline, outcome });
+            return Attempt::Final(Error::TimedOut { after: self.time_for(envelope), outcome });
         };
         match result {
             CallResult::Reply(reply) => Attempt::Answered(reply),
@@ -328,7 +346,12 @@ impl Client {
     }
 
     pub(crate) fn deadline(&self) -> Instant {
-        Instant::now() + self.deadline
+        Instant::now() + self.deadline.unwrap_or(DEADLINE_DEFAULT).min(DEADLINE_MAX)
+    }
+
+    fn time_for(&self, envelope: &Envelope) -> Duration {
+        let max = if envelope.runs_function() { FUNCTION_DEADLINE_MAX } else { DEADLINE_MAX };
+        self.deadline.unwrap_or(DEADLINE_DEFAULT).min(max)
     }
 
     pub(crate) fn caller_id(&self) -> RequestId {
@@ -378,6 +401,13 @@ impl Payload {
 }
 
 impl Envelope {
+    /// Returns whether this is `function.Call` or an endpoint that a package declares.
+    fn runs_function(&self) -> bool {
+        let service = self.service.rsplit('.').next().unwrap_or_default();
+        wire::installation::is_name(service)
+            || service.eq_ignore_ascii_case("function") && self.endpoint.eq_ignore_ascii_case("Call")
+    }
+
     pub fn frame(&self, request_id: RequestId, deadline: Instant, as_json: bool) -> Result<Frame, Error> {
         let unsendable = |why: String| Error::Unsendable(format!("the request does not encode: {why}"));
         let body = match &self.request {

@@ -3,7 +3,10 @@ export interface Options {
   url?: string | string[];
   /** Not needed on the machine of a node in dev mode. */
   token?: string | undefined;
-  /** How long a call may take, all of its tries together; for a stream, until it is live. Default: 30,000. */
+  /**
+   * How long a call may take, all of its tries together; for a stream, until it is live. It also ends a called function.
+   * Default: 30,000, after which a function goes on to its own `timeout`.
+   */
   timeoutMs?: number;
   /** Used instead of the global `fetch`, for streams too unless `WebSocket` is given. */
   fetch?: typeof fetch;

@@ -2,6 +2,12 @@
 
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 2000;
+const DEFAULT_TIMEOUT_MS = 30_000;
+/** The longest deadline of a call that runs a function. */
+const FUNCTION_TIMEOUT_MS = 960_000;
+/** The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen. */
+const RUNS_FUNCTION = /^\/v1\/(([\w-]+\.)?function\/Call$|\w*-[\w-]*\/)/;
+const STILL_RUNNING_HINT = "The function may still be running. Set a longer `timeoutMs`, or call again with this error's `idempotencyKey`.";
 const WARNINGS_MAX = 100;
 /** In dev mode, a call without a Commons token runs as the operator. Every node refuses this token. */
 const MISSING_TOKEN = "cmn_missing";
@@ -63,7 +69,7 @@ export class Transport {
   #current = 0;
 
   constructor(options = {}) {
-    const { url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch, onIgnoredFields, onWarning } = options;
+    const { url = "http://localhost:8080", token, timeoutMs, fetch = globalThis.fetch, onIgnoredFields, onWarning } = options;
     this.#urls = [url].flat().map((one) => one.replace(/\/+$/, ""));
     if (!this.#urls.length || !this.#urls.every((one) => /^https?:\/\/./.test(one))) {
       throw new TypeError("url: must be one or more addresses that begin with http:// or https://");
@@ -85,7 +91,8 @@ export class Transport {
 
   async read(path, request, options = {}) {
     const body = encode(request);
-    const reply = await this.retry(options, async (attempt) => (await this.#post(path, body, attempt)).json());
+    const runsFunction = RUNS_FUNCTION.test(path);
+    const reply = await this.retry({ ...options, runsFunction }, async (attempt) => (await this.#post(path, body, attempt)).json());
     this.reportWarnings(reply, path.slice("/v1/".length));
     return reply;
   }
@@ -106,7 +113,9 @@ export class Transport {
     if (endpoint.startsWith("db/")) for (const warning of reply?.warnings ?? []) tellListener(this.#onWarning, warning, endpoint);
   }
 
-  async retry({ idempotencyKey, signal, session, isForUser, isPaid, timeoutMs = this.#timeoutMs }, run) {
+  async retry({ idempotencyKey, signal, session, isForUser, isPaid, runsFunction, timeoutMs: givenMs = this.#timeoutMs }, run) {
+    const timeoutMs = givenMs ?? DEFAULT_TIMEOUT_MS;
+    const outlastsCall = runsFunction && timeoutMs !== givenMs;
     const headers = new Headers({ "Content-Type": "application/json", ...this.#sender });
     if (idempotencyKey !== undefined) headers.set("Idempotency-Key", idempotencyKey);
     const deadline = performance.now() + timeoutMs;
@@ -116,7 +125,11 @@ export class Transport {
     let renewed = false;
     for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
       const node = this.#current;
-      const withinMs = Math.max(1, Math.ceil(Math.min(tryMs, deadline - performance.now())));
+      const leftMs = Math.max(1, Math.ceil(deadline - performance.now()));
+      const withinMs = Math.max(1, Math.ceil(Math.min(tryMs, leftMs)));
+      // A function outlasts a try, and the next try waits for it. Only a timeout that the program has set ends it.
+      const functionMs = outlastsCall ? FUNCTION_TIMEOUT_MS : leftMs;
+      headers.set("Commons-Timeout-Ms", runsFunction ? functionMs : withinMs);
       const token = session?.accessToken ?? (isForUser && !this.#token?.includes("cmn_") ? MISSING_TOKEN : this.#token);
       try {
         return await this.#once({ url: this.#urls[node], token, headers, signal, withinMs }, run);
@@ -128,6 +141,7 @@ export class Transport {
         if (known !== "ran" && error.outcome !== "not_run") known = error.outcome;
         Object.assign(error, { outcome: known, idempotencyKey });
         if (token === MISSING_TOKEN && error.code === 401) error.hint = MISSING_TOKEN_HINT;
+        if (outlastsCall && error.source === "client") error.hint = STILL_RUNNING_HINT;
         if (session && error.code === 401 && !renewed) {
           renewed = true;
           // The renewal also finds out whether the session has ended.
@@ -156,9 +170,8 @@ export class Transport {
     }
   }
 
-  async #post(path, body, { url, token, headers, signal, withinMs }) {
+  async #post(path, body, { url, token, headers, signal }) {
     if (token) headers.set("Authorization", `Bearer ${token}`);
-    headers.set("Commons-Timeout-Ms", withinMs);
     const response = await this.#fetch(url + path, { method: "POST", body, headers, signal });
     this.reportIgnored(response.headers?.get("Commons-Ignored-Fields")?.split(/, */), path.slice("/v1/".length));
     if (response.ok) return response;

@@ -1,8 +1,11 @@
 //! The messages between the node and its worker. Each is sent as a little-endian `u32` length and a binary value.
+//! The body of a reply can exceed the codec's limit, so it follows that value with a length of its own.
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use service_support_guest::engine::lockstep::{Pause, Start};
+use service_support_guest::engine::lockstep::{Pause, Resume, Start};
 use service_support_guest::engine::{Delivery, HostCall, Invocation, Replay, Report, StreamCall, StreamReply};
+use std::io::Read;
 use std::path::PathBuf;
 use std::time::Duration;
 use wire::Rfc3339;
@@ -89,7 +92,7 @@ pub enum FromWorker {
 pub enum Request {
     Call(HostCall),
     Stream(u32, StreamCall),
-    /// The body of the reply is the encoded `Resume`.
+    /// The body of the reply is the `Resume`, as [`frame_with_body`] encodes it.
     Pause(Pause),
 }
 
@@ -107,4 +110,44 @@ impl Request {
 pub fn frame(message: &impl Serialize) -> Vec<u8> {
     let body = wire::codec::encode(message).expect("a protocol message can always be encoded");
     [&(body.len() as u32).to_le_bytes()[..], &body].concat()
+}
+
+/// A message from the node, which may carry a reply.
+pub trait FromNode: Serialize + DeserializeOwned {
+    fn reply(&mut self) -> Option<&mut StreamReply>;
+}
+
+impl FromNode for ToWorker {
+    fn reply(&mut self) -> Option<&mut StreamReply> {
+        if let ToWorker::Reply { reply: Ok(reply), .. } = self { Some(reply) } else { None }
+    }
+}
+
+impl FromNode for Resume {
+    fn reply(&mut self) -> Option<&mut StreamReply> {
+        self.reply.as_mut()?.1.as_mut().ok()
+    }
+}
+
+/// Encodes a message, followed by the body of its reply if it has one.
+pub fn frame_with_body(mut message: impl FromNode) -> Vec<u8> {
+    match message.reply().map(|reply| std::mem::take(&mut reply.response.body.0)) {
+        Some(body) => [&frame(&message)[..], &(body.len() as u32).to_le_bytes(), &body].concat(),
+        None => frame(&message),
+    }
+}
+
+/// Reads what [`frame_with_body`] has encoded. Returns `None` if the input ends or is not valid.
+pub fn read_with_body<M: FromNode>(input: &mut impl Read) -> Option<M> {
+    let mut next = || {
+        let mut length = [0; 4];
+        input.read_exact(&mut length).ok()?;
+        let mut bytes = vec![0; u32::from_le_bytes(length) as usize];
+        input.read_exact(&mut bytes).ok().map(|()| bytes)
+    };
+    let mut message: M = wire::codec::decode(&next()?).ok()?;
+    if let Some(reply) = message.reply() {
+        reply.response.body.0 = next()?;
+    }
+    Some(message)
 }

@@ -21,13 +21,14 @@ class Client:
         url: str | Sequence[str] = "http://localhost:8080",
         *,
         token: str | None = None,
-        timeout_s: float = 30.0,
+        timeout_s: float | None = None,
         ssl_context: ssl.SSLContext | None = None,
     ) -> None:
         """Creates a client without connecting yet.
 
         `url` is the HTTP address of a node, or a list of them. `timeout_s` is the time for a call with all its
-        retries, and for opening or reopening a stream. `ssl_context` replaces the system's trusted certificates.
+        retries, and for opening or reopening a stream. It also ends a called function. The default is 30 seconds,
+        after which a function goes on to its own `timeout`. `ssl_context` replaces the system's trusted certificates.
         """
         self._transport = Transport(url, token, timeout_s, ssl_context)
 

@@ -22,8 +22,12 @@ FIRST_PAUSE_S = 0.05
 LONGEST_PAUSE_S = 2.0
 # A host that is switched off does not refuse connections, and must not take the whole time of a call.
 _CONNECT_TIMEOUT_S = 5.0
-# The longest deadline that a node accepts.
+_DEFAULT_TIMEOUT_S = 30.0
+# The longest deadlines that a node accepts for an ordinary call, and for one that runs a function.
 _ATTEMPT_TIMEOUT_S = 60.0
+_FUNCTION_TIMEOUT_S = 960.0
+# The paths of `function.Call`, and of the endpoints of installations, whose names have a hyphen.
+_RUNS_FUNCTION = re.compile(r"/v1/(([\w-]+\.)?function/Call$|\w*-[\w-]*/)")
 _IDLE_CONNECTIONS_MAX = 16
 _VISIBLE_ASCII = re.compile(r"[!-~]+")
 
@@ -107,7 +111,7 @@ class Transport:
     """Sends calls to a cluster. Threads can share it."""
 
     def __init__(
-        self, url: str | Sequence[str], token: str | None, timeout_s: float, ssl_context: ssl.SSLContext | None
+        self, url: str | Sequence[str], token: str | None, timeout_s: float | None, ssl_context: ssl.SSLContext | None
     ) -> None:
         self._nodes = [Node(one, ssl_context) for one in ([url] if isinstance(url, str) else url)]
         if not self._nodes:
@@ -117,7 +121,7 @@ class Transport:
             if not _VISIBLE_ASCII.fullmatch(token.strip()):
                 raise ValueError("token: must consist of visible ASCII characters")
             self._headers["Authorization"] = f"Bearer {token.strip()}"
-        self._timeout_s = _positive(timeout_s)
+        self._timeout_s = None if timeout_s is None else _positive(timeout_s)
         self._current = 0
 
     def close(self) -> None:
@@ -133,17 +137,24 @@ class Transport:
             if len(request_id) > 255 or not _VISIBLE_ASCII.fullmatch(request_id):
                 raise ValueError("request_id: must be 1 to 255 visible ASCII characters, without spaces")
             headers["Idempotency-Key"] = request_id
-        timeout_s = self._timeout_s if timeout_s is None else _positive(timeout_s)
+        given_s = self._timeout_s if timeout_s is None else _positive(timeout_s)
+        timeout_s = given_s or _DEFAULT_TIMEOUT_S
+        runs_function = _RUNS_FUNCTION.match(path) is not None
+        longest_s = _FUNCTION_TIMEOUT_S if runs_function else _ATTEMPT_TIMEOUT_S
         deadline = time.monotonic() + timeout_s
         # `ai` stores no replies, so a call that may have run would be paid for again if it were retried.
         is_paid = path.startswith("/v1/ai/")
         # A node that hangs must leave time for another.
-        attempt_s = min(timeout_s / 2 if len(self._nodes) > 1 and not is_paid else timeout_s, _ATTEMPT_TIMEOUT_S)
+        attempt_s = min(timeout_s / 2 if len(self._nodes) > 1 and not is_paid else timeout_s, longest_s)
         known: Outcome = "not_run"
         pause_s = FIRST_PAUSE_S
         while True:
             index = self._current
-            within_s = max(0.001, min(attempt_s, deadline - time.monotonic()))
+            left_s = min(deadline - time.monotonic(), longest_s)
+            within_s = max(0.001, min(attempt_s, left_s))
+            # A function outlasts an attempt, and the next one waits for it. Only a timeout that was given ends it.
+            function_s = left_s if given_s else longest_s
+            headers["Commons-Timeout-Ms"] = str(max(1, int(1000 * (function_s if runs_function else within_s))))
             try:
                 return _attempt(self._nodes[index], path, body, headers, within_s, take)
             except CommonsError as error:
@@ -174,7 +185,6 @@ def _attempt(
     try:
         sock = connection.sock
         sock.settimeout(within_s)
-        headers = {**headers, "Commons-Timeout-Ms": str(max(1, int(within_s * 1000)))}
         try:
             connection.request("POST", node.prefix + path, body, headers)
         except (BrokenPipeError, ConnectionResetError):

@@ -37,6 +37,7 @@ mod scaling;
 mod search;
 mod secret;
 mod shop;
+mod slow_functions;
 mod sql;
 mod transfers;
 mod versions;

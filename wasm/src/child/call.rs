@@ -41,6 +41,8 @@ pub struct Call {
     /// The CPU time at the last tick.
     cpu: Duration,
     memory_bytes: usize,
+    /// The part of `memory_bytes` that is for unread replies.
+    unread_bytes: usize,
 }
 
 impl Call {
@@ -58,6 +60,7 @@ impl Call {
             running: Some(running),
             cpu: Duration::ZERO,
             memory_bytes: 0,
+            unread_bytes: 0,
         }
     }
 
@@ -112,6 +115,13 @@ impl Call {
         let used = now - std::mem::replace(&mut self.cpu, now);
         self.sleep(self.running.as_ref().map_or(Duration::ZERO, |running| running.charge(used, Instant::now())))?;
         self.time_left().map(drop)
+    }
+
+    /// Counts the replies that wait outside the guest's memory against the limits.
+    fn charge_unread(&mut self) -> Result<()> {
+        let more = self.link.unread.bytes().saturating_sub(self.unread_bytes);
+        self.unread_bytes += more;
+        if more == 0 { Ok(()) } else { self.grow(more).map(drop) }
     }
 
     /// Releases the call's share of the cores and the memory. This is needed when its wasmtime store is kept for reuse.
@@ -174,6 +184,7 @@ pub fn store<T: AsMut<Call> + 'static>(engine: &Engine, data: T) -> Store<T> {
     store.set_epoch_deadline(1);
     store.epoch_deadline_callback(|mut store| {
         store.data_mut().as_mut().tick()?;
+        store.data_mut().as_mut().charge_unread()?;
         Ok(UpdateDeadline::Continue(1))
     });
     store

@@ -111,8 +111,8 @@ impl HttpComponent {
     }
 }
 
-fn full(bytes: Vec<u8>) -> WasiBody {
-    Full::new(Bytes::from(bytes)).map_err(|never| match never {}).boxed_unsync()
+fn full(bytes: impl AsRef<[u8]> + Send + 'static) -> WasiBody {
+    Full::new(Bytes::from_owner(bytes)).map_err(|never| match never {}).boxed_unsync()
 }
 
 async fn collect(what: &str, mut body: WasiBody, limits: Limits) -> Result<Vec<u8>, Failure> {
@@ -174,7 +174,7 @@ impl Outgoing {
         };
         let built = hyper::Response::builder().status(response.status);
         let built = response.headers.iter().fold(built, |built, header| built.header(&header.name, &header.value));
-        built.body(full(response.body.0)).map_err(|error| internal(error.to_string()))
+        built.body(full(self.link.unread.hold(response.body.0))).map_err(|error| internal(error.to_string()))
     }
 }
 

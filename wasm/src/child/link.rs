@@ -1,6 +1,7 @@
 //! The worker's end of the connection to the node, for one request.
 
 use super::tape::{Clock, Tape};
+use super::unread::Unread;
 use crate::lock;
 use crate::protocol::{FromWorker, Reply, Request, frame};
 use service_support_guest::engine::{HostCall, HostReply, Replay, STEP_WAIT_MAX};
@@ -25,6 +26,7 @@ pub struct Link {
     /// A reading of the cluster's time, and when it was received.
     time: Mutex<Option<(Rfc3339, Instant)>>,
     pub waits: Mutex<Waits>,
+    pub unread: Unread,
 }
 
 /// The time that does not count towards the limit of a step.
@@ -36,8 +38,8 @@ pub struct Waits {
 
 impl Link {
     pub fn new(id: u64, output: Arc<Mutex<File>>) -> Link {
-        let (calls, waiting, cancelled, tape, has_idled, waits) = Default::default();
-        Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits }
+        let (calls, waiting, cancelled, tape, has_idled, waits, unread) = Default::default();
+        Link { id, output, calls, waiting, cancelled, tape, has_idled, time: Mutex::default(), waits, unread }
     }
 
     /// Raises the guest's wall clock to a time that the node has sent.

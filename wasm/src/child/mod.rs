@@ -12,6 +12,7 @@ mod script;
 mod simulated;
 mod tape;
 mod task;
+mod unread;
 mod upload;
 mod wasi;
 pub mod worker;

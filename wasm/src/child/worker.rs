@@ -9,13 +9,12 @@ use super::script::{QuickJs, Script};
 use super::simulated::Simulated;
 use super::{STACK_BYTES, task, upload};
 use crate::lock;
-use crate::protocol::{FromWorker, Source, ToWorker};
+use crate::protocol::{FromWorker, Source, ToWorker, read_with_body};
 use futures::FutureExt;
 use service_support_guest::engine::{Delivery, Failure, Invocation, Limits, Report};
 use service_support_guest::http::HttpResponse;
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Read;
 use std::os::fd::AsFd;
 use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
@@ -79,12 +78,8 @@ pub fn main(cache: PathBuf) -> Result<()> {
     let _entered = runtime.enter();
     let ticking = worker.clone();
     std::thread::spawn(move || ticking.scheduler.tick(&ticking.engine));
-    let (mut input, mut length) = (std::io::stdin().lock(), [0; 4]);
-    while input.read_exact(&mut length).is_ok() {
-        let mut bytes = vec![0; u32::from_le_bytes(length) as usize];
-        let Some(message) = input.read_exact(&mut bytes).ok().and_then(|()| wire::codec::decode(&bytes).ok()) else {
-            break;
-        };
+    let mut input = std::io::stdin().lock();
+    while let Some(message) = read_with_body(&mut input) {
         worker.handle(message);
     }
     // Dropping the runtime would wait for the running guests.

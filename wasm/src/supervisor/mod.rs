@@ -51,7 +51,7 @@ struct Loaded {
 impl Drop for Loaded {
     fn drop(&mut self) {
         if let Some(worker) = self.worker.upgrade() {
-            worker.send(&ToWorker::Unload { program: self.id });
+            worker.send(ToWorker::Unload { program: self.id });
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The node's connection to one worker process.
 
 use crate::lock;
-use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, REQUESTS_MAX, Reply, Request, ToWorker, WORKER, frame};
+use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, REQUESTS_MAX, Reply, Request, ToWorker, WORKER, frame_with_body};
 use futures::future::{AbortHandle, BoxFuture, abortable};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt, TryFutureExt};
@@ -50,7 +50,7 @@ struct Cancel<'a>(Option<(&'a Worker, u64)>);
 impl Drop for Cancel<'_> {
     fn drop(&mut self) {
         if let Some((worker, id)) = self.0 {
-            worker.send(&ToWorker::Cancel { id });
+            worker.send(ToWorker::Cancel { id });
         }
     }
 }
@@ -76,8 +76,8 @@ impl Worker {
     }
 
     /// Queues a message. If the process has exited, the error is reported through the pending requests instead.
-    pub fn send(&self, message: &ToWorker) {
-        let _ = self.outbox.send(frame(message));
+    pub fn send(&self, message: ToWorker) {
+        let _ = self.outbox.send(frame_with_body(message));
     }
 
     /// Sends a `Load` or a `Run`, and answers its host calls until it ends.
@@ -97,15 +97,14 @@ impl Worker {
             Some(pending) => pending.insert(id, Pending { messages, due, slot }),
             None => return crashed(),
         };
-        self.send(&message);
-        drop(message);
+        self.send(message);
         let (mut cancel, mut requests) = (Cancel(Some((self, id))), Requests::default());
         let mut reporting = std::pin::pin!(self.report_waits(id, host));
         loop {
             tokio::select! {
                 biased;
                 () = &mut reporting, if is_step => {}
-                Some((call, reply)) = requests.next() => self.send(&ToWorker::Reply { id, call, reply, now: host.now() }),
+                Some((call, reply)) = requests.next() => self.send(ToWorker::Reply { id, call, reply, now: host.now() }),
                 message = inbox.recv() => match message {
                     Some(FromWorker::Call { call, request, observed, .. }) => {
                         observed.into_iter().for_each(|piece| host.record(piece));
@@ -132,7 +131,7 @@ impl Worker {
             checks.tick().await;
             let time = host.time_waited();
             if time > std::mem::replace(&mut reported, time) {
-                self.send(&ToWorker::Waited { id, time });
+                self.send(ToWorker::Waited { id, time });
             }
         }
     }
@@ -195,7 +194,7 @@ impl<'a> Requests<'a> {
             }
             Request::Pause(pause) => {
                 let lockstep = host.lockstep().ok_or_else(|| Failure::Crashed("unexpected guest pause".into()))?;
-                let encode = |resume| wire::endpoint::encode(&resume).map(|body| StreamReply::piece(body, false));
+                let encode = |resume| Ok(StreamReply::piece(frame_with_body(resume), false));
                 (None, lockstep.pause(pause).map(encode).boxed())
             }
         };

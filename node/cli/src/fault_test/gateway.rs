@@ -10,7 +10,6 @@ use super::world::World;
 use futures::TryStreamExt;
 use futures::future::BoxFuture;
 use node_server::accounts::installations::Route;
-use node_server::deadline::time_for;
 use node_server::ingress::{check_for_code, simulated};
 use rand::Rng;
 use sdk::fetch::{FetchOptions, Streamed};
@@ -72,7 +71,7 @@ impl World {
 
     fn request_of(&self, sender: Sender, call: GuestCall) -> simulated::Request {
         let GuestCall { account, scopes, depth, service, endpoint, json, request_id, time, .. } = call;
-        let (request_id, now, time) = (simulated::guest_request_id(&request_id), self.instant(), time_for(Some(time)));
+        let (request_id, now) = (simulated::guest_request_id(&request_id), self.instant());
         let (user, strictness) = (None, Strictness::Lenient);
         simulated::Request {
             account: account.into(),

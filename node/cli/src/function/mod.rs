@@ -64,8 +64,7 @@ pub enum Verb {
 }
 
 pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(), Failure> {
-    // Allow a long deadline. The first script on a node waits for the engine to be compiled, and a function may run for
-    // 30 seconds.
+    // Allow a long deadline. The first script on a node waits for the engine to be compiled.
     let connect = async || Ok::<_, Failure>(target.connect().await?.with_deadline(DEADLINE_MAX));
     match verb {
         Verb::Deploy(asked) => {
@@ -74,7 +73,8 @@ pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(),
         }
         Verb::Call { name, json, request_id } => {
             let request = node_server::ingress::json::parse(&json).map_err(|error| Failure::Usage(error.detail))?;
-            let client = connect().await?;
+            // Only the function's own timeout ends the call.
+            let client = connect().await?.with_deadline(std::time::Duration::MAX);
             let client = request_id.map_or(client.clone(), |id| client.with_request_id(id));
             let spinner = Spinner::start("waiting for the response");
             let reply = ask(&client, "Call", json!({ "name": name, "request": request })).await?;

@@ -4,7 +4,7 @@
 use super::screening::EmptyFields;
 use super::{IngressResponse, IngressState, Items, Operation, ResolvedEndpoint, json, scopes};
 use crate::accounts::Caller;
-use crate::deadline::time_for;
+use crate::deadline::{time_for, time_for_call};
 use crate::request::IngressRequest;
 use actors::call::{Answer, Call};
 use actors::call_id::{CallId, Origin};
@@ -217,7 +217,7 @@ async fn enter(
     is_stream: bool,
     ignored: &mut Vec<String>,
 ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
-    let deadline = Instant::now() + time_for(Some(call.time));
+    let arrived = Instant::now();
     let (caller, operation) = authorize(ingress, &call).await?;
     let mut caller = caller.with_sender(sender);
     let found = operation.released();
@@ -229,6 +229,8 @@ async fn enter(
         return Err(reasons::BAD_BODY.refuse(why).at(&found.id));
     }
     let active = ingress.status.active_format();
+    let request_id = request_id(&call.request_id, active);
+    let deadline = arrived + time_for_call(&found.endpoint, &request_id, Some(call.time));
     let mut empty = EmptyFields::default();
     let (resolved, body) = match operation.select_text(&call.json, active) {
         Some(selected) => selected,
@@ -242,7 +244,6 @@ async fn enter(
             operation.select(request, active, false)?
         }
     };
-    let request_id = request_id(&call.request_id, active);
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
     let (mut response, failed_at) = ingress.enter_detailed(&resolved, request).await;
     if let Ok(IngressResponse::Reply(reply)) = &mut response {

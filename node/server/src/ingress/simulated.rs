@@ -6,6 +6,7 @@ use super::screening::Screening;
 use super::{Catalogue, Operation, ResolvedEndpoint, check_size, gateway, json};
 use crate::accounts::installations::{Installations, Route};
 use crate::accounts::{end_users, guest, scope};
+use crate::deadline::{FUNCTION_DEADLINE_MAX, runs_function, time_for_call};
 use actors::call::{Answer, Call, Dispatch};
 use actors::call_id::CallId;
 use sdk::end_user::{self, Audience, EndUser};
@@ -136,6 +137,9 @@ async fn enter(
         let why = if is_stream { "this endpoint is not a stream" } else { "this endpoint is a stream" };
         return Err(at_endpoint(reasons::BAD_BODY.refuse(why)));
     }
+    // A test, like a client without a timeout, does not shorten a function's time.
+    let asked = if depth == 0 && runs_function(&found.endpoint) { FUNCTION_DEADLINE_MAX } else { time };
+    let time = time_for_call(&found.endpoint, &request_id, Some(asked));
     let mut value = json::body(json.as_bytes()).map_err(at_endpoint)?;
     let account = route.target().map_or_else(|| installation::host(&account).into(), |target| target.account.clone());
     let screening = Screening {

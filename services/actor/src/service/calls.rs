@@ -12,8 +12,10 @@ use sdk::{Format, Retry, is_account_blocked};
 use serde_json::{Value, json};
 use service_support_guest::edition::Rules;
 use service_support_guest::gateway::{GuestCall, Invoker, ignored_warning};
+use service_support_guest::settings::TIME_MAX;
 use std::time::Duration;
 use wire::Outcome as CallOutcome;
+use wire::endpoint::property::Property;
 use wire::failed_at::FailedAt;
 
 const JOB: &str = "call";
@@ -132,13 +134,16 @@ pub async fn invoke(job: Job, InvokeRequest { entity, id }: InvokeRequest) -> Re
     let ServiceCall { service, endpoint, request, .. } = pending.call;
     let attempt = if Mutant::CallAgain.is_on() { job.attempt().to_string() } else { String::new() };
     let name = format!("{service}.{endpoint}");
+    let runs_function = (load::gateway(&job)?.endpoint(&service, &endpoint))
+        .is_some_and(|found| found.has(Property::RunsFunction) || found.has(Property::RunsPackage));
+    let time = if runs_function { CALL_TIME + TIME_MAX } else { CALL_TIME };
     let call = GuestCall {
         scopes,
         service,
         endpoint,
         json: if request.0.is_null() { "{}".into() } else { wire::exact::print(request.0.to_string()) },
         request_id: Invoker::Trigger.request_id(&format!("{id}{attempt}")),
-        time: CALL_TIME,
+        time,
         ..load::guest_call(&job, split(&entity).0)
     };
     let sender = sdk::screen::Sender::parse(pending.edition, &pending.release)?;

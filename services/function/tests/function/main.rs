@@ -2,6 +2,7 @@
 
 mod end_users;
 mod groups;
+mod large_replies;
 mod retries;
 mod triggers;
 

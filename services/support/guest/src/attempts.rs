@@ -13,6 +13,8 @@ pub static ATTEMPTS: Row<Bytes> = Row::new("attempts").large().expiring_with_gra
 /// The part of the encrypted value beyond the first [`ROW_BYTES`]. A response with the largest allowed body and its
 /// headers does not fit into one row.
 pub static OVERFLOW: Row<Bytes> = Row::new("attempts_overflow").large().expiring_with_grace();
+/// The mark of an attempt that is [running](crate::running).
+pub static RUNNING: Row<bool> = Row::new("running").expiring();
 const ROW_BYTES: usize = 1 << 20;
 const SEAL_LABEL: &str = "attempts";
 /// How long the router may repeat a command that stores a part of an attempt.
@@ -35,11 +37,13 @@ api_types! {
         pub response: Option<HttpResponse>,
         /// The writes that failed attempts have made.
         pub writes: Vec<String>,
+        /// Whether an attempt may still be running. It is stored in a row of its own, since format 7.
+        pub is_running: bool,
     }
 }
 
 macro_rules! requests {
-    ($format:expr; $($(#[$doc:meta])* $visibility:vis $kind:ident $name:ident {$($field:ident: $type:ty),*} -> $response:ty, frees $frees:literal $(, $properties:ident)?;)*) => {$(
+    (since($format:expr); $($(#[$doc:meta])* $visibility:vis $kind:ident $name:ident {$($field:ident: $type:ty),*} -> $response:ty, frees $frees:literal $(, $properties:ident)?;)*) => {$(
         $(#[$doc])*
         #[derive(Clone, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
         #[serde(default, bound(deserialize = "S: Default", serialize = ""))]
@@ -73,7 +77,7 @@ macro_rules! requests {
 
 pub(crate) use requests;
 
-requests! { Format::V5;
+requests! { since(Format::V5);
     /// Changes no data, and only causes its request id to be recorded. It is allowed on a full disk, because a function
     /// may have to run in order to delete data.
     pub Command Start {} -> (), frees true;

@@ -17,7 +17,7 @@ use crate::streams::{Reply, Streams, response_of};
 use crate::visit::Visitor;
 use crate::{outbound, outdated, spans};
 use futures::channel::oneshot;
-use futures::future::{BoxFuture, ready};
+use futures::future::BoxFuture;
 use futures::{FutureExt, TryFutureExt};
 use sdk::fetch::{FetchOptions, Method, Streamed};
 use sdk::{Bytes, Cx, Error, Fetch, Format, Result, Time};
@@ -192,11 +192,7 @@ impl GuestHost<'_, '_> {
         let recorded = effects.lock().pass.recorded(request);
         let sent = recorded.as_ref().map_or_else(|| self.cx.node_context().now(), |reply| reply.sent);
         let recorded = recorded.and_then(|mut reply| reply.pieces.pop());
-        let observe = move |source, reply: &Result<StreamReply>| {
-            if effects.has_journal() {
-                effects.lock().pass.observe(Observed { request, source, sent, pieces: vec![reply.clone()] });
-            }
-        };
+        let observe = move |source, reply: &Result<StreamReply>| effects.observe(request, source, sent, reply);
         if !writes || call.only_checks() && effects.is_in_no_older_attempt(&write) {
             self.counts().replayed += u32::from(recorded.is_some());
             if recorded.is_some() && call.is_to_db() {
@@ -210,7 +206,12 @@ impl GuestHost<'_, '_> {
             };
             let reading =
                 self.send(GuestCall { request_id, ..call }).inspect(move |reply| observe(Source::Read, reply));
-            return Ok(recorded.map_or_else(|| reading.boxed(), |reply| ready(reply).boxed()));
+            return Ok(Box::pin(async move {
+                match effects.replay(recorded).await {
+                    Some(reply) => reply,
+                    None => reading.await,
+                }
+            }));
         }
         let Some(begun) = effects.begin_write(&write.short_id(&id, self.id_label()), write)? else {
             return Ok(effects.stop(Stop::Diverged));
@@ -254,7 +255,7 @@ impl GuestHost<'_, '_> {
             if runs_code && !is_read {
                 effects.lock().changed.has_called_code = true;
             }
-            let reply = match recorded {
+            let reply = match effects.replay(recorded).await {
                 Some(reply) => reply,
                 None => {
                     let frees = found.is_some_and(|found| found.frees);
@@ -323,7 +324,6 @@ impl GuestHost<'_, '_> {
     }
 
     async fn send(&self, call: GuestCall) -> Result<StreamReply> {
-        let max = self.settings.limits().body_bytes;
         let (policy, is_for_job) = (self.effects.policy, self.context.invoker().0 == Invoker::Trigger);
         let sending = async {
             outdated::check(self.cx, &call, self.began).await?;
@@ -333,9 +333,6 @@ impl GuestHost<'_, '_> {
             reply
         };
         match sending.await {
-            Ok(json) if json.len() > max => {
-                Err(LIMIT_EXCEEDED.because(format!("the call ran, but its reply is longer than {max} bytes")))
-            }
             Err(error) if is_for_job && !policy.runs_once && sdk::is_account_blocked(&error) => {
                 // A trigger or a step waits. A function that a job has called, and that may have written already,
                 // passes the error on so that the job waits.

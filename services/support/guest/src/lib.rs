@@ -19,6 +19,7 @@ mod announcement;
 mod attempts;
 mod built_in;
 pub mod code;
+mod daily_budget;
 pub mod deployments;
 pub mod directory;
 #[doc(hidden)]
@@ -33,6 +34,7 @@ mod host;
 pub mod http;
 mod journal;
 pub mod logs;
+mod observed;
 mod outbound;
 mod outdated;
 pub mod reasons;
@@ -43,6 +45,7 @@ mod resources;
 pub mod retries;
 mod returned;
 pub mod run;
+mod running;
 mod secrets;
 pub mod settings;
 #[cfg(test)]

@@ -14,13 +14,14 @@ use crate::gateway::{Context, Invoker};
 use crate::http::{HttpResponse, Serve};
 use crate::journal::entry::{Caller, digest};
 use crate::journal::rows::{self, Store};
-use crate::visitors;
+use crate::{running, visitors};
 use sdk::retain::RetainRequest;
 use sdk::{Bytes, Cx, Error, Format, Result, Service, Tx, View, hex};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
+use std::ops::ControlFlow;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +42,7 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
             false => attempts::read(view),
         })
         .command(attempts::record::<S>);
-    rows::declare::<S>(service)
+    running::declare::<S>(rows::declare::<S>(service))
 }
 
 fn format_is_unknown() -> Error {
@@ -76,6 +77,8 @@ pub struct Retriable<'a, S> {
     /// The digest of the request, as format 5 compares it.
     request: Bytes,
     is_visitor: bool,
+    /// Whether a retry waits for an attempt that is still running.
+    is_joinable: bool,
     policy: Policy,
     step: Step,
     announcement: Announcement,
@@ -116,6 +119,7 @@ impl<'a, S: GuestService> Retriable<'a, S> {
             caller,
             request,
             is_visitor,
+            is_joinable: false,
             policy,
             step,
             announcement,
@@ -148,11 +152,12 @@ impl<'a, S: GuestService> Retriable<'a, S> {
     }
 
     /// Ties the stored reply to `request`, so that a different request with the same id is refused. Use this when the
-    /// request id is not derived from the request.
+    /// request id is not derived from the request. A retry of such a call waits for an attempt that is still running.
     pub fn with_request(mut self, request: &impl Serialize) -> Result<Self> {
         if self.entity.is_some() {
             self.request = Bytes(Sha256::digest(encode(request)?).to_vec());
             self.caller.fingerprint = self.request.clone();
+            self.is_joinable = true;
         }
         Ok(self)
     }
@@ -259,6 +264,12 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         store.announcement = self.job_announcement.clone();
         store.label = self.label.clone().filter(|_| matches!(self.policy.success, Success::Status));
         let mut loaded = store.load().await?;
+        if loaded.attempts.is_running {
+            loaded = match Box::pin(running::wait(&store, &self.request)).await? {
+                ControlFlow::Break(response) => return Ok(response),
+                ControlFlow::Continue(loaded) => loaded,
+            };
+        }
         if self.id_of_user.is_some() || self.stable_entity.is_some() && loaded.entries.is_empty() {
             loaded.attempts = open(entity).load().await?.attempts;
         }
@@ -269,7 +280,11 @@ impl<'a, S: GuestService> Retriable<'a, S> {
         if let Some(response) = effects.begin(loaded)? {
             return Ok(response);
         }
-        let result = attempt(effects.clone()).await;
+        let attempt = pin!(attempt(effects.clone()));
+        let result = match effects.store.as_ref().filter(|_| self.is_joinable) {
+            Some(store) => running::share::<S>(store, &self.request, attempt).await,
+            None => attempt.await,
+        };
         if self.policy.can_wait && result.as_ref().is_err_and(sdk::is_account_blocked) && !effects.writes().is_empty() {
             self.retain(BLOCKED_RETENTION).await;
         }

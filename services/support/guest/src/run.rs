@@ -266,7 +266,11 @@ impl<'code> Guest<'code> {
     fn deadline(&self, cx: &Cx, context: &Context) -> Time {
         cx.node_context().now().plus(match context.time_ms {
             0 => COMPILE_TIME + self.settings.limits().wall,
-            ms => Duration::from_millis(ms).saturating_sub(REPLY_TIME).max(Duration::from_millis(ms / 2)),
+            ms => {
+                // The call may have spent some of its time waiting for another attempt.
+                let time = Duration::from_millis(ms).min(cx.time_left().unwrap_or(Duration::MAX));
+                time.saturating_sub(REPLY_TIME).max(time / 2)
+            }
         })
     }
 

@@ -244,7 +244,7 @@ impl Gateway for World {
     }
 }
 
-crate::attempts::requests! { Format::V5;
+crate::attempts::requests! { since(Format::V5);
     /// Gives the simulation a handler's context.
     Handler Enter {} -> (), frees false;
     /// Returns the request ids that are extended with a journal.

@@ -76,11 +76,7 @@ impl Streams {
     /// Waits until a streaming endpoint has accepted the call. Its items can then be read from `stream`.
     pub fn open(&self, stream: u32, opening: BoxFuture<'static, Result<Pieces>>) -> Result<Reply<'_>> {
         self.add(stream, None)?;
-        let limited = |item: Result<Vec<u8>>| match item? {
-            item if item.len() <= BODY_BYTES_MAX => Ok(item),
-            _ => Err(LIMIT_EXCEEDED.because(format!("an item of the stream is longer than {BODY_BYTES_MAX} bytes"))),
-        };
-        let opening = async move { Ok((StreamReply::piece(vec![], true), opening.await?.map(limited).boxed())) };
+        let opening = async move { Ok((StreamReply::piece(vec![], true), opening.await?)) };
         Ok(self.keep(stream, opening).boxed())
     }
 

@@ -2,6 +2,7 @@
 //!
 //! All visitors share one account, and a stored response is returned without running the guest's own access checks.
 
+use crate::daily_budget::DailyBudget;
 use crate::http::{ADDRESS_HEADER, Header, HttpRequest, HttpResponse, USER_HEADER};
 use crate::journal::entry::digest;
 use crate::reasons::GUESSABLE_KEY;
@@ -27,11 +28,8 @@ const INCIDENTAL: &[&str] = &[
     "x-forwarded-host", "x-forwarded-port", "x-forwarded-proto", "x-forwarded-server", "x-real-ip", "x-request-id",
     "x-request-start",
 ];
-/// How many bytes of responses one node stores for the visitors of one account in [`BUDGET_TIME`].
+/// How many bytes of responses one node stores for the visitors of one account in a day.
 const BUDGET_BYTES: usize = 256 << 20;
-const BUDGET_TIME: Duration = Duration::from_secs(24 * 3600);
-/// The approximate size of a stored response without its headers and body.
-const OVERHEAD_BYTES: usize = 512;
 /// A response up to this size is stored beyond the budget, if its guest has made a write or a fetch.
 const SMALL_BYTES: usize = 4 << 10;
 
@@ -111,21 +109,10 @@ fn own_host(request: &HttpRequest) -> Option<&str> {
     host.filter(|_| request.headers.iter().all(|header| header.name != "x-forwarded-prefix"))
 }
 
-/// For each account, when its budget is renewed, and how many bytes it has used.
-#[derive(Default)]
-struct Budgets(Mutex<BTreeMap<Arc<str>, (Time, usize)>>);
-
 /// Returns whether a response to a visitor or an end user may be stored, and counts it if so.
 pub fn has_room(cx: &Cx, response: &HttpResponse, has_acted: bool) -> bool {
     let headers: usize = response.headers.iter().map(|header| header.name.len() + header.value.len()).sum();
-    let (bytes, now) = (headers + response.body.0.len(), cx.node_context().now());
-    let budgets = cx.node_context().resources().get_or_default::<Budgets>();
-    let mut budgets = budgets.0.lock().unwrap_or_else(PoisonError::into_inner);
-    let (renewed, used) = budgets.entry(wire::installation::host(&cx.account()).into()).or_default();
-    if *renewed <= now {
-        (*renewed, *used) = (now.plus(BUDGET_TIME), 0);
-    }
-    let has_room = *used + bytes <= BUDGET_BYTES || has_acted && bytes <= SMALL_BYTES;
-    *used += if has_room { OVERHEAD_BYTES + bytes } else { 0 };
-    has_room
+    let bytes = headers + response.body.0.len();
+    let bytes_max = if has_acted && bytes <= SMALL_BYTES { usize::MAX } else { BUDGET_BYTES };
+    cx.node_context().resources().get_or_default::<DailyBudget>().spend(cx, bytes, bytes_max)
 }

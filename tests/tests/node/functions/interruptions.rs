@@ -92,8 +92,12 @@ async fn check(way: &str) -> Result<()> {
     wait::until("the node's end", TIMEOUT, || async { Ok((!tests::is_alive(child)).then_some(())) }).await?;
     node.restart().await?;
 
-    for (_, who, path, body, _) in &cases {
-        call_with(&http, path, body, &[("Idempotency-Key", who)]).await?;
+    // The retries run together, because that of a call first waits for its lost attempt.
+    let retries = cases
+        .iter()
+        .map(|(_, who, path, body, _)| async { call_with(&http, path, body, &[("Idempotency-Key", who)]).await });
+    futures::future::try_join_all(retries).await?;
+    for (_, who, ..) in &cases {
         let has_ended = || async {
             Ok((way != "step"
                 || call(&http, "workflow/Status", json!({"name": "run", "id": who})).await?["status"] == "completed")

@@ -10,6 +10,7 @@ mod instances;
 mod interruptions;
 mod isolation;
 mod journal;
+mod large_replies;
 mod late;
 mod losses;
 mod monitoring;

@@ -3,7 +3,7 @@
 use super::order::{Next, Order};
 use crate::child::call::{CANCEL_CHECKED_EVERY, Call, check_size};
 use crate::child::simulated::Simulated;
-use crate::protocol::{REQUESTS_MAX, Reply, Request};
+use crate::protocol::{REQUESTS_MAX, Reply, Request, read_with_body};
 use serde::Deserialize;
 use serde_json::json;
 use service_support_guest::engine::lockstep::{self, Pause, Resume};
@@ -117,7 +117,11 @@ impl Requests {
         ensure!(self.in_flight < REQUESTS_MAX, "too many calls are in flight");
         self.in_flight += 1;
         let sender = self.channel().0.clone();
-        call.link.request(request, move |reply| drop(sender.send((ticket, reply))));
+        let unread = call.link.unread.clone();
+        call.link.request(request, move |reply| {
+            reply.iter().for_each(|reply| unread.add(&reply.response.body.0));
+            drop(sender.send((ticket, reply)));
+        });
         Ok(())
     }
 
@@ -156,7 +160,10 @@ impl Requests {
         let Some((_, Ok(resumed))) = self.receive(call, None).await? else {
             bail!("the host did not resume the script")
         };
-        let Resume { now, reply } = wire::endpoint::decode(&resumed.response.body.0)?;
+        let Some(Resume { now, reply }) = read_with_body(&mut &resumed.response.body.0[..]) else {
+            bail!("the host resumed the script with a message that is not valid")
+        };
+        call.link.unread.remove(&resumed.response.body.0);
         clock.advance_to(now);
         Ok(reply)
     }
@@ -209,6 +216,9 @@ impl Requests {
     pub async fn wait(&mut self, call: &Call, ms: Option<f64>) -> Result<Option<(String, Vec<u8>)>> {
         let timeout = ms.map(|ms| Duration::try_from_secs_f64(ms / 1e3).unwrap_or_default());
         let Some((ticket, reply)) = self.next_in_order(call, timeout).await? else { return Ok(None) };
+        if let (Ok(reply), None) = (&reply, &call.simulated) {
+            call.link.unread.remove(&reply.response.body.0);
+        }
         let is_call = self.calls.extract_if(.., |open| *open == ticket).next().is_some();
         Ok(Some(match reply {
             Ok(reply) if is_call => (format!(r#"{{"ticket":{ticket}}}"#), reply.response.body.0),

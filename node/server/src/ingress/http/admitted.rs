@@ -4,7 +4,7 @@ use super::body::ParsedBody;
 use super::client_address::Peer;
 use super::{headers, origin, query};
 use crate::accounts::Caller;
-use crate::deadline::{DEADLINE_GRACE, time_for};
+use crate::deadline::{DEADLINE_GRACE, time_for_call};
 use crate::ingress::resolver::Address;
 use crate::ingress::screening::EmptyFields;
 use crate::ingress::{IngressResponse, IngressState, Operation, ResolvedEndpoint, too_late};
@@ -123,10 +123,11 @@ impl Admitted {
         ingress.authorize(&caller, &resolved.endpoint).inspect_err(refused)?;
         let admit = || {
             let caller = caller.with_sender(headers::sender(&parts.headers)?);
+            let request_id = headers::request_id(&parts.headers)?;
             Ok(Admitted {
                 operation: Arc::clone(&operation),
-                request_id: headers::request_id(&parts.headers)?,
-                time: time_for(headers::time_limit(&parts.headers)?),
+                time: time_for_call(&resolved.endpoint, &request_id, headers::time_limit(&parts.headers)?),
+                request_id,
                 trace: headers::trace(&parts.headers),
                 stale_ok: headers::stale_ok(&parts.headers)?,
                 strictness: if headers::strict(&parts.headers)? { Strictness::Strict } else { caller.strictness() },

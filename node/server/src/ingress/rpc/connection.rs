@@ -6,7 +6,7 @@ use super::socket::{Socket, push};
 use super::table::{Codec, Live, Table};
 use super::{Limits, hello, request, system};
 use crate::accounts::Caller;
-use crate::deadline::{DEADLINE_GRACE, time_for};
+use crate::deadline::DEADLINE_GRACE;
 use crate::ingress::{DRAIN, IngressResponse, IngressState, Operation, ResolvedEndpoint, declared, json, too_late};
 use crate::limiter;
 use crate::shutdown::Stop;
@@ -214,8 +214,8 @@ impl Connection {
         }
         let time_limit = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
         let is_built_in = self.ingress.catalogue.address(&call.service, &call.endpoint).is_none();
-        let deadline = self.last_received + time_for(time_limit);
-        let arrived = Arrived { call, trace: frame.trace, deadline, is_screened: false };
+        let received = self.last_received;
+        let arrived = Arrived { call, trace: frame.trace, received, time_limit, is_screened: false };
         let started = match is_built_in {
             true => self.dispatch(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
             false => self.resolve(frame.stream, arrived, self.caller.clone(), None, Flow::default()),
@@ -235,7 +235,7 @@ impl Connection {
     ) -> Result<(), Error> {
         let (codec, bytes) = request::codec_and_size(&arrived.call);
         self.check_room(bytes).map_err(|error| error.at("v1"))?;
-        let (times_out_at, trace) = (Some(arrived.deadline + DEADLINE_GRACE), arrived.trace);
+        let (times_out_at, trace) = (Some(arrived.lookup_deadline() + DEADLINE_GRACE), arrived.trace);
         let ingress = self.ingress.clone();
         let resolving = async move {
             match request::resolve(&ingress, &mut arrived, caller, unscreened).await {

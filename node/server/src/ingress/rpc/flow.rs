@@ -8,7 +8,7 @@ use futures::stream::Abortable;
 use sdk::runtime::Taker;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use wire::Error;
 use wire::frame::Trace;
 use wire::rpc::Call;
@@ -21,9 +21,18 @@ pub type Step = Abortable<BoxFuture<'static, (u64, Done)>>;
 pub struct Arrived {
     pub call: Call,
     pub trace: Trace,
-    pub deadline: Instant,
+    pub received: Instant,
+    /// The time limit that the caller has set.
+    pub time_limit: Option<Duration>,
     /// Whether the edition of the addressed data has been applied.
     pub is_screened: bool,
+}
+
+impl Arrived {
+    /// Returns the deadline for finding the call's operation.
+    pub fn lookup_deadline(&self) -> Instant {
+        self.received + crate::deadline::time_for(self.time_limit)
+    }
 }
 
 /// The result of a step.

@@ -3,6 +3,7 @@
 use super::flow::Arrived;
 use super::table::Codec;
 use crate::accounts::Caller;
+use crate::deadline::time_for_call;
 use crate::ingress::{IngressState, Operation, ResolvedEndpoint, check_request_id, json, text_bytes_max, too_large};
 use crate::request::IngressRequest;
 use std::sync::Arc;
@@ -37,7 +38,7 @@ pub async fn resolve(
         return ingress.resolve(&caller, address.expect("the name is not a built-in one")).await;
     };
     let request = json::body(&text.0)?;
-    ingress.apply_edition(&mut caller, &mut operation, &request, arrived.deadline, call.stale_ok).await?;
+    ingress.apply_edition(&mut caller, &mut operation, &request, arrived.lookup_deadline(), call.stale_ok).await?;
     arrived.is_screened = true;
     Ok((caller, operation))
 }
@@ -45,7 +46,7 @@ pub async fn resolve(
 /// `found` is the result of [`resolve`], if the call has needed that. `check_room` is asked before the body is parsed.
 pub fn prepare(
     ingress: &IngressState,
-    Arrived { call, trace, deadline, is_screened }: Arrived,
+    Arrived { call, trace, received, time_limit, is_screened }: Arrived,
     caller: Caller,
     found: Option<&Arc<Operation>>,
     check_room: impl FnOnce() -> Result<(), Error>,
@@ -87,7 +88,7 @@ pub fn prepare(
                 // Only a typed client names an extension, and its JSON spells out the fields that it has not set.
                 operation = operation.with_all_extensions();
             } else if !is_screened && operation.screen_for(&request).is_some() {
-                let arrived = Arrived { call, trace, deadline, is_screened };
+                let arrived = Arrived { call, trace, received, time_limit, is_screened };
                 return Ok(Prepared::Unscreened(Box::new((arrived, caller, operation.clone()))));
             }
             operation.restrict_integers(&mut request, active);
@@ -99,6 +100,7 @@ pub fn prepare(
             }
         }
     };
+    let deadline = received + time_for_call(&resolved.endpoint, &call.request_id, time_limit);
     Ok(Prepared::Ready(
         resolved,
         IngressRequest { caller, request_id: call.request_id, deadline, trace, body, stale_ok: call.stale_ok },

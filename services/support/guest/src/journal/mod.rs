@@ -8,11 +8,14 @@
 //! | [`entry`] | what a journal holds |
 //! | [`pass`] | the rules for one run of the code, without I/O |
 //! | [`rows`] | the stored form, and the internal endpoints that read and append |
+//! | [`large`] | the replies that are stored beside the entries |
 //!
 //! [`Effects`](crate::effects::Effects) connects a pass to the rows, and [`run`](crate::run) decides whether an attempt
 //! needs another pass.
 
 pub mod entry;
+pub mod large;
 pub mod mutants;
 pub mod pass;
 pub mod rows;
+mod table;

@@ -335,6 +335,12 @@ impl Pass {
         }
     }
 
+    /// Makes the journal incomplete, because the body of a stored reply is missing.
+    pub fn lose_reply(&mut self) {
+        (self.is_strict, self.allows_markers) = (true, false);
+        self.add(Entry::Incomplete);
+    }
+
     /// Returns how often the journal has given a write a new request id.
     pub fn renewals(&self, short_id: &str) -> u32 {
         let count = |entry: &Entry| match entry {

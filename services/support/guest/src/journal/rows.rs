@@ -4,35 +4,26 @@
 //! batches, each of which is a little-endian `u32` length and a list of entries.
 
 use super::entry::{Caller, Changed, Entry, Source};
+use super::large::{self, LargeReplies};
 use super::mutants::Mutant;
+use super::table::{JOURNAL, PIECE_BYTES, Piece, SEAL_LABEL, VISITOR_JOURNAL, table};
 use crate::announcement::Announcement;
-use crate::attempts::{self, Attempts, GuestService, RECORD_RETRY_TIME, Start, requests, without_id};
+use crate::attempts::{self, Attempts, GuestService, RECORD_RETRY_TIME, RUNNING, Start, requests, without_id};
 use crate::endpoint::is_plain_refusal;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join};
 use schemars::JsonSchema;
 use sdk::retain::{Retained, unless_refused};
-use sdk::{Bytes, Cx, Format, Read, Result, Service, Table, Time, Tx, View, hex};
+use sdk::{Bytes, Cx, Format, Read, Result, Service, Tx, View, hex};
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
+use std::sync::Arc;
 use std::time::Duration;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons::STORAGE;
 
-static JOURNAL: Table<u64, Piece> = Table::new("journal").expiring_with_grace();
-/// The journals and responses of visitors and end users. The runtime leaves this table out of the account's size.
-static VISITOR_JOURNAL: Table<u64, Piece> = Table::new("visitor_journal").expiring_with_grace();
-const PIECE_BYTES: usize = 32 << 10;
-const SEAL_LABEL: &str = "journal";
 /// The key of the row that lists each [`Restore`] which found the journal without a response.
 const RESTORES_ROW: u64 = u32::MAX as u64;
-
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
-struct Piece {
-    generation: u32,
-    due: Time,
-    sealed: Bytes,
-}
 
 /// Identifies one state of a journal. The default is that of an empty journal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -81,7 +72,7 @@ struct Change {
     batch: Bytes,
 }
 
-requests! { Format::V6;
+requests! { since(Format::V6);
     /// Reads the journal, and what attempts have stored before format 6.
     Query ReadJournal { is_visitor: bool } -> Stored, frees false;
     /// Changes the journal and returns its new revision, unless another attempt has changed it first.
@@ -96,12 +87,13 @@ requests! { Format::V6;
 }
 
 pub fn declare<S: GuestService>(service: Service) -> Service {
-    service
+    large::declare::<S>(service)
         .table(&JOURNAL)
         .table(&VISITOR_JOURNAL)
         .on_retain(retain::<S>)
         .query(|view: &View, req: ReadJournal<S>| {
-            Ok(Stored { attempts: attempts::read(view)?, ..read(view, req.is_visitor)? })
+            let attempts = attempts::read(view)?.is_running(view.get_or_default(&RUNNING)?);
+            Ok(Stored { attempts, ..read(view, req.is_visitor)? })
         })
         .command(|tx: &mut Tx, req: AppendJournal<S>| append(tx, req.change))
         .command(|tx: &mut Tx, req: AppendBeforeFreeing<S>| append(tx, req.change))
@@ -112,10 +104,6 @@ pub fn declare<S: GuestService>(service: Service) -> Service {
 
 pub fn exists(view: &View) -> Result<bool> {
     Ok(view.get_at(&JOURNAL, &0)?.is_some() || view.get_at(&VISITOR_JOURNAL, &0)?.is_some())
-}
-
-fn table(is_visitor: bool) -> &'static Table<u64, Piece> {
-    if is_visitor { &VISITOR_JOURNAL } else { &JOURNAL }
 }
 
 fn read(view: &impl Read, is_visitor: bool) -> Result<Stored> {
@@ -164,7 +152,11 @@ fn append(tx: &mut Tx, mut change: Change) -> Result<Option<Revision>> {
     // The journal must not outlive the stored reply of its first write.
     let kept = last.filter(|_| !change.is_response).map(|last| last.due);
     let due = kept.unwrap_or(tx.now().plus(Duration::from_secs(change.seconds)));
+    if change.is_response && tx.get_or_default(&RUNNING)? {
+        tx.delete(&RUNNING)?;
+    }
     if change.replaces {
+        large::delete_unused(tx, change.is_visitor, || entries_of(&change.batch))?;
         (0..rows).try_for_each(|row| tx.delete_at(table, &row.into()))?;
         (generation, rows) = (generation + 1, 0);
     }
@@ -293,7 +285,8 @@ pub struct Store {
     pub announcement: Announcement,
     /// The label for the request ids of a trigger's writes. It stays the same when another function takes over.
     pub label: Option<String>,
-    invocation: String,
+    pub invocation: String,
+    pub large: Arc<LargeReplies>,
     retention: Duration,
     read: fn(Store) -> Pending<Stored>,
     append: fn(Store, Change, bool) -> Pending<Option<Revision>>,
@@ -301,9 +294,11 @@ pub struct Store {
 
 impl Store {
     pub fn new<S: GuestService>(cx: &Cx, invocation: String, is_visitor: bool, retention: Duration) -> Store {
+        // These calls differ between attempts, so they must not shift the request ids of the handler's commands.
+        let cx = cx.under(&format!(" attempt {}", hex(&cx.node_context().random::<16>())));
         Store {
-            // These calls differ between attempts, so they must not shift the request ids of the handler's commands.
-            cx: cx.under(&format!(" attempt {}", hex(&cx.node_context().random::<16>()))),
+            large: Arc::new(LargeReplies::new::<S>(cx.clone(), invocation.clone(), is_visitor, retention)),
+            cx,
             is_visitor,
             announcement: Announcement::default(),
             label: None,
@@ -340,7 +335,9 @@ impl Store {
             batch,
         });
         let store = self.clone();
+        let storing_large_replies = self.large.clone().store(entries);
         Box::pin(async move {
+            storing_large_replies.await?;
             // The attempt reports the error of its announcement when it ends.
             let (_, appended) = join(store.announcement.make(), (store.append)(store.clone(), change?, frees)).await;
             appended.map_err(without_id)
